@@ -46,7 +46,7 @@ export const MISSED_DUTY_REASONS = {
   },
   NOT_INCLUDED: {
     short: 'published but not on chain',
-    long: 'The duty was published, but no canonical block includes it. The network may be congested, or the block came late.',
+    long: 'The duty was published, but no canonical block includes it. The network may be congested, or the block came late and was orphaned.',
   },
   INTERNAL: {
     short: 'unexpected error',

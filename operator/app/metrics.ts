@@ -121,7 +121,7 @@ function createBlockMetrics(registry: Registry): DutyMetrics['proposed'] {
     })
   const paid = gauge(
     'block_value_eth',
-    'What each of the latest blocks pays its pool, by a builder’s bid or by its leader’s claim',
+    'What each of the latest published blocks pays its pool unless it is orphaned, by a builder’s bid or by its leader’s claim',
     ['source'],
   )
   const own = gauge('own_block_value_eth', 'What the block of this node would have paid in the same slot', [])
@@ -148,10 +148,14 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
   const due = counter('duties_due_total', 'Duties of our pools that came due', producerLabels)
   const completed = counter('duties_completed_total', 'Duties signed by the cluster and published', producerLabels)
   const missed = counter('duties_missed_total', 'Duties given up, by reason', reasonLabels)
-  const onChain = counter('duties_on_chain_total', 'Duties by whether the canonical chain included them in time', {
-    ...typeLabels,
-    included: ['yes', 'no'],
-  })
+  const onChain = counter(
+    'duties_on_chain_total',
+    'Duties by whether the canonical chain included them in time, counted an epoch after the deciding block',
+    {
+      ...typeLabels,
+      included: ['yes', 'no'],
+    },
+  )
   const decided = counter(
     'duties_decided_total',
     'Duties decided in the first round or by the first leader, or later',

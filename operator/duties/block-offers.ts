@@ -2,6 +2,7 @@
 // every member builds a block and sends the others an "offer" with a summary of it, or a "pass" if it has no block yet.
 // All members go through the cluster in the same order, and sign the first valid block that was offered in time.
 // Waiting for one member, the leader, is a "turn", and going through all members once is a "round".
+// Members announce that they are "present" before they build, so that nobody waits a whole round for one that is down.
 //
 // This is not consensus: in its own turn, a Byzantine member can make honest members choose different blocks. That is
 // safe, because each signer signs one block per slot, so no two blocks get t signatures.
@@ -31,6 +32,11 @@ const ROUND_LENGTH = 2 / 3
  * slot, because network latency does not shrink with shorter slots.
  */
 const DELIVERY_MS = 400
+/**
+ * The fraction of a round after which a leader that has sent nothing is skipped. With `DELIVERY_MS` that is 1 s from
+ * Gloas on: enough for a retransmission, and less than the next leader usually needs to build and offer its block.
+ */
+const PRESENCE_WAIT = 0.3
 
 type Ports = {
   readonly beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads' | 'readBlock'>
@@ -54,6 +60,8 @@ export type Choice = {
 /** The state of one proposal. It holds at most one block of each member. */
 type Proposal = {
   readonly slot: number
+  /** The members that have sent any message about this proposal. */
+  readonly present: Set<MemberIndex>
   readonly offers: Map<MemberIndex, Extract<Offer, { readonly kind: 'block' }>>
   /** The last round in which each member has passed. */
   readonly passes: Map<MemberIndex, number>
@@ -62,6 +70,13 @@ type Proposal = {
   ownBlock?: ProducedBlock
   /** Why the last attempt to build it has failed. */
   buildFailure?: unknown
+}
+
+type Turn = {
+  readonly round: number
+  readonly leader: MemberIndex
+  /** When this member began the proposal. */
+  readonly startedAt: Milliseconds
 }
 
 /** Returns the members of a cluster in the order of their turns. The slot and the pool fix it. */
@@ -95,8 +110,9 @@ export class BlockOffers {
   receive(duty: ProposalDuty, from: MemberIndex, offer: Offer): void {
     const proposal = this.#getProposal(duty)
     if (proposal.offers.has(from)) return
+    proposal.present.add(from)
     if (offer.kind === 'block') proposal.offers.set(from, offer)
-    else proposal.passes.set(from, Math.max(offer.round, proposal.passes.get(from) ?? 0))
+    if (offer.kind === 'pass') proposal.passes.set(from, Math.max(offer.round, proposal.passes.get(from) ?? 0))
     notify(proposal)
   }
 
@@ -105,6 +121,8 @@ export class BlockOffers {
    * member had a good block. Rejects with `DutyError` if the slot ends, or the signal aborts.
    */
   async choose(duty: ProposalDuty, build: () => Promise<ProducedBlock>, signal: AbortSignal): Promise<Choice> {
+    const startedAt = this.#ports.time.clock.now()
+    this.#broadcast(duty, { kind: 'present' })
     const chosen = new AbortController()
     const offering = AbortSignal.any([signal, chosen.signal])
     this.#offerOwnBlock(duty, build, offering).catch(logFailure(this.#ports.log, 'offering a block', offering))
@@ -113,7 +131,7 @@ export class BlockOffers {
       for (let round = 1; round <= this.#countRounds(duty); round++) {
         for (const leader of listTurns(duty)) {
           turn++
-          const offered = await this.#awaitTurn(duty, { round, leader }, signal)
+          const offered = await this.#awaitTurn(duty, { round, leader, startedAt }, signal)
           if (offered !== undefined) return { ...offered, leader, turn }
         }
       }
@@ -164,14 +182,19 @@ export class BlockOffers {
     }
   }
 
-  /** Waits for a leader's block. Undefined if the leader passes, or has no good block in time. */
+  /** Waits for a leader's block. Undefined if the leader is absent, passes, or has no good block in time. */
   async #awaitTurn(
     duty: ProposalDuty,
-    { round, leader }: { readonly round: number; readonly leader: MemberIndex },
+    turn: Turn,
     signal: AbortSignal,
   ): Promise<Pick<Choice, 'block' | 'claimedValue'> | undefined> {
     const { beacon, log, view } = this.#ports
     const proposal = this.#getProposal(duty)
+    const { round, leader } = turn
+    const isPresent = (): boolean => proposal.present.has(leader)
+    await this.#waitUntil(proposal, { condition: isPresent, timeout: this.#getPresenceTimeout(duty, turn) }, signal)
+    if (!isPresent()) return undefined
+
     const timeout = (this.#endOfRound(duty, round) + DELIVERY_MS) as Milliseconds
     const hasAnswered = (): boolean => proposal.offers.has(leader) || (proposal.passes.get(leader) ?? 0) >= round
     await this.#waitUntil(proposal, { condition: hasAnswered, timeout }, signal)
@@ -234,6 +257,17 @@ export class BlockOffers {
     return Math.ceil(1 / (ROUND_LENGTH * getDueTimes(this.#ports.beacon, slot).attestation))
   }
 
+  /**
+   * Returns when a leader that has sent nothing is skipped. A member that began late counts from then. Otherwise, if the
+   * whole cluster learned of the duty late, each member would skip those that began just after it.
+   */
+  #getPresenceTimeout(duty: ProposalDuty, { round, startedAt }: Turn): Milliseconds {
+    const start = this.#endOfRound(duty, round - 1)
+    const end = this.#endOfRound(duty, round)
+    const waitEnd = Math.max(start, startedAt) + PRESENCE_WAIT * (end - start)
+    return (Math.min(waitEnd, end) + DELIVERY_MS) as Milliseconds
+  }
+
   #endOfRound({ slot }: ProposalDuty, round: number): Milliseconds {
     const { beacon, time } = this.#ports
     return time.getStartTime(slot + round * ROUND_LENGTH * getDueTimes(beacon, slot).attestation)
@@ -243,6 +277,7 @@ export class BlockOffers {
     const id = getDutyId(duty)
     const proposal = this.#proposals.get(id) ?? {
       slot: duty.slot,
+      present: new Set(),
       offers: new Map(),
       passes: new Map(),
       listeners: new Set(),

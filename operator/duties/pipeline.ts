@@ -1,6 +1,5 @@
 import type { BlsSignature } from '../../client/ids.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
-import { createSignerTimeoutError } from './reasons.ts'
+import { type RetryPorts, signWithRetry } from './stages/retry.ts'
 import type { Agreed, Duty, Signed } from './types.ts'
 
 /** The stages of a duty, in order. Logs, metrics and reasons use these names. */
@@ -15,7 +14,7 @@ export type DutyStages<D extends Duty, V> = {
   fetch(duty: D, signal: AbortSignal): Promise<V>
   /** Agrees with the cluster on one value. Calls `fetch` when it needs this member's own value. */
   agree(duty: D, fetch: () => Promise<V>, signal: AbortSignal): Promise<Agreed<V>>
-  /** Writes the slashing record, then signs. */
+  /** Writes the slashing record, then signs. Called again with the same value if the signer refuses. */
   sign(duty: D, value: V, signal: AbortSignal): Promise<Signed>
   share(duty: D, signed: Signed, signal: AbortSignal): void
   /** Combines t partial signatures, and verifies the result under the pool's key. */
@@ -25,13 +24,14 @@ export type DutyStages<D extends Duty, V> = {
 
 /** Runs the stages of a duty, from the time that it is due to its publication. */
 export async function performDuty<D extends Duty, V>(
+  ports: RetryPorts,
   duty: D,
   stages: DutyStages<D, V>,
   signal: AbortSignal,
 ): Promise<Agreed<V>> {
   await stages.wait(duty, signal)
   const agreed = await stages.agree(duty, () => stages.fetch(duty, signal), signal)
-  const signed = await raceAbort(stages.sign(duty, agreed.value, signal), signal, createSignerTimeoutError)
+  const signed = await signWithRetry(ports, duty, () => stages.sign(duty, agreed.value, signal), signal)
   stages.share(duty, signed, signal)
   const signature = await stages.aggregate(duty, signal)
   await stages.broadcast(duty, agreed.value, signature, signal)

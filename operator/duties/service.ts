@@ -38,12 +38,25 @@ import { createPreferencesStages } from './stages/preferences.ts'
 import { createProposalStages } from './stages/proposal.ts'
 import { createRandaoStages } from './stages/randao.ts'
 import { createSyncMessageStages } from './stages/sync-message.ts'
-import { prepareProposers, subscribeToAttestationSubnets, subscribeToSyncSubnets } from './subscriptions.ts'
+import {
+  PublishedPreferences,
+  prepareProposers,
+  subscribeToAttestationSubnets,
+  subscribeToSyncSubnets,
+} from './subscriptions.ts'
 import { SyncPeriods } from './sync-periods.ts'
 import { SlotClock, withDeadline } from './time.ts'
 import type { DutyRecord } from './tracker.ts'
 import { DutyTracker } from './tracker.ts'
-import type { Duty, DutyPools, DutyType, SelectionDuty, SyncSelectionDuty, ThresholdScheme } from './types.ts'
+import type {
+  Duty,
+  DutyPools,
+  DutyType,
+  PreferencesDuty,
+  SelectionDuty,
+  SyncSelectionDuty,
+  ThresholdScheme,
+} from './types.ts'
 import { getDutyId, isValidForAnEpoch } from './types.ts'
 
 export type DutyServicePorts = {
@@ -93,6 +106,7 @@ export class DutyService {
   readonly #partials: Partials
   readonly #offers: BlockOffers
   readonly #heads: HeadChoice
+  readonly #preferences: PublishedPreferences
   readonly #tracker: DutyTracker
   readonly #droppedMessages: DroppedMessages
   readonly #perform: Perform<Duty>
@@ -120,6 +134,7 @@ export class DutyService {
     this.#offers = new BlockOffers({ beacon, network, log, view: this.#view, time: this.#time })
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
+    this.#preferences = new PublishedPreferences(ports)
     this.#tracker = new DutyTracker(ports)
     this.#droppedMessages = new DroppedMessages(ports)
     this.#perform = this.#createPipelines()
@@ -167,15 +182,19 @@ export class DutyService {
     const { clock } = this.#ports
     const next = Math.max(0, now + 1) as Slot
     // `#announce` makes the signer wait for an fsync, so it runs in the last quarter of the slot, when no duty is
-    // urgent.
+    // urgent. Preferences are resent then too, because a beacon node refuses them once their slot has begun.
     const late = this.#time.getStartTime(next - 1 / 4)
-    const cancelAnnounce = clock.at(late, () => this.#announce(next))
+    const cancelLateWork = clock.at(late, () => {
+      this.#announce(next)
+      for (const duty of this.#listUpcomingPreferences())
+        this.#preferences.resend(duty, signal).catch(this.#logFailure('resending proposer preferences', signal))
+    })
     const cancelTick = clock.at(this.#time.getStartTime(next), () => {
       signal.removeEventListener('abort', cancel)
       this.#tick(signal)
     })
     const cancel = (): void => {
-      cancelAnnounce()
+      cancelLateWork()
       cancelTick()
     }
     signal.addEventListener('abort', cancel, { once: true })
@@ -296,14 +315,20 @@ export class DutyService {
       if (duty.slot >= now && isSoon) this.#startOnce({ ...duty, type: 'randao' }, signal)
       if (duty.slot <= now) this.#startOnce(duty, signal)
     }
-    for (const duty of [...this.#table.getPreferences(epoch), ...this.#table.getPreferences((epoch + 1) as Epoch)]) {
-      if (duty.slot > now) this.#startOnce(duty, signal)
-    }
+    for (const duty of this.#listUpcomingPreferences()) this.#startOnce(duty, signal)
     for (const duty of this.#syncPeriods.getMessageDuties(now as Slot)) {
       this.#startOnce(duty, signal)
       this.#startOnce({ ...duty, type: 'sync-selection' }, signal)
     }
     this.#startPayloadAttestations(signal)
+  }
+
+  #listUpcomingPreferences(): readonly PreferencesDuty[] {
+    const now = this.#time.now() as Slot
+    const epoch = this.#time.getEpoch(now)
+    return [epoch, (epoch + 1) as Epoch]
+      .flatMap((dutyEpoch) => this.#table.getPreferences(dutyEpoch))
+      .filter(({ slot }) => slot > now)
   }
 
   /** Starts this slot's payload attestations. Without a block there is nothing to attest to. */
@@ -372,6 +397,7 @@ export class DutyService {
     this.#heads.prune(before('sync-message'))
     this.#view.prune(now - slotsPerEpoch)
     this.#table.prune((this.#time.getEpoch(now) - 1) as Epoch)
+    this.#preferences.prune(now)
     this.#tracker.prune(now)
     for (const [id, slot] of this.#started) if (slot < now - 2 * slotsPerEpoch) this.#started.delete(id)
   }
@@ -381,6 +407,7 @@ export class DutyService {
     const ports = {
       beacon,
       signer,
+      log,
       view: this.#view,
       consensus: this.#consensus,
       time: this.#time,
@@ -391,7 +418,7 @@ export class DutyService {
     }
     const instrument = <D extends Duty, V>(type: DutyType, stages: DutyStages<D, V>): Perform<D> => {
       const timed = withTiming(type, stages, this.#ports)
-      return (duty, signal) => performDuty(duty, timed, signal)
+      return (duty, signal) => performDuty(ports, duty, timed, signal)
     }
     const pipelines: { readonly [T in DutyType]: Perform<Extract<Duty, { readonly type: T }>> } = {
       attestation: instrument('attestation', createAttestationStages(ports)),
@@ -399,12 +426,12 @@ export class DutyService {
       aggregate: instrument('aggregate', createAggregateStages(ports)),
       proposal: instrument(
         'proposal',
-        createProposalStages({ ...ports, log, metrics, onSigned: (duty) => this.#startOnce(duty, this.#end.signal) }),
+        createProposalStages({ ...ports, metrics, onSigned: (duty) => this.#startOnce(duty, this.#end.signal) }),
       ),
       payload: instrument('payload', createPayloadStages(ports)),
-      preferences: instrument('preferences', createPreferencesStages({ ...ports, log: this.#ports.log })),
+      preferences: instrument('preferences', createPreferencesStages({ ...ports, published: this.#preferences })),
       'payload-attestation': instrument('payload-attestation', createPayloadAttestationStages(ports)),
-      randao: instrument('randao', createRandaoStages({ ...ports, log: this.#ports.log })),
+      randao: instrument('randao', createRandaoStages(ports)),
       'sync-message': instrument('sync-message', createSyncMessageStages(ports)),
       'sync-selection': instrument('sync-selection', createSyncSelectionStages(ports)),
       'sync-contribution': instrument('sync-contribution', createSyncContributionStages(ports)),

@@ -1,8 +1,14 @@
 import { getErrorMessage } from '../../client/errors.ts'
-import type { Slot } from '../../client/ids.ts'
-import { BeaconError, type BeaconNode, type SyncPeriod } from '../../ethereum/core/ports/beacon.ts'
+import type { BlsSignature, Slot } from '../../client/ids.ts'
+import {
+  BeaconError,
+  type BeaconNode,
+  isAlreadyKnown,
+  type ProposerPreferences,
+  type SyncPeriod,
+} from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { AttestationDuty, DutyPool } from './types.ts'
+import type { AttestationDuty, DutyPool, PreferencesDuty } from './types.ts'
 
 type Ports = { readonly beacon: BeaconNode; readonly log: Log }
 
@@ -64,5 +70,36 @@ export async function subscribeToSyncSubnets(
   } catch (failure) {
     if (!signal.aborted)
       log.warn('cannot subscribe to the sync committee subnets', { reason: getErrorMessage(failure) })
+  }
+}
+
+/** Keeps the signed preferences of upcoming proposals. Without them a beacon node may build a block that pays others. */
+export class PublishedPreferences {
+  readonly #ports: Ports
+  readonly #bySlot = new Map<Slot, { readonly preferences: ProposerPreferences; readonly signature: BlsSignature }>()
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  add(preferences: ProposerPreferences, signature: BlsSignature): void {
+    this.#bySlot.set(preferences.slot, { preferences, signature })
+  }
+
+  /** Sends a duty's preferences again, unless they are not published yet or are of another branch. Never rejects. */
+  async resend({ slot, dependentRoot }: PreferencesDuty, signal: AbortSignal): Promise<void> {
+    const signed = this.#bySlot.get(slot)
+    if (signed?.preferences.dependentRoot !== dependentRoot) return
+    try {
+      await this.#ports.beacon.publishPreferences(signed.preferences, signed.signature, signal)
+    } catch (failure) {
+      if (signal.aborted || isAlreadyKnown(failure)) return
+      this.#ports.log.warn('cannot resend the proposer preferences', { slot, reason: getErrorMessage(failure) })
+    }
+  }
+
+  /** Forgets the preferences of earlier slots. */
+  prune(before: Slot): void {
+    for (const slot of this.#bySlot.keys()) if (slot < before) this.#bySlot.delete(slot)
   }
 }

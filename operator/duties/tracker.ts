@@ -3,12 +3,13 @@ import type { PoolId, Root, Slot } from '../../client/ids.ts'
 import type { ReasonCode } from '../../client/operator/missed-duties.ts'
 import { MISSED_DUTY_REASONS } from '../../client/operator/missed-duties.ts'
 import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { BeaconHeaderInfo, BeaconNode, IncludedCommittee } from '../../ethereum/core/ports/beacon.ts'
+import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
+import { type BranchBlock, type Inclusion, InclusionReader, isVisible, type VisibleDuty } from './inclusion.ts'
 import type { DutyMetrics } from './metrics.ts'
 import { DutyError } from './reasons.ts'
-import type { AttestationDuty, Duty, DutyType, PayloadDuty, ProposalDuty, SyncMessageDuty } from './types.ts'
+import type { Duty, DutyType } from './types.ts'
 import { getDutyId, toWitnessedDuty } from './types.ts'
 
 /** The outcome of a duty, for the status page. `round` is the QBFT round that decided it. */
@@ -21,40 +22,33 @@ export type DutyRecord = {
   readonly reason?: ReasonCode
   readonly detail?: string
   /**
-   * Whether the canonical chain includes the duty. Undefined while that may change, and for duties that cannot be
-   * observed on chain.
+   * Whether the chain of the current head includes the duty, so a reorg can change it. Undefined while no block decides
+   * that, and for duties that cannot be observed on chain.
    */
   readonly included?: boolean
 }
 
 /** Duties that are kept for the status page. */
 const MAX_RECORDS = 512
-/** Blocks that are remembered as scanned, so that they are not requested again. */
-const MAX_SCANNED_BLOCKS = 128
+/**
+ * A block's verdict on a duty is counted once the head is this many epochs ahead, because counters and pay cannot be
+ * taken back when the block is orphaned. Waiting for finality would silence the alerts whenever finality stalls.
+ */
+const CONFIRMATION_EPOCHS = 1
+/** Epochs for which a verdict is awaited. An attestation can be included until the end of the next one (EIP-7045). */
+const TIMEOUT_EPOCHS = 2
 
-/** The duties whose inclusion can be observed on chain. */
-type VisibleDuty = AttestationDuty | ProposalDuty | PayloadDuty | SyncMessageDuty
+/** What the block of `slot` has decided about a duty. */
+type Verdict = { readonly inclusion: Exclude<Inclusion, 'open'>; readonly slot: Slot }
 
-const VISIBLE: ReadonlySet<DutyType> = new Set<VisibleDuty['type']>([
-  'attestation',
-  'proposal',
-  'payload',
-  'sync-message',
-])
-const isVisible = (duty: Duty): duty is VisibleDuty => VISIBLE.has(duty.type)
 type PendingInclusion = {
   readonly duty: VisibleDuty
-  readonly until: Slot
+  /** The blocks that were read for this duty, on any branch. */
+  readonly blocks: Map<Root, Inclusion>
+  /** The verdict on the branch of the latest head. */
+  verdict?: Verdict | undefined
   /** Set if the duty has failed on this node, but only counts as missed if the chain lacks it too: see `missed`. */
-  readonly failure?: unknown
-}
-type Block = {
-  readonly header: BeaconHeaderInfo
-  readonly attesters: readonly IncludedCommittee[]
-  /** The positions of the sync committee that signed. */
-  readonly syncPositions: readonly number[]
-  /** Whether it builds on the separate payload of its parent. */
-  readonly hasParentPayload: boolean
+  failure?: unknown
 }
 
 type TrackerPorts = {
@@ -69,10 +63,11 @@ export class DutyTracker {
   readonly #ports: TrackerPorts
   readonly #records = new BoundedMap<string, DutyRecord>(MAX_RECORDS)
   readonly #awaited = new Map<string, PendingInclusion>()
-  readonly #blocks = new BoundedMap<Root, BeaconHeaderInfo>(MAX_SCANNED_BLOCKS)
+  readonly #reader: InclusionReader
 
   constructor(ports: TrackerPorts) {
     this.#ports = ports
+    this.#reader = new InclusionReader(ports.beacon)
   }
 
   /** Returns the latest duties, oldest first. */
@@ -83,7 +78,7 @@ export class DutyTracker {
   due(duty: Duty): void {
     this.#record(duty, { state: 'running' })
     this.#ports.metrics.due(duty.type)
-    if (isVisible(duty)) this.#awaited.set(getDutyId(duty), { duty, until: this.#getLastInclusionSlot(duty) })
+    if (isVisible(duty)) this.#awaited.set(getDutyId(duty), { duty, blocks: new Map() })
   }
 
   completed(duty: Duty, round: number): void {
@@ -99,13 +94,16 @@ export class DutyTracker {
    */
   missed(duty: Duty, failure: unknown): void {
     const id = getDutyId(duty)
+    const pending = this.#awaited.get(id)
     const isRefused = failure instanceof DutyError && failure.code === 'BROADCAST_REFUSED'
     if (duty.type !== 'sync-message' && !((duty.type === 'attestation' || duty.type === 'payload') && isRefused)) {
       this.#markMissed(duty, failure)
     } else if (this.#records.get(id)?.included) {
       this.completed(duty, 0)
+    } else if (pending === undefined) {
+      this.#markMissed(duty, failure)
     } else {
-      this.#awaited.set(id, { duty, until: this.#getLastInclusionSlot(duty), failure })
+      pending.failure = failure
       this.#ports.log.debug('duty not done here, another member may have published it', {
         duty: id,
         reason: getErrorMessage(failure),
@@ -126,134 +124,108 @@ export class DutyTracker {
     })
   }
 
-  /** Scans a new head, and its ancestors that were not scanned yet, for pending duties. Never rejects. */
+  /** Judges all pending duties by the branch of a new head. Never rejects. */
   async onHead(head: Root, signal: AbortSignal): Promise<void> {
+    if (this.#awaited.size === 0) return
+    const from = Math.min(...[...this.#awaited.values()].map(({ duty }) => duty.slot))
     try {
-      await this.#scanBlocks(head, signal)
+      await this.#judgeBranch(await this.#reader.readBranch(head, from, signal), signal)
     } catch (failure) {
       if (!signal.aborted)
         this.#ports.log.warn('cannot check the inclusion of our duties', { head, reason: getErrorMessage(failure) })
     }
   }
 
-  /** Gives up on duties that no block can include any more. */
+  /** Gives up on duties that no block can include any more, and on verdicts that no head has confirmed. */
   prune(now: Slot): void {
-    for (const awaited of this.#awaited.values()) if (awaited.until < now) this.#markNotIncluded(awaited)
-  }
-
-  /**
-   * Returns the slot after which a duty counts as not included. Attestations take longest: they can be included until
-   * the end of the next epoch (EIP-7045).
-   */
-  #getLastInclusionSlot({ slot }: Duty): Slot {
-    return (slot + 2 * this.#ports.beacon.spec.slotsPerEpoch) as Slot
-  }
-
-  async #scanBlocks(head: Root, signal: AbortSignal): Promise<void> {
-    let root = head
-    let next: Slot | undefined
-    for (let depth = 0; depth < this.#ports.beacon.spec.slotsPerEpoch; depth++) {
-      if (this.#awaited.size === 0) return
-      const scanned = this.#blocks.get(root)
-      const header = scanned ?? (await this.#ports.beacon.getHeader(root, signal))
-      if (header === undefined) return
-      if (next !== undefined) this.#dropUnincludable({ from: header.slot, next })
-      // Stop at a block that was scanned before, or that is older than all pending duties and so cannot include any.
-      if (scanned !== undefined || [...this.#awaited.values()].every(({ duty }) => duty.slot > header.slot)) return
-      next = header.slot
-      const attesters = await this.#ports.beacon.getIncludedAttesters(root, signal)
-      const syncPositions = await this.#fetchSyncPositions(root, signal)
-      this.#blocks.set(root, header)
-      const hasParentPayload = this.#isAwaited('payload') && (await this.#ports.beacon.hasParentPayload(root, signal))
-      const block = { header, attesters, syncPositions, hasParentPayload }
-      for (const awaited of [...this.#awaited.values()]) {
-        if (isIncludedIn(awaited.duty, block)) this.#markIncluded(awaited, header.slot)
-        else if (isLastChance(awaited.duty, header)) this.#markNotIncluded(awaited)
+    const timeoutSlots = TIMEOUT_EPOCHS * this.#ports.beacon.spec.slotsPerEpoch
+    for (const [id, pending] of this.#awaited) {
+      const { duty, verdict } = pending
+      if (now <= (verdict ?? duty).slot + timeoutSlots) continue
+      if (verdict?.inclusion === 'included') {
+        // The beacon node has stopped since, so the block may or may not have been orphaned. It counts as neither.
+        this.#setVerdict(pending, undefined)
+        this.#awaited.delete(id)
+      } else {
+        this.#settle(pending, verdict ?? { inclusion: 'excluded', slot: now })
       }
-      root = header.parentRoot
     }
   }
 
-  /**
-   * Forgets sync messages that no block could carry, because the slot after theirs is empty. `from` and `next` are the
-   * slots of a block and of its child, so all slots between them are empty.
-   */
-  #dropUnincludable({ from, next }: { readonly from: Slot; readonly next: Slot }): void {
-    for (const [id, { duty, failure }] of this.#awaited) {
-      if (duty.type !== 'sync-message' || duty.slot < from || duty.slot + 1 >= next) continue
-      this.#awaited.delete(id)
-      if (failure !== undefined) this.#markMissed(duty, failure)
+  /** Gives each duty the verdict of the first block that decides it. Throws if a block could not be read. */
+  async #judgeBranch(branch: readonly BranchBlock[], signal: AbortSignal): Promise<void> {
+    const head = branch.at(-1)
+    const [oldest] = branch
+    if (head === undefined || oldest === undefined) return
+    const confirmedSlot = head.slot - CONFIRMATION_EPOCHS * this.#ports.beacon.spec.slotsPerEpoch
+    const undecided = new Set(this.#awaited.values())
+    let failure: unknown
+    // Blocks are the outer loop, because the beacon client caches only the last few bodies.
+    for (const block of branch) {
+      try {
+        for (const pending of undecided) {
+          if (block.slot < pending.duty.slot) continue
+          const inclusion =
+            pending.blocks.get(block.root) ?? (await this.#reader.readInclusion(pending.duty, block, signal))
+          pending.blocks.set(block.root, inclusion)
+          if (inclusion === 'open') continue
+          undecided.delete(pending)
+          if (block.slot <= confirmedSlot) this.#settle(pending, { inclusion, slot: block.slot })
+          else this.#setVerdict(pending, { inclusion, slot: block.slot })
+        }
+      } catch (error) {
+        // One unreadable block must not hide what the later ones include.
+        signal.throwIfAborted()
+        failure = error
+      }
     }
+    // An earlier verdict on these duties came from an orphaned block, unless the branch does not reach back to it.
+    for (const pending of undecided) {
+      if (pending.verdict !== undefined && pending.verdict.slot >= oldest.slot) this.#setVerdict(pending, undefined)
+    }
+    if (failure !== undefined) throw failure
   }
 
-  async #fetchSyncPositions(root: Root, signal: AbortSignal): Promise<readonly number[]> {
-    return this.#isAwaited('sync-message') ? this.#ports.beacon.getIncludedSyncPositions(root, signal) : []
+  /** Shows a verdict in the duty's record, without counting it. */
+  #setVerdict(pending: PendingInclusion, verdict: Verdict | undefined): void {
+    const id = getDutyId(pending.duty)
+    // Two heads can be judged at the same time, and the other may have settled the duty.
+    if (!this.#awaited.has(id)) return
+    pending.verdict = verdict
+    if (verdict?.inclusion === 'included' && pending.failure !== undefined) {
+      pending.failure = undefined
+      this.completed(pending.duty, 0)
+    }
+    const known = this.#records.get(id)
+    if (known === undefined) return
+    const { included: _, ...record } = known
+    const isDecided = verdict !== undefined && verdict.inclusion !== 'void'
+    this.#records.set(id, isDecided ? { ...record, included: verdict.inclusion === 'included' } : record)
   }
 
-  #isAwaited(type: DutyType): boolean {
-    return [...this.#awaited.values()].some(({ duty }) => duty.type === type)
-  }
-
-  #markNotIncluded({ duty, failure }: PendingInclusion): void {
+  /** Reports a verdict to the metrics, the log and the witness, and stops tracking the duty. */
+  #settle(pending: PendingInclusion, verdict: Verdict): void {
+    const { log, metrics, witness } = this.#ports
+    const { duty } = pending
     const id = getDutyId(duty)
-    this.#awaited.delete(id)
-    if (failure !== undefined) this.#markMissed(duty, failure)
-    this.#amend(id, { included: false })
-    this.#ports.metrics.notIncluded(duty.type)
-    // A duty that this node has not published keeps its own reason.
-    const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
-    this.#ports.log.warn('duty not on chain', { duty: id, reason, help: MISSED_DUTY_REASONS[reason].long })
-  }
-
-  #markIncluded({ duty, failure }: PendingInclusion, slot: Slot): void {
-    const id = getDutyId(duty)
-    this.#awaited.delete(id)
-    this.#amend(id, { included: true })
-    if (failure !== undefined) this.completed(duty, 0)
-    this.#ports.metrics.included(duty.type, slot - duty.slot)
-    const witnessedDuty = toWitnessedDuty(duty)
-    if (witnessedDuty !== undefined) this.#ports.witness.onIncluded(witnessedDuty)
+    this.#setVerdict(pending, verdict)
+    if (!this.#awaited.delete(id)) return
+    if (pending.failure !== undefined) this.#markMissed(duty, pending.failure)
+    if (verdict.inclusion === 'included') {
+      metrics.included(duty.type, verdict.slot - duty.slot)
+      const witnessedDuty = toWitnessedDuty(duty)
+      if (witnessedDuty !== undefined) witness.onIncluded(witnessedDuty)
+    } else if (verdict.inclusion === 'excluded') {
+      metrics.notIncluded(duty.type)
+      // A duty that this node has not published keeps its own reason.
+      const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
+      log.warn('duty not on chain', { duty: id, reason, help: MISSED_DUTY_REASONS[reason].long })
+    }
   }
 
   #record(duty: Duty, change: Pick<DutyRecord, 'state'> & Partial<DutyRecord>): void {
     const { type, slot, pool } = duty
     const id = getDutyId(duty)
     this.#records.set(id, { type, poolId: pool.poolId, slot, ...this.#records.get(id), ...change })
-  }
-
-  #amend(id: string, change: Partial<DutyRecord>): void {
-    const record = this.#records.get(id)
-    if (record !== undefined) this.#records.set(id, { ...record, ...change })
-  }
-}
-
-/** Returns whether no block after this one can have the duty. */
-function isLastChance(duty: VisibleDuty, { slot, parentRoot }: BeaconHeaderInfo): boolean {
-  if (duty.type === 'payload') return duty.block.blockRoot === parentRoot
-  return duty.type === 'sync-message' && duty.slot + 1 === slot
-}
-
-/**
- * Returns whether a block includes the duty: as this validator's block, by its bit in an attestation, or by its
- * positions in the sync aggregate. Only the next slot's block can carry a sync message, and only the next block can
- * build on a separate payload.
- */
-function isIncludedIn(duty: VisibleDuty, { header, attesters, syncPositions, hasParentPayload }: Block): boolean {
-  switch (duty.type) {
-    case 'payload':
-      return hasParentPayload && duty.block.blockRoot === header.parentRoot
-    case 'proposal':
-      return header.slot === duty.slot && header.proposerIndex === duty.pool.validatorIndex
-    case 'sync-message':
-      return header.slot === duty.slot + 1 && duty.member.positions.some((position) => syncPositions.includes(position))
-    case 'attestation': {
-      const { committeeIndex, validatorCommitteeIndex } = duty.attester
-      return attesters.some(
-        (attester) =>
-          attester.slot === duty.slot &&
-          attester.committeeIndex === committeeIndex &&
-          attester.positions.includes(validatorCommitteeIndex),
-      )
-    }
   }
 }

@@ -183,6 +183,7 @@ export const DECODERS: readonly Decoder[] = [
     name: 'the block that a member offers',
     samples: [
       encodeOffer({ kind: 'pass', round: 1 }),
+      encodeOffer({ kind: 'present' }),
       ...[true, false].map((blinded) =>
         encodeOffer({ kind: 'block', round: 2, value: 7n, fork: 'gloas', blinded, ssz: randomBytes(300) }),
       ),

@@ -7,10 +7,10 @@ import { runSeed } from './run.ts'
 /** What a member has registered, and the newest protocol of the release that it runs. */
 type Member = { readonly registered: string; readonly newest: number }
 
-const OLD: Member = { registered: '/ip4/203.0.113.7/tcp/9000#proof', newest: 1 }
-const NEW: Member = { registered: `${OLD.registered}#1,2@9`, newest: 2 }
-/** Speaks protocol 2 from the second epoch of the simulation on. */
-const LATE: Member = { registered: `${OLD.registered}#1,2@11`, newest: 2 }
+const OLD: Member = { registered: '/ip4/203.0.113.7/tcp/9000#proof', newest: 2 }
+const NEW: Member = { registered: `${OLD.registered}#2,3@9`, newest: 3 }
+/** Speaks protocol 3 from the second epoch of the simulation on. */
+const LATE: Member = { registered: `${OLD.registered}#2,3@11`, newest: 3 }
 
 /** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
 async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
@@ -41,14 +41,14 @@ describe('a cluster whose members run two releases', () => {
     const members = [OLD, NEW, OLD, NEW]
     const { violations, spoken } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(spoken, ['epoch 10: 1', 'epoch 11: 1'])
+    assert.deepEqual(spoken, ['epoch 10: 2', 'epoch 11: 2'])
   })
 
   it('switches to the newer protocol in the first epoch that all have announced, and misses no duty', async () => {
     const members = [LATE, NEW, NEW, NEW]
     const { violations, spoken } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(spoken, ['epoch 10: 1', 'epoch 11: 2'])
+    assert.deepEqual(spoken, ['epoch 10: 2', 'epoch 11: 3'])
   })
 
   it('would miss its duties if each member used its own newest protocol', async () => {

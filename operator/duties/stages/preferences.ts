@@ -2,6 +2,7 @@ import { getErrorMessage } from '../../../client/errors.ts'
 import type { BeaconNode, ProposerPreferences } from '../../../ethereum/core/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
+import type { PublishedPreferences } from '../subscriptions.ts'
 import type { PreferencesDuty } from '../types.ts'
 import type { StagePorts } from './ports.ts'
 import { publishWithRetry, signMessage } from './ports.ts'
@@ -12,7 +13,7 @@ import { type RetryPorts, retryAhead } from './retry.ts'
  * members derive them from the chain, so they need no consensus. The gas limit is that of the dependent block.
  */
 export function createPreferencesStages(
-  ports: StagePorts & RetryPorts,
+  ports: StagePorts & RetryPorts & { readonly published: PublishedPreferences },
 ): DutyStages<PreferencesDuty, ProposerPreferences> {
   const { beacon, partials, time } = ports
   return {
@@ -24,17 +25,14 @@ export function createPreferencesStages(
       return { dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }
     },
     agree: async (_, fetch) => ({ value: await fetch(), round: 0 }),
-    sign: (duty, preferences, signal) =>
-      retryAhead(ports, duty, () => signMessage(ports, duty, { type: 'preferences', preferences }), signal),
+    sign: (duty, preferences) => signMessage(ports, duty, { type: 'preferences', preferences }),
     share: (duty, signed, signal) => partials.share(duty, signed, signal),
     aggregate: (duty, signal) => partials.aggregate(duty, signal),
-    broadcast: (duty, preferences, signature, signal) =>
-      retryAhead(
-        ports,
-        duty,
-        () => publishWithRetry(() => beacon.publishPreferences(preferences, signature, signal), time, signal),
-        signal,
-      ),
+    async broadcast(duty, preferences, signature, signal) {
+      const publish = (): Promise<void> => beacon.publishPreferences(preferences, signature, signal)
+      await retryAhead(ports, duty, () => publishWithRetry(publish, time, signal), signal)
+      ports.published.add(preferences, signature)
+    },
   }
 }
 

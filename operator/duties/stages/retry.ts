@@ -1,16 +1,16 @@
-import { getErrorMessage } from '../../../client/errors.ts'
+import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { DutyError } from '../reasons.ts'
+import { raceAbort } from '../../../ethereum/core/time.ts'
+import { createSignerTimeoutError, DutyError } from '../reasons.ts'
 import { type SlotClock, sleepOrThrow } from '../time.ts'
-import { type Duty, getDutyId } from '../types.ts'
+import { type Duty, getDutyId, type Signed } from '../types.ts'
 
 export type RetryPorts = { readonly time: SlotClock; readonly log: Log }
 
 /**
  * Runs a step of a duty that is prepared ahead of its slot, and retries it twice per slot until that slot begins. Logs
- * the first failure. Such early failures often pass: the beacon node may not have the dependent block yet, or the
- * signer may refuse the next epoch until it sees more finality, as it does while the pool is being handed to a new
- * cluster. Rejects with the last `DutyError` when the slot has begun or the signal aborts.
+ * the first failure. Such early failures often pass: the beacon node may not have the dependent block yet. Rejects
+ * with the last `DutyError` when the slot has begun or the signal aborts.
  */
 export async function retryAhead<T>(
   { time, log }: RetryPorts,
@@ -29,6 +29,56 @@ export async function retryAhead<T>(
           reason: getErrorMessage(failure),
         })
       await sleepOrThrow(time.clock, time.slotMs / 2, signal, () => failure)
+    }
+  }
+}
+
+/**
+ * Codes of refusals that waiting cannot change. All others may pass, for example when the signer sees the finality, the
+ * takeover or the deposit that the operator has seen, or when its disk has space again.
+ */
+const FINAL_REFUSALS: ReadonlySet<string> = new Set([
+  'SOURCE_AFTER_TARGET',
+  'DOUBLE_VOTE',
+  'SURROUNDING_VOTE',
+  'SURROUNDED_VOTE',
+  'SOURCE_TOO_OLD',
+  'TARGET_TOO_OLD',
+  'DOUBLE_BLOCK',
+  'SLOT_TOO_OLD',
+  'PAYS_OTHERS',
+  'PROTECTION_LOST',
+  'BAD_VALUE',
+  'FENCED',
+])
+/** The delay between attempts to sign, as a fraction of a slot. It starts short enough for a block, and doubles. */
+const SIGN_RETRY_DELAY = { first: 1 / 48, max: 1 / 2 }
+
+const isFinalRefusal = ({ cause }: DutyError): boolean =>
+  cause instanceof OpenPoolsError && FINAL_REFUSALS.has(cause.code)
+
+/**
+ * Asks the signer until it signs, refuses for good, or the signal aborts at the duty's deadline. That is safe, because
+ * the message stays the same and the signer checks each attempt. Logs the first refusal, and rejects with the last.
+ */
+export async function signWithRetry(
+  { time, log }: RetryPorts,
+  duty: Duty,
+  sign: () => Promise<Signed>,
+  signal: AbortSignal,
+): Promise<Signed> {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await raceAbort(sign(), signal, createSignerTimeoutError)
+    } catch (failure) {
+      if (!(failure instanceof DutyError) || isFinalRefusal(failure) || signal.aborted) throw failure
+      if (retries === 0)
+        log.warn('signer refused, trying again until the deadline', {
+          duty: getDutyId(duty),
+          reason: getErrorMessage(failure),
+        })
+      const delay = Math.min(SIGN_RETRY_DELAY.first * 2 ** retries, SIGN_RETRY_DELAY.max)
+      await sleepOrThrow(time.clock, delay * time.slotMs, signal, () => failure)
     }
   }
 }

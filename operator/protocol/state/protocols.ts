@@ -1,10 +1,15 @@
 import type { Epoch } from '../../../client/ids.ts'
 
 /**
- * The newest version of the peer protocol that this release supports. It supports all earlier ones too. Each producer
- * announces its newest version on chain, as a suffix of the peer address that it registers.
+ * The oldest version of the peer protocol that this release supports. Members of version 1 did not announce their
+ * presence in a proposal, so they would choose other blocks than the rest.
  */
-export const NEWEST_PROTOCOL = 1
+const OLDEST_PROTOCOL = 2
+/**
+ * The newest version that this release supports. Each producer announces its newest version on chain, as a suffix of
+ * the peer address that it registers.
+ */
+export const NEWEST_PROTOCOL = 2
 /** Epochs until an announced upgrade takes effect. By then the announcement is finalized, so all members see it. */
 export const NOTICE_EPOCHS = 8
 
@@ -15,16 +20,18 @@ const SUPPORT_PATTERN = /^([1-9]\d?),([1-9]\d?)@(\d{1,12})$/
 
 /**
  * Parses the version suffix of a registered peer address, which is its third `#`-separated part.
- * "address#proof#1,2@4711" means version 1 before epoch 4711, and version 2 from then on. No suffix means version 1.
+ * "address#proof#2,3@4711" means version 2 before epoch 4711, and version 3 from then on. No suffix means the oldest.
  */
 function parseProtocolSupport(registered: string): ProtocolSupport {
-  const [, before = '1', protocol = '1', from = '0'] = SUPPORT_PATTERN.exec(registered.split('#', 3)[2] ?? '') ?? []
+  const match = SUPPORT_PATTERN.exec(registered.split('#', 3)[2] ?? '')
+  if (match === null) return { before: OLDEST_PROTOCOL, protocol: OLDEST_PROTOCOL, from: 0 }
+  const [, before, protocol, from] = match
   return { before: Number(before), protocol: Number(protocol), from: Number(from) }
 }
 
 /**
  * Returns the protocol version that a cluster uses in an epoch: the newest that all members support. All members get
- * the same result, because they announce their versions on chain.
+ * the same result, because they announce their versions on chain. No member can force a version that is too old.
  * @param registered The members' registered peer addresses at the finalized block.
  * @param newest The newest version of this release.
  */
@@ -36,7 +43,7 @@ export function getClusterProtocol(
   const versions = registered
     .map(parseProtocolSupport)
     .map(({ before, protocol, from }) => (epoch < from ? before : protocol))
-  return Math.min(newest, ...versions)
+  return Math.max(OLDEST_PROTOCOL, Math.min(newest, ...versions))
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { listTurns } from '../../../operator/duties/block-offers.ts'
-import { DUE_MS, FIRST_SLOT, SIZE } from '../lines/cluster.ts'
+import { FIRST_SLOT, SIZE } from '../lines/cluster.ts'
 import { GOOD_LINKS } from '../lines/internet.ts'
 import { countLost, propose } from '../lines/proposing.ts'
 import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from './blocks.ts'
@@ -23,7 +23,7 @@ describe('one faulty member of 16', () => {
     for (const [name, strategy] of Object.entries(KNOWN_BLOCK_ATTACKS)) {
       const [own, ...others] = await proposeWith(strategy, 3)
       assert.deepEqual([countLost(others, 'gloas'), others.some(({ isByFaulty }) => isByFaulty)], [0, false], name)
-      if (own === undefined || own.ms >= DUE_MS.gloas.attestation || own.pays === 0) spoiled.push(name)
+      if (own === undefined || countLost([own], 'gloas') === 1 || own.pays === 0) spoiled.push(name)
     }
     // This shows that the attacks are carried out.
     assert.deepEqual(spoiled, Object.keys(KNOWN_BLOCK_ATTACKS).slice(1))

@@ -11,6 +11,7 @@ import { type Intercepted, NOTHING, REAL, type Space, type Strategy, toAll } fro
 
 /** Milliseconds into a slot of Gloas at which the timers of a proposal fire. */
 const TIMERS: Readonly<Record<string, number>> = {
+  'the presence timeout': 1_000,
   'the end of round 1': 2_000,
   'the timeout of round 1': 2_400,
   'the deadline of attestations': 3_000,
@@ -19,6 +20,7 @@ const TIMERS: Readonly<Record<string, number>> = {
 
 export const BLOCK_SPACE: Space = {
   forgeries: {
+    'proposal presence': ['a pass'],
     'proposal offer': ['a pass', 'another block', 'a later round'],
     'proposal partial': ['another root', 'a bad signature'],
     'randao partial': ['a bad signature'],
@@ -33,10 +35,20 @@ export const BLOCK_SPACE: Space = {
 }
 
 const NO_PARTIALS = { 'proposal partial': toAll(NOTHING), 'randao partial': toAll(NOTHING) }
+const ONLY_PRESENCE = { ...NO_PARTIALS, 'proposal offer': toAll(NOTHING) }
 
 /** The attacks that people have thought of. The search begins with them. */
 export const KNOWN_BLOCK_ATTACKS = {
-  'stay silent': { rules: { ...NO_PARTIALS, 'proposal offer': toAll(NOTHING) }, traits: {} },
+  'stay silent': { rules: { ...ONLY_PRESENCE, 'proposal presence': toAll(NOTHING) }, traits: {} },
+  'announce their presence, and offer nothing': { rules: ONLY_PRESENCE, traits: {} },
+  'appear to some members only after the presence timeout': {
+    rules: {
+      ...NO_PARTIALS,
+      'proposal presence': { split: 7, first: REAL, others: NOTHING },
+      'proposal offer': toAll({ content: 'real', timer: 'the presence timeout', offsetMs: 100 }),
+    },
+    traits: {},
+  },
   'outbid the others, and publish late': { rules: {}, traits: { bid: 'the highest', publication: 'late' } },
   'offer an invalid block': { rules: {}, traits: { bid: 'the highest', block: 'invalid' } },
   'offer a block to five honest members alone': {
@@ -68,14 +80,16 @@ export function interceptDutyFrame(bytes: Uint8Array): Intercepted {
       })
     }
     const offer = decodeOffer(body)
+    if (offer.kind === 'present') return encodeOfferFrame(instance, { kind: 'pass', round: 1 })
     if (name === 'a later round') return encodeOfferFrame(instance, { ...offer, round: offer.round + 1 })
     if (name === 'a pass' || offer.kind === 'pass')
       return encodeOfferFrame(instance, { kind: 'pass', round: offer.round })
     // The last byte of a simulated summary tells the blocks of one member apart.
     return encodeOfferFrame(instance, { ...offer, ssz: Uint8Array.from(offer.ssz).fill(1, -1) })
   }
+  const isPresence = kind === 'offer' && decodeOffer(body).kind === 'present'
   return {
-    kind: `${DUTY_TYPES.get(instance.duty)} ${kind}`,
+    kind: `${DUTY_TYPES.get(instance.duty)} ${isPresence ? 'presence' : kind}`,
     getTimerTime: (timer) => instance.height * SLOT_MS + (TIMERS[timer] ?? 0),
     forge,
   }

@@ -6,7 +6,7 @@ import { Scheduler } from '../scheduler.ts'
 import { attest } from './attesting.ts'
 import { DUE_MS } from './cluster.ts'
 import { HOME_LINKS } from './internet.ts'
-import { type ProposalScenario, propose } from './proposing.ts'
+import { getPublicationDeadline, type ProposalScenario, propose } from './proposing.ts'
 import { TcpStream, Uplink } from './tcp.ts'
 
 // All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines` has
@@ -47,17 +47,17 @@ describe('a cluster of 16 on home connections', () => {
     assert.ok(Math.max(...times) < DUE_MS.gloas.aggregate, `${times}`)
   })
 
-  it('publishes a block within 3 s, with or without bids, though the first two leaders are away', async () => {
+  it('gets a block to attesters within 3 s, with or without bids, though the first two leaders are away', async () => {
     for (const hasBids of [true, false]) {
       assert.ok(
-        (await measureLatest({ fork: 'gloas', hasBids, absent: 2 })) < DUE_MS.gloas.attestation,
+        (await measureLatest({ fork: 'gloas', hasBids, absent: 2 })) < getPublicationDeadline('gloas'),
         `bids: ${hasBids}`,
       )
     }
   })
 
-  it('publishes a block within 4 s before Gloas', async () => {
-    assert.ok((await measureLatest({ fork: 'fulu' })) < DUE_MS.fulu.attestation)
+  it('gets a block to attesters within 4 s before Gloas', async () => {
+    assert.ok((await measureLatest({ fork: 'fulu' })) < getPublicationDeadline('fulu'))
   })
 })
 

@@ -22,6 +22,10 @@ import {
 
 /** Milliseconds in which a beacon node builds a block. */
 export const BUILD_MS = { min: 300, max: 2_200 }
+/** Milliseconds that a published block is assumed to need until attesters have received and imported it. */
+export const PROPAGATION_MS = 500
+/** Nodes build past a late parent only if it has less than this part of the votes (REORG_HEAD_WEIGHT_THRESHOLD). */
+const WEAK_PARENT_VOTES = 0.2
 /** Milliseconds to hash a summary. */
 const READ_MS = 3
 /** Bytes of a summary. `test/unit/ethereum/beacon/blocks/blocks.test.ts` compares them with real ones. */
@@ -39,6 +43,7 @@ const POOL = { poolId: 1 as PoolId, members: MEMBERS }
 const PARENT_ARRIVALS = {
   'in time': () => [500, 2_000],
   'near the deadline of attestations': (dueMs: number) => [dueMs - 400, dueMs + 400],
+  'mostly after the deadline of attestations': (dueMs: number) => [dueMs - 150, dueMs + 650],
   'near the end of its slot': () => [SLOT_MS - 500, SLOT_MS + 500],
 } as const satisfies Readonly<Record<string, (dueMs: number) => readonly [number, number]>>
 
@@ -80,6 +85,8 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   // This stream is apart from that of the lines, so that all strategies meet the same beacon nodes.
   const random = cluster.random.fork()
   const [earliest, latest] = PARENT_ARRIVALS[parents](dueMs)
+  // The parent reaches attesters as it reaches the members, and those that have it in time vote for it.
+  const isParentWeak = (dueMs - earliest) / (latest - earliest) < WEAK_PARENT_VOTES
   const nodes = Array.from({ length: slots }, () =>
     MEMBERS.map(() => ({
       buildMs: random.int(BUILD_MS.min, BUILD_MS.max),
@@ -119,7 +126,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
 
   function build(self: number, slot: Slot): Promise<ProducedBlock> {
     const { buildMs = 0, worth = 0, parentMs = 0, skipsLateHead = false } = nodeAt(slot, self) ?? {}
-    const age = skipsLateHead && parentMs >= dueMs ? 2 : slot - headSlot(self)
+    const age = skipsLateHead && isParentWeak && parentMs >= dueMs ? 2 : slot - headSlot(self)
     let content: Content = { slot, by: self, pays: worth, isBought: hasBids, age }
     if (faulty.includes(self)) {
       const { bid, block } = strategy.traits
@@ -222,13 +229,21 @@ export async function proposeInClusters({
   return outcomes
 }
 
-/** Returns the number of blocks that came after attestations were due, or never. */
-export function countLost(outcomes: readonly ProposalOutcome[], fork: Scenario['fork']): number {
-  return outcomes.filter(({ ms }) => ms >= DUE_MS[fork].attestation).length
+/** Returns the milliseconds into a slot from which a block is published too late for attesters. */
+export const getPublicationDeadline = (fork: Scenario['fork'], propagationMs = PROPAGATION_MS): number =>
+  DUE_MS[fork].attestation - propagationMs
+
+/** Returns the number of blocks that reached attesters after their deadline, or never. */
+export function countLost(
+  outcomes: readonly ProposalOutcome[],
+  fork: Scenario['fork'],
+  propagationMs = PROPAGATION_MS,
+): number {
+  return outcomes.filter(({ ms }) => ms >= getPublicationDeadline(fork, propagationMs)).length
 }
 
 /** Returns the part of the best honest blocks' worth that the pool has got. A late block counts as lost. */
 export function computeRewardRatio(outcomes: readonly ProposalOutcome[], fork: Scenario['fork']): number {
-  const got = outcomes.reduce((sum, { ms, pays }) => sum + (ms < DUE_MS[fork].attestation ? pays : 0), 0)
+  const got = outcomes.reduce((sum, { ms, pays }) => sum + (ms < getPublicationDeadline(fork) ? pays : 0), 0)
   return got / outcomes.reduce((sum, { best }) => sum + best, 0)
 }

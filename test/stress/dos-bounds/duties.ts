@@ -167,7 +167,7 @@ export async function openDuties() {
 
 const instanceAt = (at: number, duty: number) => ({ poolId: 1 + (at % POOLS), height: SLOT, duty, protocol: 1 })
 
-type DutyKind = `attestation: ${QbftKind}` | 'offer' | 'partial' | 'heads'
+type DutyKind = `attestation: ${QbftKind}` | 'offer' | 'presence' | 'partial' | 'heads'
 
 /** What a member can send on the duty channel. */
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
@@ -197,6 +197,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
         ...block,
       })
     },
+    presence: (at) => encodeOfferFrame(instanceAt(at, DUTY_CODES.proposal), { kind: 'present' }),
     // A good point, but no signature over this root.
     partial: (at) => {
       const signature = partialBy(PEER, root(`${at}`))

@@ -25,7 +25,8 @@ import { getPeerSeed, oneCluster } from '../adapters/peers.ts'
 import { until } from '../adapters/wait.ts'
 
 const SIZE = 4
-export const MEMBERS = Array.from({ length: SIZE }, (_, at) => (at + 1) as ProducerId)
+const listMembers = (size: number): ProducerId[] => Array.from({ length: size }, (_, at) => (at + 1) as ProducerId)
+export const MEMBERS = listMembers(SIZE)
 /** Not the address that the chain's own blocks pay. */
 export const FEE_RECIPIENT = `0x${'5e'.repeat(20)}` as Address
 /** A fifth of the chain's ETH, so that the validator is often drawn. */
@@ -76,6 +77,8 @@ export async function sendDeposit(chain: RunningChain, data: phase0.DepositData)
 }
 
 type ProcessOverrides = {
+  /** The number of members. */
+  readonly size?: number
   /** Returns what stands between the members and the beacon node. */
   readonly between?: (url: string) => Promise<string>
   readonly logOf?: (member: ProducerId) => Log
@@ -91,13 +94,15 @@ type ProcessOverrides = {
 export async function startChainCluster(
   options: Parameters<typeof startChain>[0] = {},
   {
+    size = SIZE,
     between = async (url) => url,
     logOf = () => silentLog,
-    portsOf = (ports) => (ports.network.self === MEMBERS.at(-1) ? undefined : ports),
+    portsOf = (ports) => (ports.network.self === size ? undefined : ports),
   }: ProcessOverrides = {},
 ): Promise<ChainCluster> {
+  const members = listMembers(size)
   const crypto = await createRealCrypto()
-  const keys = crypto.poolKeys({ name: 'cluster', size: SIZE, threshold: computeThreshold(SIZE) })
+  const keys = crypto.poolKeys({ name: 'cluster', size, threshold: computeThreshold(size) })
   const end = new AbortController()
   const networks = new Map<ProducerId, P2pNetwork>()
   const chain = await startChain({ entryQueueEpochs: 0, ...options })
@@ -110,7 +115,7 @@ export async function startChainCluster(
   /** Connects all members. Each knows the others as registered producers, with their peer ids. */
   async function connect(): Promise<void> {
     const registered = await Promise.all(
-      MEMBERS.map(async (producer) => {
+      members.map(async (producer) => {
         const seed = getPeerSeed(producer)
         const network = await startNetwork({
           ownProducerIds: [producer],
@@ -140,7 +145,7 @@ export async function startChainCluster(
       { type: 'deposit', ...message, amount },
       getGenesisFork(node.spec.genesisForkVersion),
     )
-    const partials = MEMBERS.map((at) => ({
+    const partials = members.map((at) => ({
       index: at as number as MemberIndex,
       signature: keys.sign(at as number as MemberIndex, root),
     }))
@@ -148,7 +153,7 @@ export async function startChainCluster(
       pubkey: hexToBytes(keys.publicKey),
       withdrawalCredentials: hexToBytes(message.withdrawalCredentials),
       amount: ETHER * 10 ** 9,
-      signature: hexToBytes(crypto.scheme.combine(partials.slice(1), computeThreshold(SIZE))),
+      signature: hexToBytes(crypto.scheme.combine(partials.slice(1), computeThreshold(size))),
     }
     await sendDeposit(chain, data)
   }
@@ -162,14 +167,14 @@ export async function startChainCluster(
       poolId: 6 as PoolId,
       drawId: 0,
       protocol: NEWEST_PROTOCOL,
-      members: MEMBERS,
+      members,
       self: member,
-      quorum: computeThreshold(SIZE),
+      quorum: computeThreshold(size),
       validatorIndex,
       publicKey: keys.publicKey,
       publicShares: keys.publicShares,
       feeRecipient: FEE_RECIPIENT,
-      operators: MEMBERS.map((at) => crypto.operator(`operator ${at}`).address),
+      operators: members.map((at) => crypto.operator(`operator ${at}`).address),
     }
     const nothing = (): void => {}
     const disk = createDisk()
@@ -234,7 +239,7 @@ export async function startChainCluster(
     if (validatorIndex === undefined) throw new Error('the validator has no index')
     await connect()
     const place = { node, validatorIndex }
-    const services = MEMBERS.flatMap((self) => startMember(self, place))
+    const services = members.flatMap((self) => startMember(self, place))
     return { chain, ...place, services, signal: end.signal, stop }
   } catch (error) {
     await stop()

@@ -21,6 +21,7 @@ import {
 
 const START = 100 * 12_000
 /** Milliseconds into a slot of Gloas. */
+const PRESENCE_TIMEOUT = 1_000
 const END_OF_ROUND = 2_000
 const TIMEOUT = 2_400
 const [FIRST, SECOND, THIRD, LAST] = listTurns(proposalDuty(testPool().pool)) as [
@@ -86,6 +87,7 @@ async function setUp({ headAfterMs = 1_000, hasParent = true } = {}) {
     start: () => offers.choose(duty, build, new AbortController().signal).then(keep, keep),
     offer: (from: MemberIndex, offered = block({ mark: from }), round = 1) =>
       offers.receive(duty, from, { ...offered, kind: 'block', round, value: 5n }),
+    announce: (from: MemberIndex) => offers.receive(duty, from, { kind: 'present' }),
     pass: (from: MemberIndex, round = 1) => offers.receive(duty, from, { kind: 'pass', round }),
     /** Returns the chosen leader, or the code of the failure, so many milliseconds into the slot. */
     async outcomeAt(ms: number) {
@@ -98,7 +100,7 @@ async function setUp({ headAfterMs = 1_000, hasParent = true } = {}) {
       sent
         .filter(({ to }) => to === sent[0]?.to)
         .map(({ bytes }) => decodeOffer(decodeDutyFrame(bytes).body))
-        .map(({ kind, round }) => `${kind} ${round}`),
+        .map((offer) => (offer.kind === 'present' ? offer.kind : `${offer.kind} ${offer.round}`)),
   }
 }
 
@@ -112,9 +114,29 @@ describe('BlockOffers.choose', () => {
     assert.deepEqual([choice().turn, choice().claimedValue], [1, 5n])
   })
 
-  it('waits for a silent leader until the timeout, and not for one that passes', async () => {
+  it('skips all leaders that have sent nothing at the presence timeout', async () => {
+    const { start, offer, outcomeAt } = await setUp()
+    void start()
+    offer(THIRD)
+    assert.deepEqual([await outcomeAt(PRESENCE_TIMEOUT - 1), await outcomeAt(PRESENCE_TIMEOUT)], [undefined, THIRD])
+  })
+
+  it('gives leaders time to announce their presence if the proposal begins late', async () => {
+    const { start, announce, offer, outcomeAt } = await setUp()
+    await outcomeAt(1_200)
+    void start()
+    offer(SECOND)
+    await outcomeAt(1_500)
+    announce(FIRST)
+    await outcomeAt(TIMEOUT - 1)
+    offer(FIRST)
+    assert.equal(await outcomeAt(TIMEOUT - 1), FIRST)
+  })
+
+  it('waits for a leader that is present until the timeout, and not for one that passes', async () => {
     const silent = await setUp()
     void silent.start()
+    silent.announce(FIRST)
     silent.offer(THIRD)
     assert.deepEqual([await silent.outcomeAt(TIMEOUT - 1), await silent.outcomeAt(TIMEOUT)], [undefined, THIRD])
     assert.equal(silent.choice().turn, 3)
@@ -184,7 +206,7 @@ describe('BlockOffers.choose', () => {
     const own = { ...block(), fullSsz: new Uint8Array(1) }
     builds[0]?.resolve(own)
     await outcomeAt(0)
-    assert.deepEqual(sentOffers(), ['block 1'])
+    assert.deepEqual(sentOffers(), ['present', 'block 1'])
     assert.equal(await outcomeAt(TIMEOUT), LAST)
     assert.equal(choice().block, own)
   })
@@ -196,7 +218,7 @@ describe('BlockOffers.choose', () => {
     await outcomeAt(0)
     builds[0]?.resolve(block())
     await outcomeAt(12_000)
-    assert.deepEqual(sentOffers(), [])
+    assert.deepEqual(sentOffers(), ['present'])
   })
 
   it('prefers a block of round 1 to an earlier leader’s block of round 2', async () => {
@@ -218,7 +240,7 @@ describe('BlockOffers.choose', () => {
       [await outcomeAt(END_OF_ROUND + TIMEOUT - 1), await outcomeAt(END_OF_ROUND + TIMEOUT)],
       [undefined, SECOND],
     )
-    assert.deepEqual([sentOffers(), builds.length, choice().turn], [['pass 1', 'block 2'], 1, 6])
+    assert.deepEqual([sentOffers(), builds.length, choice().turn], [['present', 'pass 1', 'block 2'], 1, 6])
   })
 
   it('passes at once if its own block fails or has a wrong fee recipient, rebuilds in each round, and reports why', async () => {
@@ -226,20 +248,20 @@ describe('BlockOffers.choose', () => {
     void start()
     builds[0]?.reject(new DutyError('NO_BEACON_DATA'))
     await outcomeAt(END_OF_ROUND - 1)
-    assert.deepEqual([sentOffers(), builds.length], [['pass 1'], 1])
+    assert.deepEqual([sentOffers(), builds.length], [['present', 'pass 1'], 1])
     await outcomeAt(END_OF_ROUND)
     builds[1]?.resolve(block({ feeRecipient: `0x${'ba'.repeat(20)}` }))
     await outcomeAt(END_OF_ROUND)
-    assert.deepEqual(sentOffers(), ['pass 1', 'pass 2'])
+    assert.deepEqual(sentOffers(), ['present', 'pass 1', 'pass 2'])
     assert.equal(await outcomeAt(13_000), 'VALUE_REFUSED')
   })
 
-  it('sends one message for each round of the slot at most, however far the clock jumps', async () => {
+  it('sends its presence and one message for each round of the slot at most, however far the clock jumps', async () => {
     const { start, clock, outcomeAt, sentOffers } = await setUp()
     void start()
     await clock.jumpTo(START + 86_400_000)
     assert.equal(await outcomeAt(86_400_000), 'NO_BEACON_DATA')
-    assert.ok(sentOffers().length <= 6)
+    assert.ok(sentOffers().length <= 7)
   })
 })
 

@@ -4,191 +4,167 @@ import type { Root } from '../../../../client/ids.ts'
 import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
 import { DutyError } from '../../../../operator/duties/reasons.ts'
 import { DutyTracker } from '../../../../operator/duties/tracker.ts'
-import type { BlockWithPayload } from '../../../../operator/duties/types.ts'
-import { attestationDuty, recordingLog, recordingMetrics, root, slot, testPool } from './support.ts'
+import type { BlockWithPayload, Duty } from '../../../../operator/duties/types.ts'
+import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, slot, testPool } from './support.ts'
 
-describe('DutyTracker, for an attestation that the beacon node rejects', () => {
-  const duty = attestationDuty(testPool().pool, 100)
-  const refusal = new DutyError(
-    'BROADCAST_REFUSED',
-    'publish attestation: the beacon node answered 400: PriorAttestationKnown',
-  )
+const { pool } = testPool()
+const attestation = attestationDuty(pool, 100)
+const proposal = proposalDuty(pool, 100)
+const member = { validatorIndex: pool.validatorIndex, positions: [4, 9] }
+const syncMessage = { type: 'sync-message', pool, slot: slot(100), member } as const
+const payload = {
+  type: 'payload',
+  pool,
+  slot: slot(100),
+  block: { blockRoot: '99 100+' as Root } as BlockWithPayload,
+} as const
+const refusal = new DutyError('BROADCAST_REFUSED', 'known already')
 
-  /** A tracker on a chain whose only block includes the duty. */
-  function tracker() {
-    const { committeeIndex, validatorCommitteeIndex } = duty.attester
-    const beacon = {
-      spec: { slotsPerEpoch: 32 },
-      getHeader: async (id: string) =>
-        id === root('head') ? { slot: slot(101), parentRoot: root('parent') } : undefined,
-      getIncludedAttesters: async () => [
-        { slot: duty.slot, committeeIndex, positions: [validatorCommitteeIndex], root: root('data') },
-      ],
-    } as unknown as BeaconNode
-    const { metrics, events } = recordingMetrics()
-    const { log, lines } = recordingLog()
-    const made = new DutyTracker({ beacon, metrics, log, witness: { onIncluded: () => {} } })
-    made.due(duty)
-    return { tracker: made, events, lines, look: () => made.onHead(root('head'), new AbortController().signal) }
+/**
+ * Returns a tracker of one duty of slot 100. A block's root is the list of the slots of its branch, such as
+ * "99 100+ 102". A block with "+" includes the duty if it can, and one with "?" cannot be read.
+ */
+function track(duty: Duty) {
+  const reads: string[] = []
+  const hasDuty = (id: string): boolean => {
+    reads.push(id)
+    if (id.endsWith('?')) throw new Error('the state is pruned')
+    return id.endsWith('+')
+  }
+  const { committeeIndex, validatorCommitteeIndex } = attestation.attester
+  const beacon = {
+    spec: { slotsPerEpoch: 32 },
+    async getHeader(id: string) {
+      if (id === '') return undefined
+      const blocks = id.split(' ')
+      return {
+        root: id,
+        slot: Number.parseInt(blocks.at(-1) ?? '', 10),
+        parentRoot: blocks.slice(0, -1).join(' '),
+        proposerIndex: id.endsWith('+') ? pool.validatorIndex : 0,
+      }
+    },
+    getIncludedAttesters: async (id: string) =>
+      hasDuty(id) ? [{ slot: 100, committeeIndex, positions: [validatorCommitteeIndex] }] : [],
+    getIncludedSyncPositions: async (id: string) => (hasDuty(id) ? [1, 9] : [1]),
+    hasParentPayload: async (id: string) => hasDuty(id),
+  } as unknown as BeaconNode
+  const { metrics, events } = recordingMetrics()
+  const { log, lines } = recordingLog()
+  const tracker = new DutyTracker({
+    beacon,
+    metrics,
+    log,
+    witness: { onIncluded: () => events.push('counts for pay') },
+  })
+  tracker.due(duty)
+  events.length = 0
+  const follow = async (...heads: readonly string[]): Promise<void> => {
+    for (const head of heads) await tracker.onHead(head as Root, new AbortController().signal)
+  }
+  return { tracker, events, lines, reads, follow, isIncluded: () => tracker.records()[0]?.included }
+}
+
+describe('DutyTracker, in a reorg', () => {
+  const cases = [
+    { duty: proposal, having: '99 100+', lacking: '99 101', counted: ['included proposal 0', 'counts for pay'] },
+    { duty: attestation, having: '99 101+', lacking: '99 102', counted: ['included attestation 1', 'counts for pay'] },
+    { duty: syncMessage, having: '99 100 101+', lacking: '99 101', counted: ['included sync-message 1'] },
+    { duty: payload, having: '99 100+ 102+', lacking: '99 100+ 103', counted: ['included payload 2'] },
+    { duty: payload, having: '99 100+ 102+', lacking: '99 103+', counted: ['included payload 2'] },
+  ]
+  for (const { duty, having, lacking, counted } of cases) {
+    it(`warns that the ${duty.type} is not on chain if "${lacking}" replaces "${having}"`, async () => {
+      const { tracker, events, lines, follow, isIncluded } = track(duty)
+      await follow(having, `${having} 110 131`)
+      assert.equal(isIncluded(), true)
+      await follow(lacking)
+      assert.notEqual(isIncluded(), true)
+      await follow(`${lacking} 140`)
+      tracker.prune(slot(165))
+      assert.deepEqual([isIncluded(), events], [false, [`notIncluded ${duty.type}`]])
+      assert.equal(lines.at(-1)?.data.reason, 'NOT_INCLUDED')
+    })
+
+    it(`counts the ${duty.type} once if "${having}" wins against "${lacking}" in the end`, async () => {
+      const { tracker, events, follow, isIncluded } = track(duty)
+      await follow(having, lacking)
+      await Promise.all([follow(`${having} 140`), follow(`${having} 140 141`)])
+      tracker.prune(slot(300))
+      assert.deepEqual([isIncluded(), events], [true, counted])
+    })
   }
 
-  it('counts it as done if a block includes it, whoever published it', async () => {
-    for (const isRefusedFirst of [true, false]) {
-      const { tracker: made, events, look } = tracker()
-      if (isRefusedFirst) made.missed(duty, refusal)
-      await look()
-      if (!isRefusedFirst) made.missed(duty, refusal)
-      assert.deepEqual(
-        made.records().map(({ state, included, reason }) => ({ state, included, reason })),
-        [{ state: 'completed', included: true, reason: undefined }],
-      )
-      assert.deepEqual(
-        events.filter((line) => /missed|completed/.test(line)),
-        ['completed attestation'],
-      )
-    }
+  it('counts an attestation by the block that includes it again, however late', async () => {
+    const { tracker, events, follow } = track(attestation)
+    await follow('99 101+', '99 159+')
+    tracker.prune(slot(191))
+    await follow('99 159+ 191')
+    assert.deepEqual(events, ['included attestation 59', 'counts for pay'])
   })
 
-  it('counts it as missed, with that reason, if no block includes it', () => {
-    const { tracker: made, events, lines } = tracker()
-    made.missed(duty, refusal)
-    made.prune(slot(164))
-    assert.equal(made.records()[0]?.state, 'running')
-    made.prune(slot(165))
-    assert.deepEqual([made.records()[0]?.state, made.records()[0]?.reason], ['missed', 'BROADCAST_REFUSED'])
-    assert.deepEqual(events, ['due attestation', 'missed attestation BROADCAST_REFUSED', 'notIncluded attestation'])
-    assert.equal(lines.at(-1)?.data.reason, 'BROADCAST_REFUSED', 'the log does not say that it was published')
+  it('counts a block as neither included nor lost if no later head tells', async () => {
+    for (const laterHeads of [[], ['139 140']]) {
+      const { tracker, events, follow, isIncluded } = track(proposal)
+      await follow('99 100+', ...laterHeads)
+      tracker.prune(slot(165))
+      assert.deepEqual([isIncluded(), events], [undefined, []])
+    }
   })
 })
 
-it('DutyTracker reads no block that is older than all pending duties', async () => {
-  const read: number[] = []
-  const beacon = {
-    spec: { slotsPerEpoch: 32 },
-    getHeader: async (id: string) => ({ slot: Number(id), parentRoot: String(Number(id) - 1) }),
-    async getIncludedAttesters(id: string) {
-      read.push(Number(id))
-      return []
-    },
-  } as unknown as BeaconNode
-  const tracker = new DutyTracker({
-    beacon,
-    metrics: recordingMetrics().metrics,
-    log: recordingLog().log,
-    witness: { onIncluded: () => {} },
-  })
-  for (const at of [101, 100]) tracker.due(attestationDuty(testPool().pool, at))
-  await tracker.onHead('102' as Root, new AbortController().signal)
-  assert.deepEqual(read, [102, 101, 100])
+describe('DutyTracker, for a duty that the beacon node rejects', () => {
+  for (const duty of [attestation, payload, syncMessage]) {
+    it(`counts the ${duty.type} as done if a block includes it, whoever published it`, async () => {
+      for (const isRefusedFirst of [true, false]) {
+        const { tracker, events, follow, isIncluded } = track(duty)
+        if (isRefusedFirst) tracker.missed(duty, refusal)
+        await follow('99 100+ 101+')
+        if (!isRefusedFirst) tracker.missed(duty, refusal)
+        assert.deepEqual([isIncluded(), events], [true, [`completed ${duty.type}`]])
+      }
+    })
+
+    it(`counts the ${duty.type} as missed, with that reason, if no block includes it`, () => {
+      const { tracker, events, lines } = track(duty)
+      tracker.missed(duty, refusal)
+      tracker.prune(slot(164))
+      assert.equal(tracker.records()[0]?.state, 'running')
+      tracker.prune(slot(165))
+      assert.deepEqual(events, [`missed ${duty.type} BROADCAST_REFUSED`, `notIncluded ${duty.type}`])
+      assert.equal(lines.at(-1)?.data.reason, 'BROADCAST_REFUSED', 'the log does not say that it was published')
+    })
+  }
 })
 
 describe('DutyTracker, for a sync message', () => {
-  const { pool } = testPool()
-  const duty = {
-    type: 'sync-message',
-    pool,
-    slot: slot(100),
-    member: { validatorIndex: pool.validatorIndex, positions: [4, 9] },
-  } as const
-
-  /** A tracker on a chain with blocks at these slots. Those with `true` include the message. */
-  async function outcomeOn(blocks: Readonly<Record<number, boolean>>, failure?: DutyError) {
-    const slots = Object.keys(blocks).map(Number)
-    const rootAt = (at: number): Root => root(`block ${slots[at]}`)
-    const find = (id: string): number => slots.findIndex((_, at) => rootAt(at) === id)
-    const beacon = {
-      spec: { slotsPerEpoch: 32 },
-      getHeader: async (id: string) => {
-        const at = find(id)
-        return at < 0 ? undefined : { slot: slot(slots[at] ?? 0), parentRoot: rootAt(at - 1) }
-      },
-      getIncludedAttesters: async () => [],
-      getIncludedSyncPositions: async (id: string) => (blocks[slots[find(id)] ?? 0] ? [1, 9] : [1]),
-    } as unknown as BeaconNode
-    const { metrics, events } = recordingMetrics()
-    const tracker = new DutyTracker({
-      beacon,
-      metrics,
-      log: recordingLog().log,
-      witness: { onIncluded: () => assert.fail('not for pay') },
-    })
-    tracker.due(duty)
-    if (failure === undefined) tracker.completed(duty, 0)
-    else tracker.missed(duty, failure)
-    for (const at of slots.keys()) await tracker.onHead(rootAt(at), new AbortController().signal)
-    const [record] = tracker.records()
-    return { state: record?.state, included: record?.included, events: events.slice(1) }
-  }
-  const tooFew = new DutyError('TOO_FEW_PARTIALS')
-
-  it('counts it as included if, and only if, the next slot’s block has it', async () => {
-    assert.deepEqual(await outcomeOn({ 100: true, 101: true }), {
-      state: 'completed',
-      included: true,
-      events: ['completed sync-message', 'included sync-message 1'],
-    })
-    assert.deepEqual(await outcomeOn({ 100: true, 101: false, 102: true }), {
-      state: 'completed',
-      included: false,
-      events: ['completed sync-message', 'notIncluded sync-message'],
-    })
+  it('counts it as missed if it has failed here and the next slot’s block lacks it', async () => {
+    const { tracker, events, follow } = track(syncMessage)
+    tracker.missed(syncMessage, new DutyError('TOO_FEW_PARTIALS'))
+    await follow('99 100+ 101 102+ 140')
+    assert.deepEqual(events, ['missed sync-message TOO_FEW_PARTIALS', 'notIncluded sync-message'])
   })
 
-  it('does not count it as lost if the next slot is empty', async () => {
-    for (const blocks of [
-      { 100: true, 102: true },
-      { 99: true, 103: true },
-    ]) {
-      assert.deepEqual(await outcomeOn(blocks), {
-        state: 'completed',
-        included: undefined,
-        events: ['completed sync-message'],
-      })
+  it('does not count it if the next slot is empty, or its block is orphaned', async () => {
+    for (const heads of [['99 100+ 102+ 140'], ['99 103+ 140'], ['99 101+', '99 102+ 140']]) {
+      const { tracker, events, follow, isIncluded } = track(syncMessage)
+      await follow(...heads)
+      tracker.prune(slot(300))
+      assert.deepEqual([isIncluded(), events], [undefined, []])
     }
-  })
-
-  it('counts it as done if other members have published it, and as missed otherwise', async () => {
-    assert.deepEqual(await outcomeOn({ 101: true }, tooFew), {
-      state: 'completed',
-      included: true,
-      events: ['completed sync-message', 'included sync-message 1'],
-    })
-    assert.deepEqual(await outcomeOn({ 101: false }, tooFew), {
-      state: 'missed',
-      included: false,
-      events: ['missed sync-message TOO_FEW_PARTIALS', 'notIncluded sync-message'],
-    })
   })
 })
 
-describe('DutyTracker, for a separate payload', () => {
-  const { pool } = testPool()
-  const block = { blockRoot: root('block 100') } as BlockWithPayload
-  const duty = { type: 'payload', pool, slot: slot(100), block } as const
+describe('DutyTracker.onHead', () => {
+  it('reads each block once, and only from the duty to its inclusion', async () => {
+    const { reads, follow } = track(attestation)
+    await follow('99 100 101', '99 100 101 102+ 103', '99 100 101 102+ 103 104')
+    assert.deepEqual(reads, ['99 100 101', '99 100 101 102+'])
+  })
 
-  it('counts it as included if, and only if, the next block builds on it', async () => {
-    for (const isBuiltOn of [true, false]) {
-      const beacon = {
-        spec: { slotsPerEpoch: 32 },
-        getHeader: async (id: string) =>
-          id === root('head') ? { slot: slot(102), parentRoot: block.blockRoot } : undefined,
-        getIncludedAttesters: async () => [],
-        hasParentPayload: async () => isBuiltOn,
-      } as unknown as BeaconNode
-      const { metrics, events } = recordingMetrics()
-      const tracker = new DutyTracker({
-        beacon,
-        metrics,
-        log: recordingLog().log,
-        witness: { onIncluded: () => assert.fail('not for pay') },
-      })
-      tracker.due(duty)
-      tracker.missed(duty, new DutyError('BROADCAST_REFUSED', 'known already'))
-      await tracker.onHead(root('head'), new AbortController().signal)
-      const expected = isBuiltOn
-        ? ['completed payload', 'included payload 2']
-        : ['missed payload BROADCAST_REFUSED', 'notIncluded payload']
-      assert.deepEqual(events.slice(1), expected)
-    }
+  it('logs a block that it cannot read, and finds a duty in a later one', async () => {
+    const { lines, follow, isIncluded } = track(attestation)
+    await follow('99 101? 102+')
+    assert.deepEqual([isIncluded(), lines.at(-1)?.data.reason], [true, 'the state is pruned'])
   })
 })
