@@ -1,14 +1,23 @@
 import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '../test/simulation/adversary/blocks.ts'
 import { describeStrategy, search } from '../test/simulation/adversary/strategy.ts'
-import { SIZE } from '../test/simulation/lines/cluster.ts'
+import { SIZE, SLOT_MS } from '../test/simulation/lines/cluster.ts'
 import { HOME_LINKS } from '../test/simulation/lines/internet.ts'
-import { type Clusters, computeRewardRatio, countLost, proposeInClusters } from '../test/simulation/lines/proposing.ts'
-import type { BenchResult } from './support/figures.ts'
+import {
+  type Clusters,
+  computeRewardRatio,
+  countLost,
+  PROPAGATION_MS,
+  type ProposalOutcome,
+  proposeInClusters,
+} from '../test/simulation/lines/proposing.ts'
+import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** The search measures many strategies roughly. Its worst one is measured again, with another seed. */
 const SEARCH = { steps: 60, blocks: 32, seed: 1 }
 const CONFIRMATION = { blocks: 512, seed: 2 }
 const BLOCKS_PER_ROW = 128
+/** Milliseconds from publication until attesters have a block. Limits and rewards assume `PROPAGATION_MS`. */
+const PROPAGATION_TIMES = [0, 250, 500, 750]
 /** The largest part of the blocks that so many faulty members may cost. */
 const MAX_LOST = new Map([
   [1, 0.09],
@@ -21,15 +30,25 @@ function withFaulty(faultyCount: number): Clusters {
   return { fork: 'gloas', hasBids: true, links, faultyCount, blocks: BLOCKS_PER_ROW }
 }
 
+const formatPercent = (part: number): string => `${(100 * part).toFixed(1)} %`
+
+const describeFaulty = ({ faultyCount, links }: Clusters): string =>
+  `${faultyCount} faulty, ${links.down === 0 ? 'no outages' : 'with outages'}`
+
+function describeLosses(outcomes: readonly ProposalOutcome[], { fork }: Clusters): string {
+  const losses = PROPAGATION_TIMES.map((ms) => {
+    const lost = countLost(outcomes, fork, ms)
+    return `${ms} ms: ${lost} (${formatPercent(lost / outcomes.length)})`
+  })
+  return `late or lost of ${outcomes.length}, if attesters need ${losses.join(', ')}`
+}
+
 async function measure(what: string, setting: Clusters): Promise<{ readonly lostPart: number; readonly note: string }> {
   const outcomes = await proposeInClusters(setting)
-  const lost = countLost(outcomes, setting.fork)
-  const lostPart = lost / outcomes.length
-  const percent = (part: number): string => `${(100 * part).toFixed(1)} %`
-  const worth = percent(computeRewardRatio(outcomes, setting.fork))
+  const worth = formatPercent(computeRewardRatio(outcomes, setting.fork))
   return {
-    lostPart,
-    note: `${what}: ${lost} of ${outcomes.length} late or lost (${percent(lostPart)}); the pool gets ${worth} of the best bids`,
+    lostPart: countLost(outcomes, setting.fork) / outcomes.length,
+    note: `${describeFaulty(setting)}, ${what}: ${describeLosses(outcomes, setting)}; the pool gets ${worth} of the best bids`,
   }
 }
 
@@ -39,6 +58,21 @@ const toResult = (title: string, notes: readonly string[]): BenchResult => ({
   figures: [],
   notes,
 })
+
+/** Measures `runs` times 128 blocks. Each run has the next seed, from 1. */
+async function benchHonest(what: string, runs: number, change: Partial<Clusters> = {}): Promise<BenchResult> {
+  const setting = { ...withFaulty(0), ...change }
+  const outcomes: ProposalOutcome[] = []
+  for (let seed = 1; seed <= runs; seed++) outcomes.push(...(await proposeInClusters({ ...setting, seed })))
+  const times = outcomes.map(({ ms }) => Math.min(ms, SLOT_MS))
+  const bound = formatPercent(upperBound(countLost(outcomes, setting.fork), outcomes.length))
+  return {
+    name: 'blocks',
+    title: `An honest cluster of ${SIZE}: the slot's beginning → published`,
+    figures: [figure(what, times)],
+    notes: [describeLosses(outcomes, setting), `at ${PROPAGATION_MS} ms, below ${bound} with 95 % confidence`],
+  }
+}
 
 /** Throws if the worst attack that the search finds costs more than the limit. */
 async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchResult> {
@@ -65,8 +99,8 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
 async function benchKnownAttacks(): Promise<BenchResult> {
   const notes = []
   for (const [name, strategy] of Object.entries(KNOWN_BLOCK_ATTACKS)) {
-    for (const count of MAX_LOST.keys())
-      notes.push((await measure(`${count} ${name}`, { ...withFaulty(count), strategy })).note)
+    for (const setting of [withFaulty(1), withFaulty(5), { ...withFaulty(5), links: HOME_LINKS }])
+      notes.push((await measure(name, { ...setting, strategy })).note)
   }
   return toResult('Known attacks', notes)
 }
@@ -78,20 +112,24 @@ async function benchOtherFaults(): Promise<BenchResult> {
     const strategy = KNOWN_BLOCK_ATTACKS['offer a block to five honest members alone']
     const setting = { ...withFaulty(count), strategy, relayDelayMs: 3_000 }
     notes.push(
-      (await measure(`${count} offer a block to five honest members alone, and delay what they relay by 3 s`, setting))
-        .note,
+      (await measure('offer a block to five honest members alone, and delay what they relay by 3 s', setting)).note,
     )
   }
-  for (const parents of ['near the deadline of attestations', 'near the end of its slot'] as const) {
-    notes.push(
-      (await measure(`nobody is faulty, and each parent comes ${parents}`, { ...withFaulty(0), parents })).note,
-    )
+  for (const parents of [
+    'near the deadline of attestations',
+    'mostly after the deadline of attestations',
+    'near the end of its slot',
+  ] as const) {
+    notes.push((await measure(`each parent comes ${parents}`, { ...withFaulty(0), parents })).note)
   }
   return toResult('Lying relays and late parents', notes)
 }
 
-/** What faulty members cost a cluster on home lines after Gloas. The clock is simulated. */
+/** How many blocks a cluster on home connections loses, and what faulty members add. The clock is simulated. */
 export const BLOCKS_RUNS = [
+  () => benchHonest('after Gloas', 12),
+  () => benchHonest('after Gloas, first leader down', 2, { absent: 1 }),
+  () => benchHonest('before Gloas', 2, { fork: 'fulu', hasBids: false }),
   benchKnownAttacks,
   ...[...MAX_LOST].map(
     ([count, maxLost]) =>

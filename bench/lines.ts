@@ -1,7 +1,6 @@
 import { attest } from '../test/simulation/lines/attesting.ts'
 import { DUE_MS, type Fork, SIZE, SLOT_MS } from '../test/simulation/lines/cluster.ts'
 import { HOME_LINKS } from '../test/simulation/lines/internet.ts'
-import { type Clusters, proposeInClusters } from '../test/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** Slots of one run. Each run has the next seed, from 1. */
@@ -23,19 +22,10 @@ function attestations(what: string, runs: number, setting: { readonly fork: Fork
   return { what: `attestations ${NAMES[setting.fork]}${what}`, runs, dueMs: DUE_MS[setting.fork].aggregate, live }
 }
 
-/** A block that comes after the attestations is often dropped. */
-function blocks(runs: number, setting: Omit<Clusters, 'blocks'>): Row {
-  const live = async (seed: number) =>
-    (await proposeInClusters({ ...setting, blocks: SLOTS, seed })).map(({ ms }) => ms)
-  return { what: `blocks ${NAMES[setting.fork]}`, runs, dueMs: DUE_MS[setting.fork].attestation, live }
-}
-
 const ROWS: readonly Row[] = [
   attestations('', 200, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
-  blocks(12, { fork: 'gloas', hasBids: true, links: HOME_LINKS }),
-  blocks(2, { fork: 'fulu', links: HOME_LINKS }),
 ]
 
 /** Returns a sentence about the duties that failed, with the seeds that have them. */
@@ -49,7 +39,7 @@ function describeFailures({ what, dueMs }: Row, runs: readonly (readonly number[
   return `${what}: ${failed} of ${times.length} after ${dueMs} ms${where}, ${never} of them never; below ${bound} % with 95 % confidence`
 }
 
-/** When a cluster publishes its duties. The clock is simulated, so the machine does not matter. */
+/** When a cluster publishes its attestations. The clock is simulated, so the machine does not matter. */
 async function benchRow(row: Row): Promise<BenchResult> {
   const runs: (readonly number[])[] = []
   for (let seed = 1; seed <= row.runs; seed++) runs.push(await row.live(seed))
