@@ -62,6 +62,8 @@ type Proposal = {
   readonly slot: number
   /** The members that have sent any message about this proposal. */
   readonly present: Set<MemberIndex>
+  /** When they became a quorum. */
+  quorumAt?: Milliseconds
   readonly offers: Map<MemberIndex, Extract<Offer, { readonly kind: 'block' }>>
   /** The last round in which each member has passed. */
   readonly passes: Map<MemberIndex, number>
@@ -72,12 +74,7 @@ type Proposal = {
   buildFailure?: unknown
 }
 
-type Turn = {
-  readonly round: number
-  readonly leader: MemberIndex
-  /** When this member began the proposal. */
-  readonly startedAt: Milliseconds
-}
+type Turn = { readonly round: number; readonly leader: MemberIndex }
 
 /** Returns the members of a cluster in the order of their turns. The slot and the pool fix it. */
 export function listTurns({
@@ -111,6 +108,7 @@ export class BlockOffers {
     const proposal = this.#getProposal(duty)
     if (proposal.offers.has(from)) return
     proposal.present.add(from)
+    if (proposal.present.size >= duty.pool.quorum) proposal.quorumAt ??= this.#ports.time.clock.now()
     if (offer.kind === 'block') proposal.offers.set(from, offer)
     if (offer.kind === 'pass') proposal.passes.set(from, Math.max(offer.round, proposal.passes.get(from) ?? 0))
     notify(proposal)
@@ -121,8 +119,6 @@ export class BlockOffers {
    * member had a good block. Rejects with `DutyError` if the slot ends, or the signal aborts.
    */
   async choose(duty: ProposalDuty, build: () => Promise<ProducedBlock>, signal: AbortSignal): Promise<Choice> {
-    const startedAt = this.#ports.time.clock.now()
-    this.#broadcast(duty, { kind: 'present' })
     const chosen = new AbortController()
     const offering = AbortSignal.any([signal, chosen.signal])
     this.#offerOwnBlock(duty, build, offering).catch(logFailure(this.#ports.log, 'offering a block', offering))
@@ -131,7 +127,7 @@ export class BlockOffers {
       for (let round = 1; round <= this.#countRounds(duty); round++) {
         for (const leader of listTurns(duty)) {
           turn++
-          const offered = await this.#awaitTurn(duty, { round, leader, startedAt }, signal)
+          const offered = await this.#awaitTurn(duty, { round, leader }, signal)
           if (offered !== undefined) return { ...offered, leader, turn }
         }
       }
@@ -154,6 +150,9 @@ export class BlockOffers {
    */
   async #offerOwnBlock(duty: ProposalDuty, build: () => Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
     const proposal = this.#getProposal(duty)
+    // If this member begins long after a quorum, some may have skipped it already. With a pass all do, itself included.
+    const isLate = proposal.quorumAt !== undefined && this.#ports.time.clock.now() > this.#getPresenceDueTime(duty, 1)
+    this.#broadcast(duty, isLate ? { kind: 'pass', round: 1 } : { kind: 'present' })
     let isBuilding = false
     const startBuilding = (): void => {
       const finish = (result: Pick<Proposal, 'ownBlock' | 'buildFailure'>): void => {
@@ -169,7 +168,7 @@ export class BlockOffers {
           (buildFailure: unknown) => finish({ buildFailure }),
         )
     }
-    for (let round = 1; round <= this.#countRounds(duty); round++) {
+    for (let round = isLate ? 2 : 1; round <= this.#countRounds(duty); round++) {
       const end = this.#endOfRound(duty, round)
       if (proposal.ownBlock === undefined && !isBuilding) startBuilding()
       await this.#waitUntil(proposal, { condition: () => !isBuilding, timeout: end }, signal)
@@ -191,10 +190,7 @@ export class BlockOffers {
     const { beacon, log, view } = this.#ports
     const proposal = this.#getProposal(duty)
     const { round, leader } = turn
-    const isPresent = (): boolean => proposal.present.has(leader)
-    await this.#waitUntil(proposal, { condition: isPresent, timeout: this.#getPresenceTimeout(duty, turn) }, signal)
-    if (!isPresent()) return undefined
-
+    if (!(await this.#awaitPresence(duty, turn, signal))) return undefined
     const timeout = (this.#endOfRound(duty, round) + DELIVERY_MS) as Milliseconds
     const hasAnswered = (): boolean => proposal.offers.has(leader) || (proposal.passes.get(leader) ?? 0) >= round
     await this.#waitUntil(proposal, { condition: hasAnswered, timeout }, signal)
@@ -214,6 +210,22 @@ export class BlockOffers {
     return isOnHead()
       ? { block, claimedValue: offer.value }
       : reject(`its parent ${block.parentRoot} is not the head here`)
+  }
+
+  /**
+   * Returns whether a leader has sent anything in time. Silence counts against it only once a quorum was heard. Until
+   * then this member's own connection or clock may be at fault, and it would skip leaders whose block the others sign.
+   */
+  async #awaitPresence(duty: ProposalDuty, { round, leader }: Turn, signal: AbortSignal): Promise<boolean> {
+    const proposal = this.#getProposal(duty)
+    const end = this.#endOfRound(duty, round)
+    const isPresent = (): boolean => proposal.present.has(leader)
+    const canJudge = (): boolean => isPresent() || proposal.quorumAt !== undefined
+    await this.#waitUntil(proposal, { condition: canJudge, timeout: end }, signal)
+    const due = Math.max(this.#getPresenceDueTime(duty, round), proposal.quorumAt ?? end)
+    const timeout = (Math.min(due, end) + DELIVERY_MS) as Milliseconds
+    await this.#waitUntil(proposal, { condition: isPresent, timeout }, signal)
+    return isPresent()
   }
 
   /** Resolves when the condition holds, or at the time `timeout`. Rejects when the signal aborts. */
@@ -257,15 +269,8 @@ export class BlockOffers {
     return Math.ceil(1 / (ROUND_LENGTH * getDueTimes(this.#ports.beacon, slot).attestation))
   }
 
-  /**
-   * Returns when a leader that has sent nothing is skipped. A member that began late counts from then. Otherwise, if the
-   * whole cluster learned of the duty late, each member would skip those that began just after it.
-   */
-  #getPresenceTimeout(duty: ProposalDuty, { round, startedAt }: Turn): Milliseconds {
-    const start = this.#endOfRound(duty, round - 1)
-    const end = this.#endOfRound(duty, round)
-    const waitEnd = Math.max(start, startedAt) + PRESENCE_WAIT * (end - start)
-    return (Math.min(waitEnd, end) + DELIVERY_MS) as Milliseconds
+  #getPresenceDueTime(duty: ProposalDuty, round: number): Milliseconds {
+    return this.#endOfRound(duty, round - 1 + PRESENCE_WAIT)
   }
 
   #endOfRound({ slot }: ProposalDuty, round: number): Milliseconds {

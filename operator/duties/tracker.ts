@@ -162,21 +162,21 @@ export class DutyTracker {
     let failure: unknown
     // Blocks are the outer loop, because the beacon client caches only the last few bodies.
     for (const block of branch) {
-      try {
-        for (const pending of undecided) {
-          if (block.slot < pending.duty.slot) continue
-          const inclusion =
-            pending.blocks.get(block.root) ?? (await this.#reader.readInclusion(pending.duty, block, signal))
-          pending.blocks.set(block.root, inclusion)
-          if (inclusion === 'open') continue
-          undecided.delete(pending)
-          if (block.slot <= confirmedSlot) this.#settle(pending, { inclusion, slot: block.slot })
-          else this.#setVerdict(pending, { inclusion, slot: block.slot })
+      for (const pending of undecided) {
+        if (block.slot < pending.duty.slot) continue
+        try {
+          if (!pending.blocks.has(block.root))
+            pending.blocks.set(block.root, await this.#reader.readInclusion(pending.duty, block, signal))
+        } catch (error) {
+          // One failed request must not hide other duties, or what later blocks include.
+          signal.throwIfAborted()
+          failure = error
         }
-      } catch (error) {
-        // One unreadable block must not hide what the later ones include.
-        signal.throwIfAborted()
-        failure = error
+        const inclusion = pending.blocks.get(block.root) ?? 'open'
+        if (inclusion === 'open') continue
+        undecided.delete(pending)
+        if (block.slot <= confirmedSlot) this.#settle(pending, { inclusion, slot: block.slot })
+        else this.#setVerdict(pending, { inclusion, slot: block.slot })
       }
     }
     // An earlier verdict on these duties came from an orphaned block, unless the branch does not reach back to it.
@@ -219,6 +219,7 @@ export class DutyTracker {
       metrics.notIncluded(duty.type)
       // A duty that this node has not published keeps its own reason.
       const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
+      if (this.#records.has(id)) this.#record(duty, { state: 'missed', reason })
       log.warn('duty not on chain', { duty: id, reason, help: MISSED_DUTY_REASONS[reason].long })
     }
   }

@@ -114,23 +114,35 @@ describe('BlockOffers.choose', () => {
     assert.deepEqual([choice().turn, choice().claimedValue], [1, 5n])
   })
 
-  it('skips all leaders that have sent nothing at the presence timeout', async () => {
-    const { start, offer, outcomeAt } = await setUp()
-    void start()
-    offer(THIRD)
-    assert.deepEqual([await outcomeAt(PRESENCE_TIMEOUT - 1), await outcomeAt(PRESENCE_TIMEOUT)], [undefined, THIRD])
-  })
-
-  it('gives leaders time to announce their presence if the proposal begins late', async () => {
+  it('skips a leader that has sent nothing at the presence timeout', async () => {
     const { start, announce, offer, outcomeAt } = await setUp()
-    await outcomeAt(1_200)
     void start()
     offer(SECOND)
+    announce(THIRD)
+    assert.deepEqual([await outcomeAt(PRESENCE_TIMEOUT - 1), await outcomeAt(PRESENCE_TIMEOUT)], [undefined, SECOND])
+  })
+
+  it('skips no leader if all messages arrive late, as with a stalled connection or a clock that is ahead', async () => {
+    const { start, announce, offer, builds, outcomeAt } = await setUp()
+    void start()
+    builds[0]?.resolve(block())
     await outcomeAt(1_500)
+    offer(SECOND)
+    offer(THIRD)
+    await outcomeAt(1_800)
     announce(FIRST)
     await outcomeAt(TIMEOUT - 1)
     offer(FIRST)
     assert.equal(await outcomeAt(TIMEOUT - 1), FIRST)
+  })
+
+  it('passes in the first round if it begins so late that the others may have skipped it', async () => {
+    const { start, announce, builds, outcomeAt, sentOffers } = await setUp()
+    for (const member of [FIRST, SECOND, THIRD]) announce(member)
+    await outcomeAt(900)
+    void start()
+    builds[0]?.resolve(block())
+    assert.deepEqual([await outcomeAt(TIMEOUT), sentOffers()], [undefined, ['pass 1', 'block 2']])
   })
 
   it('waits for a leader that is present until the timeout, and not for one that passes', async () => {

@@ -84,6 +84,7 @@ describe('DutyTracker, in a reorg', () => {
       tracker.prune(slot(165))
       assert.deepEqual([isIncluded(), events], [false, [`notIncluded ${duty.type}`]])
       assert.equal(lines.at(-1)?.data.reason, 'NOT_INCLUDED')
+      assert.deepEqual([tracker.records()[0]?.state, tracker.records()[0]?.reason], ['missed', 'NOT_INCLUDED'])
     })
 
     it(`counts the ${duty.type} once if "${having}" wins against "${lacking}" in the end`, async () => {
@@ -160,6 +161,13 @@ describe('DutyTracker.onHead', () => {
     const { reads, follow } = track(attestation)
     await follow('99 100 101', '99 100 101 102+ 103', '99 100 101 102+ 103 104')
     assert.deepEqual(reads, ['99 100 101', '99 100 101 102+'])
+  })
+
+  it('judges a proposal by its header if the same block cannot be read for an attestation', async () => {
+    const { tracker, follow } = track(attestation)
+    tracker.due(proposal)
+    await follow('99 101?')
+    assert.equal(tracker.records()[1]?.included, false)
   })
 
   it('logs a block that it cannot read, and finds a duty in a later one', async () => {
