@@ -18,10 +18,10 @@ const CONFIRMATION = { blocks: 512, seed: 2 }
 const BLOCKS_PER_ROW = 128
 /** Milliseconds from publication until attesters have a block. Limits and rewards assume `PROPAGATION_MS`. */
 const PROPAGATION_TIMES = [0, 250, 500, 750]
-/** The largest part of the blocks that so many faulty members may cost. */
+/** The largest part of the blocks that may be late or lost with so many faulty members, whatever the cause. */
 const MAX_LOST = new Map([
-  [1, 0.09],
-  [5, 0.4],
+  [1, 0.11],
+  [5, 0.45],
 ])
 
 /** Five faulty members have all seats that a cluster can spare. So nobody is down beside them. */

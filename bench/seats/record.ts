@@ -15,6 +15,7 @@ import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
 import { privateKeyToAddress, signEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
 import { getDomainSeparator } from '../../operator/protocol/messages/eip712.ts'
 import { computeMessageDigest } from '../../operator/protocol/messages/operator-messages.ts'
+import { NEWEST_PROTOCOL } from '../../operator/protocol/state/protocols.ts'
 import { Random } from '../../test/simulation/random.ts'
 import { ProcessClock, Scheduler } from '../../test/simulation/scheduler.ts'
 import { rootToSign } from '../../test/support/duty-messages.ts'
@@ -92,7 +93,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
     drawId: DRAW_ID,
     members,
     operators: members.flatMap((member) => operatorAddresses.get(member) ?? []),
-    protocol: 1,
+    protocol: NEWEST_PROTOCOL,
     quorum: computeThreshold(members.length),
     publicKey,
     publicShares,

@@ -92,7 +92,7 @@ describe('createDutyPools', () => {
         operators: MEMBERS.map(operator),
         self: 2,
         quorum: 3,
-        protocol: 1,
+        protocol: 2,
         publicKey: boundKey(1),
         publicShares: [boundKey(2), boundKey(3)],
         validatorIndex: 17,
