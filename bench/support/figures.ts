@@ -41,11 +41,12 @@ export function figure(what: string, samples: readonly number[], unit: Unit = 'm
  */
 export function upperBound(failures: number, trials: number): number {
   const chanceOfSoFew = (rate: number): number => {
-    let term = (1 - rate) ** trials
+    // The first terms are too small for a double if failures are frequent.
+    let logTerm = trials * Math.log1p(-rate)
     let sum = 0
     for (let count = 0; count <= failures; count++) {
-      sum += term
-      term *= ((trials - count) / (count + 1)) * (rate / (1 - rate))
+      sum += Math.exp(logTerm)
+      logTerm += Math.log(((trials - count) / (count + 1)) * (rate / (1 - rate)))
     }
     return sum
   }

@@ -9,7 +9,7 @@ import { HOME_LINKS } from './internet.ts'
 import { getPublicationDeadline, type ProposalScenario, propose } from './proposing.ts'
 import { TcpStream, Uplink } from './tcp.ts'
 
-// All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines` has
+// All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines blocks` has
 // enough duties to show how rare a failure is. These are the cases that failed most often.
 
 /** Returns the milliseconds that some bytes take, on a line with a round trip of 100 ms. */
@@ -66,4 +66,5 @@ it('upperBound returns the Clopper–Pearson bound of a rate', () => {
     [upperBound(0, 1_000).toFixed(5), upperBound(1, 10).toFixed(3), upperBound(5, 100).toFixed(3)],
     ['0.00299', '0.394', '0.102'],
   )
+  assert.equal(upperBound(256, 256).toFixed(3), '1.000')
 })
