@@ -2,6 +2,7 @@
 // every member builds a block and sends the others an "offer" with a summary of it, or a "pass" if it has no block yet.
 // All members go through the cluster in the same order, and sign the first valid block that was offered in time.
 // Waiting for one member, the leader, is a "turn", and going through all members once is a "round".
+// Members announce that they are "present" before they build, so that nobody waits a whole round for one that is down.
 //
 // This is not consensus: in its own turn, a Byzantine member can make honest members choose different blocks. That is
 // safe, because each signer signs one block per slot, so no two blocks get t signatures.
@@ -31,6 +32,11 @@ const ROUND_LENGTH = 2 / 3
  * slot, because network latency does not shrink with shorter slots.
  */
 const DELIVERY_MS = 400
+/**
+ * The fraction of a round after which a leader that has sent nothing is skipped. With `DELIVERY_MS` that is 1 s from
+ * Gloas on: enough for a retransmission, and less than the next leader usually needs to build and offer its block.
+ */
+const PRESENCE_WAIT = 0.3
 
 type Ports = {
   readonly beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloads' | 'readBlock'>
@@ -54,6 +60,10 @@ export type Choice = {
 /** The state of one proposal. It holds at most one block of each member. */
 type Proposal = {
   readonly slot: number
+  /** The members that have sent any message about this proposal. */
+  readonly present: Set<MemberIndex>
+  /** When they became a quorum. */
+  quorumAt?: Milliseconds
   readonly offers: Map<MemberIndex, Extract<Offer, { readonly kind: 'block' }>>
   /** The last round in which each member has passed. */
   readonly passes: Map<MemberIndex, number>
@@ -63,6 +73,8 @@ type Proposal = {
   /** Why the last attempt to build it has failed. */
   buildFailure?: unknown
 }
+
+type Turn = { readonly round: number; readonly leader: MemberIndex }
 
 /** Returns the members of a cluster in the order of their turns. The slot and the pool fix it. */
 export function listTurns({
@@ -95,8 +107,10 @@ export class BlockOffers {
   receive(duty: ProposalDuty, from: MemberIndex, offer: Offer): void {
     const proposal = this.#getProposal(duty)
     if (proposal.offers.has(from)) return
+    proposal.present.add(from)
+    if (proposal.present.size >= duty.pool.quorum) proposal.quorumAt ??= this.#ports.time.clock.now()
     if (offer.kind === 'block') proposal.offers.set(from, offer)
-    else proposal.passes.set(from, Math.max(offer.round, proposal.passes.get(from) ?? 0))
+    if (offer.kind === 'pass') proposal.passes.set(from, Math.max(offer.round, proposal.passes.get(from) ?? 0))
     notify(proposal)
   }
 
@@ -136,6 +150,9 @@ export class BlockOffers {
    */
   async #offerOwnBlock(duty: ProposalDuty, build: () => Promise<ProducedBlock>, signal: AbortSignal): Promise<void> {
     const proposal = this.#getProposal(duty)
+    // If this member begins long after a quorum, some may have skipped it already. With a pass all do, itself included.
+    const isLate = proposal.quorumAt !== undefined && this.#ports.time.clock.now() > this.#getPresenceDueTime(duty, 1)
+    this.#broadcast(duty, isLate ? { kind: 'pass', round: 1 } : { kind: 'present' })
     let isBuilding = false
     const startBuilding = (): void => {
       const finish = (result: Pick<Proposal, 'ownBlock' | 'buildFailure'>): void => {
@@ -151,7 +168,7 @@ export class BlockOffers {
           (buildFailure: unknown) => finish({ buildFailure }),
         )
     }
-    for (let round = 1; round <= this.#countRounds(duty); round++) {
+    for (let round = isLate ? 2 : 1; round <= this.#countRounds(duty); round++) {
       const end = this.#endOfRound(duty, round)
       if (proposal.ownBlock === undefined && !isBuilding) startBuilding()
       await this.#waitUntil(proposal, { condition: () => !isBuilding, timeout: end }, signal)
@@ -164,14 +181,16 @@ export class BlockOffers {
     }
   }
 
-  /** Waits for a leader's block. Undefined if the leader passes, or has no good block in time. */
+  /** Waits for a leader's block. Undefined if the leader is absent, passes, or has no good block in time. */
   async #awaitTurn(
     duty: ProposalDuty,
-    { round, leader }: { readonly round: number; readonly leader: MemberIndex },
+    turn: Turn,
     signal: AbortSignal,
   ): Promise<Pick<Choice, 'block' | 'claimedValue'> | undefined> {
     const { beacon, log, view } = this.#ports
     const proposal = this.#getProposal(duty)
+    const { round, leader } = turn
+    if (!(await this.#awaitPresence(duty, turn, signal))) return undefined
     const timeout = (this.#endOfRound(duty, round) + DELIVERY_MS) as Milliseconds
     const hasAnswered = (): boolean => proposal.offers.has(leader) || (proposal.passes.get(leader) ?? 0) >= round
     await this.#waitUntil(proposal, { condition: hasAnswered, timeout }, signal)
@@ -191,6 +210,22 @@ export class BlockOffers {
     return isOnHead()
       ? { block, claimedValue: offer.value }
       : reject(`its parent ${block.parentRoot} is not the head here`)
+  }
+
+  /**
+   * Returns whether a leader has sent anything in time. Silence counts against it only once a quorum was heard. Until
+   * then this member's own connection or clock may be at fault, and it would skip leaders whose block the others sign.
+   */
+  async #awaitPresence(duty: ProposalDuty, { round, leader }: Turn, signal: AbortSignal): Promise<boolean> {
+    const proposal = this.#getProposal(duty)
+    const end = this.#endOfRound(duty, round)
+    const isPresent = (): boolean => proposal.present.has(leader)
+    const canJudge = (): boolean => isPresent() || proposal.quorumAt !== undefined
+    await this.#waitUntil(proposal, { condition: canJudge, timeout: end }, signal)
+    const due = Math.max(this.#getPresenceDueTime(duty, round), proposal.quorumAt ?? end)
+    const timeout = (Math.min(due, end) + DELIVERY_MS) as Milliseconds
+    await this.#waitUntil(proposal, { condition: isPresent, timeout }, signal)
+    return isPresent()
   }
 
   /** Resolves when the condition holds, or at the time `timeout`. Rejects when the signal aborts. */
@@ -234,6 +269,10 @@ export class BlockOffers {
     return Math.ceil(1 / (ROUND_LENGTH * getDueTimes(this.#ports.beacon, slot).attestation))
   }
 
+  #getPresenceDueTime(duty: ProposalDuty, round: number): Milliseconds {
+    return this.#endOfRound(duty, round - 1 + PRESENCE_WAIT)
+  }
+
   #endOfRound({ slot }: ProposalDuty, round: number): Milliseconds {
     const { beacon, time } = this.#ports
     return time.getStartTime(slot + round * ROUND_LENGTH * getDueTimes(beacon, slot).attestation)
@@ -243,6 +282,7 @@ export class BlockOffers {
     const id = getDutyId(duty)
     const proposal = this.#proposals.get(id) ?? {
       slot: duty.slot,
+      present: new Set(),
       offers: new Map(),
       passes: new Map(),
       listeners: new Set(),

@@ -6,10 +6,10 @@ import { Scheduler } from '../scheduler.ts'
 import { attest } from './attesting.ts'
 import { DUE_MS } from './cluster.ts'
 import { HOME_LINKS } from './internet.ts'
-import { type ProposalScenario, propose } from './proposing.ts'
+import { getPublicationDeadline, type ProposalScenario, propose } from './proposing.ts'
 import { TcpStream, Uplink } from './tcp.ts'
 
-// All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines` has
+// All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines blocks` has
 // enough duties to show how rare a failure is. These are the cases that failed most often.
 
 /** Returns the milliseconds that some bytes take, on a line with a round trip of 100 ms. */
@@ -47,17 +47,17 @@ describe('a cluster of 16 on home connections', () => {
     assert.ok(Math.max(...times) < DUE_MS.gloas.aggregate, `${times}`)
   })
 
-  it('publishes a block within 3 s, with or without bids, though the first two leaders are away', async () => {
+  it('gets a block to attesters within 3 s, with or without bids, though the first two leaders are away', async () => {
     for (const hasBids of [true, false]) {
       assert.ok(
-        (await measureLatest({ fork: 'gloas', hasBids, absent: 2 })) < DUE_MS.gloas.attestation,
+        (await measureLatest({ fork: 'gloas', hasBids, absent: 2 })) < getPublicationDeadline('gloas'),
         `bids: ${hasBids}`,
       )
     }
   })
 
-  it('publishes a block within 4 s before Gloas', async () => {
-    assert.ok((await measureLatest({ fork: 'fulu' })) < DUE_MS.fulu.attestation)
+  it('gets a block to attesters within 4 s before Gloas', async () => {
+    assert.ok((await measureLatest({ fork: 'fulu' })) < getPublicationDeadline('fulu'))
   })
 })
 
@@ -66,4 +66,5 @@ it('upperBound returns the Clopper–Pearson bound of a rate', () => {
     [upperBound(0, 1_000).toFixed(5), upperBound(1, 10).toFixed(3), upperBound(5, 100).toFixed(3)],
     ['0.00299', '0.394', '0.102'],
   )
+  assert.equal(upperBound(256, 256).toFixed(3), '1.000')
 })
