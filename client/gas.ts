@@ -24,3 +24,6 @@ export const STAKER_GAS_RESERVE = 1_200_000n
 
 /** Gas of a producer's registration and of a transfer to a new account, with a margin. */
 export const REGISTRATION_GAS = 3_200_000n
+
+/** The default ceiling for the gas price of programs that run unattended, in wei per gas: 30 gwei. */
+export const UNATTENDED_MAX_GAS_PRICE = 30n * 10n ** 9n

@@ -7,6 +7,7 @@ import type { BlockView, Network } from './network.ts'
 import { getPackedPools, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
 import { getLogsPaged } from './rpc/logs.ts'
+import { ignoreIndexingError } from './rpc/receipt.ts'
 import type { MethodArgs } from './typed-calls.ts'
 
 // Recomputes the total assets independently of the contracts, so that a staker can audit the price of bETH. That price
@@ -88,7 +89,7 @@ async function readProvenPools(
   const { firstPoolId, lastPoolId } = decodeEvent('accounting', 'PoolsProven', log)
   const addedPools = selectPools(firstPoolId, lastPoolId)
   const transaction = log.transactionHash
-  const sent = await provider.getTransaction(transaction)
+  const sent = await provider.getTransaction(transaction).catch(ignoreIndexingError)
   // If the proof went through another contract, the calldata can hold forged balances next to the verified ones.
   if (sent?.to !== addresses.accounting) return addedPools.map(({ id }) => ({ id, kind: 'unread', transaction }))
   const args: readonly unknown[] = getInterface('accounting').decodeFunctionData('proveBalances', sent.data)

@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BaseWallet, Provider } from 'ethers'
+import type { GasCeiling } from '../ethereum/transactions/quote.ts'
 import { DeployError } from './errors.ts'
 import type { ProtocolParameters } from './parameters.ts'
 import { type ChainFacts, type NetworkAddresses, planCreations, predictAddresses } from './plan.ts'
 import { type DeployedContract, type PreparedCreation, prepareCreations, sendCreations } from './send.ts'
 
-export type NetworkRequest = {
+export type NetworkRequest = GasCeiling & {
   /**
    * A wallet with a provider. It must send no other transaction meanwhile, because the addresses are derived from its
    * nonces.
@@ -40,14 +41,21 @@ export async function prepareNetwork(request: PlanRequest): Promise<PreparedNetw
  * Deploys all contracts. `addresses.registry` is the one that clients need.
  * @throws DeployError DEPLOYMENT_FAILED or WRONG_ADDRESS, naming the contract.
  */
-export async function deployNetwork({ signer, chain, parameters, prepared, onDeployed }: NetworkRequest): Promise<{
+export async function deployNetwork({
+  signer,
+  chain,
+  parameters,
+  prepared,
+  maxGasPrice,
+  onDeployed,
+}: NetworkRequest): Promise<{
   readonly addresses: NetworkAddresses
   readonly contracts: readonly DeployedContract[]
 }> {
   const { addresses, creations } =
     prepared ??
     (await prepareNetwork({ provider: signer.provider as Provider, deployer: signer.address, chain, parameters }))
-  return { addresses, contracts: await sendCreations({ signer, creations, addresses, onDeployed }) }
+  return { addresses, contracts: await sendCreations({ signer, creations, addresses, maxGasPrice, onDeployed }) }
 }
 
 /** Seconds to wait for a block on which the creations can be estimated. */

@@ -4,6 +4,7 @@ import { computeGasLimit } from '../client/rpc/gas-limit.ts'
 import { waitForReceipt } from '../client/rpc/receipt.ts'
 import { isRevert } from '../client/rpc/revert.ts'
 import { broadcast, sign } from '../ethereum/transactions/broadcast.ts'
+import { chooseFees, type GasCeiling } from '../ethereum/transactions/quote.ts'
 import { explain } from '../upkeep/contracts/revert.ts'
 import { DeployError } from './errors.ts'
 import type { ContractName, Creation, NetworkAddresses } from './plan.ts'
@@ -31,7 +32,7 @@ export type CreationsRequest = {
   readonly creations: Readonly<Record<ContractName, Creation>>
 }
 
-type SendRequest = {
+type SendRequest = GasCeiling & {
   readonly signer: BaseWallet
   readonly creations: readonly PreparedCreation[]
   readonly addresses: NetworkAddresses
@@ -80,18 +81,20 @@ export async function prepareCreations({
 /**
  * Signs all creations first, then sends them in order.
  * @throws DeployError BALANCE_TOO_LOW, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
+ * @throws ChainError HELD_BACK if gas costs more than `maxGasPrice`
  */
 export async function sendCreations({
   signer,
   creations,
   addresses,
+  maxGasPrice,
   onDeployed,
 }: SendRequest): Promise<readonly DeployedContract[]> {
   const provider = signer.provider as JsonRpcProvider
   const deployer = signer.address
-  const { maxFeePerGas, maxPriorityFeePerGas } = await provider.getFeeData()
+  const { maxFeePerGas, maxPriorityFeePerGas } = await chooseFees(provider, { maxGasPrice })
   const needed = creations.reduce(
-    (sum, { transaction: { value, gasLimit } }) => sum + value + gasLimit * (maxFeePerGas ?? 0n),
+    (sum, { transaction: { value, gasLimit } }) => sum + value + gasLimit * maxFeePerGas,
     0n,
   )
   assertAffordable({

@@ -50,13 +50,15 @@ export async function deploy(flags: Flags): Promise<void> {
     ),
   ]
   const transactions = creations.map(({ transaction, estimate }) => ({ ...transaction, estimate }))
-  if (!(await approve(flags, { provider, address }, { summary, transactions })) || signer === undefined) return
+  const approved = await approve(flags, { provider, address }, { summary, transactions })
+  if (approved === undefined || signer === undefined) return
   writeStandardJson(flags.standardJson)
   const { contracts } = await deployNetwork({
     signer,
     chain,
     parameters,
     prepared,
+    maxGasPrice: approved.maxGasPrice,
     onDeployed: ({ name, address: at, gasUsed }) => console.error(`${name} ${at} (${gasUsed} gas)`),
   })
   const gas = contracts.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)

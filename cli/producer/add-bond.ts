@@ -4,6 +4,7 @@ import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
 import {
   json,
+  maxGasPrice,
   ownerWallet,
   type ProducerFlags,
   printOnly,
@@ -23,6 +24,7 @@ type Flags = ProducerFlags &
     readonly keyPasswordFile?: string
     readonly ownerKeyFile?: string
     readonly ownerPasswordFile?: string
+    readonly maxGasPrice?: bigint
     readonly yes?: true
     readonly print?: true
     readonly json?: true
@@ -43,6 +45,7 @@ export function addBondCommand(): Command {
       walletPasswordFile(),
       ...ownerWallet(),
       printOnly(),
+      maxGasPrice(),
       yes(),
       json(),
     ],
@@ -60,7 +63,7 @@ export function addBondCommand(): Command {
       ? [flags.ownerKeyFile, flags.ownerPasswordFile]
       : [flags.keyFile, flags.keyPasswordFile]
     const { addBond, buildAddBondTransaction } = await import('../../operator/app/account/add-bond.ts')
-    const request = { rpcUrl, registry, producer: resolveProducer(flags, invoked) }
+    const request = { rpcUrl, registry, producer: resolveProducer(flags, invoked), maxGasPrice: flags.maxGasPrice }
     const { assertDeploymentTrusted } = await import('../support/trust.ts')
     if (flags.print) {
       await assertDeploymentTrusted(flags)

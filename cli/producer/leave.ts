@@ -1,7 +1,15 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
-import { json, ownerWallet, type ProducerFlags, printOnly, producerFlags, resolveProducer } from '../support/flags.ts'
+import {
+  json,
+  maxGasPrice,
+  ownerWallet,
+  type ProducerFlags,
+  printOnly,
+  producerFlags,
+  resolveProducer,
+} from '../support/flags.ts'
 import { print } from '../support/print.ts'
 import { withPassword } from '../support/prompt.ts'
 
@@ -11,6 +19,7 @@ type Flags = ProducerFlags & {
   readonly status?: true
   readonly takeBond?: true
   readonly wait?: true
+  readonly maxGasPrice?: bigint
   readonly yes?: true
   readonly print?: true
   readonly json?: true
@@ -34,6 +43,7 @@ export function leaveCommand(): Command {
       new Option('--take-bond', 'take the bond; any wallet can pay the gas, the owner gets the bond'),
       new Option('--wait', 'wait until the bond unlocks, and show the progress'),
       printOnly().conflicts(['wait']),
+      maxGasPrice(),
       yes(),
       json(),
     ],
@@ -47,6 +57,7 @@ export function leaveCommand(): Command {
       rpcUrl: flags.rpcUrl,
       registry: flags.registry,
       producer,
+      maxGasPrice: flags.maxGasPrice,
       withdrawBond: flags.takeBond === true,
     }
     if (flags.print) return print({ json: true, text: [], data: await buildLeaveTransaction(request) })

@@ -16,8 +16,11 @@ export async function cancel(flags: WalletFlags & { readonly nonce: number }): P
   const transactions = [
     { to: address, data: '0x', value: 0n, nonce, estimate: await provider.estimateGas({ from: address, to: address }) },
   ]
-  if (!(await approve(flags, { provider, address }, { summary, transactions })) || wallet === undefined) return
-  const receipt = await stuck.cancel(wallet.connect(provider), nonce)
+  const signer = wallet?.connect(provider)
+  const minCeiling = signer === undefined ? 0n : (await stuck.getCancellationFees(signer, nonce)).maxFeePerGas
+  const approved = await approve(flags, { provider, address }, { summary, transactions, minCeiling })
+  if (approved === undefined || signer === undefined) return
+  const receipt = await stuck.cancel(signer, nonce, approved.maxGasPrice)
   printResult(
     flags,
     `cancelled the transaction with nonce ${nonce} ${formatGasFee(receipt.fee)}`,

@@ -1,7 +1,7 @@
 import type { TransactionReceipt } from 'ethers'
 import type { Call } from '../../client/actions.ts'
 import { formatEth } from '../../client/amounts.ts'
-import { estimateBalanceProofGas, STAKER_GAS_RESERVE } from '../../client/gas.ts'
+import { estimateBalanceProofGas, STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '../../client/gas.ts'
 import { getLatestView } from '../../client/network.ts'
 import { computeExitFee, convertToAssets, getOverview } from '../../client/queries.ts'
 import { formatRoughDuration } from '../../client/text.ts'
@@ -82,11 +82,12 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
     'That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee.',
   ]
-  await approve(
-    flags,
-    { provider: network.provider, address },
-    { summary, transactions: [], gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)) },
-  )
+  await account.approve({
+    summary,
+    transactions: [],
+    gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)),
+    minCeiling: UNATTENDED_MAX_GAS_PRICE,
+  })
   const paid = await upkeep.rescue(account, options)
   const cost = sumGasFees(options.steps.map(({ receipt }) => receipt))
   const steps = options.steps.map(({ call, receipt }) => ({ call, ...toReceiptJson(receipt) }))
@@ -99,18 +100,14 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
 
 export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const account = await connectAccount(flags)
-  const { network, address } = account
+  const { network } = account
   const options = createRunOptions(flags, () => undefined)
   if (flags.print) return printStep(flags, account, await getNextBalanceProofCall(account, options))
   const before = await getOverview(network, await getLatestView(network))
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,
   ]
-  await approve(
-    flags,
-    { provider: network.provider, address },
-    { summary, transactions: [], gas: await estimateProofGas(account) },
-  )
+  await account.approve({ summary, transactions: [], gas: await estimateProofGas(account) })
   await proveBalancesNow(account, options)
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)

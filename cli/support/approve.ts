@@ -2,13 +2,14 @@ import { InvalidArgumentError } from 'commander'
 import { getAddress, type Provider, type Wallet } from 'ethers'
 import { formatEth, formatGwei } from '../../client/amounts.ts'
 import { openWallet } from '../../ethereum/keys/wallet.ts'
+import { describeCeiling, type GasCeiling, type GasQuote, quoteGas } from '../../ethereum/transactions/quote.ts'
 import { assertBalance } from '../../ethereum/transactions/transact.ts'
 import { confirm } from './confirm.ts'
 import { print } from './print.ts'
 import { withPassword } from './prompt.ts'
 
 export type KeyFlags = { readonly keyFile?: string; readonly keyPasswordFile?: string }
-export type PayerFlags = KeyFlags & { readonly from?: string; readonly print?: true; readonly yes?: true }
+export type PayerFlags = KeyFlags & GasCeiling & { readonly from?: string; readonly print?: true; readonly yes?: true }
 
 type Payer = { readonly address: string; readonly wallet?: Wallet }
 
@@ -40,19 +41,21 @@ export type Plan = {
   readonly hasDependentTransaction?: boolean
   /** Estimated gas of the transactions that are not known yet. */
   readonly gas?: bigint
+  /** The least that the default ceiling of the gas price has to be, in wei per gas. */
+  readonly minCeiling?: bigint
 }
 
 /**
  * Gets the user's approval before a staker's or deployer's command sends anything. Simulates the transactions, prints
  * the summary and the cost to stderr, and prompts. With --print, it prints each transaction as a JSON line instead.
- * @returns Whether the caller should send the transactions.
+ * @returns The approved prices. Undefined if the caller must send nothing.
  * @throws `ConfirmError`, `WalletError` BALANCE_TOO_LOW, or the simulation's revert.
  */
 export async function approve(
   flags: PayerFlags,
   payer: { readonly provider: Provider; readonly address: string },
   plan: Plan,
-): Promise<boolean> {
+): Promise<GasQuote | undefined> {
   const { provider, address: from } = payer
   const { transactions, hasDependentTransaction } = plan
   const value = transactions.reduce((sum, transaction) => sum + transaction.value, 0n)
@@ -63,7 +66,8 @@ export async function approve(
     if (estimate === undefined) await provider.call({ ...transaction, from })
     gas += estimate ?? (await provider.estimateGas({ ...transaction, from }))
   }
-  const [{ chainId }, { gasPrice }] = await Promise.all([provider.getNetwork(), provider.getFeeData()])
+  const [{ chainId }, quote] = await Promise.all([provider.getNetwork(), quoteGas(provider, flags, plan.minCeiling)])
+  const { gasPrice } = quote
   const gasCaveat = hasDependentTransaction
     ? ' for the first transaction, and more for the second, which cannot be estimated before'
     : ''
@@ -71,11 +75,13 @@ export async function approve(
     ...plan.summary,
     `  account  ${from} on chain ${chainId}`,
     ...(value > 0n ? [`  sends    ${formatEth(value)}`] : []),
-    `  gas      about ${formatEth(gas * (gasPrice ?? 0n))} (${gas} gas at ${formatGwei(gasPrice ?? 0n)})${gasCaveat}`,
+    `  gas      about ${formatEth(gas * gasPrice)} (${gas} gas at ${formatGwei(gasPrice)})${gasCaveat}`,
+    // With --print, the other wallet chooses the fees.
+    ...(flags.print ? [] : [`  limit    ${describeCeiling(quote, gas)}`]),
   ]
   await confirm(summary, flags.print ? { yes: true } : flags)
-  if (flags.print === undefined) return true
+  if (flags.print === undefined) return quote
   for (const { estimate: _, ...transaction } of transactions)
     print({ json: true, text: [], data: { chainId, from, ...transaction } })
-  return false
+  return undefined
 }

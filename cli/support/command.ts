@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { yes } from './confirm.ts'
-import { json, parseAddress, printOnly, walletKeyFile, walletPasswordFile } from './flags.ts'
+import { json, maxGasPrice, parseAddress, printOnly, walletKeyFile, walletPasswordFile } from './flags.ts'
 
 /** What --help says about a command. */
 type CommandHelp = {
@@ -34,6 +34,7 @@ export const lazyAction =
 export const payerFlags = (): readonly Option[] => [
   walletKeyFile(),
   walletPasswordFile(),
+  maxGasPrice(),
   yes(),
   printOnly(),
   new Option('--from <address>', 'with --print: the account that will send it; no key is needed')

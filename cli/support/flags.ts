@@ -293,6 +293,11 @@ export const walletKeyFile = (): Option =>
   setting('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)
 /** Not named --password-file, which is for the operator's keys: one environment can hold both passwords. */
 export const walletPasswordFile = (): Option => setting('--key-password-file <file>', KEY_PASSWORD).argParser(parsePath)
+/** It has no variable, because OPENPOOLS_MAX_GAS_PRICE is the limit of the operator. */
+export const maxGasPrice = (): Option =>
+  new Option('--max-gas-price <gwei>', 'maximum gas price; by default the one that the confirmation shows').argParser(
+    parseGwei,
+  )
 export const logLevel = (): Option =>
   setting('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info')
 export const logFormat = (): Option =>

@@ -1,7 +1,7 @@
 import { type Log, type Provider, type TransactionResponse, toBeHex } from 'ethers'
 import { ChainError } from './errors.ts'
 import { getLogsPaged } from './logs.ts'
-import { waitUntilIncluded } from './receipt.ts'
+import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
 
 // Tracks a call that a wallet sends. The hash that the wallet returns may never be mined: "speed up" signs another
 // transaction, and a Safe returns the hash of its own internal transaction.
@@ -74,9 +74,9 @@ export async function waitForOutcome(
 
   const pollReceipt = async (): Promise<Outcome | undefined> => {
     if (hash === undefined) return undefined
-    const receipt = await provider.getTransactionReceipt(hash)
+    const receipt = await provider.getTransactionReceipt(hash).catch(ignoreIndexingError)
     if (receipt === null) {
-      const pending = nonce === undefined ? await provider.getTransaction(hash) : null
+      const pending = nonce === undefined ? await provider.getTransaction(hash).catch(ignoreIndexingError) : null
       if (pending !== null && isSameHex(pending.from, account)) nonce = pending.nonce
       return undefined
     }

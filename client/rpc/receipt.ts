@@ -1,5 +1,6 @@
 import type { Provider, TransactionReceipt } from 'ethers'
 import { getErrorMessage, OpenPoolsError } from '../errors.ts'
+import { findRpcError } from './revert.ts'
 import { sleep } from './sleep.ts'
 
 /**
@@ -56,6 +57,36 @@ export async function waitUntilIncluded<Receipt>(
       watch.onError?.(error)
     }
   }
+  return undefined
+}
+
+/**
+ * Handles the failure of a lookup by transaction hash. While geth builds its index, which takes hours after a sync, it
+ * answers with an error instead of null for a hash that it does not know. Rethrows any other error.
+ */
+export function ignoreIndexingError(error: unknown): null {
+  if (/indexing is in progress/i.test(String(findRpcError(error)?.message))) return null
+  throw error
+}
+
+/**
+ * Returns the receipt of whichever version of a transaction was included, with its hash. A failed lookup of one version
+ * does not hide another. Its error is thrown only if no version has a receipt.
+ */
+export async function findReceipt<Hash, Receipt>(
+  hashes: readonly Hash[],
+  getReceipt: (hash: Hash) => Promise<Receipt | null>,
+): Promise<{ readonly hash: Hash; readonly receipt: Receipt } | undefined> {
+  const errors: unknown[] = []
+  for (const hash of [...hashes].reverse()) {
+    try {
+      const receipt = await getReceipt(hash).catch(ignoreIndexingError)
+      if (receipt !== null) return { hash, receipt }
+    } catch (error) {
+      errors.push(error)
+    }
+  }
+  if (errors.length > 0) throw errors[0]
   return undefined
 }
 

@@ -4,11 +4,16 @@ import { MAX_PRIORITY_FEE } from '../core/ports/transaction-signer.ts'
 import type { BlockRef } from '../execution/blocks.ts'
 import type { Rpc } from '../execution/rpc.ts'
 
+// The fee policy of everything that signs a transaction (docs/decisions/0040-gas-ceiling.md). The client's suggestion
+// has a floor, and no version of a transaction is signed above a ceiling that its payer has set or approved.
+
 /** Fees of EIP-1559, in wei per gas. */
 export type Fees = { readonly maxFeePerGas: bigint; readonly maxPriorityFeePerGas: bigint }
 
 const GWEI = 10n ** 9n
 const DEFAULT_PRIORITY_FEE = GWEI
+/** A client suggests 0 after empty blocks, but block builders skip a transaction that pays them nothing. */
+const MIN_PRIORITY_FEE = GWEI / 100n
 /**
  * Caps the priority fee that a client suggests, so that replacements still have room to raise it up to
  * `MAX_PRIORITY_FEE`. Replacements stop there, because a client that hides new blocks could otherwise make the fee rise
@@ -19,12 +24,26 @@ const MAX_SUGGESTED_PRIORITY_FEE = MAX_PRIORITY_FEE / 4n
 const BUMP_PERCENT = 125n
 
 /**
- * Returns fees for the next block. Twice the current base fee is enough for six full blocks in a
- * row.
+ * Returns fees for the next block, given the current base fee and the client's suggestion in wei per gas. Twice the
+ * base fee is enough for six full blocks in a row.
  */
+export function computeFees(baseFeePerGas: bigint, suggestedPriorityFee = DEFAULT_PRIORITY_FEE): Fees {
+  const priorityFee = min(max(suggestedPriorityFee, MIN_PRIORITY_FEE), MAX_SUGGESTED_PRIORITY_FEE)
+  return { maxFeePerGas: baseFeePerGas * 2n + priorityFee, maxPriorityFeePerGas: priorityFee }
+}
+
+/** Asks the client for a priority fee, and returns fees for the block after `head`. Throws `ChainError`. */
 export async function suggestFees(rpc: Rpc, head: BlockRef, signal?: AbortSignal): Promise<Fees> {
-  const priorityFee = await suggestPriorityFee(rpc, signal)
-  return { maxFeePerGas: head.baseFeePerGas * 2n + priorityFee, maxPriorityFeePerGas: priorityFee }
+  return computeFees(head.baseFeePerGas, await suggestPriorityFee(rpc, signal))
+}
+
+/**
+ * Returns the fees to aim for once blocks have passed a transaction over: the priority fee is at least 1 gwei. Every
+ * replacement has to raise `maxFeePerGas` too, so small steps would reach the ceiling before they reach a useful tip.
+ */
+export function toOverdueFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees): Fees {
+  const surcharge = max(DEFAULT_PRIORITY_FEE - maxPriorityFeePerGas, 0n)
+  return { maxFeePerGas: maxFeePerGas + surcharge, maxPriorityFeePerGas: maxPriorityFeePerGas + surcharge }
 }
 
 /** Returns fees for a transaction that must get into the very next block: twice the priority fee, plus 1 gwei. */
@@ -39,7 +58,6 @@ export function toNextBlockFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees): F
  */
 export function bumpFees(before: Fees, suggested: Fees): Fees | undefined {
   const bumped = (fee: bigint): bigint => (fee * BUMP_PERCENT) / 100n + 1n
-  const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
   const maxPriorityFeePerGas = max(bumped(before.maxPriorityFeePerGas), suggested.maxPriorityFeePerGas)
   if (maxPriorityFeePerGas > MAX_PRIORITY_FEE) return undefined
   return { maxFeePerGas: max(bumped(before.maxFeePerGas), suggested.maxFeePerGas), maxPriorityFeePerGas }
@@ -76,15 +94,12 @@ export function getOutbiddingFees(before: Fees, ceiling: bigint): Fees | undefin
 export const isOutbid = (message: string): boolean =>
   /replace.*(underpriced|not allowed|too low)|ReplacementNotAllowed|could not replace|replacement fee/i.test(message)
 
-const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+export const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
+export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 
 async function suggestPriorityFee(rpc: Rpc, signal?: AbortSignal): Promise<bigint> {
   try {
-    const priorityFee = parseQuantity(
-      'eth_maxPriorityFeePerGas',
-      await rpc.request('eth_maxPriorityFeePerGas', [], signal),
-    )
-    return priorityFee < 1n ? 1n : priorityFee > MAX_SUGGESTED_PRIORITY_FEE ? MAX_SUGGESTED_PRIORITY_FEE : priorityFee
+    return parseQuantity('eth_maxPriorityFeePerGas', await rpc.request('eth_maxPriorityFeePerGas', [], signal))
   } catch (error) {
     // Some clients do not have this method.
     if (error instanceof ChainError && error.code === 'REFUSED') return DEFAULT_PRIORITY_FEE

@@ -5,15 +5,14 @@ import { toQuantity } from '../../client/rpc/quantity.ts'
 import { waitForReceipt } from '../../client/rpc/receipt.ts'
 import { createStuckError, WalletError } from '../execution/provider.ts'
 import { broadcast, sign } from './broadcast.ts'
-import type { Fees } from './fees.ts'
+import { type Fees, max, min, toOverdueFees } from './fees.ts'
+import { createCeilingError, readMarket } from './quote.ts'
 
 /** A pending transaction is considered stuck after this many blocks. */
 const STUCK_AFTER_BLOCKS = 4
 /** It is also considered stuck after this time, in case no blocks are produced. */
 const TIMEOUT_MS = 60_000
 const POLL_MS = 250
-/** How often the fees of a replacement are doubled, for clients that do not reveal the old fees. */
-const MAX_FEE_DOUBLINGS = 7
 
 /** A transaction in the client's pool. */
 type PoolTransaction = Fees & { readonly hash: string; readonly to: string | undefined; readonly value: bigint }
@@ -83,11 +82,21 @@ async function findInTxPool({ provider, address }: BaseWallet, nonce: number): P
   return undefined
 }
 
+/** Returns the fees that replace the transaction with a nonce, as far as the client reveals what that one pays. */
+export async function getCancellationFees(wallet: BaseWallet, nonce: number): Promise<Fees> {
+  const [market, old] = await Promise.all([readMarket(wallet.provider as JsonRpcProvider), findInTxPool(wallet, nonce)])
+  const suggested = toOverdueFees(market.fees)
+  // Clients accept a replacement only if both fees are at least 10 % higher.
+  const getFee = (fee: keyof Fees): bigint => max(suggested[fee], ((old?.[fee] ?? 0n) * 9n) / 8n + 1n)
+  return { maxFeePerGas: getFee('maxFeePerGas'), maxPriorityFeePerGas: getFee('maxPriorityFeePerGas') }
+}
+
 /**
  * Replaces the oldest waiting transaction of an account with an empty transfer to the account, and
  * waits for that. Throws `WalletError` NOT_STUCK for any other nonce, or like `transact`.
+ * @param maxGasPrice Wei per gas. If the client hides the old fees, the new ones are doubled up to this ceiling.
  */
-export async function cancel(wallet: BaseWallet, nonce: number): Promise<TransactionReceipt> {
+export async function cancel(wallet: BaseWallet, nonce: number, maxGasPrice: bigint): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
   const used = await wallet.getNonce('latest')
   if (nonce !== used) {
@@ -98,29 +107,22 @@ export async function cancel(wallet: BaseWallet, nonce: number): Promise<Transac
       { nonce },
     )
   }
-  const [market, old] = await Promise.all([provider.getFeeData(), findInTxPool(wallet, nonce)])
-  // Clients accept a replacement only if both fees are at least 10 % higher.
-  const getReplacementFee = (fee: keyof Fees): bigint => {
-    const marketFee = market[fee] ?? 0n
-    const minFee = ((old?.[fee] ?? 0n) * 9n) / 8n + 1n
-    return marketFee > minFee ? marketFee : minFee
-  }
-  let fees = {
-    maxFeePerGas: getReplacementFee('maxFeePerGas'),
-    maxPriorityFeePerGas: getReplacementFee('maxPriorityFeePerGas'),
-  }
+  const { baseFee } = await readMarket(provider)
+  if (baseFee >= maxGasPrice) throw createCeilingError(maxGasPrice)
+  const first = await getCancellationFees(wallet, nonce)
   const gasLimit = await wallet.estimateGas({ to: wallet.address })
-  for (let doublings = 0; ; doublings++) {
-    try {
-      return await waitForReceipt(
-        provider,
-        await broadcast(provider, await sign(wallet, { to: wallet.address, nonce, gasLimit, ...fees })),
-      )
-    } catch (error) {
-      if (doublings === MAX_FEE_DOUBLINGS || !(error instanceof WalletError && error.code === 'STUCK')) throw error
+  for (let factor = 1n; ; factor *= 2n) {
+    // Unlike in `capFees`, the priority fee may reach the ceiling: that of a legacy transaction is its whole price.
+    const fees = {
+      maxFeePerGas: min(factor * first.maxFeePerGas, maxGasPrice),
+      maxPriorityFeePerGas: min(factor * first.maxPriorityFeePerGas, maxGasPrice),
     }
-    // Add 1 gwei, because doubling a priority fee of a few wei gets nowhere.
-    const priorityFee = 2n * fees.maxPriorityFeePerGas + 10n ** 9n
-    fees = { maxFeePerGas: 2n * fees.maxFeePerGas + priorityFee, maxPriorityFeePerGas: priorityFee }
+    try {
+      const signed = await sign(wallet, { to: wallet.address, nonce, gasLimit, ...fees })
+      return await waitForReceipt(provider, await broadcast(provider, signed))
+    } catch (error) {
+      if (!(error instanceof WalletError && error.code === 'STUCK')) throw error
+      if (fees.maxPriorityFeePerGas === maxGasPrice) throw createCeilingError(maxGasPrice)
+    }
   }
 }

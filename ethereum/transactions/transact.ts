@@ -1,16 +1,24 @@
 import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt, TransactionRequest } from 'ethers'
 import { computeAddress, Transaction } from 'ethers'
-import { formatEthPair } from '../../client/amounts.ts'
+import { formatEthPair, formatGwei } from '../../client/amounts.ts'
 import { getErrorMessage } from '../../client/errors.ts'
 import { isLocalChain, TEST_KEY } from '../../client/local-chain.ts'
 import { computeGasLimit } from '../../client/rpc/gas-limit.ts'
-import { POLL_MS, ReceiptError, requireSuccess, TIMEOUT_MS, waitUntilIncluded } from '../../client/rpc/receipt.ts'
+import {
+  findReceipt,
+  POLL_MS,
+  ReceiptError,
+  requireSuccess,
+  TIMEOUT_MS,
+  waitUntilIncluded,
+} from '../../client/rpc/receipt.ts'
 import { WalletError } from '../execution/provider.ts'
 import { broadcast, sign } from './broadcast.ts'
-import { bumpFees, type Fees } from './fees.ts'
+import { bumpFees, capFees, toOverdueFees } from './fees.ts'
+import { chooseFees, type GasCeiling, quoteGas, readMarket } from './quote.ts'
 import { waitForPendingTransactions } from './stuck.ts'
 
-type TransactOptions = {
+type TransactOptions = GasCeiling & {
   /** Milliseconds between two checks of whether the fee has to rise. */
   readonly bumpAfterMs?: number
   readonly notify?: (message: string) => void
@@ -20,26 +28,28 @@ type TransactOptions = {
 
 /**
  * Sends a user's transaction, and waits until a block includes it, however long that takes. It is simulated first, so
- * that a revert costs nothing and has a reason. If gas prices rise, it is replaced with higher fees. All versions share
- * one nonce, so at most one is included.
+ * that a revert costs nothing and has a reason. If gas prices rise, it is replaced with higher fees, up to
+ * `maxGasPrice`. All versions share one nonce, so at most one is included.
  *
- * Throws `WalletError` BALANCE_TOO_LOW or STUCK, or the client's error (see `explain`). Once it is sent, it throws
- * only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
+ * Throws `WalletError` BALANCE_TOO_LOW or STUCK, `ChainError` HELD_BACK, or the client's error (see `explain`). Once it
+ * is sent, it throws only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
  */
 export async function transact(
   wallet: BaseWallet,
   request: TransactionRequest,
-  { bumpAfterMs = TIMEOUT_MS, notify = console.error, isInteractive = process.stderr.isTTY }: TransactOptions = {},
+  options: TransactOptions = {},
 ): Promise<TransactionReceipt> {
+  const { bumpAfterMs = TIMEOUT_MS, notify = console.error, isInteractive = process.stderr.isTTY } = options
   const provider = wallet.provider as JsonRpcProvider
-  let signed = await prepare(wallet, request)
+  const maxGasPrice = options.maxGasPrice ?? (await quoteGas(provider)).maxGasPrice
+  let signed = await prepare(wallet, request, maxGasPrice)
   let hash = await broadcast(provider, signed)
   let sentAt = Date.now()
   if (isInteractive) notify(`transaction ${hash} is sent: waiting for a block`)
   const hashes = new Set([hash])
   const { nonce } = Transaction.from(signed)
   const raiseFee = async (): Promise<void> => {
-    const next = await repriceIfNeeded(wallet, signed)
+    const next = await repriceIfNeeded(wallet, signed, maxGasPrice)
     hashes.add(String(Transaction.from(next).hash))
     hash = await broadcast(provider, next)
     signed = next
@@ -51,7 +61,10 @@ export async function transact(
       notify(`cannot raise the fee of transaction ${hash}: ${getErrorMessage(error)}`),
     )
     sentAt = Date.now()
-    notify(`transaction ${hash} is in no block yet: waiting on. If you stop this command, it may still be included`)
+    notify(
+      `transaction ${hash} is in no block yet: waiting on, at no more than ${formatGwei(maxGasPrice)}. ` +
+        `If you stop this command, it may still be included, unless you replace it: "openpools cancel --nonce ${nonce}"`,
+    )
   }
   const onError = (error: unknown): void => {
     if (Date.now() - sentAt < bumpAfterMs) return
@@ -61,8 +74,7 @@ export async function transact(
     )
   }
   const receipt = await waitUntilIncluded({
-    receipt: async () =>
-      (await Promise.all([...hashes].map((each) => provider.getTransactionReceipt(each)))).find(Boolean) ?? undefined,
+    receipt: async () => (await findReceipt([...hashes], (each) => provider.getTransactionReceipt(each)))?.receipt,
     isNonceUsed: async () => (await wallet.getNonce('latest')) > nonce,
     maxReceiptPolls: Math.ceil(bumpAfterMs / POLL_MS),
     onPending,
@@ -73,28 +85,27 @@ export async function transact(
   throw new ReceiptError('NOT_INCLUDED', message, { hash })
 }
 
-/** Returns the transaction signed again with higher fees if gas prices have risen, and otherwise unchanged. */
-async function repriceIfNeeded(wallet: BaseWallet, signed: string): Promise<string> {
-  const { to, data, value, nonce, gasLimit, ...sent } = Transaction.from(signed).toJSON()
-  const toFees = (source: Partial<Record<keyof Fees, bigint | string | null>> = {}): Fees => ({
-    maxFeePerGas: BigInt(source.maxFeePerGas ?? 0),
-    maxPriorityFeePerGas: BigInt(source.maxPriorityFeePerGas ?? 0),
-  })
-  const before = toFees(sent)
-  const now = toFees(await wallet.provider?.getFeeData())
+/** Returns the transaction signed again if it needs higher fees and the ceiling allows them, and otherwise unchanged. */
+async function repriceIfNeeded(wallet: BaseWallet, signed: string, maxGasPrice: bigint): Promise<string> {
+  const { to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas } = Transaction.from(signed)
+  const before = { maxFeePerGas: maxFeePerGas ?? 0n, maxPriorityFeePerGas: maxPriorityFeePerGas ?? 0n }
+  const market = await readMarket(wallet.provider as Provider)
+  const now = capFees(toOverdueFees(market.fees), maxGasPrice)
   const hasRisen = now.maxFeePerGas > before.maxFeePerGas || now.maxPriorityFeePerGas > before.maxPriorityFeePerGas
   const fees = hasRisen ? bumpFees(before, now) : undefined
-  return fees === undefined ? signed : sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
+  if (fees === undefined || fees.maxFeePerGas > maxGasPrice) return signed
+  return sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
 }
 
 /** Simulates a user's transaction, and returns it signed. Throws like `transact`. */
-export async function prepare(wallet: BaseWallet, request: TransactionRequest): Promise<string> {
+async function prepare(wallet: BaseWallet, request: TransactionRequest, maxGasPrice: bigint): Promise<string> {
   const provider = wallet.provider as JsonRpcProvider
   await waitForPendingTransactions(wallet)
   await assertBalance({ provider, address: wallet.address, value: BigInt(request.value ?? 0n) })
   await wallet.call(request)
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
-  return sign(wallet, { ...request, gasLimit: computeGasLimit({ estimate, blockGasLimit: head?.gasLimit }) })
+  const fees = await chooseFees(provider, { maxGasPrice })
+  return sign(wallet, { ...request, ...fees, gasLimit: computeGasLimit({ estimate, blockGasLimit: head?.gasLimit }) })
 }
 
 type Payment = { readonly provider: Provider; readonly address: string; readonly value: bigint }

@@ -1,3 +1,4 @@
+import { UNATTENDED_MAX_GAS_PRICE } from '../../client/gas.ts'
 import type { Address } from '../../client/ids.ts'
 import { type GasLimits, MAX_URGENCY } from '../../upkeep/core/ports/chain.ts'
 
@@ -54,7 +55,7 @@ export type OperatorConfig = GasLimits & {
 
 /** The default limits for gas spending. */
 export const DEFAULT_GAS_LIMITS: GasLimits = {
-  maxGasPrice: 30n * 10n ** 9n,
+  maxGasPrice: UNATTENDED_MAX_GAS_PRICE,
   dailyGasBudget: 5n * 10n ** 16n,
   maxUrgency: MAX_URGENCY,
 }

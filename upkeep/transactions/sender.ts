@@ -3,7 +3,7 @@ import type { Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { computeGasLimit } from '../../client/rpc/gas-limit.ts'
 import { parseQuantity, parseSafeQuantity, toQuantity } from '../../client/rpc/quantity.ts'
-import { type ReceiptWatch, waitUntilIncluded } from '../../client/rpc/receipt.ts'
+import { findReceipt, type ReceiptWatch, waitUntilIncluded } from '../../client/rpc/receipt.ts'
 import { isHeldBack, logFailure } from '../../ethereum/core/background.ts'
 import { keccak256 } from '../../ethereum/core/keccak.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
@@ -22,6 +22,7 @@ import {
   isOutbid,
   suggestFees,
   toNextBlockFees,
+  toOverdueFees,
 } from '../../ethereum/transactions/fees.ts'
 import type { FollowUp, TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
@@ -381,7 +382,7 @@ export class TransactionSender {
   async #bump(transaction: PendingTransaction, head: BlockRef): Promise<PendingTransaction> {
     const { rpc, log } = this.#options
     const { nonce, urgency = 1 } = transaction
-    const suggested = await suggestFees(rpc, head)
+    const suggested = toOverdueFees(await suggestFees(rpc, head))
     const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined
     const shouldCancel = !isDue || this.#getMaxUrgencyFrom(nonce) > urgency
     // If the call would still succeed (`isDue`), try to raise its fee. Replace it with an empty transfer if it would
@@ -461,23 +462,20 @@ export class TransactionSender {
 
   async #readOutcome(transaction: PendingTransaction): Promise<TransactionOutcome | 'replaced' | undefined> {
     const { nonce, hashes, maxFeePerGas, cancelledFrom = hashes.length } = transaction
-    for (const hash of hashes.toReversed()) {
-      const receipt = (await this.#options.rpc.request('eth_getTransactionReceipt', [hash])) as Readonly<
-        Record<string, unknown>
-      > | null
-      if (receipt === null) continue
-      const blockNumber = parseSafeQuantity('block number', receipt.blockNumber)
-      const gasUsed = parseQuantity('gas used', receipt.gasUsed)
-      const price =
-        receipt.effectiveGasPrice == null ? maxFeePerGas : parseQuantity('gas price', receipt.effectiveGasPrice)
-      this.#options.budget.settle(this.#getExpenseId(nonce), gasUsed * price)
-      if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
-      if (parseSafeQuantity('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
-      // The transaction reverted on chain. A receipt has no reason, so replay the call at that block to get one.
-      const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
-      return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }
-    }
-    return undefined
+    const found = await findReceipt(hashes, (hash) => this.#options.rpc.request('eth_getTransactionReceipt', [hash]))
+    if (found === undefined) return undefined
+    const { hash } = found
+    const receipt = found.receipt as Readonly<Record<string, unknown>>
+    const blockNumber = parseSafeQuantity('block number', receipt.blockNumber)
+    const gasUsed = parseQuantity('gas used', receipt.gasUsed)
+    const price =
+      receipt.effectiveGasPrice == null ? maxFeePerGas : parseQuantity('gas price', receipt.effectiveGasPrice)
+    this.#options.budget.settle(this.#getExpenseId(nonce), gasUsed * price)
+    if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
+    if (parseSafeQuantity('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
+    // The transaction reverted on chain. A receipt has no reason, so replay the call at that block to get one.
+    const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
+    return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }
   }
 
   /** Returns the account's nonce. All pending transactions share one request per poll interval. */

@@ -41,7 +41,11 @@ export function addBond(request: ProducerRequest, files: KeyFiles, approve: Appr
     return {
       producerId,
       missing,
-      transaction: await sendApproved(wallet, buildAddBond(chain, producerId, missing), { summary, approve }),
+      transaction: await sendApproved(wallet, buildAddBond(chain, producerId, missing), {
+        summary,
+        approve,
+        maxGasPrice: request.maxGasPrice,
+      }),
     }
   })
 }

@@ -1,11 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'ethers'
-import { formatEth } from '../../../client/amounts.ts'
+import { formatEth, formatGwei } from '../../../client/amounts.ts'
+import { UNATTENDED_MAX_GAS_PRICE } from '../../../client/gas.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '../../../client/ids.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
 import { formatTime } from '../../../client/text.ts'
+import { isHeldBack } from '../../../ethereum/core/background.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
+import { quoteGas } from '../../../ethereum/transactions/quote.ts'
 import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { encodeCalldata } from '../../../upkeep/contracts/contracts.ts'
@@ -80,17 +83,21 @@ export async function leave(
 ): Promise<LeaveOutcome> {
   return withProducer(request, async (chain, producerId) => {
     const read = (): Promise<ExitStatus> => readExitStatus(chain, producerId)
+    let lastMessage = ''
+    const reportError = (error: unknown): void => {
+      const message = explain(error)
+      if (message !== lastMessage) onError(message)
+      lastMessage = message
+    }
     const waitUntilUnlocked = async (): Promise<void> => {
-      for (let lastMessage = ''; ; ) {
+      for (;;) {
         try {
           const exitStatus = await read()
           if (exitStatus.refusal === null || exitStatus.status !== 'leaving') return
           onProgress(exitStatus)
         } catch (error) {
           // Waiting can take weeks. One failed request must not end it.
-          const message = explain(error)
-          if (message !== lastMessage) onError(message)
-          lastMessage = message
+          reportError(error)
         }
         await sleep(POLL_INTERVAL_MS)
       }
@@ -104,15 +111,29 @@ export async function leave(
         ]
     // Ask for approval before the wait: nobody will be at the terminal when it ends weeks later.
     const isDeferred = wait && request.withdrawBond && files !== undefined && status === 'leaving' && refusal !== null
-    if (isDeferred) await approve([...summary, `${openWallet(files).address} pays the gas, at the price of that day.`])
+    let { maxGasPrice } = request
+    if (isDeferred) {
+      maxGasPrice = (await quoteGas(chain.provider, request, UNATTENDED_MAX_GAS_PRICE)).maxGasPrice
+      const price = `the price of that day, at most ${formatGwei(maxGasPrice)} (--max-gas-price)`
+      await approve([...summary, `${openWallet(files).address} pays the gas, at ${price}.`])
+    }
     if (wait && request.withdrawBond) await waitUntilUnlocked()
     let transaction: Root | null = null
     if (files !== undefined && status !== 'gone' && (request.withdrawBond || status === 'active')) {
       const wallet = openWallet(files, chain.provider)
-      transaction = await sendApproved(wallet, buildTransaction(chain, producerId, request), {
-        summary,
-        approve: isDeferred ? async () => {} : approve,
-      })
+      while (transaction === null) {
+        try {
+          transaction = await sendApproved(wallet, buildTransaction(chain, producerId, request), {
+            summary,
+            maxGasPrice,
+            approve: isDeferred ? async () => {} : approve,
+          })
+        } catch (error) {
+          if (!isDeferred || !isHeldBack(error)) throw error
+          reportError(error)
+          await sleep(POLL_INTERVAL_MS)
+        }
+      }
     }
     if (wait && !request.withdrawBond) await waitUntilUnlocked()
     return { ...(await read()), transaction }

@@ -4,6 +4,7 @@ import type { Address, Hex, ProducerId, Root } from '../../../client/ids.ts'
 import type { MethodArgs, MethodName } from '../../../client/typed-calls.ts'
 import { toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { describeCeiling, type GasCeiling, quoteGas } from '../../../ethereum/transactions/quote.ts'
 import { assertBalance, transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { encodeCalldata } from '../../../upkeep/contracts/contracts.ts'
@@ -19,7 +20,7 @@ import { listProducerDirs } from '../producer-dirs.ts'
 export type ProducerChoice = { readonly dataDir?: string; readonly id?: ProducerId }
 
 /** A deployment, and a producer in it. */
-export type ProducerRequest = {
+export type ProducerRequest = GasCeiling & {
   readonly rpcUrl: string
   readonly registry: Address
   readonly producer: ProducerChoice
@@ -48,17 +49,18 @@ export type Approve = (summary: readonly string[]) => Promise<void>
 export async function sendApproved(
   wallet: Wallet,
   transaction: UnsentTransaction,
-  { summary, approve }: { readonly summary: readonly string[]; readonly approve: Approve },
+  { summary, approve, maxGasPrice }: GasCeiling & { readonly summary: readonly string[]; readonly approve: Approve },
 ): Promise<Root> {
   const provider = wallet.provider as JsonRpcProvider
   await assertBalance({ provider, address: wallet.address, value: transaction.value })
   await wallet.call(transaction)
-  const [gas, { gasPrice }] = await Promise.all([wallet.estimateGas(transaction), provider.getFeeData()])
+  const [gas, quote] = await Promise.all([wallet.estimateGas(transaction), quoteGas(provider, { maxGasPrice })])
   await approve([
     ...summary,
-    `${wallet.address} pays about ${formatEth(gas * (gasPrice ?? 0n))} for gas, on chain ${transaction.chainId}.`,
+    `${wallet.address} pays about ${formatEth(gas * quote.gasPrice)} for gas, on chain ${transaction.chainId}.`,
+    `It pays ${describeCeiling(quote, gas)}.`,
   ])
-  return toRoot((await transact(wallet, transaction)).hash)
+  return toRoot((await transact(wallet, transaction, quote)).hash)
 }
 
 /** Returns a call of the producers' contract. */

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { JsonRpcProvider, TransactionReceipt, Wallet } from 'ethers'
-import { formatEth, formatEthPair } from '../../../client/amounts.ts'
+import { formatEth, formatEthPair, formatGwei } from '../../../client/amounts.ts'
 import { OpenPoolsError } from '../../../client/errors.ts'
 import { REGISTRATION_GAS } from '../../../client/gas.ts'
 import type { Address, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
@@ -12,6 +12,7 @@ import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
 import { WalletError } from '../../../ethereum/execution/provider.ts'
 import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
+import { describeCeiling, type GasCeiling, quoteGas, readMarket } from '../../../ethereum/transactions/quote.ts'
 import { waitForPendingTransactions } from '../../../ethereum/transactions/stuck.ts'
 import { transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
@@ -47,15 +48,16 @@ type RegistrationOptions = {
   /** A multiaddress without the peer id. Empty or undefined: other operators relay for this one. */
   readonly address?: string | undefined
 }
-export type RegisterRequest = RegistrationOptions & {
-  readonly wallet: KeyFiles
-  /** The address that the wallet has to have. */
-  readonly owner?: Address | undefined
-  /**
-   * Wei to send to the account that pays the operator's gas. Default: `DEFAULT_OPERATOR_FUNDING` if its balance is low.
-   */
-  readonly fundOperator?: bigint
-}
+export type RegisterRequest = RegistrationOptions &
+  GasCeiling & {
+    readonly wallet: KeyFiles
+    /** The address that the wallet has to have. */
+    readonly owner?: Address | undefined
+    /**
+     * Wei to send to the account that pays the operator's gas. Default: `DEFAULT_OPERATOR_FUNDING` if its balance is low.
+     */
+    readonly fundOperator?: bigint
+  }
 
 /** The wei that a registration sends to the operator's gas account by default, if that account's balance is low. */
 export const DEFAULT_OPERATOR_FUNDING = 2n * LOW_BALANCE
@@ -123,7 +125,7 @@ export async function register(
     const { payer, isPayerLow, funding } = await planFunding(request, context)
     if (funding === 0n) assertAnyUnregistered(context)
     const count = missing.length
-    const { gasPrice } = await provider.getFeeData()
+    const quote = await quoteGas(provider, request)
     await assertAffords(wallet, { bond, count, fundOperator: funding })
     const calls = await mapUnregistered(async (keys) => ({
       call: await buildRegisterCall(context, keys, owner),
@@ -133,28 +135,40 @@ export async function register(
     // Simulate first, so that the user is not asked about a registration that would revert.
     if (calls[0] !== undefined) await wallet.call(calls[0].call).catch(rethrowAsRefused)
     const bonds = BigInt(count) * bond
-    const gas = BigInt(count) * REGISTRATION_GAS * (gasPrice ?? 0n)
+    const gas = BigInt(count) * REGISTRATION_GAS * quote.gasPrice
     const summary = [
       `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.registry} of chain ${context.chainId}.`,
       `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot)} after you have left`,
       '           Penalties can take it, and it bears a loss of any pool before stakers do',
       ...(funding > 0n ? [`  operator ${formatEth(funding)} to ${payer}, for its gas`] : []),
       `  gas      up to about ${formatEth(gas)}`,
+      `  limit    ${describeCeiling(quote, BigInt(count) * REGISTRATION_GAS)}`,
       `${owner} pays ${formatEth(bonds + funding + gas)} in all, and owns the bond.`,
     ]
     await approve(
       count > 0
         ? summary
-        : [`All producers are registered. ${owner} sends ${formatEth(funding)} to ${payer}, for the operator’s gas.`],
+        : [
+            `All producers are registered. ${owner} sends ${formatEth(funding)} to ${payer}, for the operator’s gas.`,
+            `The transfer pays a gas price of at most ${formatGwei(quote.maxGasPrice)} (--max-gas-price).`,
+          ],
     )
     const producers: RegisteredProducer[] = []
     for (const { call, ...keys } of calls) {
-      const receipt = await transact(wallet, call).catch(rethrowAsRefused)
+      const receipt = await transact(wallet, call, quote).catch(rethrowAsRefused)
       const producer = { producerId: parseProducerId(receipt), ...keys, transaction: toRoot(receipt.hash) }
       onRegistered(producer)
       producers.push(producer)
     }
-    return { producers, owner, bond, payer, isPayerLow, funding, fundingFailure: await fund(wallet, payer, funding) }
+    return {
+      producers,
+      owner,
+      bond,
+      payer,
+      isPayerLow,
+      funding,
+      fundingFailure: await fund(wallet, payer, funding, quote),
+    }
   })
 }
 
@@ -298,8 +312,8 @@ async function assertAffords(
   { bond, count, fundOperator }: { readonly bond: bigint; readonly count: number; readonly fundOperator: bigint },
 ): Promise<void> {
   const client = provider as JsonRpcProvider
-  const [balance, { maxFeePerGas }] = await Promise.all([client.getBalance(address), client.getFeeData()])
-  const needed = BigInt(count) * (bond + REGISTRATION_GAS * (maxFeePerGas ?? 0n)) + fundOperator
+  const [balance, { fees }] = await Promise.all([client.getBalance(address), readMarket(client)])
+  const needed = BigInt(count) * (bond + REGISTRATION_GAS * fees.maxFeePerGas) + fundOperator
   if (balance >= needed) return
   const [held, all] = formatEthPair(balance, needed)
   const message = `${address} holds ${held}, less than the ${all} that ${describeBonds(count, bond)} with the rest and gas: fund it first`
@@ -313,8 +327,8 @@ const describeBonds = (count: number, bond: bigint): string =>
  * Sends ETH to the operator key. Returns why that failed, or null. The producer is registered in
  * any case.
  */
-async function fund(owner: Wallet, operator: Address, value: bigint): Promise<string | null> {
-  return value === 0n ? null : transact(owner, { to: operator, value }).then(() => null, explain)
+async function fund(owner: Wallet, operator: Address, value: bigint, ceiling: GasCeiling): Promise<string | null> {
+  return value === 0n ? null : transact(owner, { to: operator, value }, ceiling).then(() => null, explain)
 }
 
 /**

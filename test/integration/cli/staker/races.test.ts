@@ -58,7 +58,7 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
     }
     const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet
     const noted: string[] = []
-    const account = { send: (call) => sendWithRetry(wallet, call) } as Account
+    const account = { send: (call) => sendWithRetry(wallet, call, {}) } as Account
     const outcome = await createWalletSender(account, (label) => noted.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)

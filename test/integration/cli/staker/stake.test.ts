@@ -174,7 +174,7 @@ describe('the staker’s commands on a real chain', () => {
 
   it('show the cost, and send nothing without --yes', async () => {
     const summary =
-      /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\.\n(.*\n)+ {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n.*add --yes/
+      /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\.\n(.*\n)+ {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n {2}limit +at most .* gwei.*\n.*add --yes/
     await assertFails(['stake', '0.5'], summary, env)
     await assertFails(
       ['stake', '0.5'],
@@ -182,7 +182,16 @@ describe('the staker’s commands on a real chain', () => {
       env,
     )
     for (const args of [['rescue'], ['prove-balances'], ['cancel', '--nonce', '0']])
-      await assertFails(args, / {2}gas +about .*\n.*add --yes/, env)
+      await assertFails(args, / {2}gas +about .*\n {2}limit .*\n.*add --yes/, env)
+    assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
+  })
+
+  it('send nothing while gas costs more than --max-gas-price', async () => {
+    for (const args of [
+      ['stake', '0.5'],
+      ['cancel', '--nonce', '0'],
+    ])
+      await assertFails([...args, '--yes', '--max-gas-price', '0.000000001'], /not sent.* higher --max-gas-price/, env)
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
 

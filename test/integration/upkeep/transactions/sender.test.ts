@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
+import { Transaction } from 'ethers'
 import type { Hex, Root } from '../../../../client/ids.ts'
+import { toRefusedError } from '../../../../client/rpc/revert.ts'
 import { toAddress } from '../../../../ethereum/core/parse.ts'
 import type { UnsignedTransaction } from '../../../../ethereum/core/ports/transaction-signer.ts'
 import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
@@ -82,9 +84,9 @@ describe('TransactionSender on a real execution client', () => {
   })
   const open = async (
     signer = account,
-    options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore } = {},
+    options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore; readonly rpc?: ChainRpc } = {},
   ) => {
-    const rpc = await ChainRpc.connect({ url: execution.url })
+    const rpc = options.rpc ?? (await ChainRpc.connect({ url: execution.url }))
     const { bumpAfterMs = 60_000, store: own = store } = options
     return new TransactionSender(
       {
@@ -174,6 +176,30 @@ describe('TransactionSender on a real execution client', () => {
     assert.equal(late.status === 'refused' && late.error, ERROR?.name)
     assert.equal((await sender.simulate(requestTo(to)))?.error, ERROR?.name)
     assert.equal(await readNonce(), before)
+    stop.abort()
+  })
+
+  it('gets a call included by blocks that demand a tip, through a client that suggests none and is indexing', async (t) => {
+    const to = await put(EMITTER)
+    const rpc = await ChainRpc.connect({ url: execution.url })
+    const request = rpc.request.bind(rpc)
+    const tips: (bigint | null)[] = []
+    t.mock.method(rpc, 'request', async (method: string, params: readonly unknown[]) => {
+      if (method === 'eth_maxPriorityFeePerGas') return '0x0'
+      if (method === 'eth_sendRawTransaction') {
+        tips.push(Transaction.from(String(params[0])).maxPriorityFeePerGas)
+        // Only the second version reaches a block, so the newest hash stays unknown.
+        if (tips.length !== 2) return '0x'
+      }
+      const answer = await request(method, params)
+      if (answer === null) throw toRefusedError(method, { message: 'transaction indexing is in progress' })
+      return answer
+    })
+    const sending = (await open(account, { rpc, bumpAfterMs: 1 })).send(requestTo(to))
+    await until('three versions', () => tips.length >= 3)
+    await mine()
+    assert.deepEqual(tips.slice(0, 2), [10n ** 7n, 10n ** 9n])
+    assert.equal((await sending).status, 'included')
     stop.abort()
   })
 

@@ -1,27 +1,41 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
+import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, Transaction, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
 import { transact } from '../../../../ethereum/transactions/transact.ts'
 import { until } from '../../../support/adapters/wait.ts'
 
 const value = parseEther('1')
+const gwei = (amount: string): bigint => parseUnits(amount, 'gwei')
 
 /** Sends ETH on a chain that makes blocks only when it is told to. Returns when the transaction has waited once in vain. */
-async function waitingTransfer(t: TestContext) {
+async function waitingTransfer(t: TestContext, { ceiling = '2000', suggestedTip = '1' } = {}) {
   const chain = await network.create()
-  const provider = new BrowserProvider(chain.provider as Eip1193Provider, undefined, { cacheTimeout: -1 })
+  const versions: Transaction[] = []
+  const request: Eip1193Provider['request'] = async ({ method, params = [] }) => {
+    if (method === 'eth_maxPriorityFeePerGas') return toQuantity(gwei(suggestedTip))
+    if (method === 'eth_sendRawTransaction') versions.push(Transaction.from(String(params)))
+    const answer = await chain.provider.request({ method, params })
+    // As geth answers in the hours after a sync.
+    if (answer === null) throw Object.assign(new Error('transaction indexing is in progress'), { code: -32_000 })
+    return answer
+  }
+  const provider = new BrowserProvider({ request }, undefined, { cacheTimeout: -1 })
   const wallet = new Wallet(Wallet.createRandom().privateKey, provider)
   const to = Wallet.createRandom().address
   t.after(() => chain.close())
   await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
   await provider.send('evm_setAutomine', [false])
   const messages: string[] = []
-  const sending = transact(wallet, { to, value }, { bumpAfterMs: 1, notify: (message) => messages.push(message) })
+  const sending = transact(
+    wallet,
+    { to, value },
+    { maxGasPrice: gwei(ceiling), bumpAfterMs: 1, notify: (message) => messages.push(message) },
+  )
   sending.catch(() => undefined)
   await until('a wait in vain', () => messages.length > 0)
   const mine = () => provider.send('evm_mine', [])
-  return { provider, wallet, to, told: messages, sending, mine }
+  return { provider, wallet, to, told: messages, sending, mine, versions }
 }
 
 describe('transact, while the transaction is not included', () => {
@@ -43,6 +57,29 @@ describe('transact, while the transaction is not included', () => {
     assert.equal((await sending).status, 1)
     await mine()
     assert.equal(await provider.getBalance(to), value)
+  })
+
+  it('signs nothing above the ceiling, and is included when the price falls', async (t) => {
+    const { provider, wallet, to, told: messages, sending, mine, versions } = await waitingTransfer(t, { ceiling: '8' })
+    await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei('500'))])
+    await mine()
+    const waits = messages.length
+    await until('more waits', () => messages.length > waits + 2)
+    assert.equal(versions.at(-1)?.maxFeePerGas, gwei('8'))
+    await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei('6'))])
+    await mine()
+    assert.equal((await sending).gasPrice, gwei('7'))
+    await assert.rejects(transact(wallet, { to, value }, { maxGasPrice: gwei('5') }), { code: 'HELD_BACK' })
+  })
+
+  it('tips 0.01 gwei and then 1 gwei if the client suggests 0', async (t) => {
+    const { sending, mine, versions } = await waitingTransfer(t, { suggestedTip: '0' })
+    await mine()
+    await sending
+    assert.deepEqual(
+      versions.slice(0, 2).map((version) => version.maxPriorityFeePerGas),
+      [gwei('0.01'), gwei('1')],
+    )
   })
 
   it('throws NOT_INCLUDED if another transaction uses the nonce', async (t) => {

@@ -7,6 +7,7 @@ import { cancel } from '../../../../ethereum/transactions/stuck.ts'
 import { transact } from '../../../../ethereum/transactions/transact.ts'
 
 const value = parseEther('1')
+const CEILING = parseUnits('200', 'gwei')
 
 /** An account with a transfer that waits at 2 gwei. Only some clients tell what is in their pool. */
 async function withWaiting(t: TestContext, { revealsPool = false, baseFee = '50' }) {
@@ -49,9 +50,9 @@ describe('transact, with an older pending transaction', { concurrency: true }, (
       )
       for (const send of [transact, transact])
         await assert.rejects(whileMining(send(wallet, { to, value })), { code: 'STUCK', message })
-      await assert.rejects(cancel(wallet, 1), { code: 'NOT_STUCK' })
-      await whileMining(cancel(wallet, 0))
-      await assert.rejects(cancel(wallet, 0), { code: 'NOT_STUCK', message: /in a block already/ })
+      await assert.rejects(cancel(wallet, 1, CEILING), { code: 'NOT_STUCK' })
+      await whileMining(cancel(wallet, 0, CEILING))
+      await assert.rejects(cancel(wallet, 0, CEILING), { code: 'NOT_STUCK', message: /in a block already/ })
       await whileMining(transact(wallet, { to, value: 1n }))
       assert.equal(await provider.getBalance(to), 1n)
     })
@@ -62,4 +63,9 @@ describe('transact, with an older pending transaction', { concurrency: true }, (
     await whileMining(transact(wallet, { to, value }))
     assert.equal(await provider.getBalance(to), 2n * value)
   })
+})
+
+it('cancel throws HELD_BACK if outbidding the old transaction takes more than the ceiling', async (t) => {
+  const { wallet } = await withWaiting(t, {})
+  await assert.rejects(cancel(wallet, 0, parseUnits('2.1', 'gwei')), { code: 'HELD_BACK' })
 })
