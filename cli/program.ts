@@ -15,6 +15,7 @@ import { signerCommand } from './producer/signer.ts'
 import { slashingProtectionCommand } from './producer/slashing-protection.ts'
 import { statusCommand } from './producer/status.ts'
 import { createAccountCommands, createStakerCommands } from './staker/commands.ts'
+import { yes } from './support/confirm.ts'
 import { configureOutput } from './support/run-program.ts'
 
 /** Returns the `openpools` program. Each command imports its implementation only when it runs, so `--help` is fast. */
@@ -49,6 +50,7 @@ export function createProgram(): Command {
   }
   for (const [heading, commands] of Object.entries(groups))
     for (const command of commands) program.addCommand(command.helpGroup(heading))
+  acceptYes(program)
   program.commandsGroup('For anybody:')
   inheritSettings(
     program
@@ -56,6 +58,13 @@ export function createProgram(): Command {
       .configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }),
   )
   return program
+}
+
+/** Lets commands that never ask ignore --yes, because scripts pass it to every command. */
+function acceptYes(command: Command): void {
+  const hasYes = command.options.some(({ long }) => long === '--yes')
+  if (command.commands.length === 0 && !hasYes) command.addOption(yes().hideHelp())
+  for (const subcommand of command.commands) acceptYes(subcommand)
 }
 
 /**

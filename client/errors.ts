@@ -27,7 +27,17 @@ export function getFetchErrorMessage(thrown: unknown): string {
   // that.
   return reason === 'bad port'
     ? 'HTTP is not spoken at this port (it is blocked by the Fetch standard): use another'
-    : reason
+    : reason + getProxyHint()
+}
+
+/** Node ignores the proxy variables by default. So do we, or requests to a node in the LAN would go to the proxy. */
+function getProxyHint(): string {
+  // A browser has no `process`.
+  const env = (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env ?? {}
+  const name = ['HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy'].find((variable) => env[variable])
+  return name === undefined || env.NODE_USE_ENV_PROXY === '1'
+    ? ''
+    : ` (to connect through ${name}, set NODE_USE_ENV_PROXY=1)`
 }
 
 /** Returns the message of anything thrown, for a log line. */

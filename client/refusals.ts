@@ -6,7 +6,7 @@ import type { Network } from './network.ts'
 import { SLASHING_PAUSE_NOTICE } from './notices.ts'
 import { computeExitFee, type Overview } from './queries.ts'
 import { ChainError } from './rpc/errors.ts'
-import { findRpcError, isRevert, isTransient } from './rpc/revert.ts'
+import { findRpcError, isDelegationLimit, isRevert, isTransient } from './rpc/revert.ts'
 
 const STALE_PRICE_MESSAGE =
   'The price is stale, because the balances have not been proven for too long. Staking opens again after the next balance proof. Anybody can send it: "openpools prove-balances".'
@@ -33,11 +33,17 @@ const REVERT_MESSAGES: Readonly<Record<string, (args: ErrorArgs) => string>> = {
   NotEnoughShares: () => 'You do not have that much.',
   RequestTooSmall: ({ minimum = 0n }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
   WoundDown: () => WOUND_DOWN_MESSAGE,
-  NotRequestOwner: () => 'This request belongs to another account.',
+  NotRequestOwner: ({ requestId, expected = 0n }) =>
+    BigInt(expected) === 0n
+      ? `There is no open request ${requestId}. Check its number: it may have been claimed already.`
+      : 'This request belongs to another account.',
   NothingToClaim: () => 'The ETH of this request is not here yet.',
   PaymentRefused: () => 'Your account is a contract that does not take ETH.',
   LockTooSmall: ({ minimum = 0n }) => `The smallest amount to lock is ${formatExactEth(minimum)} CDT.`,
-  NotPositionOwner: () => 'This position belongs to another account.',
+  NotPositionOwner: ({ positionId, owner = 0n }) =>
+    BigInt(owner) === 0n
+      ? `There is no position ${positionId}. Check its number.`
+      : 'This position belongs to another account.',
   StillLocked: ({ until = 0n }) => `This CDT is locked until ${formatDate(until)}.`,
   NotOwner: () => 'This producer belongs to another account.',
   WrongBond: ({ expected = 0n }) => `The bond is ${formatEth(expected)}, for everybody.`,
@@ -109,6 +115,8 @@ export function explainError(thrown: unknown): string {
   if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
   if (isError(thrown, 'INSUFFICIENT_FUNDS'))
     return 'Your account has too little ETH for the amount and the network fee.'
+  if (isDelegationLimit(thrown))
+    return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
   if (isRevert(thrown)) return explainRevert(thrown) ?? 'The contract refused this. Nothing was changed.'
   if (thrown instanceof ClientError && thrown.code !== 'NO_ANSWER') return thrown.message
   if (isOutage(thrown)) return 'Ethereum does not answer. That does not affect your ETH.'

@@ -24,7 +24,7 @@ import {
 } from '../support/flags.ts'
 import { print } from '../support/print.ts'
 import { withPassword } from '../support/prompt.ts'
-import { getDefaultDataDir, getSettingsPath, isSetExplicitly } from '../support/settings.ts'
+import { getSettingsPath, isDefaultDataDir, isSetExplicitly } from '../support/settings.ts'
 import { formatInstallHint } from './install.ts'
 
 type Flags = Omit<RegisterRequest, 'wallet'> &
@@ -50,7 +50,7 @@ export function formatNextSteps(
   registered: RegistrationResult,
 ): readonly string[] {
   const formatCommand = (name: string): string =>
-    `  openpools ${name}${dir === getDefaultDataDir() ? '' : ` --data-dir ${shellQuote(dir)}`}`
+    `  openpools ${name}${isDefaultDataDir(dir) ? '' : ` --data-dir ${shellQuote(dir)}`}`
   return [
     '',
     `The bond of each is ${formatEth(registered.bond)}, and belongs to ${registered.owner}.`,

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
-import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Command, CommanderError, InvalidArgumentError } from 'commander'
+import { findHomeDir } from '../../ethereum/keys/home-dir.ts'
 
-// Parsers for command-line values. This file imports nothing from the project, so that the local chain can use it too.
+// Parsers for command-line values. This file loads nothing heavy, so that the local chain can use it too.
 
 const ROOT = resolve(fileURLToPath(new URL('../../', import.meta.url)))
 
@@ -51,7 +51,11 @@ export function parsePath(text: string): string {
   assertNoShellArtifacts(text)
   if (/^[a-z]+:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path, got a URL.')
   const [first = ''] = text.split('/', 1)
-  if (first === '~') return resolve(homedir(), `.${text.slice(1)}`)
+  if (first === '~') {
+    const home = findHomeDir()
+    if (home === undefined) throw new InvalidArgumentError('Expected the whole path instead of ~, as HOME is not set.')
+    return resolve(home, `.${text.slice(1)}`)
+  }
   if (/^[~$%]/.test(first)) {
     throw new InvalidArgumentError(
       `Expected a path, got ${first}, which no shell has replaced: write the whole path, or ./${first} for a file of that name.`,

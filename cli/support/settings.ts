@@ -1,25 +1,36 @@
 // The settings file of a data directory. Its keys are the names of the environment variables.
 import { existsSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { parseEnv } from 'node:util'
 import { type Command, CommanderError, Option } from 'commander'
 import { OpenPoolsError } from '../../client/errors.ts'
 import { readFileWithPath } from '../../ethereum/keys/file-errors.ts'
+import { findHomeDir } from '../../ethereum/keys/home-dir.ts'
+import { isServiceLink } from '../../operator/app/config.ts'
 import { parsePath } from './arguments.ts'
 
 /**
  * Says why the settings file cannot be used.
  * - BAD_SETTING: a line of the settings file has an unknown name or a wrong value
+ * - NO_HOME: the user has no home directory, and --data-dir was not given
  */
-export class SettingsError extends OpenPoolsError<'BAD_SETTING'> {}
+export class SettingsError extends OpenPoolsError<'BAD_SETTING' | 'NO_HOME'> {}
 
 /** A flag whose value the settings file can give. */
 export class Setting extends Option {}
 
 export const getSettingsPath = (dataDir: string): string => join(dataDir, 'settings.env')
 export const getDefaultPasswordFile = (dataDir: string): string => join(dataDir, 'password')
-export const getDefaultDataDir = (): string => join(homedir(), '.openpools')
+
+/** Returns ~/.openpools. Throws `SettingsError` if the user has no home directory. */
+export function getDefaultDataDir(): string {
+  const home = findHomeDir()
+  if (home === undefined) throw new SettingsError('NO_HOME', 'HOME is not set: set it, or give --data-dir')
+  return join(home, '.openpools')
+}
+
+export const isDefaultDataDir = (dir: string): boolean => findHomeDir() !== undefined && dir === getDefaultDataDir()
+
 /** The data directory of packaging/openpools-signer.service. */
 export const SERVICE_DATA_DIR = '/var/lib/openpools'
 
@@ -80,7 +91,7 @@ function loadSettings(args: readonly string[], known: readonly Option[]): Readon
   try {
     dataDir = named === undefined ? getDefaultDataDir() : parsePath(named)
   } catch {
-    // Commander reports the invalid --data-dir when it parses the flag.
+    // Commander reports the invalid --data-dir when it parses the flag. Without a home there is no default file.
     return settings
   }
   // An additional producer's directory, producers/<n>, uses the settings of the data directory above it.
@@ -108,6 +119,9 @@ function loadSettings(args: readonly string[], known: readonly Option[]): Readon
 export function withSettings(program: Command): Command {
   return program.hook('preSubcommand', ({ args: words }, invoked) => {
     if (words[0] === 'help' || words.includes('--help') || words.includes('-h')) return
+    for (const [name, value] of Object.entries(process.env)) {
+      if (isServiceLink(name, value)) delete process.env[name]
+    }
     const settings = loadSettings(words, listCommands(program).flatMap(listSettings))
     for (const command of listCommands(invoked)) {
       if (

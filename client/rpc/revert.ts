@@ -9,7 +9,8 @@ export type RpcError = { readonly code?: unknown; readonly message?: unknown; re
 /** The code of "limit exceeded" (EIP-1474). */
 const LIMIT_EXCEEDED = -32_005
 /** The messages of a node that is overloaded, or that lags behind another node of the same load balancer. */
-const TRANSIENT_MESSAGES = /header not found|unknown block|block not found|rate limit|too many requests|try again/i
+const TRANSIENT_MESSAGES =
+  /header not found|unknown block|block not found|beyond current head|rate limit|too many requests|try again/i
 
 /** Clients report a revert by code 3 or in the message. A wallet nests the client's error in its own `data`. */
 const indicatesRevert = ({ code, message, data }: RpcError): boolean =>
@@ -59,6 +60,15 @@ export function isTransient(thrown: unknown): boolean {
   const isLimited = rpcError.code === LIMIT_EXCEEDED && !/range|results|size/i.test(String(rpcError.message))
   return isLimited || TRANSIENT_MESSAGES.test(String(rpcError.message))
 }
+
+/**
+ * Returns whether a node has refused a transaction because its account is delegated (EIP-7702) and has another one
+ * pending. The pool drops that one only a moment after its block.
+ */
+export const isDelegationLimit = (thrown: unknown): boolean =>
+  /(in-flight transaction limit|gapped-nonce tx).* delegated account/i.test(
+    String(findRpcError(thrown)?.message ?? Object(thrown).message),
+  )
 
 /** Returns whether a node has rejected a request for good, by a revert or otherwise. */
 export const isRefusal = (thrown: unknown): boolean =>

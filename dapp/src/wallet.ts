@@ -74,8 +74,10 @@ function withStorage<T>(use: (storage: Storage) => T): T | null {
 /** Returns the chain that a wallet is on now. */
 export async function readChainId(provider: Provider): Promise<bigint> {
   const id = await provider.request({ method: 'eth_chainId' })
-  if (typeof id !== 'string' || !/^0x[0-9a-f]{1,64}$/i.test(id)) throw new Error(INVALID_RESPONSE)
-  return BigInt(id)
+  // EIP-695 demands hex, but some wallets return a number or decimal digits.
+  const text = typeof id === 'string' || Number.isSafeInteger(id) ? String(id) : ''
+  if (!/^(0x[0-9a-f]{1,64}|\d{1,20})$/i.test(text)) throw new Error(INVALID_RESPONSE)
+  return BigInt(text)
 }
 
 /** Returns undefined if the wallet shares no account, such as while it is locked. */

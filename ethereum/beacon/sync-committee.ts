@@ -12,11 +12,8 @@ type SyncCalls = Pick<
 function checkPositions(positions: readonly number[]): readonly number[] {
   const isPosition = (position: number): boolean =>
     Number.isSafeInteger(position) && position >= 0 && position < SYNC_COMMITTEE_SIZE
-  if (positions.length > 0 && positions.every(isPosition)) return positions
-  throw new BeaconError(
-    'MALFORMED',
-    `expected positions below ${SYNC_COMMITTEE_SIZE}, got ${positions.join(', ') || 'none'}`,
-  )
+  if (positions.every(isPosition)) return positions
+  throw new BeaconError('MALFORMED', `expected positions below ${SYNC_COMMITTEE_SIZE}, got ${positions.join(', ')}`)
 }
 
 /** Creates the methods for sync committee duties. */
@@ -34,10 +31,14 @@ export function createSyncCommitteeCalls(session: BeaconSession, blocks: BlockRe
         read: (answer) => ({
           from: toEpoch(from),
           until: toEpoch(from + EPOCHS_PER_SYNC_COMMITTEE_PERIOD - 1),
-          duties: answer.value().map(({ validatorIndex, validatorSyncCommitteeIndices }) => ({
-            validatorIndex: toValidatorIndex(validatorIndex),
-            positions: checkPositions([...validatorSyncCommitteeIndices]),
-          })),
+          // Some nodes also list validators that are not in the committee, without positions.
+          duties: answer
+            .value()
+            .filter((duty) => duty.validatorSyncCommitteeIndices.length > 0)
+            .map(({ validatorIndex, validatorSyncCommitteeIndices }) => ({
+              validatorIndex: toValidatorIndex(validatorIndex),
+              positions: checkPositions([...validatorSyncCommitteeIndices]),
+            })),
         }),
         signal,
       })

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { KeyFileError } from './errors.ts'
 import { describeUnreadableFile, readFileWithPath } from './file-errors.ts'
 
@@ -30,13 +31,8 @@ function readUtf8(path: string): string {
   } catch (cause) {
     throw new KeyFileError('BAD_PASSWORD', describeUnreadableFile('a password file', path, cause), { path }, { cause })
   }
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    throw new KeyFileError(
-      'BAD_PASSWORD',
-      `expected UTF-8 text in the password file ${path}: save it again in that encoding`,
-      { path },
-    )
-  }
+  // UTF-16 without a byte order mark can be valid UTF-8. Its zero bytes give it away.
+  if (isUtf8(bytes) && !bytes.includes(0)) return new TextDecoder().decode(bytes)
+  const message = `expected UTF-8 text in the password file ${path}: save it again in that encoding`
+  throw new KeyFileError('BAD_PASSWORD', message, { path })
 }

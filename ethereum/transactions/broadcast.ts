@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BaseWallet, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
-import { findRpcError } from '../../client/rpc/revert.ts'
+import { TIMEOUT_MS } from '../../client/rpc/receipt.ts'
+import { findRpcError, isDelegationLimit } from '../../client/rpc/revert.ts'
 import { keccak256 } from '../core/keccak.ts'
 import { createStuckError } from '../execution/provider.ts'
 import { isOutbid } from './fees.ts'
@@ -16,12 +17,13 @@ export async function sign(wallet: BaseWallet, request: TransactionRequest): Pro
 /**
  * Broadcasts a signed transaction, and returns its hash. It retries after an error, which is harmless. It throws only
  * if the client rejected every attempt, or `WalletError` STUCK if the client holds another transaction of the same
- * nonce.
+ * nonce. For an EIP-7702 account, it waits until the client accepts a further transaction.
  */
 export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
   const hash = keccak256(signed)
   let isRefused = true
-  for (let attempt = 1; ; attempt++) {
+  const deadline = Date.now() + TIMEOUT_MS
+  for (let failures = 0; ; ) {
     try {
       await provider.send('eth_sendRawTransaction', [signed])
       return hash
@@ -34,8 +36,16 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
         const { from, nonce } = Transaction.from(signed)
         throw createStuckError(String(from), nonce)
       }
-      if (attempt === ATTEMPTS && isRefused) throw error
-      if (attempt === ATTEMPTS) return hash
+      if (isRefused && isDelegationLimit(error)) {
+        if (Date.now() > deadline) {
+          const { from, nonce } = Transaction.from(signed)
+          const oldest = await provider.getTransactionCount(String(from)).catch(() => nonce)
+          throw createStuckError(String(from), oldest, ['an EIP-7702 account may have only one pending'])
+        }
+      } else if (++failures === ATTEMPTS) {
+        if (isRefused) throw error
+        return hash
+      }
     }
     await sleep(RETRY_DELAY_MS)
   }

@@ -62,3 +62,10 @@ export const DEFAULT_GAS_LIMITS: GasLimits = {
 
 /** The file with jobs and with data from the chain, in the data directory. */
 export const STATE_FILE = 'state.sqlite'
+
+/**
+ * Returns whether an environment variable is a service link rather than a setting. For a service named
+ * openpools-signer, Kubernetes sets OPENPOOLS_SIGNER_PORT=tcp://10.0.0.1:8650 in every pod.
+ */
+export const isServiceLink = (name: string, value = ''): boolean =>
+  /^OPENPOOLS_\w*PORT$/.test(name) && /^(tcp|udp|sctp):\/\//.test(value)

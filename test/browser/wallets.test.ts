@@ -233,6 +233,20 @@ describe('the page with real wallets', {
     await tab.button('Stake 2,000 ETH').waitFor()
   })
 
+  it('follows a wallet that gives its chain id as a number', async () => {
+    const tab = await newTab()
+    await enter(tab)
+    await tab.page.evaluate(`{
+      const { request } = ethereum
+      ethereum.request = async (question) => (question.method === 'eth_chainId' ? 5 : request(question))
+      dispatchEvent(new Event('test:chainChanged'))
+    }`)
+    await tab
+      .button(/^Switch/)
+      .first()
+      .waitFor()
+  })
+
   it('stays disconnected if a response of the wallet arrives after the click', async () => {
     const tab = await newTab()
     await enter(tab)

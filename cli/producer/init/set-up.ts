@@ -24,6 +24,7 @@ import {
   getDefaultDataDir,
   getDefaultPasswordFile,
   getSettingsPath,
+  isDefaultDataDir,
   isSetExplicitly,
 } from '../../support/settings.ts'
 import { formatInstallHint } from '../install.ts'
@@ -66,7 +67,7 @@ function formatNextSteps(
   areRegistered: boolean,
 ): readonly string[] {
   const formatCommand = (name: string): string =>
-    `  openpools ${name}${dataDir === getDefaultDataDir() ? '' : ` --data-dir ${shellQuote(dataDir)}`}`
+    `  openpools ${name}${isDefaultDataDir(dataDir) ? '' : ` --data-dir ${shellQuote(dataDir)}`}`
   if (missingFlags.length > 0) return [`Not set yet: ${missingFlags.join(', ')}. Add them with:`, formatCommand('init')]
   if (listProducerDirs(dataDir).every(hasRecords)) {
     return [

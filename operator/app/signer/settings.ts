@@ -1,11 +1,11 @@
-import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs, parseEnv } from 'node:util'
 import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
 import type { Address } from '../../../client/ids.ts'
+import { findHomeDir } from '../../../ethereum/keys/home-dir.ts'
 import { readIfPresent } from '../../signer/files.ts'
 import { ACCESS_KEY } from '../../signer/keys/access-key.ts'
-import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, SIGNER_PORT } from '../config.ts'
+import { isServiceLink, LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, SIGNER_PORT } from '../config.ts'
 
 /**
  * Says why the signer cannot start.
@@ -49,7 +49,13 @@ type Flag = (typeof SIGNER_FLAGS)[number]
 const createError = (reason: string) =>
   new SignerSettingsError('BAD_SIGNER_SETTING', `${reason}. See "openpools signer --help"`)
 const getVariableName = (flag: Flag): string => `OPENPOOLS_${flag.replaceAll('-', '_').toUpperCase()}`
-const resolvePath = (text: string, base: string): string => resolve(base, text.replace(/^~(?=\/|$)/, homedir()))
+
+function resolvePath(text: string, base: string): string {
+  if (!/^~(\/|$)/.test(text)) return resolve(base, text)
+  const home = findHomeDir()
+  if (home === undefined) throw createError('HOME is not set: give --data-dir, and all paths without ~')
+  return resolve(home, `.${text.slice(1)}`)
+}
 
 function readFlags(argv: readonly string[]) {
   const options = Object.fromEntries(SIGNER_FLAGS.map((flag) => [flag, { type: 'string', multiple: true } as const]))
@@ -67,8 +73,9 @@ function readFlags(argv: readonly string[]) {
  */
 export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): SignerSettings {
   const flags = readFlags(argv)
+  const getVariable = (name: string): string | undefined => (isServiceLink(name, env[name]) ? undefined : env[name])
   const getOverride = (flag: Flag): string | undefined =>
-    (flag === 'rpc-url' ? flags[flag]?.join() : flags[flag]?.at(-1)) ?? env[getVariableName(flag)]
+    (flag === 'rpc-url' ? flags[flag]?.join() : flags[flag]?.at(-1)) ?? getVariable(getVariableName(flag))
   // `npm run` changes to the project's directory, and keeps the user's own in INIT_CWD.
   const cwd = env.INIT_CWD ?? process.cwd()
   const dataDir = resolvePath(getOverride('data-dir') ?? '~/.openpools', cwd)

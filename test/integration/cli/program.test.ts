@@ -36,6 +36,17 @@ describe('openpools', { concurrency: 2 }, () => {
   ]
   const network = ['--rpc-url', NOWHERE, '--registry', REGISTRY]
 
+  it('says what to do without HOME, and if a node may be reachable only through HTTP_PROXY', async () => {
+    assert.match(
+      (await openpools(['init'], { HOME: '', OPENPOOLS_HTTP_PORT: 'tcp://10.0.0.1:8645' })).stderr,
+      /HOME is not set/,
+    )
+    const { stderr } = await openpools(['balance', REGISTRY, '--rpc-url', 'http://127.0.0.1:2'], {
+      HTTP_PROXY: NOWHERE,
+    })
+    assert.match(stderr, /set NODE_USE_ENV_PROXY=1/)
+  })
+
   it('shows examples in its help', async () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)

@@ -147,6 +147,8 @@ describe('the staker’s commands on a real chain', () => {
       env,
     )
     await assertFails(['claim'], /^openpools: 0x\w{40} has nothing to claim now\n/, env)
+    await assertFails(['claim', '99'], /^openpools: There is no open request 99\./, env)
+    await assertFails(['cdt', 'claim', '99'], /^openpools: There is no position 99\./, env)
     await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
     const nowhere = ['balance', SOMEBODY, '--registry', SOMEBODY]
     await assertFails(nowhere, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
@@ -164,10 +166,7 @@ describe('the staker’s commands on a real chain', () => {
   })
 
   const json = async (...args: readonly string[]) => {
-    const { status, stdout, stderr } = await runCommand(
-      [...args, '--json', ...(['balance', 'requests'].includes(args[0] ?? '') ? [] : ['--yes'])],
-      env,
-    )
+    const { status, stdout, stderr } = await runCommand([...args, '--json', '--yes'], env)
     assert.equal(status, 0, stderr)
     return JSON.parse(stdout) as Readonly<Record<string, unknown>>
   }

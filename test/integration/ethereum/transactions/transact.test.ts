@@ -65,6 +65,12 @@ describe('transact on a real execution client, over an unreliable connection', (
 
   const cases: Readonly<Record<string, Readonly<Record<string, RpcFault[]>>>> = {
     'the response to the broadcast is lost': { eth_sendRawTransaction: ['unanswered'] },
+    'the pool still counts the last transaction of an EIP-7702 account': {
+      eth_sendRawTransaction: Array(3).fill({
+        code: -32_000,
+        message: 'in-flight transaction limit reached for delegated accounts',
+      }),
+    },
     'the broadcast is lost': { eth_sendRawTransaction: ['unheard'] },
     'another request fails meanwhile': { eth_blockNumber: ['unheard', 'unheard', 'unheard'] },
     'the receipt is not available yet': { eth_getTransactionReceipt: [INDEXING, 'unheard', INDEXING] },

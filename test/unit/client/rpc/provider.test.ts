@@ -11,6 +11,7 @@ const to = `0x${'ab'.repeat(20)}`
 const TOO_SMALL = getInterface('stakingPool').encodeErrorResult('DepositTooSmall', [10n ** 16n, 1n])
 const TRANSIENT_ERRORS = [
   { code: -32_000, message: 'header not found' },
+  { code: -32_602, message: 'block range extends beyond current head block' },
   { code: -32_005, message: 'limit exceeded' },
 ]
 

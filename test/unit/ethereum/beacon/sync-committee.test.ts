@@ -39,7 +39,10 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     if (method === 'POST') posted.set(path, JSON.parse(body))
     if (path === '/eth/v1/validator/duties/sync/412501') {
       const duty = { pubkey: `0x${'0a'.repeat(48)}`, validator_index: '5', validator_sync_committee_indices: positions }
-      return sendJson(response, { execution_optimistic: false, data: [duty] })
+      return sendJson(response, {
+        execution_optimistic: false,
+        data: [{ ...duty, validator_index: '6', validator_sync_committee_indices: [] }, duty],
+      })
     }
     if (path === '/eth/v1/validator/sync_committee_contribution') {
       posted.set(path, query)
@@ -71,7 +74,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
   })
 
   it('rejects positions outside the committee', async () => {
-    for (const wrong of [[], ['512'], ['1', '-1']]) {
+    for (const wrong of [['512'], ['1', '-1']]) {
       positions = wrong
       await assert.rejects(node.getSyncPeriod(toEpoch(412_501), [task.validatorIndex]), BeaconError)
     }

@@ -104,3 +104,8 @@ it('openWallet opens files that geth and ethers wrote with a non-ASCII password'
     assert.equal(openWallet({ keyFile: await readKeyFile('price.json', written), passwordFile }).address, address)
   }
 })
+
+it('readOperatorPassword refuses UTF-16 without a byte order mark', () => {
+  const file = fileWith('unmarked', Buffer.from('correct horse\r\n', 'utf16le'))
+  assert.throws(() => readOperatorPassword(file), { code: 'BAD_PASSWORD', message: /expected UTF-8/ })
+})

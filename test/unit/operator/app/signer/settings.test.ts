@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { signerCommand } from '../../../../../cli/producer/signer.ts'
@@ -45,4 +47,20 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
     () => readSettings(['--signer-prot', '3'], env),
     /Unknown option '--signer-prot'\. See "openpools signer --help"$/,
   )
+})
+
+it('readSettings works in a Kubernetes pod, with a service link and no home directory', (test) => {
+  const homedir = test.mock.method(os, 'homedir', () => assert.fail('uv_os_homedir returned ENOENT'))
+  syncBuiltinESMExports()
+  test.after(() => {
+    homedir.mock.restore()
+    syncBuiltinESMExports()
+  })
+  const env = {
+    OPENPOOLS_RPC_URL: 'http://a:1',
+    OPENPOOLS_REGISTRY: REGISTRY,
+    OPENPOOLS_SIGNER_PORT: 'tcp://10.0.0.1:9999',
+  }
+  assert.equal(readSettings(['--data-dir', createTempDir(test)], env).port, 8650)
+  assert.throws(() => readSettings([], env), { message: /HOME is not set: give --data-dir/ })
 })
