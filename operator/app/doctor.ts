@@ -16,8 +16,10 @@ import { createReader } from '../../upkeep/contracts/contracts.ts'
 import { readDeployment } from '../../upkeep/contracts/deployment.ts'
 import { readPublicKeys } from '../signer/open.ts'
 import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, runCheck } from './checks.ts'
+import { describeExpectedCustody, describePresentCustody } from './custody.ts'
 import { checkPort, sampleNodes } from './doctor-port.ts'
 import { createEthCall, readCheckedDeployment } from './node/execution.ts'
+import { listProducerDirs } from './producer-dirs.ts'
 import { readFreeBytes } from './status/disk-space.ts'
 import { describePortStatus, LOW_BALANCE, readStatus } from './status/table.ts'
 import type { OperatorStatus, ProducerStatus } from './status.ts'
@@ -82,6 +84,15 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
     ...beacons.map((node) => [node.what, () => checkBeaconNode(node)] as const),
     ...clients.map((node) => [node.what, () => checkExecutionClient(node)] as const),
     ['network', () => checkNetwork(options.registry, { beacons, clients }, signal)],
+    [
+      'custody',
+      () =>
+        checkCustody(
+          { registry, producers: producers.length || countProducers(options.dataDir) },
+          { beacons, clients },
+          signal,
+        ),
+    ],
     ['gas', () => checkGas({ operator, registry }, clients, signal)],
     ['port', checkOwnPort],
     [
@@ -152,6 +163,31 @@ async function checkNetwork(registry: Address, { beacons, clients }: Nodes, sign
     for (const rpc of rpcs)
       await readCheckedDeployment({ rpc, call: createEthCall(rpc, signal), registry, spec }, signal)
   return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are of its chain` }
+}
+
+/** Reports the blob data that each beacon node keeps, and will keep. If a node is down, other findings say so. */
+async function checkCustody(
+  { registry, producers }: { readonly registry: Address; readonly producers: number },
+  { beacons, clients }: Nodes,
+  signal: AbortSignal,
+): Promise<Finding> {
+  const present = await Promise.all(
+    beacons.map(async ({ what, url }) => `the ${what} ${await describePresentCustody(url, signal)}`),
+  )
+  const deployment = await getFirstResponse(clients)
+    .then((rpc) => readDeployment(createEthCall(rpc, signal), registry))
+    .catch(() => undefined)
+  const expected = deployment === undefined ? '' : `. ${describeExpectedCustody(deployment.parameters, producers)}`
+  return { what: 'custody', found: present.join(', ') + expected }
+}
+
+/** Returns 1 for a user who may not read the data directory. */
+function countProducers(dataDir: string): number {
+  try {
+    return listProducerDirs(dataDir).length
+  } catch {
+    return 1
+  }
 }
 
 /** The operator's address, if it is known, and its network. */

@@ -1,4 +1,5 @@
 import { BASELINE, BASELINE_LEVERAGE, KEY_YEARS } from '../../client/economics/assumptions.ts'
+import { BLOBS_PER_BLOCK } from '../../client/economics/custody.ts'
 import { DAYS_PER_YEAR, type ModelNetwork, toModelNetwork } from '../../client/economics/network.ts'
 import {
   computeExcessEarnings,
@@ -28,7 +29,7 @@ import {
   slashingLoss,
   slashingPenalty,
 } from './slashing.ts'
-import { capRows, growthRows, launchRows, lossRows, type Rows } from './tables.ts'
+import { capRows, custodyRows, growthRows, launchRows, lossRows, type Rows } from './tables.ts'
 
 export const PAGE = 'docs/economics.md'
 
@@ -48,6 +49,9 @@ export function renderEconomicsFiles(): Readonly<Record<string, string>> {
     '## The first year',
     'A network that begins with all its ETH, bonds included, and then keeps its size.',
     renderRows(launchRows(network)),
+    '## Blob data on the beacon node',
+    `With full pools and ${BLOBS_PER_BLOCK} blobs per block. The count does not fall, so the most seats of a year decide.`,
+    renderRows(custodyRows(network)),
     '## Pay after missed duties',
     renderRows(capRows(network)),
     '## Losses if all pools are slashed',

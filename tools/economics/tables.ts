@@ -9,6 +9,7 @@ import {
   LEVERAGES,
   REWARD_RATES,
 } from '../../client/economics/assumptions.ts'
+import { computeCustodyGb, estimateColumns } from '../../client/economics/custody.ts'
 import { listGasCosts } from '../../client/economics/gas.ts'
 import type { ModelNetwork } from '../../client/economics/network.ts'
 import {
@@ -52,6 +53,7 @@ export function terminalTables(network: ModelNetwork): string {
     `A network in its first ${YEARS} years\n${columns(growthRows(network))}`,
     `The first year, by the ETH at the launch\n${columns(launchRows(network))}`,
     gasTable(network),
+    `Blob data that a producer's beacon node keeps\n${columns(custodyRows(network))}`,
     `Pay that a cluster keeps\n${columns(capRows(network))}`,
     slashingTable(),
     `Losses of bonds and of stakers when all pools are slashed\n${columns(lossRows(network))}`,
@@ -61,6 +63,24 @@ export function terminalTables(network: ModelNetwork): string {
 
 /** A head, and the rows below it. */
 export type Rows = readonly (readonly string[])[]
+
+/** Lists the data columns of a producer's beacon node, by its bonds and by how full the network is. */
+export function custodyRows(network: ModelNetwork): Rows {
+  const head = [
+    'staked ETH per bonded ETH',
+    'bonds',
+    'columns at average seats',
+    'columns after a year',
+    'disk after a year',
+  ]
+  const rows = [BASELINE_LEVERAGE, getMaxStakerLeverage(network)].flatMap((leverage) =>
+    [1, 2, 3].map((bonds) => {
+      const { average, peak } = estimateColumns(network, { bond: bonds * network.bond, leverage })
+      return [...[leverage, bonds, average, peak].map(String), `${computeCustodyGb(peak)} GB`]
+    }),
+  )
+  return [head, ...rows]
+}
 
 /** Lists how young networks fare, by the ETH that stakers bring. */
 export function growthRows(network: ModelNetwork): Rows {

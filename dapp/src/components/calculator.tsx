@@ -1,6 +1,7 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
 import { BASELINE } from '../../../client/economics/assumptions.ts'
+import { computeCustodyGb, estimateColumns } from '../../../client/economics/custody.ts'
 import { type ModelParameters, toModelNetwork } from '../../../client/economics/network.ts'
 import {
   computeExcessEarnings,
@@ -128,7 +129,8 @@ export function Calculator({ network, overview }: { readonly network: Network; r
           <p class="note">
             This is a model of a large network in which nothing is slashed, and no promise. In a small network gas can
             take all the pay. A newcomer gets some {Math.round(100 * computeFirstYearShare(model))} % of the pay in its
-            first year. Your machine, taxes and CDT are left out.
+            first year. Your machine, taxes and CDT are left out. Expect your beacon node to store about{' '}
+            {computeCustodyGb(estimateColumns(model, stake).peak)} GB of blob data within a year.
           </p>
         </div>
       </div>

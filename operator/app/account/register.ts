@@ -27,6 +27,7 @@ import { replaceAddress } from '../../protocol/state/protocols.ts'
 import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
 import { openSigner, readPublicKeys, type Signer } from '../../signer/open.ts'
 import { STATE_FILE } from '../config.ts'
+import { describeExpectedCustody } from '../custody.ts'
 import { AppError } from '../errors.ts'
 import { LOW_BALANCE } from '../status/table.ts'
 import {
@@ -140,6 +141,8 @@ export async function register(
       `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.registry} of chain ${context.chainId}.`,
       `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot)} after you have left`,
       '           Penalties can take it, and it bears a loss of any pool before stakers do',
+      '  node     Your beacon node will store blob data for the whole balance of your pools, and does not lower that again',
+      `           ${describeExpectedCustody(parameters, context.operators.length)}`,
       ...(funding > 0n ? [`  operator ${formatEth(funding)} to ${payer}, for its gas`] : []),
       `  gas      up to about ${formatEth(gas)}`,
       `  limit    ${describeCeiling(quote, BigInt(count) * REGISTRATION_GAS)}`,

@@ -21,6 +21,7 @@ async function findingsWith(t: TestContext, syncing: object, more: Partial<Docto
     '/eth/v1/config/spec': MAINNET_SPEC,
     '/eth/v1/beacon/genesis': MAINNET_GENESIS,
     '/eth/v2/debug/beacon/states/head': {},
+    '/eth/v1/node/identity': { metadata: { custody_group_count: '45' } },
     '/eth/v1/node/syncing': {
       is_syncing: false,
       is_optimistic: false,
@@ -71,11 +72,16 @@ describe('runDoctor', () => {
     const findings = await findingsWith(t, { head_slot: slotNow() })
     assert.deepEqual(
       [...findings.keys()],
-      ['beacon node', 'execution client', 'network', 'gas', 'operator', 'disk', 'memory'],
+      ['beacon node', 'execution client', 'network', 'custody', 'gas', 'operator', 'disk', 'memory'],
     )
     for (const what of ['execution client', 'gas'])
       assert.match(findings.get(what)?.advice ?? '', /no execution client answers/)
     assert.equal(findings.get('network')?.advice, 'fix the nodes first')
+  })
+
+  it('reports the data columns that the beacon node keeps', async (t) => {
+    const findings = await findingsWith(t, { head_slot: slotNow() })
+    assert.deepEqual(findings.get('custody'), { what: 'custody', found: 'the beacon node keeps 45 data columns' })
   })
 
   it('reports each node by its URL, with API keys redacted', async (t) => {
