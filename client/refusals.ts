@@ -1,4 +1,4 @@
-import { isError } from 'ethers'
+import { Interface, isError } from 'ethers'
 import { formatEth, formatEthPair, formatExactEth, ROUNDING_TOLERANCE } from './amounts.ts'
 import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
@@ -33,10 +33,9 @@ const REVERT_MESSAGES: Readonly<Record<string, (args: ErrorArgs) => string>> = {
   NotEnoughShares: () => 'You do not have that much.',
   RequestTooSmall: ({ minimum = 0n }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
   WoundDown: () => WOUND_DOWN_MESSAGE,
-  NotRequestOwner: ({ requestId, expected = 0n }) =>
-    BigInt(expected) === 0n
-      ? `There is no open request ${requestId}. Check its number: it may have been claimed already.`
-      : 'This request belongs to another account.',
+  NotRequestOwner: () => 'This request belongs to another account.',
+  ERC721NonexistentToken: ({ tokenId }) =>
+    `There is no open request ${tokenId}. Check its number: it may have been claimed already.`,
   NothingToClaim: () => 'The ETH of this request is not here yet.',
   PaymentRefused: () => 'Your account is a contract that does not take ETH.',
   LockTooSmall: ({ minimum = 0n }) => `The smallest amount to lock is ${formatExactEth(minimum)} CDT.`,
@@ -144,8 +143,11 @@ function extractMessage(thrown: unknown): string {
 /** Returns the message for a revert, or undefined if it is not one of the custom errors in `REVERT_MESSAGES`. */
 export function explainRevert(thrown: unknown): string | undefined {
   if (!isError(thrown, 'CALL_EXCEPTION') || !thrown.data) return undefined
-  for (const contract of ['stakingPool', 'withdrawalQueue', 'cdtStaking', 'producers'] as const) {
-    const error = getInterface(contract).parseError(thrown.data)
+  const contracts = ['stakingPool', 'withdrawalQueue', 'cdtStaking', 'producers'] as const
+  // The queue inherits this error (ERC-6093), so its interface does not declare it.
+  const inherited = new Interface(['error ERC721NonexistentToken(uint256 tokenId)'])
+  for (const abi of [...contracts.map(getInterface), inherited]) {
+    const error = abi.parseError(thrown.data)
     if (error !== null) return REVERT_MESSAGES[error.name]?.(error.args.toObject())
   }
   return undefined

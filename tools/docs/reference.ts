@@ -50,11 +50,9 @@ function renderCommandsPage(): string {
 }
 
 function renderCommand(command: Command, name: string, level: number): readonly string[] {
-  const flags = command.options.map((option) => [
-    `\`${option.flags}\``,
-    describeOption(option),
-    describeDefault(option),
-  ])
+  const flags = command.options
+    .filter(({ hidden }) => !hidden)
+    .map((option) => [`\`${option.flags}\``, describeOption(option), describeDefault(option)])
   return [
     `${'#'.repeat(level)} ${name}`,
     command.description(),
