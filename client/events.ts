@@ -1,8 +1,13 @@
-import type { Interface, Log } from 'ethers'
+import { type Interface, type Log, ZeroAddress } from 'ethers'
 import { type ClientContractName, getInterface } from './contracts.ts'
+import { MAX_DEPLOYMENT_BLOCKS } from './creations.ts'
 import type { BlockView, Network } from './network.ts'
+import { ChainError } from './rpc/errors.ts'
 import { getLogsPaged } from './rpc/logs.ts'
 import type { EventName, EventValues } from './typed-calls.ts'
+
+/** `DEAD` in BondEther.sol. */
+const DEAD_ADDRESS = '0x000000000000000000000000000000000000dEaD'
 
 type RawLog = Pick<Log, 'address' | 'topics' | 'data'>
 
@@ -30,6 +35,27 @@ export function getReceiptEvents<C extends ClientContractName, E extends EventNa
     .map((log) => decodeEvent(contract, event, log))
 }
 
+/** Creates the error for logs that contradict the contracts' state. */
+export const createMissingLogsError = (): ChainError =>
+  new ChainError('HISTORY_PRUNED', 'This node does not serve old logs. Use one that keeps them.')
+
+/**
+ * Throws `ChainError` HISTORY_PRUNED unless the node has logs as old as the deployment. Some nodes leave pruned logs
+ * out without an error, so this asks for one that must exist: the staking pool's constructor mints the dead shares.
+ */
+export async function assertServesOldLogs(
+  { provider, addresses, deploymentBlock }: Network,
+  { block }: BlockView,
+): Promise<void> {
+  const abi: Interface = getInterface('stakingPool')
+  const filter = {
+    address: addresses.stakingPool,
+    topics: abi.encodeFilterTopics('Transfer', [ZeroAddress, DEAD_ADDRESS]),
+  }
+  const range = { from: deploymentBlock, to: Math.min(block.number, deploymentBlock + MAX_DEPLOYMENT_BLOCKS) }
+  if ((await getLogsPaged(provider, filter, range)).length === 0) throw createMissingLogsError()
+}
+
 type LogFilter = { readonly address: string; readonly topics: ReturnType<Interface['encodeFilterTopics']> }
 
 /** All logs that match a filter, up to and including a block. */
@@ -40,13 +66,16 @@ const caches = new WeakMap<Network, Map<string, Promise<CachedLogs | undefined>>
 
 /** Extends the cached logs to the view's block. Starts over if a reorganization has dropped the cache's last block. */
 async function syncLogs(
-  { provider, deploymentBlock }: Network,
-  { block }: BlockView,
+  network: Network,
+  view: BlockView,
   filter: LogFilter,
   cached: CachedLogs | undefined,
 ): Promise<CachedLogs> {
+  const { provider, deploymentBlock } = network
+  const { block } = view
   const isCanonical = cached !== undefined && (await provider.getBlock(cached.blockNumber))?.hash === cached.blockHash
   if (isCanonical && cached.blockNumber >= block.number) return cached
+  if (!isCanonical) await assertServesOldLogs(network, view)
   const base = isCanonical ? cached : { blockNumber: deploymentBlock - 1, logs: [] }
   const newLogs = await getLogsPaged(provider, filter, { from: base.blockNumber + 1, to: block.number })
   return { blockNumber: block.number, blockHash: block.hash, logs: [...base.logs, ...newLogs] }
@@ -61,7 +90,7 @@ export type EventQuery<C extends ClientContractName, E extends EventName<C>> = {
 
 /**
  * Returns a contract's events from the deployment up to the view's block, the oldest first. The logs are cached, so a
- * later call reads only the new blocks.
+ * later call reads only the new blocks. Throws like `assertServesOldLogs`.
  */
 export async function getEvents<C extends ClientContractName, E extends EventName<C>>(
   network: Network,

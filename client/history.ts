@@ -1,4 +1,5 @@
 import { dataSlice, getAddress, id, type Log, zeroPadValue } from 'ethers'
+import { assertServesOldLogs, createMissingLogsError } from './events.ts'
 import { type BlockView, getBlockTime, type Network, toBoundedCount } from './network.ts'
 import { computeExitFee, convertToAssets } from './queries.ts'
 import { compareLogs, getLogsPaged } from './rpc/logs.ts'
@@ -137,22 +138,30 @@ function dropWrapping(movements: readonly LoggedMovement[]): readonly LoggedMove
   return kept
 }
 
-/** Reads all movements of an account's bETH and wbETH from the logs, the oldest first. */
+/**
+ * Reads all movements of an account's bETH and wbETH from the logs, the oldest first.
+ * @throws ChainError HISTORY_PRUNED if the node lacks old logs, or if they do not add up to the account's shares.
+ */
 export async function getMovements(
   network: Network,
-  { block }: BlockView,
+  view: BlockView,
   account: string,
 ): Promise<readonly RecordedMovement[]> {
   const { provider, addresses, deploymentBlock } = network
   const accountTopic = zeroPadValue(account, 32)
   const address = [addresses.stakingPool, addresses.wrappedBondEther]
-  const range = { from: deploymentBlock, to: block.number }
+  const range = { from: deploymentBlock, to: view.block.number }
   const transferTopics = [TRANSFER_TOPIC, SHARES_TRANSFERRED_TOPIC]
-  const [sent, received] = await Promise.all([
+  const [sent, received, shares, wrapped] = await Promise.all([
     getLogsPaged(provider, { address, topics: [transferTopics, accountTopic] }, range),
     getLogsPaged(provider, { address, topics: [[...transferTopics, DEPOSIT_TOPIC], null, accountTopic] }, range),
+    view.read('stakingPool', 'sharesOf', account),
+    view.read('wrappedBondEther', 'balanceOf', account),
+    assertServesOldLogs(network, view),
   ])
   const movements = [...decodeMovements(network, sent, -1n), ...decodeMovements(network, received, 1n)]
+  if (movements.reduce((sum, movement) => sum + movement.shares, 0n) !== shares + wrapped)
+    throw createMissingLogsError()
   movements.sort((a, b) => compareLogs(a.log, b.log))
   const blockTimes = new Map<number, Promise<number>>()
   return Promise.all(

@@ -137,9 +137,11 @@ export async function getLastBalanceProof(
       deposited !== 0n && deposited <= lastProvenSnapshotId && (closed === 0n || closed >= lastProvenSnapshotId),
   )
   const provenLogs = logs.filter(({ topics }) => topics[0] === provenTopic)
+  const pools = (await Promise.all(provenLogs.map((log) => readProvenPools(network, log, snapshotPools)))).flat()
+  if (pools.length < snapshotPools.length) throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
   return {
     time: Number(timestamp),
-    pools: (await Promise.all(provenLogs.map((log) => readProvenPools(network, log, snapshotPools)))).flat(),
+    pools,
     inContract: balance,
     assets: decodeEvent('accounting', 'BalanceProofCompleted', completion).assets,
     netDeposits,

@@ -9,7 +9,7 @@ import { OpenPoolsError } from '../errors.ts'
  * - BEHIND: the client lacks a block that was final before
  * - MALFORMED: JSON-RPC does not allow this answer
  * - WRONG_ENDPOINT: the URL leads to a beacon node, or redirects
- * - HISTORY_PRUNED: the client no longer has the blocks of the deployment
+ * - HISTORY_PRUNED: the client no longer has the blocks of the deployment, or old logs
  * - HELD_BACK: a transaction was not sent, as it would cost more than --max-gas-price or --daily-gas-budget allows
  */
 export class ChainError extends OpenPoolsError<

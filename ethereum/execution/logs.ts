@@ -12,6 +12,9 @@ export type EventTopics = ReadonlyMap<Address, readonly Root[]>
 /** The logs to ask for. Without topics, all logs of these contracts. */
 export type LogFilter = { readonly addresses: readonly Address[]; readonly topics?: readonly Root[] }
 
+/** Every execution client keeps the logs of this many recent blocks. Reth's full node keeps 10,064. */
+export const MIN_KEPT_BLOCKS = 10_000
+
 /** The longest range of blocks in one request. */
 const MAX_BLOCKS = 2_000
 

@@ -1,7 +1,7 @@
 import { getErrorMessage } from '../../client/errors.ts'
 import type { Epoch, Root, Slot } from '../../client/ids.ts'
 import { hasProposerLookahead } from '../../ethereum/core/forks.ts'
-import type { AttesterDuty, BeaconNode, HeadEvent, SlotDuty } from '../../ethereum/core/ports/beacon.ts'
+import type { AttesterDuty, BeaconNode, Duties, HeadEvent, SlotDuty } from '../../ethereum/core/ports/beacon.ts'
 import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
 import type { Log } from '../../ethereum/core/ports/log.ts'
 import type {
@@ -19,6 +19,8 @@ type Entry<D> = {
   readonly validators: string
   /** The dependent root: the last block that determines these duties. */
   readonly root: Root
+  /** The beacon node named another root with these duties than in its head event, so they may be stale. */
+  readonly isDoubtful: boolean
 }
 
 type Kind = 'attester' | 'proposer' | 'payload committee'
@@ -98,10 +100,13 @@ export class DutyTable {
    */
   async ensure(kind: Kind, epoch: Epoch, signal: AbortSignal): Promise<unknown> {
     const validators = this.#getValidatorsKey(epoch)
-    if (validators === '' || this.#tables[kind].get(epoch)?.validators === validators) return undefined
+    const known = this.#tables[kind].get(epoch)
+    if (validators === '' || (known?.validators === validators && !known.isDoubtful)) return undefined
     if (kind === 'payload committee' && !this.hasSeparatePayloads(epoch)) return undefined
     const id = `${kind}/${epoch}`
-    const pending = this.#pending.get(id) ?? this.#fetch(kind, epoch, signal).finally(() => this.#pending.delete(id))
+    const movedTo = known?.isDoubtful ? known.root : undefined
+    const pending =
+      this.#pending.get(id) ?? this.#fetch(kind, epoch, signal, movedTo).finally(() => this.#pending.delete(id))
     this.#pending.set(id, pending)
     return pending
   }
@@ -167,10 +172,19 @@ export class DutyTable {
    * Requests and caches the duties of an epoch. Resolves with the failure, if any, instead of rejecting. `movedTo` is
    * the dependent root from the head event that caused the request. It is stored in place of the response's root,
    * because later head events are compared with it.
+   *
+   * A response with another root may come from a stale cache, so it is requested again at once, and then by each
+   * `ensure`. Meanwhile it is used, because some nodes return the right duties with a wrong root.
    */
   async #fetch(kind: Kind, epoch: Epoch, signal: AbortSignal, movedTo?: Root): Promise<unknown> {
     const validators = this.#getValidatorsKey(epoch)
     const indices = this.#pools.at(epoch).map(({ validatorIndex }) => validatorIndex)
+    const readEntry = async <D>(request: () => Promise<Duties<D>>): Promise<Entry<D>> => {
+      const first = await request()
+      const root = movedTo ?? first.dependentRoot
+      const { duties, dependentRoot } = first.dependentRoot === root ? first : await request()
+      return { duties, validators, root, isDoubtful: dependentRoot !== root }
+    }
     try {
       const head = await this.#beacon.getHeader('head', signal)
       const headEpoch = Math.floor((head?.slot ?? 0) / this.#beacon.spec.slotsPerEpoch)
@@ -181,17 +195,18 @@ export class DutyTable {
         return undefined
       }
       if (kind === 'attester') {
-        const { duties, dependentRoot } = await this.#beacon.getAttesterDuties(epoch, indices, signal)
-        this.#tables.attester.set(epoch, { duties, validators, root: movedTo ?? dependentRoot })
+        this.#tables.attester.set(epoch, await readEntry(() => this.#beacon.getAttesterDuties(epoch, indices, signal)))
       } else if (kind === 'payload committee') {
-        const { duties, dependentRoot } = await this.#beacon.getPayloadCommitteeDuties(epoch, indices, signal)
-        this.#tables['payload committee'].set(epoch, { duties, validators, root: movedTo ?? dependentRoot })
+        this.#tables[kind].set(
+          epoch,
+          await readEntry(() => this.#beacon.getPayloadCommitteeDuties(epoch, indices, signal)),
+        )
       } else {
-        const { duties, dependentRoot } = await this.#beacon.getProposerDuties(epoch, signal)
+        const entry = await readEntry(() => this.#beacon.getProposerDuties(epoch, signal))
         // Before Fulu, the dependent root is the last block before the epoch. Until the epoch begins that is the head,
         // whichever root the beacon node returns.
         const isHead = headEpoch < epoch && !hasProposerLookahead(this.#beacon, epoch)
-        this.#tables.proposer.set(epoch, { duties, validators, root: movedTo ?? (isHead ? head.root : dependentRoot) })
+        this.#tables.proposer.set(epoch, isHead ? { ...entry, root: movedTo ?? head.root } : entry)
       }
     } catch (failure) {
       if (!signal.aborted) this.#log.warn('cannot fetch duties', { kind, epoch, reason: getErrorMessage(failure) })

@@ -1,3 +1,4 @@
+import { MAX_DEPLOYMENT_BLOCKS } from '../../../client/creations.ts'
 import type { PoolId } from '../../../client/ids.ts'
 import { ChainError } from '../../../client/rpc/errors.ts'
 import { isRevert } from '../../../client/rpc/revert.ts'
@@ -5,7 +6,7 @@ import type { Log } from '../../../ethereum/core/ports/log.ts'
 import { getFinalizedEpochAt, type SlotSchedule } from '../../../ethereum/core/slots.ts'
 import type { BlockRef } from '../../../ethereum/execution/blocks.ts'
 import { type GetFinalizedPayload, getFinalizedBlock } from '../../../ethereum/execution/finality.ts'
-import { LogRangeReader, readBlockLogs, toLogFilter } from '../../../ethereum/execution/logs.ts'
+import { LogRangeReader, MIN_KEPT_BLOCKS, readBlockLogs, toLogFilter } from '../../../ethereum/execution/logs.ts'
 import { ignorePruned, type Rpc } from '../../../ethereum/execution/rpc.ts'
 import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
 import type { NetworkState } from '../../../upkeep/core/network.ts'
@@ -108,6 +109,7 @@ export class NetworkFeed {
       } catch (error) {
         if (!isPruned(error)) throw error
         await this.#beginAtHead(block, saved?.state ?? EMPTY_NETWORK, signal)
+        this.#warnIfPruned(error, block)
       }
     }
     this.#headState = this.#final.state
@@ -150,6 +152,13 @@ export class NetworkFeed {
     // The inferred state may be incomplete. Mark all ids as dirty, so that they are read again at the head and at the
     // next finalized block.
     this.#mark(state, number + 1)
+  }
+
+  /** A contract that is missing just after the registry's block was not deployed yet, which is no fault of the client. */
+  #warnIfPruned(error: ChainError, { number }: FinalizedBlock): void {
+    const isDeploying =
+      error.data.hasNoCode === true && number < this.#options.deployment.deploymentBlock + MAX_DEPLOYMENT_BLOCKS
+    if (isDeploying) return
     this.#options.log.warn('the execution client has pruned the state of the finalized block', { block: number })
   }
 
@@ -242,9 +251,7 @@ export class NetworkFeed {
       if (!isPruned(error)) throw error
       // Finality resumed after a long gap, and this block's state is pruned. The next finalized block will be recent.
       this.#prunedBlock = block.number
-      this.#options.log.warn('the execution client has pruned the state of the finalized block', {
-        block: block.number,
-      })
+      this.#warnIfPruned(error, block)
       return
     }
     this.#dirty.prune(block.number)
@@ -266,6 +273,8 @@ export class NetworkFeed {
   async #readRange(from: number, to: number, signal?: AbortSignal): Promise<void> {
     const since = Math.max(from, this.#options.deployment.deploymentBlock)
     if (since > to) return
+    // Some clients leave out pruned logs without an error.
+    if (to - since >= MIN_KEPT_BLOCKS) return this.#markAll(to)
     try {
       for (const log of await this.#ranges.read({ ...toLogFilter(this.#watchedEvents), from: since, to }, signal)) {
         if (this.#dirty.add(log) && mayChange(this.#headState, log)) this.#isStale = true
@@ -310,7 +319,7 @@ export class NetworkFeed {
  * differently, so any refusal that is not a revert counts. A missing contract counts too: a deployment takes several
  * blocks, and the state cannot be read in between.
  */
-function isPruned(error: unknown): boolean {
+function isPruned(error: unknown): error is ChainError {
   return (
     error instanceof ChainError && (error.data.hasNoCode === true || (error.code === 'REFUSED' && !isRevert(error)))
   )

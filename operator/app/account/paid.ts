@@ -1,8 +1,9 @@
 import type { Address, Milliseconds, ProducerId } from '../../../client/ids.ts'
 import { LogPager } from '../../../client/rpc/logs.ts'
 import { parseSafeQuantity, toQuantity } from '../../../client/rpc/quantity.ts'
-import { findRpcError } from '../../../client/rpc/revert.ts'
+import { isRefusal } from '../../../client/rpc/revert.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { MIN_KEPT_BLOCKS } from '../../../ethereum/execution/logs.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
 import { decodeEvent, encodeEventFilter } from '../../../upkeep/contracts/events.ts'
 import type { ChainView, Contracts } from '../../../upkeep/core/ports/chain.ts'
@@ -11,8 +12,6 @@ const STORE_NAMESPACE = 'paid'
 const KEY = 'totals'
 /** The longest range of blocks in one request. */
 const MAX_BLOCKS = 2_000
-/** Every execution client keeps the logs of this many recent blocks. Reth's full node keeps 10,064. */
-const MIN_KEPT_BLOCKS = 10_000
 /**
  * bETH is a rebasing token, so the contracts count it in shares whose value changes. The price is read as the value of
  * this many shares, which keeps the rounding error negligible.
@@ -62,7 +61,7 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
   let ledger: Ledger = stored === undefined ? empty : JSON.parse(stored)
   const events = await readClaims(sources, ledger.block + 1).catch((error: unknown) => {
     // Clients have no common error for pruned logs, so any refusal of such old blocks counts as one.
-    if (findRpcError(error) === undefined || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
+    if (!isRefusal(error) || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
     ledger = empty
     return []
   })

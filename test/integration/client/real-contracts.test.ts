@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { parseEther } from 'ethers'
+import { type Filter, parseEther } from 'ethers'
 import { getEpochStartTime } from '../../../client/epochs.ts'
 import { computeGains, getMovements, getPriceHistory } from '../../../client/history.ts'
 import { getLatestView, type Network, openNetwork } from '../../../client/network.ts'
 import { getPoolStates, getPoolsAndProducers } from '../../../client/pool-lifecycle.ts'
-import { getClaimablePay, getPaidTerms, getPoolTerms } from '../../../client/producers.ts'
+import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '../../../client/producers.ts'
 import { computeReserves, getLastBalanceProof } from '../../../client/proof-of-reserves.ts'
 import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '../../../client/queries.ts'
 import { checkDeposit, explainError } from '../../../client/refusals.ts'
@@ -83,6 +83,22 @@ describe('the client against the real contracts', () => {
     const netDeposits = moved.reduce((sum, { amount = 0n }) => sum + (amount > 0n ? amount : 0n), 0n)
     const earned = rows.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n)
     assert.equal(netDeposits + earned, claimable + (await chain.stakingPool.balanceOf(chain.staker)))
+  })
+
+  it('getMovements and getPenalties throw if the node leaves logs out without an error', async (t) => {
+    await chain.stake(ETH)
+    const { view, seen: overview } = await readState()
+    const getLogs = network.provider.getLogs.bind(network.provider)
+    let isKept = (block: number) => block < view.block.number
+    t.mock.method(network.provider, 'getLogs', async (filter: Filter) =>
+      (await getLogs(filter)).filter(({ blockNumber }) => isKept(blockNumber)),
+    )
+    const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
+    await assert.rejects(getMovements(network, view, chain.staker.address), expected)
+    isKept = (block) => block === view.block.number
+    // An account that has withdrawn everything looks like one that has never staked.
+    await assert.rejects(getMovements(network, view, `0x${'ab'.repeat(20)}`), expected)
+    await assert.rejects(getPenalties({ ...network }, view, overview, 1), expected)
   })
 
   it('checkDeposit and the contract give the same reason above maxDeposit and for a stale price', async () => {

@@ -79,6 +79,17 @@ describe('DutyTable', () => {
     )
   })
 
+  it('asks again until the duties have the dependent root of the head event', async () => {
+    const { table, calls, answer, head } = setUp()
+    await table.ensure('attester', epoch(3), signal)
+    await head('whatever', 'second')
+    assert.equal(calls.length, 3)
+    answer.slot = 101
+    answer.root = root('second')
+    for (let slots = 0; slots < 2; slots++) await table.ensure('attester', epoch(3), signal)
+    assert.deepEqual([calls.length, table.getAttestations(epoch(3))[0]?.slot], [4, 101])
+  })
+
   it('returns proposals and preferences one epoch ahead from Gloas on', async () => {
     const { table, calls, answer, head } = setUp()
     answer.head = { root: root('head'), slot: slot(32 * 9) }
@@ -92,6 +103,7 @@ describe('DutyTable', () => {
     // The same block decides the committees of that epoch.
     await head('first', 'whatever', 9)
     assert.deepEqual(calls, ['proposer 3', 'proposer 10'])
+    answer.root = root('second')
     await head('second', 'whatever', 9)
     assert.deepEqual(calls, ['proposer 3', 'proposer 10', 'proposer 10'])
   })
@@ -101,6 +113,7 @@ describe('DutyTable', () => {
     answer.head = { root: root('head'), slot: slot(32 * 6) }
     for (const epochNumber of [6, 7]) await table.ensure('proposer', epoch(epochNumber), signal)
     await head('first', 'first', 6)
+    answer.root = root('second')
     await head('second', 'first', 6)
     assert.deepEqual(calls, ['proposer 6', 'proposer 7', 'proposer 7'])
   })
@@ -145,6 +158,7 @@ describe('DutyTable', () => {
     assert.equal(head('last of epoch 2', 'last of epoch 1'), undefined)
     assert.deepEqual([calls, lines], [['proposer 3'], []])
     // Another block came after all: it decides.
+    answer.root = root('late one of epoch 2')
     await head('late one of epoch 2', 'last of epoch 1')
     assert.deepEqual(calls, ['proposer 3', 'proposer 3'])
   })

@@ -357,3 +357,14 @@ test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousan
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.peerAddress, '/ip4/127.0.0.1/tcp/9000')
   assert.deepEqual([chain.asked.get('eth_getLogs'), chain.asked.get('eth_call')], [1, 2])
 })
+
+test('NetworkFeed does not blame the client if the finalized block lies within the deployment', async (t) => {
+  const { chain, store, helpers } = await begin(t)
+  chain.operators.push(toAddress((await helpers.register()).operator))
+  chain.final = (await chain.deployment()).deploymentBlock + 1
+  const feed = await chain.follow(store)
+  chain.final++
+  await helpers.mine()
+  await feed.poll()
+  assert.deepEqual([listIds(feed.head.state), chain.log.lines], [[1], []])
+})
