@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import type { Address } from '../../client/ids.ts'
 import { createProofCallBuilder } from '../../dapp/server/proof-calls.ts'
 import { servePage } from '../../dapp/server/serve.ts'
-import { connectTrusted } from '../staker/connection.ts'
+import { connectTrusted, UNVERIFIED_WARNING } from '../staker/connection.ts'
 import type { TestChainFlag } from '../support/flags.ts'
 import { createPageLoader } from './loader.ts'
 
@@ -18,12 +18,17 @@ type Flags = TestChainFlag & {
 /** Serves the page, or writes it into a directory. */
 export async function page(flags: Flags): Promise<void> {
   const { rpcUrl, beaconUrl, port, write } = flags
-  const { chainId, addresses, provider } = await connectTrusted(flags)
+  const {
+    network: { chainId, addresses, provider },
+    isVerified,
+  } = await connectTrusted(flags, 'leaving')
+  const mode = isVerified ? {} : { isLeaveOnly: true }
+  if (!isVerified) console.error(`${UNVERIFIED_WARNING} The page offers only withdrawals.`)
   const { registry } = addresses
   provider.destroy()
   const files = createPageLoader()
   if (write !== undefined) {
-    const network = { name: 'network.json', content: JSON.stringify({ chainId: Number(chainId), registry }) }
+    const network = { name: 'network.json', content: JSON.stringify({ chainId: Number(chainId), registry, ...mode }) }
     for (const { name, content } of [...(await files()), network]) {
       const path = join(write, name)
       mkdirSync(dirname(path), { recursive: true })
@@ -37,6 +42,6 @@ export async function page(flags: Flags): Promise<void> {
       new AbortController().signal,
     ),
   }
-  const { url } = await servePage({ files, registry, rpcUrls: [rpcUrl], ...prover }, port)
+  const { url } = await servePage({ files, registry, rpcUrls: [rpcUrl], ...prover, ...mode }, port)
   console.log(`The page is at ${url}`)
 }

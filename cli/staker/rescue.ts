@@ -9,10 +9,18 @@ import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import type { Account, Progress } from '../../upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '../../upkeep/rescue/balance-proof.ts'
+import { MAX_REQUEST_FEE } from '../../upkeep/rescue/context.ts'
 import { type Amount, readHoldings } from '../../upkeep/rescue/requests.ts'
 import * as upkeep from '../../upkeep/rescue/rescue.ts'
-import { approve } from '../support/approve.ts'
-import { connectAccount, formatGasFee, printResult, sumGasFees, toReceiptJson, type WalletFlags } from './connection.ts'
+import {
+  connectAccount,
+  formatGasFee,
+  type Payer,
+  printResult,
+  sumGasFees,
+  toReceiptJson,
+  type WalletFlags,
+} from './connection.ts'
 
 type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 
@@ -48,11 +56,11 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 }
 
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
-async function printStep(flags: WalletFlags, { network, address }: Account, call: Call | undefined): Promise<void> {
+async function printStep(account: Payer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
   const [name] = Object.values(INTERFACES).flatMap((contract) => contract.parseTransaction(call)?.name ?? [])
   const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
-  await approve(flags, { provider: network.provider, address }, { summary, transactions: [call] })
+  await account.approve({ summary, transactions: [call] })
 }
 
 /** Estimates the gas of a balance proof of all pools. */
@@ -62,12 +70,12 @@ async function estimateProofGas({ network }: Account): Promise<bigint> {
 }
 
 export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags)
+  const account = await connectAccount(flags, { isLeaving: true })
   const { network, address } = account
   const options = { ...createRunOptions(flags, flags.json || flags.print ? console.error : console.log), amount }
   if (flags.print && amount !== 'all')
     console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
-  if (flags.print) return printStep(flags, account, await upkeep.getNextRescueCall(account, options))
+  if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
   // An interrupted rescue may have left its withdrawal request pending.
   if (account.wallet !== undefined) await waitForPendingTransactions(account.wallet)
   const { overview, balance, wrapped, open } = await readHoldings(account)
@@ -80,7 +88,7 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
   const summary = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
-    'That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee.',
+    `That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}.`,
   ]
   await account.approve({
     summary,
@@ -99,10 +107,10 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
 }
 
 export async function proveBalances(flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags)
+  const account = await connectAccount(flags, { isLeaving: true })
   const { network } = account
   const options = createRunOptions(flags, () => undefined)
-  if (flags.print) return printStep(flags, account, await getNextBalanceProofCall(account, options))
+  if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
   const before = await getOverview(network, await getLatestView(network))
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,

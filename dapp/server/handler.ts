@@ -38,13 +38,15 @@ export type PageSource = {
   readonly rpcUrls: readonly string[]
   /** Builds the calls of a balance proof, which the user's wallet sends. It needs a beacon node. */
   readonly buildProofCall?: BuildProofCall
+  /** The deployment could not be verified, so the page offers only withdrawals. */
+  readonly isLeaveOnly?: boolean
 }
 
 /** Handles requests from this machine, and rejects all others. Never throws. */
 export type PageHandler = (request: IncomingMessage, response: ServerResponse) => void
 
 /** Returns a handler that serves the page, and forwards its JSON-RPC requests to the execution clients. */
-export function createPageHandler({ files, registry, rpcUrls, buildProofCall }: PageSource): PageHandler {
+export function createPageHandler({ files, registry, rpcUrls, buildProofCall, isLeaveOnly }: PageSource): PageHandler {
   let cachedChainId: bigint | undefined
   const getChainId = async (): Promise<bigint> => {
     if (cachedChainId !== undefined) return cachedChainId
@@ -62,7 +64,14 @@ export function createPageHandler({ files, registry, rpcUrls, buildProofCall }: 
       const canProveBalances = buildProofCall !== undefined
       const chainId = await getChainId()
       const walletRpcUrl = isLocalChain(chainId) ? rpcUrls.find(isBareLoopbackUrl) : undefined
-      return JSON.stringify({ chainId: Number(chainId), registry, rpc: 'rpc', walletRpcUrl, canProveBalances })
+      return JSON.stringify({
+        chainId: Number(chainId),
+        registry,
+        rpc: 'rpc',
+        walletRpcUrl,
+        canProveBalances,
+        isLeaveOnly,
+      })
     }
     return (await files()).find((file) => file.name === name)?.content
   }

@@ -11,7 +11,7 @@ import { Stake } from './screens/stake.tsx'
 import { WindDown } from './screens/wind-down.tsx'
 import { Withdraw } from './screens/withdraw.tsx'
 import { Wrap } from './screens/wrap.tsx'
-import { isWrongChain, needsWallet, store } from './state.ts'
+import { isLeaveOnly, isWrongChain, needsWallet, store } from './state.ts'
 import { connection } from './wallet.ts'
 
 /** A screen with only a form is narrow. One with columns, tables or charts is wide. */
@@ -45,6 +45,11 @@ const STAKER_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'rew
 /** Screens that are of use before the page can read the chain. */
 const OFFLINE_SCREENS: readonly ScreenName[] = ['wrap', 'withdraw', 'producer']
 
+/** Screens that send ETH or approve tokens. */
+const PAYING_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'producer', 'cdt']
+
+const isOffered = (name: ScreenName): boolean => !isLeaveOnly.value || !PAYING_SCREENS.includes(name)
+
 /** Parses a URL fragment such as `#stake` or `#pools/3`. */
 function parseRoute(hash: string): { readonly name: ScreenName; readonly subject: string } {
   const [name = '', subject = ''] = hash.slice(1).split('/')
@@ -59,13 +64,14 @@ addEventListener('hashchange', () => {
 
 function selectScreen(name: ScreenName): ScreenEntry {
   if (store.overview.value?.isWoundDown === true && STAKER_SCREENS.includes(name)) return WIND_DOWN
+  if (!isOffered(name) || (isLeaveOnly.value && needsWallet.value)) return SCREENS.withdraw
   // The button of the Stake screen connects a wallet, and switches its chain.
   if (needsWallet.value && (isWrongChain.value || !OFFLINE_SCREENS.includes(name))) return SCREENS.stake
   return SCREENS[name]
 }
 
 function ScreenLinks({ names }: { readonly names: readonly ScreenName[] }) {
-  return names.map((name) => (
+  return names.filter(isOffered).map((name) => (
     <a key={name} href={`#${name}`} aria-current={name === route.value.name ? 'page' : undefined}>
       {SCREENS[name][0]}
     </a>
@@ -138,6 +144,11 @@ export function App() {
           <p class="card warning" role="status">
             {SLASHING_PAUSE_NOTICE} Balances may still fall. Meanwhile nobody can stake, no withdrawal is paid, and no
             bond can be withdrawn.
+          </p>
+        )}
+        {isLeaveOnly.value && (
+          <p class="card warning" role="status">
+            This deployment could not be verified, as the node has pruned its blocks. You can only withdraw here.
           </p>
         )}
         {staleWarning !== undefined && (

@@ -2,7 +2,7 @@ import type { Call } from '../../client/actions.ts'
 import { type Network, openNetwork } from '../../client/network.ts'
 import { computeGasLimit } from '../../client/rpc/gas-limit.ts'
 import { type Outcome, type SentCall, type StateBeforeSend, waitForOutcome } from '../../client/rpc/inclusion.ts'
-import { pageChainId, refresh, store } from './state.ts'
+import { isLeaveOnly, pageChainId, refresh, store } from './state.ts'
 import {
   type Connection,
   canBatch,
@@ -80,6 +80,7 @@ export async function send(calls: Calls, wallet: Connection, { onStep, onInclude
 
   /** Simulates a call, and records the block and nonce from which to look for its inclusion. */
   const prepare = async (call: Call): Promise<StateBeforeSend & { readonly gasLimit: bigint }> => {
+    if (isLeaveOnly.value && call.value > 0n) throw new Error('This deployment is not verified. Nothing was sent.')
     // `eth_call` returns the revert reason, whereas some clients' `eth_estimateGas` succeeds for a call that reverts.
     await provider.call({ ...call, from: account })
     await assertSameDeployment(wallet, network)

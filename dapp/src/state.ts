@@ -21,6 +21,7 @@ type Settings = {
   readonly walletRpcUrl?: string
   /** Whether the server has a beacon node, and so can build balance proofs. */
   readonly canProveBalances?: boolean
+  readonly isLeaveOnly?: boolean
 }
 
 export type Account = Position & { readonly address: string }
@@ -51,6 +52,9 @@ export const pageChainId = computed(() => {
   const settings = store.settings.value
   return settings === undefined ? undefined : BigInt(settings.chainId)
 })
+
+/** Whether the deployment could not be verified. It may be a thief's, so the page offers only withdrawals. */
+export const isLeaveOnly = computed(() => store.settings.value?.isLeaveOnly === true)
 
 export const isWrongChain = computed(() => {
   const wallet = connection.value

@@ -72,7 +72,7 @@ export function createBeaconNode({
   summarizer = createBlockSummarizer(spec),
 }: NodeOptions): BeaconNodeClient {
   const session = new BeaconSession({ url, spec, log })
-  const blocks = new BlockReader(session)
+  const blocks = new BlockReader(session, spec)
   const hasSeparatePayloads = (slot: Slot): boolean => session.config.getForkSeq(slot) >= ForkSeq.gloas
 
   /** Summarizes a block that this beacon node produced. `value` is what it pays, in wei. */
@@ -261,7 +261,8 @@ export function createBeaconNode({
 
     hasParentPayload: (blockId) => blocks.hasParentPayload(blockId),
     getGasLimit: (blockId) => blocks.getGasLimit(blockId),
-    getExecutionPayload: (blockId, signal) => blocks.getPayload(blockId, signal),
+    getExecutionPayload: (blockId) => blocks.getPayload(blockId),
+    getPayloadHash: (blockId) => blocks.getPayloadHash(blockId),
 
     getStateSsz(stateId, signal) {
       return session.find({

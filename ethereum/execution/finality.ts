@@ -4,12 +4,10 @@ import type { BlockRef } from './blocks.ts'
 import { ignorePruned, type Rpc } from './rpc.ts'
 
 /**
- * Returns the last execution block that the beacon chain has finalized. Undefined before the first. Throws if the
- * beacon node has not reported finality yet.
+ * Returns the hash of the last execution block that the beacon chain has finalized. Undefined before the first. Throws
+ * if the beacon node has not reported finality yet.
  */
-export type GetFinalizedPayload = (
-  signal?: AbortSignal,
-) => Promise<{ readonly number: number; readonly hash: Root } | undefined>
+export type GetFinalizedPayload = (signal?: AbortSignal) => Promise<Root | undefined>
 
 /**
  * Returns the last block that both the beacon node and the execution client consider finalized.
@@ -20,19 +18,17 @@ export async function getFinalizedBlock(
   { rpc, finalPayload }: { readonly rpc: Pick<Rpc, 'getBlock'>; readonly finalPayload: GetFinalizedPayload },
   signal?: AbortSignal,
 ): Promise<BlockRef | undefined> {
-  const payload = await finalPayload(signal)
-  if (payload === undefined) return undefined
-  const getBlock = (id: number | 'finalized'): Promise<BlockRef | undefined> =>
-    rpc.getBlock(id, signal).catch(ignorePruned)
-  const clientFinalized = await getBlock('finalized')
-  const atPayloadNumber = await getBlock(payload.number)
-  const last =
-    clientFinalized !== undefined && clientFinalized.number <= payload.number ? clientFinalized : atPayloadNumber
-  // A client that has not synced up to the payload may report an older finalized block, which is fine. But if it has
-  // another block at the payload's number, it is on another branch, and its finalized block cannot be trusted either.
-  if (last !== undefined && (atPayloadNumber === undefined || atPayloadNumber.hash === payload.hash)) return last
-  const expected = `expected block ${payload.number} to be ${payload.hash}, which is final`
-  throw new ChainError('BEHIND', `${expected}, the execution client has ${atPayloadNumber?.hash ?? 'none'}`, {
-    payload,
-  })
+  const hash = await finalPayload(signal)
+  if (hash === undefined) return undefined
+  const getBlock = (id: number | string): Promise<BlockRef | undefined> => rpc.getBlock(id, signal).catch(ignorePruned)
+  const [payload, clientFinalized] = await Promise.all([getBlock(hash), getBlock('finalized')])
+  if (clientFinalized?.hash === hash) return clientFinalized
+  // A client also finds blocks of other branches by their hash. If it is on another branch, its own finalized block
+  // cannot be trusted either.
+  const canonical = payload && (await getBlock(payload.number))
+  if (canonical?.hash !== hash) {
+    const message = `the finalized block ${hash} is not in the execution client's chain: wait until that is synced`
+    throw new ChainError('BEHIND', message, { hash })
+  }
+  return clientFinalized !== undefined && clientFinalized.number < canonical.number ? clientFinalized : canonical
 }

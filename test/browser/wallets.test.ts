@@ -247,6 +247,19 @@ describe('the page with real wallets', {
       .waitFor()
   })
 
+  it('offers only withdrawals from a deployment that is not verified', async () => {
+    const tab = await newTab()
+    await pool(tab.user).deposit({ value: ETH })
+    const json = { chainId: Number(chain.chainId), registry: chain.addresses.registry, isLeaveOnly: true }
+    await tab.page.route('**/network.json', (route) => route.fulfill({ json }))
+    await enter(tab, 'withdraw')
+    for (const screen of ['stake', 'wrap', 'producer', 'cdt']) {
+      await tab.to(screen)
+      await tab.waitForText('You can only withdraw here.')
+      assert.equal(await tab.page.title(), 'Withdraw · Open Pools')
+    }
+  })
+
   it('stays disconnected if a response of the wallet arrives after the click', async () => {
     const tab = await newTab()
     await enter(tab)

@@ -21,6 +21,7 @@ export function createRequests(node: BeaconNode): Readonly<Record<string, () => 
     produceBlock: () => node.produceBlock(slot, SIGNATURE),
     validators: () => node.getValidators(VALIDATORS, 'head'),
     header: () => node.getHeader('head'),
+    payloadHash: () => node.getPayloadHash('head'),
     executionPayload: () => node.getExecutionPayload('head'),
     includedAttesters: () => node.getIncludedAttesters('head'),
     includedSyncPositions: () => node.getIncludedSyncPositions('head'),

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { gloas } from '@lodestar/types'
-import { JsonRpcProvider, toBeHex } from 'ethers'
+import { hexlify, JsonRpcProvider, toBeHex } from 'ethers'
+import { JsonRpc } from '../../client/rpc/json-rpc.ts'
 import { connectBeaconNode } from '../../ethereum/beacon/connect.ts'
 import { bytesToHex, hexToBytes, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
 import type { BeaconHeaderInfo } from '../../ethereum/core/ports/beacon.ts'
@@ -82,14 +83,18 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     async function findPayloads(block: BeaconHeaderInfo, parent: BeaconHeaderInfo): Promise<void> {
       const body = await getBody(block.root)
       if (parent.proposerIndex === validatorIndex && parent.slot >= GLOAS_EPOCH * slotsPerEpoch) {
-        const envelope = await client.beacon.getSignedExecutionPayloadEnvelope({ blockId: parent.root })
+        const { blockHash } = (await getBody(parent.root)).signedExecutionPayloadBid.message
         // On a busy machine a payload can miss its slot. That block does not count.
-        if (envelope.status === 404) return assert.equal(await node.hasParentPayload(block.root), false)
-        const { blockHash, feeRecipient } = envelope.value().message.payload
         const isBuiltOn = Buffer.compare(blockHash, body.signedExecutionPayloadBid.message.parentBlockHash) === 0
         assert.equal(await node.hasParentPayload(block.root), isBuiltOn)
-        assert.equal(`0x${Buffer.from(feeRecipient).toString('hex')}`, FEE_RECIPIENT)
-        if (isBuiltOn) found.blocks.add(parent.slot)
+        if (isBuiltOn) {
+          const payload = await new JsonRpc(cluster.chain.executionUrl).request('eth_getBlockByHash', [
+            hexlify(blockHash),
+            false,
+          ])
+          assert.equal(Object(payload).miner, FEE_RECIPIENT)
+          found.blocks.add(parent.slot)
+        }
       }
       const state = await node.getStateSsz(String(block.slot))
       if (state === undefined) return
@@ -146,7 +151,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     const provider = new JsonRpcProvider(chain.executionUrl)
     const { finalized } = await node.getFinality()
     const payload = (await node.getExecutionPayload(finalized.root)) ?? assert.fail('no payload')
-    assert.equal((await provider.getBlock(payload.number))?.hash, payload.hash)
+    assert.equal((await provider.getBlock(payload.hash))?.hash, payload.hash)
 
     const proofs = createProofs({
       beacon: node,

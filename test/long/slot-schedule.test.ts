@@ -63,7 +63,9 @@ describe('a cluster on a chain whose slots change their length twice', { timeout
       const parent = (await node.getHeader(block.parentRoot)) ?? assert.fail(`no parent of slot ${slot}`)
       const payload = (await node.getExecutionPayload(block.root)) ?? assert.fail(`no payload of slot ${parent.slot}`)
       assert.equal(payload.timestamp, chain.genesisTime + secondsTo(parent.slot), `slot ${parent.slot}`)
-      last = { ...payload, slot: parent.slot }
+      const { number, timestamp } = (await provider.getBlock(payload.hash)) ?? assert.fail(`no block ${payload.hash}`)
+      assert.equal(timestamp, payload.timestamp)
+      last = { ...payload, number, slot: parent.slot }
     }
     assert.ok(last)
     assert.equal(Number(await provider.call({ data: ASK_SLOT, blockTag: last.number })), last.slot)

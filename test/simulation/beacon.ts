@@ -271,6 +271,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
       signal.addEventListener('abort', () => view.listeners.delete(onHead), { once: true })
     },
     getValidators: missing('getValidators'),
+    getPayloadHash: missing('getPayloadHash'),
     getExecutionPayload: missing('getExecutionPayload'),
     getStateSsz: missing('getStateSsz'),
     getFinality: () => answer(() => chain.finality(view)),

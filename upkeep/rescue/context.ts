@@ -22,7 +22,7 @@ export type ContextRequest = { readonly nodes: Nodes; readonly progress: Progres
 /** The system contract for withdrawal requests (EIP-7002). A call without data returns the current fee. */
 const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
 /** The maximum fee for one withdrawal request, in wei. While the fee is higher, a rescue waits. */
-const MAX_REQUEST_FEE = 10n ** 16n
+export const MAX_REQUEST_FEE = 10n ** 16n
 
 /**
  * Lets a single user run the operators' upkeep tasks, paid from the user's wallet. Returns a function that reads the

@@ -4,6 +4,7 @@ import type { Root, Slot } from '../../../client/ids.ts'
 import { BoundedMap } from '../../core/bounded-map.ts'
 import { bytesToHex, toNatural, toRoot, toSlot, toValidatorIndex } from '../../core/parse.ts'
 import { BeaconError, type BeaconHeaderInfo, type IncludedCommittee } from '../../core/ports/beacon.ts'
+import { getSlotStartTime, type SlotSchedule } from '../../core/slots.ts'
 import type { BeaconSession } from '../api/session.ts'
 import { splitByCommittee } from '../attestations.ts'
 
@@ -16,7 +17,7 @@ const MAX_EMPTY_BLOCKS = 64
 const FORKS: ReadonlySet<string> = new Set(['electra', 'fulu', 'gloas'])
 
 type Body = electra.BeaconBlockBody | gloas.BeaconBlockBody
-type Payload = { readonly number: number; readonly hash: Root; readonly timestamp: number }
+type Payload = { readonly hash: Root; readonly timestamp: number }
 
 /**
  * Returns the cached or pending result for `key`, and otherwise runs `request`. Failures and undefined results are not
@@ -39,12 +40,14 @@ function memoize<K, T>(known: Map<K, Promise<T>>, key: K, request: () => Promise
  */
 export class BlockReader {
   readonly #session: BeaconSession
+  readonly #schedule: SlotSchedule
   readonly #headers = new BoundedMap<string, BeaconHeaderInfo>(MAX_CACHED_HEADERS)
   readonly #bodies = new BoundedMap<string, Promise<Body | undefined>>(MAX_CACHED_BLOCKS)
   readonly #attesters = new BoundedMap<string, Promise<readonly IncludedCommittee[] | undefined>>(MAX_CACHED_BLOCKS)
   readonly #committees = new BoundedMap<Slot, Promise<readonly number[]>>(MAX_CACHED_SLOTS)
 
-  constructor(session: BeaconSession) {
+  constructor(session: BeaconSession, schedule: SlotSchedule) {
+    this.#schedule = schedule
     this.#session = session
   }
 
@@ -118,32 +121,35 @@ export class BlockReader {
     return BigInt(toNatural(gasLimit))
   }
 
+  /** Returns the hash of the payload that `getPayload` finds, from this block alone. Throws `BeaconError`. */
+  async getPayloadHash(blockId: string): Promise<Root | undefined> {
+    const body = await this.getBody(blockId)
+    if (body === undefined) return undefined
+    const hash =
+      'executionPayload' in body
+        ? body.executionPayload.blockHash
+        : body.signedExecutionPayloadBid.message.parentBlockHash
+    return toRoot(bytesToHex(hash))
+  }
+
   /** Returns the newest payload that is canonical if this block is. Throws `BeaconError`. */
-  async getPayload(blockId: string, signal?: AbortSignal): Promise<Payload | undefined> {
+  async getPayload(blockId: string): Promise<Payload | undefined> {
     let body = await this.getBody(blockId)
     if (body === undefined) return undefined
     if ('executionPayload' in body) return toPayloadInfo(body.executionPayload)
     // From Gloas on, only the next block shows whether a payload arrived in time (EIP-7732). So walk back to the block
-    // whose payload this one builds on.
+    // whose payload this one builds on. Its bid says enough, and unlike the payload it is not pruned.
     const payloadHash = bytesToHex(body.signedExecutionPayloadBid.message.parentBlockHash)
     for (let empty = 0; empty < MAX_EMPTY_BLOCKS; empty++) {
       const parent = bytesToHex(body.signedExecutionPayloadBid.message.parentBlockRoot)
       body = await this.getBody(parent)
       if (body === undefined) return undefined
       if ('executionPayload' in body) return toPayloadInfo(body.executionPayload)
-      if (bytesToHex(body.signedExecutionPayloadBid.message.blockHash) === payloadHash)
-        return this.#getEnvelopePayload(parent, signal)
+      const { blockHash, slot } = body.signedExecutionPayloadBid.message
+      if (bytesToHex(blockHash) === payloadHash)
+        return { hash: toRoot(payloadHash), timestamp: getSlotStartTime(this.#schedule, toSlot(slot)) / 1_000 }
     }
     return undefined
-  }
-
-  #getEnvelopePayload(blockId: string, signal?: AbortSignal): Promise<Payload | undefined> {
-    return this.#session.find({
-      name: `payload of ${blockId}`,
-      request: (client, init) => client.beacon.getSignedExecutionPayloadEnvelope({ blockId }, init),
-      read: (answer) => toPayloadInfo(answer.value().message.payload),
-      signal,
-    })
   }
 
   /** Returns the sizes of the committees of a slot, by index. Throws `BeaconError`. */
@@ -170,12 +176,8 @@ export class BlockReader {
   }
 }
 
-function toPayloadInfo({
-  blockNumber,
-  blockHash,
-  timestamp,
-}: electra.ExecutionPayload | gloas.ExecutionPayload): Payload {
-  return { number: toNatural(blockNumber), hash: toRoot(bytesToHex(blockHash)), timestamp: toNatural(timestamp) }
+function toPayloadInfo({ blockHash, timestamp }: electra.ExecutionPayload): Payload {
+  return { hash: toRoot(bytesToHex(blockHash)), timestamp: toNatural(timestamp) }
 }
 
 function toHeaderInfo(root: Uint8Array, header: phase0.BeaconBlockHeader): BeaconHeaderInfo {

@@ -54,6 +54,7 @@ const STRATEGIES: Readonly<Record<RequestMethod, Strategy>> = {
   getValidators: 'first',
   getHeader: 'any',
   getExecutionPayload: 'any',
+  getPayloadHash: 'any',
   getStateSsz: 'any',
   getIncludedAttesters: 'any',
   getIncludedSyncPositions: 'any',

@@ -253,7 +253,9 @@ export type BeaconNode = {
   getExecutionPayload(
     blockId: string,
     signal?: AbortSignal,
-  ): Promise<{ readonly number: number; readonly hash: Root; readonly timestamp: number } | undefined>
+  ): Promise<{ readonly hash: Root; readonly timestamp: number } | undefined>
+  /** Returns the hash of that payload. It needs no older block, which a node lacks after a checkpoint sync. */
+  getPayloadHash(blockId: string, signal?: AbortSignal): Promise<Root | undefined>
   /** Returns a whole beacon state as SSZ, with the name of its fork. */
   getStateSsz(
     stateId: string,

@@ -4,13 +4,13 @@ import type { GetFinalizedPayload } from '../../../ethereum/execution/finality.t
 import type { BeaconHub } from './beacon-hub.ts'
 
 /**
- * Returns a function that reads the execution payload of the last finalized beacon block. While the beacon node is
+ * Returns a function that reads the payload hash of the last finalized beacon block. While the beacon node is
  * down, it returns the last known one.
  */
 export function createFinalPayload(
-  beacon: Pick<BeaconHub, 'latest' | 'getFinality' | 'getExecutionPayload'>,
+  beacon: Pick<BeaconHub, 'latest' | 'getFinality' | 'getPayloadHash'>,
 ): GetFinalizedPayload {
-  let known: { readonly block: Root; readonly payload: Awaited<ReturnType<GetFinalizedPayload>> } | undefined
+  let known: { readonly block: Root; readonly payload: Root } | undefined
 
   async function refresh(signal?: AbortSignal): Promise<void> {
     const event = beacon.latest().finalized
@@ -18,7 +18,7 @@ export function createFinalPayload(
       event === undefined ? (await beacon.getFinality(signal)).finalized : { epoch: event.epoch, root: event.block }
     // Epoch 0 means that the chain has not finalized yet, and the checkpoint then names no block.
     if (epoch === 0 || block === known?.block) return
-    const payload = await beacon.getExecutionPayload(block, signal)
+    const payload = await beacon.getPayloadHash(block, signal)
     // After a sync from a checkpoint, nodes lack this block for a while.
     if (payload === undefined)
       throw new BeaconError('NOT_FOUND', `the beacon node does not have the finalized block ${block} yet`, { block })

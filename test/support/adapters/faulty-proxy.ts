@@ -7,11 +7,15 @@ export type RpcFault = 'unheard' | 'unanswered' | { readonly code: number; reado
 /** Returns a proxy to an execution client that injects faults by JSON-RPC method. */
 export function createFaultyProxy(
   executionUrl: string,
-  getFault: (method: string) => RpcFault | undefined,
+  getFault: (method: string, params: readonly unknown[]) => RpcFault | undefined,
 ): TestServer {
   const pass = async (response: ServerResponse, body: string): Promise<void> => {
-    const { id, method } = JSON.parse(body) as { readonly id: number; readonly method: string }
-    const fault = getFault(method)
+    const {
+      id,
+      method,
+      params = [],
+    } = JSON.parse(body) as { readonly id: number; readonly method: string; readonly params?: readonly unknown[] }
+    const fault = getFault(method, params)
     if (typeof fault === 'object') return sendJson(response, { jsonrpc: '2.0', id, error: fault })
     if (fault === 'unheard') return void response.destroy()
     const answer = await fetch(executionUrl, { method: 'POST', headers: { 'content-type': 'application/json' }, body })

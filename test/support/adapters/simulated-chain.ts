@@ -91,7 +91,7 @@ export class SimulatedChain {
       own: this.own,
       finalPayload: async () => {
         const block = this.final === undefined ? undefined : await rpc.getBlock(this.final)
-        return block && { number: block.number, hash: block.hash }
+        return block?.hash
       },
     })
     await feed.begin()

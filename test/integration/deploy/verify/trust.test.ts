@@ -1,18 +1,21 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisData, networksChainConfig } from '@lodestar/config/networks'
 import { mainnetPreset } from '@lodestar/params/presets/mainnet'
 import { hexlify, JsonRpcProvider, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
+import { connectAccount } from '../../../../cli/staker/connection.ts'
 import { deployNetwork, prepareNetwork } from '../../../../deploy/deploy.ts'
 import { KNOWN_CHAINS } from '../../../../deploy/known-chains.ts'
 import { readParameters } from '../../../../deploy/parameters.ts'
 import { CONTRACT_NAMES } from '../../../../deploy/plan.ts'
 import { countDeployed } from '../../../../deploy/unfinished.ts'
 import { assertTrusted } from '../../../../deploy/verify/trust.ts'
+import { toAddress } from '../../../../ethereum/core/parse.ts'
 import { createKeys } from '../../../../operator/app/account/keys.ts'
+import { createFaultyProxy } from '../../../support/adapters/faulty-proxy.ts'
 import { serveRpc } from '../../../support/chain/rpc-server.ts'
 import { openpools, openpoolsShared } from '../../../support/processes/operator-process.ts'
 import { createTempDir } from '../../../unit/operator/signer/support.ts'
@@ -90,6 +93,53 @@ describe('assertTrusted', () => {
 
     await provider.send('hardhat_setCode', [producers, `${await provider.getCode(producers)}00`])
     await assert.rejects(assertTrusted(provider, { registry, allowPrunedHistory: true }), { code: 'NOT_VERIFIED' })
+  })
+
+  it('lets commands only leave true code with a thief’s immutables on Hoodi, once its blocks have expired', async (test) => {
+    const { url, provider, signer, deploy } = await startChain(test, 560_048)
+    const hoodi = KNOWN_CHAINS.get(560_048n) ?? assert.fail()
+    const request = { provider, deployer: signer.address, parameters }
+    const honest = await prepareNetwork({ ...request, chain: hoodi })
+    const forged = await prepareNetwork({ ...request, chain: { ...hoodi, depositContract: THIEF } })
+    // Only the registry names the real deposit contract.
+    const creations = [...honest.creations.slice(0, 1), ...forged.creations.slice(1)]
+    const { registry } = await deploy({ prepared: { ...honest, creations } })
+    const pruned = createFaultyProxy(url, (method, params) =>
+      method === 'eth_getBlockByNumber' && params[1] === true
+        ? { code: 4_444, message: 'pruned history unavailable' }
+        : undefined,
+    )
+    await pruned.start()
+    test.after(() => pruned.stop())
+    const folder = createTempDir(test)
+    const keyFile = join(folder, 'key')
+    writeFileSync(keyFile, signer.privateKey)
+    const env = {
+      OPENPOOLS_RPC_URL: pruned.url,
+      OPENPOOLS_REGISTRY: registry,
+      OPENPOOLS_KEY_FILE: keyFile,
+      OPENPOOLS_BEACON_URL: 'http://127.0.0.1:9',
+    }
+    const run = async (line: string) => (await openpoolsShared(line.split(' '), env)).stderr
+
+    assert.match(await run(`rescue --rpc-url ${url}`), /send no ETH/)
+    for (const line of ['stake --yes 1', 'wrap --yes 1', 'cdt lock --yes 1', 'add-bond --yes --producer 1'])
+      assert.match(await run(line), /cannot be checked here/, line)
+    for (const line of ['rescue', 'prove-balances'])
+      assert.match(await run(line), /cannot be verified.*at most 0\.001 ETH.*add --yes/s, line)
+    await run(`page --write ${folder}`)
+    assert.equal(JSON.parse(readFileSync(join(folder, 'network.json'), 'utf8')).isLeaveOnly, true)
+
+    const account = await connectAccount(
+      { rpcUrl: pruned.url, registry: toAddress(registry), keyFile, yes: true },
+      { isLeaving: true },
+    )
+    const call = { to: toAddress(THIEF), data: '0x', value: 6n * 10n ** 14n } as const
+    await account.approve({ summary: [], transactions: [] })
+    await account.send(call)
+    await assert.rejects(account.send(call), { code: 'HELD_BACK' })
+    await assert.rejects(account.approve({ summary: [], transactions: [call] }), { code: 'HELD_BACK' })
+    assert.equal(await provider.getBalance(THIEF), call.value)
   })
 
   it('rejects a deployment on an unknown chain, unless that is declared a test chain', async (test) => {

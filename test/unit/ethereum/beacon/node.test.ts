@@ -298,7 +298,7 @@ describe('BeaconNode over the standard REST API', () => {
     attestation.committeeBits = BitArray.fromBoolArray([true, false, true, false])
     attestation.aggregationBits = BitArray.fromBoolArray([true, false, true, false, true])
     signed.message.body.attestations = [attestation]
-    signed.message.body.executionPayload.blockNumber = 77
+    signed.message.body.executionPayload.timestamp = 77
     routes.set(`GET /eth/v2/beacon/blocks/${root('b1')}`, (response) => {
       const meta = { version: 'electra', execution_optimistic: false, finalized: true }
       sendJson(response, { ...meta, data: ssz.electra.SignedBeaconBlock.toJson(signed) })
@@ -318,8 +318,18 @@ describe('BeaconNode over the standard REST API', () => {
       { slot: 6, committeeIndex: 0, positions: [0, 2], root: dataRoot },
       { slot: 6, committeeIndex: 2, positions: [1], root: dataRoot },
     ])
-    assert.equal((await node.getExecutionPayload(root('b1')))?.number, 77)
+    assert.equal((await node.getExecutionPayload(root('b1')))?.timestamp, 77)
     assert.equal(await node.getExecutionPayload('99'), undefined)
+  })
+
+  it('reads the payload hash of a Gloas checkpoint from a node that has neither its parent nor any payload', async () => {
+    const { ssz } = await import('@lodestar/types')
+    const signed = ssz.gloas.SignedBeaconBlock.defaultValue()
+    signed.message.body.signedExecutionPayloadBid.message.parentBlockHash = new Uint8Array(32).fill(0xe1)
+    routes.set(`GET /eth/v2/beacon/blocks/${root('c9')}`, (response) =>
+      sendJson(response, { version: 'gloas', data: ssz.gloas.SignedBeaconBlock.toJson(signed) }),
+    )
+    assert.equal(await node.getPayloadHash(root('c9')), root('e1'))
   })
 
   it('rejects an attestation of several committees unless the node lists each committee once', async () => {

@@ -15,7 +15,7 @@ async function finalAmong(payload: number | undefined, named: number | 'unknown'
     if (number === 'unknown') throw new ChainError('REFUSED', 'finalized block not found')
     return number > head ? undefined : ({ number, hash: hash(number + branch) } as BlockRef)
   }
-  const finalPayload = async () => (payload === undefined ? undefined : { number: payload, hash: hash(payload) })
+  const finalPayload = async () => (payload === undefined ? undefined : hash(payload))
   return (await getFinalizedBlock({ rpc: { getBlock }, finalPayload }))?.number
 }
 
@@ -38,5 +38,5 @@ test('getFinalizedBlock throws BEHIND if the execution client is on another bran
     )
   }
   await assert.rejects(finalAmong(100, 64, { branch: 7 }), { code: 'BEHIND' }, 'whatever it calls final there')
-  assert.equal(await finalAmong(100, 64, { head: 99 }), 64)
+  await assert.rejects(finalAmong(100, 64, { head: 99 }), { code: 'BEHIND' })
 })

@@ -17,11 +17,11 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
       const none = { epoch: 0 as Epoch, root: root('00') }
       return { previousJustified: none, justified: none, finalized: none, isOptimistic: false }
     },
-    async getExecutionPayload(block) {
+    async getPayloadHash(block) {
       if (isAway) throw new Error('nobody answers')
       if (isMissing) return undefined
       asked.push(block)
-      return { number: asked.length, hash: block as Root, timestamp: 0 }
+      return block as Root
     },
   })
   assert.equal(await finalPayload(), undefined)
@@ -33,11 +33,11 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   isMissing = true
   await assert.rejects(finalPayload(), { code: 'NOT_FOUND' })
   isMissing = false
-  for (let times = 0; times < 2; times++) assert.equal((await finalPayload())?.number, 1)
+  for (let times = 0; times < 2; times++) assert.equal(await finalPayload(), root('aa'))
   finalized = { epoch: 4 as Epoch, block: root('bb') }
   isAway = true
-  assert.equal((await finalPayload())?.number, 1)
+  assert.equal(await finalPayload(), root('aa'))
   isAway = false
-  assert.equal((await finalPayload())?.number, 2)
+  assert.equal(await finalPayload(), root('bb'))
   assert.deepEqual(asked, [root('aa'), root('bb')])
 })
