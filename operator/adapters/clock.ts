@@ -1,8 +1,8 @@
 import type { Milliseconds } from '../../client/ids.ts'
 import type { Clock } from '../../ethereum/core/ports/clock.ts'
 
-// The longest delay that `setTimeout` supports. A longer one fires at once.
-const MAX_DELAY_MS = 2 ** 31 - 1
+/** A long timer looks at the clock this often. One that was set while the clock was years behind would wait for years. */
+const MAX_DELAY_MS = 30_000
 /** A timer that fires more than this much before its wall-clock time shows that the clock was set back. */
 const CLOCK_STEP_MS = 1_000
 
@@ -14,9 +14,12 @@ export const systemClock: Clock = {
   now: () => Date.now() as Milliseconds,
   at(time, callback) {
     let timer: NodeJS.Timeout
-    const arm = (): void => {
-      const remainingMs = time - Date.now()
-      timer = setTimeout(remainingMs > MAX_DELAY_MS ? arm : fire, Math.max(0, Math.min(remainingMs, MAX_DELAY_MS)))
+    const arm = (limitMs = Number.POSITIVE_INFINITY): void => {
+      const remainingMs = Math.min(time - Date.now(), limitMs)
+      timer =
+        remainingMs > MAX_DELAY_MS
+          ? setTimeout(() => arm(remainingMs - MAX_DELAY_MS), MAX_DELAY_MS)
+          : setTimeout(fire, Math.max(0, remainingMs))
       timer.unref()
     }
     // `setTimeout` can fire a fraction of a millisecond early, and a slot must not begin before its time.

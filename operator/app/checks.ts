@@ -10,12 +10,13 @@ import { isHead, readEvents } from '../../ethereum/beacon/api/event-stream.ts'
 import { buildUrl, getData, toHttpError, toUnreachableError } from '../../ethereum/beacon/api/rest.ts'
 import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
 import { getSlotAt, getSlotDurationMs, type SlotSchedule } from '../../ethereum/core/slots.ts'
+import { isSynced, MAX_SYNC_DISTANCE } from '../../ethereum/execution/syncing.ts'
 
 /** What is wrong with a node, and what to do about it. */
 export type Fault = { readonly found: string; readonly advice: string }
 
 export type CheckResult =
-  | { readonly status: 'passed' }
+  | { readonly status: 'passed'; readonly warning?: Fault }
   | { readonly status: 'failed'; readonly fault: Fault }
   | { readonly status: 'unreachable'; readonly reason: string }
 
@@ -58,12 +59,14 @@ export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
 
 const REQUEST_TIMEOUT_MS = 5_000
 const STATE_TIMEOUT_MS = 50_000
-/** How many slots or blocks a syncing node may be behind and still pass. */
-const MAX_SYNC_DISTANCE = 4
 /** How many slots `checkEvents` waits for a new head. Without one, the check is inconclusive and passes. */
 const HEAD_WAIT_SLOTS = 3
 /** The shortest grace period for a head event. */
 const MIN_EVENT_GRACE_MS = 2_000
+const OFFLINE_WARNING: Fault = {
+  found: 'follows the chain, but reports its execution client as offline',
+  advice: 'check the connection between the two: without it the node builds no blocks',
+}
 const WAIT_FOR_SYNC = 'wait until it is synced'
 
 async function readSyncStatus(url: string, signal: AbortSignal) {
@@ -77,7 +80,9 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
   const slotNow = (): number => Math.max(0, getSlotAt(spec, Date.now()))
   const slotAtRequest = slotNow()
   const { response, head, distance } = await readSyncStatus(url, signal)
-  if (response.el_offline === true)
+  // Some nodes say `el_offline` after one slow answer, and work on. It counts only if the head confirms it.
+  const isOffline = response.el_offline === true
+  if (isOffline && (distance > MAX_SYNC_DISTANCE || response.is_optimistic === true))
     return toFailed('has no execution client', 'start the execution client that it uses')
   if (distance > (response.is_syncing === true ? MAX_SYNC_DISTANCE : spec.slotsPerEpoch))
     return toFailed(`is ${distance} slots behind`, WAIT_FOR_SYNC)
@@ -89,7 +94,7 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
   // One slot of difference is tolerated. But some nodes report a sync distance of 0 whenever they are not syncing, even
   // after empty slots. Their `head + distance` then lags, so the local clock may be a whole epoch ahead of it.
   const isSkewed = clockAhead > (distance === 0 ? spec.slotsPerEpoch : 1) || clockBehind > 1
-  if (!isSkewed) return PASSED
+  if (!isSkewed) return isOffline ? { status: 'passed', warning: OFFLINE_WARNING } : PASSED
   const skew = clockAhead > 1 ? `${clockAhead} slots ahead` : `${clockBehind} slots behind`
   const found = `disagrees about the time: this clock is ${skew}`
   const clockAdvice = `set the clock of both machines, and keep them right with NTP. ${SLOT_DURATION_HINT}`
@@ -168,11 +173,7 @@ async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Pro
 }
 
 async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {
-  const syncing = await rpc.request('eth_syncing', [], signal)
-  const { currentBlock, highestBlock } = Object(syncing) as Record<string, unknown>
-  // Some clients also report syncing while they only index old transactions.
-  const isAtHead = Number(currentBlock) > 0 && Number(highestBlock) - Number(currentBlock) <= MAX_SYNC_DISTANCE
-  return syncing === false || isAtHead ? PASSED : toFailed('is syncing', WAIT_FOR_SYNC)
+  return isSynced(await rpc.request('eth_syncing', [], signal)) ? PASSED : toFailed('is syncing', WAIT_FOR_SYNC)
 }
 
 /** Checks that the client serves logs. Only those of the latest block are requested: the operator needs no old ones. */

@@ -140,6 +140,7 @@ async function checkNode<Node>(
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = []
   for (const result of await Promise.all(checks.map((check) => runCheck(check, node, signal)))) {
+    if (result.status === 'passed' && result.warning !== undefined) findings.push({ what, ...result.warning })
     if (result.status === 'failed') findings.push({ what, ...result.fault })
     if (result.status === 'unreachable') findings.push({ what, found: 'cannot be checked', advice: result.reason })
   }

@@ -165,11 +165,14 @@ export class DutyService {
     if (signal.aborted) return
     const now = this.#time.now()
     const { clock } = this.#ports
-    const next = Math.max(0, now + 1) as Slot
+    // It also ticks before genesis, because such a clock may be wrong and get corrected.
+    const next = (now + 1) as Slot
     // `#announce` makes the signer wait for an fsync, so it runs in the last quarter of the slot, when no duty is
     // urgent.
     const late = this.#time.getStartTime(next - 1 / 4)
-    const cancelAnnounce = clock.at(late, () => this.#announce(next))
+    const cancelAnnounce = clock.at(late, () => {
+      if (next >= 0) this.#announce(next)
+    })
     const cancelTick = clock.at(this.#time.getStartTime(next), () => {
       signal.removeEventListener('abort', cancel)
       this.#tick(signal)

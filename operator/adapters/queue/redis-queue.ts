@@ -6,6 +6,7 @@ import { getErrorMessage } from '../../../client/errors.ts'
 import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Job, JobQueue } from '../../core/ports/queue.ts'
+import { reconnectOnError } from '../redis.ts'
 import { createJobRunner, type JobRunner, MAX_COMPLETED_JOBS } from './jobs.ts'
 
 /** How long a new job waits for Redis. After that it runs anyway, and is stored later. */
@@ -52,7 +53,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
       .update(JSON.stringify(['Open Pools job', network, ...parts]))
       .digest('hex')
   // Commands wait until Redis is back.
-  const connection = new Redis(url, { maxRetriesPerRequest: null }).setMaxListeners(0)
+  const connection = new Redis(url, { maxRetriesPerRequest: null, reconnectOnError }).setMaxListeners(0)
   const queueOptions = { connection, prefix: `openpools:jobs:${computeMac().slice(0, 16)}` }
   let hasWarned = false
   const onError = (error: unknown): void => {

@@ -4,6 +4,7 @@ import type { Address, Hex, ProducerId, Root } from '../../../client/ids.ts'
 import type { MethodArgs, MethodName } from '../../../client/typed-calls.ts'
 import { toProducerId, toRoot } from '../../../ethereum/core/parse.ts'
 import { connectProvider } from '../../../ethereum/execution/provider.ts'
+import { warnIfSyncing } from '../../../ethereum/execution/syncing.ts'
 import { describeCeiling, type GasCeiling, quoteGas } from '../../../ethereum/transactions/quote.ts'
 import { assertBalance, transact } from '../../../ethereum/transactions/transact.ts'
 import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
@@ -90,6 +91,7 @@ export async function withDeployment<T>(
   const provider = await connectProvider(rpcUrl)
   try {
     const { chainId } = await provider.getNetwork()
+    await warnIfSyncing(provider)
     await check?.({ provider, chainId })
     const deployment = await readDeployment(async (to, data) => (await provider.call({ to, data })) as Hex, registry)
     return await work({ provider, chainId, deployment })

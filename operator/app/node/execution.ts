@@ -5,6 +5,7 @@ import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
 import { ExecutionClients } from '../../../ethereum/execution/clients.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
+import { isSynced } from '../../../ethereum/execution/syncing.ts'
 import { type Deployment, DeploymentError, type EthCall, readDeployment } from '../../../upkeep/contracts/deployment.ts'
 import type { ChainFacts } from '../../../upkeep/core/ports/chain.ts'
 import { readStoredChainIdentity } from '../../adapters/chain/network-store.ts'
@@ -85,7 +86,7 @@ export async function withSyncCheck<T>(
   } catch (error) {
     const isNotFound =
       error instanceof DeploymentError || (error instanceof AppError && error.code === 'NOT_REGISTERED')
-    if (isNotFound && (await rpc.request('eth_syncing', [], signal)) !== false) {
+    if (isNotFound && !isSynced(await rpc.request('eth_syncing', [], signal))) {
       throw new AppError(
         'SYNCING',
         `the execution client is still syncing, so far ${error.message}`,

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Log } from '../../../ethereum/core/ports/log.ts'
 import type { NetworkIdentity } from '../../adapters/chain/network-store.ts'
-import type { LeaseDenial } from '../../adapters/lease/redis-lease.ts'
+import type { LeaseDenial, ProcessHealth } from '../../adapters/lease/redis-lease.ts'
 import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
 import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
 import { readAccessKey } from '../../signer/keys/access-key.ts'
@@ -17,10 +17,8 @@ type Host = {
 }
 
 /** What a standby process needs to become the active one of the operator processes that share a signer. */
-export type TakeoverOptions = {
+export type TakeoverOptions = ProcessHealth & {
   readonly network: NetworkIdentity
-  /** Returns whether this process can work now. Otherwise another one may take over. */
-  readonly canWork: () => boolean
   /** Called with what this process is waiting for. */
   readonly enter: (state: string) => void
 }
@@ -96,12 +94,12 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
     ...(leaseMs !== undefined && { leaseMs }),
   })
   lifecycle.onStop('lease', () => lease.release())
-  const takeOver: SharedKeys['takeOver'] = async ({ network, canWork, enter }) => {
+  const takeOver: SharedKeys['takeOver'] = async ({ network, enter, ...health }) => {
     const onWait = (denial: LeaseDenial): void =>
       denial.status === 'busy'
         ? standBy(enter)
         : enter(`waiting for Redis (check --redis-url, with its password): ${denial.reason}`)
-    await claim(await lease.take({ canWork, onWait }, lifecycle.signal), network)
+    await claim(await lease.take({ ...health, onWait }, lifecycle.signal), network)
   }
   return { producers, seed, lost, backups, takeOver }
 }

@@ -176,7 +176,8 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // Stand by here while another process of this operator is active.
   await takeOver({
     network: networkIdentity,
-    canWork: () => beacon.health().some(({ state }) => state === 'up' || state === 'behind'),
+    canWork: () => readiness.hasBeaconNode(),
+    isHealthy: () => readiness.isHealthy(),
     enter: board.enter,
   })
   // A copy of the data directory may be running elsewhere, with its own slashing protection records.

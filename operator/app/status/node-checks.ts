@@ -30,6 +30,7 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
     const faults: (Fault | undefined)[] = urls.map(() => undefined)
     const repeat = async (url: string, index: number): Promise<void> => {
       const node = createNode(url)
+      let hasWarned = false
       while (!signal.aborted) {
         const result = await runCheck(check, node, signal)
         const wasFailing = faults[index] !== undefined
@@ -40,6 +41,9 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
         } else if (result.status === 'passed') {
           if (wasFailing) log.info('a node passes a check again', { node: redactUrl(url) })
           faults[index] = undefined
+          if (result.warning !== undefined && !hasWarned)
+            log.warn('a node reports a problem', { node: redactUrl(url), ...result.warning })
+          hasWarned = result.warning !== undefined
         }
         const slots = result.status === 'passed' ? check.intervalSlots : Math.min(check.intervalSlots, RETRY_SLOTS)
         await sleep(slots * getSlotDurationMs(spec, Date.now()), undefined, { signal, ref: false }).catch(

@@ -55,7 +55,12 @@ describe('runDoctor', () => {
       [{ head_slot: slotNow() }, /^synced, gives events/, undefined],
       [{ head_slot: slotNow() - 2, sync_distance: '2' }, /^synced/, undefined],
       [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait until/],
-      [{ head_slot: slotNow(), el_offline: true }, /^has no execution client$/, /^start the execution client/],
+      [{ head_slot: slotNow(), el_offline: true }, /^follows the chain, but/, /^check the connection/],
+      [
+        { head_slot: slotNow() - 9, sync_distance: '9', el_offline: true },
+        /^has no execution client$/,
+        /^start the execution client/,
+      ],
       [{ head_slot: slotNow(), is_optimistic: true }, /^waits for its execution client$/, /^wait until/],
       [{ head_slot: slotNow() + 50 }, /this clock is \d+ slots behind$/, /NTP/],
       [{ head_slot: slotNow() - 50 }, /this clock is \d+ slots ahead$/, /NTP/],

@@ -98,6 +98,26 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     assert.ok((await taken) > 0)
   })
 
+  it('moves the lease only to a standby that has been healthier for a while', async (test) => {
+    const { url } = await redisFor(test)
+    await leaseAt(test, url, 12_000).take({ canWork, isHealthy: () => false }, signal)
+    let polls = 0
+    // The standby is unhealthy too, then flaps, and is healthy after poll 90.
+    const isHealthy = () => polls > 90 || (polls > 30 && polls % 10 !== 0)
+    await leaseAt(test, url, 60).take({ canWork, isHealthy, onWait: () => polls++ }, signal)
+    assert.ok(polls > 90 + 24, `${polls}`)
+  })
+
+  it('reconnects when its server has become a replica', async (test) => {
+    const { url } = await redisFor(test)
+    const admin = new Redis(url)
+    test.after(() => admin.disconnect())
+    await leaseAt(test, url, 600).take({ canWork }, signal)
+    await admin.config('RESETSTAT')
+    await admin.replicaof('127.0.0.1', 9)
+    await until('a new connection', async () => /total_connections_received:[1-9]/.test(await admin.info('stats')))
+  })
+
   it("reports Redis's error while it cannot grant the lease", async (test) => {
     const { url } = await redisFor(test)
     const admin = new Redis(url)

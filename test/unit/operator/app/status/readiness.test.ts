@@ -75,6 +75,14 @@ describe('Readiness', () => {
     for (const aheadMs of [0, 500, -500]) assert.deepEqual((await running({ aheadMs })).codes(), [], `${aheadMs} ms`)
   })
 
+  it('is healthy as a standby only while its nodes pass their checks', async () => {
+    const { readiness } = await running()
+    readiness.enter(STANDING_BY)
+    assert.equal(readiness.isHealthy(), true)
+    readiness.add({ faults: { beacon: [[{ found: 'is 9 slots behind', advice: 'wait' }]], execution: [] } })
+    assert.deepEqual([readiness.isHealthy(), readiness.hasBeaconNode()], [false, true])
+  })
+
   it('is not ready while the low watermark is in the future, and says until when', async () => {
     const { readiness, codes } = await running()
     readiness.add({ assumedSignedEpoch: () => 4 })

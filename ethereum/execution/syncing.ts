@@ -1,0 +1,19 @@
+import type { JsonRpcProvider } from 'ethers'
+
+/** How many slots or blocks a syncing node may be behind and still be healthy. */
+export const MAX_SYNC_DISTANCE = 4
+
+/** Returns whether an answer to `eth_syncing` shows a client at the head of the chain. */
+export function isSynced(syncing: unknown): boolean {
+  const { currentBlock, highestBlock } = Object(syncing) as Record<string, unknown>
+  // Some clients also report syncing while they only index old transactions.
+  const isAtHead = Number(currentBlock) > 0 && Number(highestBlock) - Number(currentBlock) <= MAX_SYNC_DISTANCE
+  return syncing === false || isAtHead
+}
+
+/** Warns the user of a command on stderr if the client is behind. Never rejects: hosted nodes may lack the method. */
+export async function warnIfSyncing(provider: JsonRpcProvider): Promise<void> {
+  const syncing: unknown = await provider.send('eth_syncing', []).catch(() => null)
+  if (syncing !== null && !isSynced(syncing))
+    console.error('The execution client is syncing, so what it reports may be out of date. Wait, or use another.')
+}
