@@ -72,6 +72,16 @@ export function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: b
 }
 
 /**
+ * Caps the fees of a transaction's first version. If the ceiling leaves no room to replace it, it does not try the
+ * floor of the priority fee, with which it could be stuck for good.
+ */
+export function capFirstFees(fees: Fees, ceiling: bigint): Fees {
+  const isLastVersion = (fees.maxFeePerGas * BUMP_PERCENT) / 100n >= ceiling
+  const isAtFloor = fees.maxPriorityFeePerGas === MIN_PRIORITY_FEE
+  return capFees(isLastVersion && isAtFloor ? toOverdueFees(fees) : fees, ceiling)
+}
+
+/**
  * Returns the lowest `maxFeePerGas` that is sure to be enough for the next block. The base fee rises by at most an
  * eighth per block (EIP-1559).
  */

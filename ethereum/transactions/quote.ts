@@ -1,7 +1,7 @@
 import type { Provider } from 'ethers'
 import { formatEth, formatGwei } from '../../client/amounts.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
-import { capFees, computeFees, type Fees, max, toOverdueFees } from './fees.ts'
+import { capFirstFees, computeFees, type Fees, max, toOverdueFees } from './fees.ts'
 
 // Applies the fee policy to a user's wallet. A command shows a quote, and passes its ceiling on to whatever signs.
 
@@ -57,7 +57,7 @@ export const describeCeiling = ({ maxGasPrice }: GasQuote, gas: bigint): string 
 export async function chooseFees(provider: FeeSource, { maxGasPrice }: GasCeiling): Promise<Fees> {
   const { baseFee, fees } = await readMarket(provider)
   if (maxGasPrice === undefined) return fees
-  const capped = capFees(fees, maxGasPrice)
+  const capped = capFirstFees(fees, maxGasPrice)
   if (baseFee + capped.maxPriorityFeePerGas > maxGasPrice) throw createCeilingError(maxGasPrice)
   return capped
 }

@@ -16,6 +16,7 @@ import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import {
   bumpFees,
   capFees,
+  capFirstFees,
   type Fees,
   getMinFeePerGas,
   getOutbiddingFees,
@@ -211,7 +212,7 @@ export class TransactionSender {
     const { budget } = this.#options
     const nonce = this.#findFreeNonce(accountNonce)
     const expense = { ...request, id: this.#getExpenseId(nonce), gasLimit }
-    const getNeededPrice = (ceiling: bigint): bigint => getMinFeePerGas(head, capFees(fees, ceiling))
+    const getNeededPrice = (ceiling: bigint): bigint => getMinFeePerGas(head, capFirstFees(fees, ceiling))
     // This throws HELD_BACK if the budget does not cover the follow-up calls too. Its result is not needed.
     if (followUp !== undefined)
       budget.getPriceCeiling(
@@ -221,7 +222,7 @@ export class TransactionSender {
     const ceiling = budget.getPriceCeiling(expense, getNeededPrice)
     const transaction = await this.#sign(
       { ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number },
-      capFees(fees, ceiling),
+      capFirstFees(fees, ceiling),
     )
     this.#record(transaction)
     return transaction

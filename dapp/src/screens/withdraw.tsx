@@ -24,7 +24,7 @@ import { Preview, TEXT_STYLE } from '../components/preview.tsx'
 import { ProveNow } from '../components/prove-now.tsx'
 import { createCalendarEvent, downloadFile } from '../download.ts'
 import { formatAmount, formatDate, formatPeriod } from '../format.ts'
-import { stakeValue, store, useChainRead } from '../state.ts'
+import { isLeaveOnly, stakeValue, store, useChainRead } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
 import { connection } from '../wallet.ts'
 
@@ -201,7 +201,7 @@ export function Withdraw() {
       {hasNoStake && requests?.length === 0 && (
         <section class="card empty">
           <p>You have nothing staked yet.</p>
-          <a href="#stake">Stake ETH</a>
+          {!isLeaveOnly.value && <a href="#stake">Stake ETH</a>}
         </section>
       )}
       <RequestForm waits={waits} isHidden={hasNoStake} />

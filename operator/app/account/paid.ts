@@ -59,6 +59,7 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
   const stored = store.get(STORE_NAMESPACE, KEY)
   const empty: Ledger = { since: now, block: headBlock, totals: {} }
   let ledger: Ledger = stored === undefined ? empty : JSON.parse(stored)
+  if (headBlock - ledger.block > MIN_KEPT_BLOCKS && (await omitsLogs(sources, ledger.block + 1))) ledger = empty
   const events = await readClaims(sources, ledger.block + 1).catch((error: unknown) => {
     // Clients have no common error for pruned logs, so any refusal of such old blocks counts as one.
     if (!isRefusal(error) || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
@@ -89,6 +90,16 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
       return [id, { pooledEth: (BigInt(shares) * price) / PRICE_SHARES, cdt: BigInt(cdt), since: ledger.since }]
     }),
   )
+}
+
+/**
+ * Returns whether the client serves no log of any contract for a few blocks. On a public chain that means that it has
+ * pruned them, and does not say so. A failure is left to the request for the claims.
+ */
+async function omitsLogs({ rpc }: Sources, from: number): Promise<boolean> {
+  const range = { fromBlock: toQuantity(from), toBlock: toQuantity(from + 3) }
+  const logs = await rpc.request('eth_getLogs', [range]).catch(() => undefined)
+  return Array.isArray(logs) && logs.length === 0
 }
 
 /** Reads the `PayClaimed` events of these producers, from `fromBlock` to the head. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { bumpFees } from '../../../../ethereum/transactions/fees.ts'
+import { bumpFees, capFirstFees, computeFees } from '../../../../ethereum/transactions/fees.ts'
 
 const GWEI = 10n ** 9n
 
@@ -18,4 +18,9 @@ it('bumpFees raises both fees by at least 10 %, until the priority fee reaches i
   }
   assert.ok(fees.maxPriorityFeePerGas <= 200n * GWEI)
   assert.equal(bumpFees(fees, usual), undefined)
+})
+
+it('capFirstFees tries the floor of the priority fee only if the ceiling allows a replacement', () => {
+  const getTip = (baseFee: bigint) => capFirstFees(computeFees(baseFee, 0n), 30n * GWEI).maxPriorityFeePerGas
+  assert.deepEqual([getTip(GWEI), getTip(20n * GWEI)], [GWEI / 100n, GWEI])
 })

@@ -26,6 +26,17 @@ describe('systemClock.at', () => {
     assert.deepEqual(called, ['a loop goes on'])
   })
 
+  it('fires soon after a clock that was years behind is corrected', ({ mock }) => {
+    const genesis = 1_606_824_023_000 as Milliseconds
+    mock.timers.enable({ apis: ['setTimeout'] })
+    const now = mock.method(Date, 'now', () => 0)
+    const callback = mock.fn()
+    systemClock.at(genesis, callback)
+    now.mock.restore()
+    for (const ms of [30_000, 1]) mock.timers.tick(ms)
+    assert.equal(callback.mock.callCount(), 1)
+  })
+
   it('can be cancelled, and supports delays beyond the limit of setTimeout', async () => {
     const called: string[] = []
     const cancel = systemClock.at((systemClock.now() + 20) as Milliseconds, () => called.push('cancelled'))

@@ -33,7 +33,12 @@ async function startNode(t: TestContext, fault: string) {
     if (isEvents)
       return void response.write(node.fault === 'events held back' ? ': open\n\n' : 'event: head\ndata: {}\n\n')
     const head_slot = Math.floor((Date.now() - spec.genesisTimeMs) / 1_000)
-    const syncing = { head_slot, sync_distance: '0', is_optimistic: node.fault === 'optimistic' }
+    const syncing = {
+      head_slot,
+      sync_distance: '0',
+      is_optimistic: node.fault === 'optimistic',
+      el_offline: node.fault === 'el_offline',
+    }
     const config = { ...MAINNET_SPEC, SECONDS_PER_SLOT: '1', SLOT_DURATION_MS: '1000' }
     sendJson(response, { data: url.endsWith('/spec') ? config : url.endsWith('/genesis') ? MAINNET_GENESIS : syncing })
   })
@@ -100,4 +105,12 @@ describe('doctor and a running operator', { concurrency: true }, () => {
     states[1] = 'down'
     assert.match(reasons().join(), FAULTS.optimistic)
   })
+})
+
+it('watchNodes warns of a working node that says el_offline, and records no fault', async (t) => {
+  const { url } = await startNode(t, 'el_offline')
+  const log = recordingLog()
+  const { beacon } = watchNodes({ beaconUrls: [url], rpcUrls: [], registry, spec, log }, t.signal)
+  await until('a warning', () => log.lines.some((line) => line.startsWith('a node reports a problem')))
+  assert.deepEqual(beacon[0], [undefined])
 })

@@ -59,3 +59,9 @@ it('readPaid begins anew if the client refuses the logs of a long outage, but no
   await assert.rejects(read(20, 25), { code: 'REFUSED' })
   assert.deepEqual(await read(19_990, 20_000), { pooledEth: 0n, cdt: 0n, since: 20_000_000 })
 })
+
+it('readPaid begins anew if the client leaves out the logs of a long outage without an error', async () => {
+  const read = createReader(() => [])
+  await read(10, 10)
+  assert.equal((await read(19_990, 20_000))?.since, 20_000_000)
+})
