@@ -8,7 +8,7 @@ import { formatTime } from '../../../client/text.ts'
 import { isHeldBack } from '../../../ethereum/core/background.ts'
 import { toAddress } from '../../../ethereum/core/parse.ts'
 import { type KeyFiles, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { quoteGas } from '../../../ethereum/transactions/quote.ts'
+import { type GasCeiling, quoteGas } from '../../../ethereum/transactions/quote.ts'
 import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '../../../typechain-types/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { encodeCalldata } from '../../../upkeep/contracts/contracts.ts'
@@ -26,7 +26,7 @@ import {
 
 const POLL_INTERVAL_MS = 4_000
 
-export type LeaveRequest = {
+export type LeaveRequest = GasCeiling & {
   readonly rpcUrl: string
   readonly registry: Address
   readonly producer: ProducerChoice
