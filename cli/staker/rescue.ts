@@ -115,7 +115,12 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,
   ]
-  await account.approve({ summary, transactions: [], gas: await estimateProofGas(account) })
+  await account.approve({
+    summary,
+    transactions: [],
+    gas: await estimateProofGas(account),
+    minCeiling: UNATTENDED_MAX_GAS_PRICE,
+  })
   await proveBalancesNow(account, options)
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)

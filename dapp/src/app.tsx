@@ -148,7 +148,8 @@ export function App() {
         )}
         {isLeaveOnly.value && (
           <p class="card warning" role="status">
-            This deployment could not be verified, as the node has pruned its blocks. You can only withdraw here.
+            This deployment could not be verified, as the node has pruned its blocks. You can only withdraw here. The
+            commands <code>unwrap</code>, <code>cdt unlock</code> and <code>leave</code> work too.
           </p>
         )}
         {staleWarning !== undefined && (

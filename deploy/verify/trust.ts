@@ -42,7 +42,8 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
   const refuse = (why: string): DeployError =>
     new DeployError('NOT_VERIFIED', `send no ETH to the deployment ${registry}: ${why}`, { registry, chainId })
 
-  const { addresses } = (await readRegistry(provider, registry)).plan
+  const { plan } = await readRegistry(provider, registry)
+  const { addresses } = plan
   // An attacker's contract could return the addresses of the genuine deployment, and so pass all checks below.
   if (addresses.registry.toLowerCase() !== registry.toLowerCase())
     throw refuse(`it names ${addresses.registry} as itself`)
@@ -58,6 +59,11 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
   const chain = KNOWN_CHAINS.get(chainId)
   if (chain === undefined)
     throw refuse(`this release does not know chain ${chainId}, so it cannot check the deposit contract${hint}`)
+  const sets = new Map(listNetworksFor(chain).map((network) => [network, readParameters(network)]))
+  const { network, expected } = findDifferences({ ...plan.chain, ...plan.parameters }, { chain, sets })
+  const wrong = Object.keys(expected)
+  if (wrong.length > 0)
+    throw refuse(`these values are neither the chain’s nor those of ${network}: ${wrong.join(', ')}${hint}`)
   const verification = await verifyDeployment(provider, registry).catch((error: unknown) => {
     if (allowPrunedHistory && error instanceof ChainError && error.code === 'HISTORY_PRUNED') return undefined
     throw error
@@ -66,10 +72,5 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
     return 'has the code of this release, but its parameters are unchecked because the client has pruned its blocks'
   const faulty = verification.contracts.find(({ faults }) => faults.length > 0)
   if (faulty !== undefined) throw refuse(`${faulty.name}: ${faulty.faults.join('; ')}`)
-  const sets = new Map(listNetworksFor(chain).map((network) => [network, readParameters(network)]))
-  const { network, expected } = findDifferences({ ...verification.chain, ...verification.parameters }, { chain, sets })
-  const wrong = Object.keys(expected)
-  if (wrong.length > 0)
-    throw refuse(`these values are neither the chain’s nor those of ${network}: ${wrong.join(', ')}${hint}`)
   return `is what this release deploys on chain ${chainId}, with the parameters of ${network}`
 }

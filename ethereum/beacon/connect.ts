@@ -6,6 +6,7 @@ import { applyPreset } from './api/preset.ts'
 import { loadBeaconSpec } from './api/spec.ts'
 import { createBlockSummarizer } from './blocks/summarizer.ts'
 import { type BeaconNodes, joinBeaconNodes } from './multi-node/multi-node.ts'
+import type { SyncFaults } from './multi-node/ranking.ts'
 import type { BeaconNodeClient } from './node.ts'
 
 /** If a node has not responded after this time, the spec is requested from the next node too. */
@@ -32,7 +33,7 @@ export function loadFirstSpec(urls: readonly string[], signal?: AbortSignal): Pr
   return withFailover({ servers: urls, request: (url) => loadBeaconSpec(url, signal), hedgeAfterMs: HEDGE_DELAY_MS })
 }
 
-export type NodesOptions = {
+export type NodesOptions = SyncFaults & {
   /** The URLs in the order of preference. */
   readonly urls: readonly string[]
   /** The parameters of the chain, as one of the nodes gave them. */
@@ -44,7 +45,7 @@ export type NodesOptions = {
  * Opens several beacon nodes as one, with a spec that was loaded before. Throws `BeaconError` OTHER_CHAIN if one of
  * them serves another chain.
  */
-export async function openBeaconNodes({ urls, spec, log }: NodesOptions): Promise<BeaconNodes> {
+export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOptions): Promise<BeaconNodes> {
   applyPreset(spec)
   const { createBeaconNode } = await import('./node.ts')
   const summarizer = createBlockSummarizer(spec)
@@ -54,7 +55,7 @@ export async function openBeaconNodes({ urls, spec, log }: NodesOptions): Promis
       Promise.all(nodes.map(assertSameChain)),
       sleep(CHAIN_CHECK_TIMEOUT_MS, undefined, { ref: false }),
     ])
-  return joinBeaconNodes({ nodes, spec, log })
+  return joinBeaconNodes({ nodes, spec, log, getSyncFault })
 }
 
 /** Throws only if the node serves another chain. An unreachable node passes. */

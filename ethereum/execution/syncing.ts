@@ -1,7 +1,9 @@
 import type { JsonRpcProvider } from 'ethers'
+import { isPublicChain } from '../core/public-chains.ts'
 
 /** How many slots or blocks a syncing node may be behind and still be healthy. */
 export const MAX_SYNC_DISTANCE = 4
+const MAX_HEAD_AGE_SECONDS = 600
 
 /** Returns whether an answer to `eth_syncing` shows a client at the head of the chain. */
 export function isSynced(syncing: unknown): boolean {
@@ -14,6 +16,13 @@ export function isSynced(syncing: unknown): boolean {
 /** Warns the user of a command on stderr if the client is behind. Never rejects: hosted nodes may lack the method. */
 export async function warnIfSyncing(provider: JsonRpcProvider): Promise<void> {
   const syncing: unknown = await provider.send('eth_syncing', []).catch(() => null)
-  if (syncing !== null && !isSynced(syncing))
-    console.error('The execution client is syncing, so what it reports may be out of date. Wait, or use another.')
+  if ((syncing !== null && !isSynced(syncing)) || (await hasOldHead(provider).catch(() => false)))
+    console.error('The execution client is behind, so what it reports may be out of date. Wait, or use another.')
+}
+
+/** A client whose beacon node has died does not say that it is syncing. A local chain may have no regular blocks. */
+async function hasOldHead(provider: JsonRpcProvider): Promise<boolean> {
+  if (!isPublicChain((await provider.getNetwork()).chainId)) return false
+  const head = await provider.getBlock('latest')
+  return head !== null && Date.now() / 1_000 - head.timestamp > MAX_HEAD_AGE_SECONDS
 }

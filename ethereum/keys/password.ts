@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer'
 import { KeyFileError } from './errors.ts'
 import { describeUnreadableFile, readFileWithPath } from './file-errors.ts'
 
@@ -24,6 +23,18 @@ export function readOperatorPassword(path: string): string {
   throw new KeyFileError('BAD_PASSWORD', message, { path })
 }
 
+/**
+ * Throws `KeyFileError` BAD_PASSWORD for zero bytes, which give away UTF-16 without a byte order mark. Call it for a new
+ * password or a wrong one. Keys that an earlier release has encrypted with such a file must still open.
+ */
+export function assertNotUtf16(password: string): void {
+  if (password.includes('\0'))
+    throw new KeyFileError(
+      'BAD_PASSWORD',
+      'expected UTF-8 text in the password file, got UTF-16: save it again as UTF-8',
+    )
+}
+
 function readUtf8(path: string): string {
   let bytes: Buffer
   try {
@@ -31,8 +42,13 @@ function readUtf8(path: string): string {
   } catch (cause) {
     throw new KeyFileError('BAD_PASSWORD', describeUnreadableFile('a password file', path, cause), { path }, { cause })
   }
-  // UTF-16 without a byte order mark can be valid UTF-8. Its zero bytes give it away.
-  if (isUtf8(bytes) && !bytes.includes(0)) return new TextDecoder().decode(bytes)
-  const message = `expected UTF-8 text in the password file ${path}: save it again in that encoding`
-  throw new KeyFileError('BAD_PASSWORD', message, { path })
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    throw new KeyFileError(
+      'BAD_PASSWORD',
+      `expected UTF-8 text in the password file ${path}: save it again in that encoding`,
+      { path },
+    )
+  }
 }

@@ -13,6 +13,7 @@ import {
   parseKdf,
   serializeKdf,
 } from './keystore-crypto.ts'
+import { assertNotUtf16 } from './password.ts'
 
 const cipherFields = {
   cipher: oneOf(CIPHER),
@@ -86,5 +87,6 @@ export function decryptWallet({
       throw new KeyFileError('BAD_FILE', `expected ${expected} at ${path}`, { path }, { cause })
     }
   }
+  assertNotUtf16(password)
   throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
 }

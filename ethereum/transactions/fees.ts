@@ -21,6 +21,7 @@ const MIN_PRIORITY_FEE = GWEI / 100n
  */
 const MAX_SUGGESTED_PRIORITY_FEE = MAX_PRIORITY_FEE / 4n
 // Clients accept a replacement only if its fees are at least 10 % higher.
+const MIN_BUMP_PERCENT = 110n
 const BUMP_PERCENT = 125n
 
 /**
@@ -54,13 +55,31 @@ export function toNextBlockFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees): F
 
 /**
  * Returns higher fees that clients accept for a replacement. Undefined if the priority fee would exceed
- * `MAX_PRIORITY_FEE`.
+ * `MAX_PRIORITY_FEE`. The result exceeds `ceiling` (wei per gas) only if clients would accept nothing up to it.
  */
-export function bumpFees(before: Fees, suggested: Fees): Fees | undefined {
+export function bumpFees(before: Fees, suggested: Fees, ceiling: bigint): Fees | undefined {
   const bumped = (fee: bigint): bigint => (fee * BUMP_PERCENT) / 100n + 1n
   const maxPriorityFeePerGas = max(bumped(before.maxPriorityFeePerGas), suggested.maxPriorityFeePerGas)
   if (maxPriorityFeePerGas > MAX_PRIORITY_FEE) return undefined
-  return { maxFeePerGas: max(bumped(before.maxFeePerGas), suggested.maxFeePerGas), maxPriorityFeePerGas }
+  const wanted = max(bumped(before.maxFeePerGas), suggested.maxFeePerGas)
+  const maxFeePerGas = isReplaceable(before, ceiling) ? min(wanted, ceiling) : wanted
+  return { maxFeePerGas, maxPriorityFeePerGas: min(maxPriorityFeePerGas, maxFeePerGas) }
+}
+
+function isReplaceable({ maxFeePerGas }: Fees, ceiling: bigint): boolean {
+  return (maxFeePerGas * MIN_BUMP_PERCENT) / 100n < ceiling
+}
+
+/**
+ * Returns what a replacement should offer. It tips more only if the base fee does not explain why `before` is pending,
+ * or if it is the last version that the ceiling allows.
+ */
+export function getReplacementTarget(
+  before: Fees,
+  { baseFee, fees }: { readonly baseFee: bigint; readonly fees: Fees },
+  ceiling: bigint,
+): Fees {
+  return capFirstFees(before.maxFeePerGas >= baseFee ? toOverdueFees(fees) : fees, ceiling)
 }
 
 /** Caps fees at a ceiling in wei per gas. The priority fee may take at most a quarter of it. */
@@ -72,13 +91,11 @@ export function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: b
 }
 
 /**
- * Caps the fees of a transaction's first version. If the ceiling leaves no room to replace it, it does not try the
- * floor of the priority fee, with which it could be stuck for good.
+ * Caps the fees of a transaction's first version. If the ceiling leaves no room to replace it, it does not try a
+ * low priority fee, with which it could be stuck for good.
  */
 export function capFirstFees(fees: Fees, ceiling: bigint): Fees {
-  const isLastVersion = (fees.maxFeePerGas * BUMP_PERCENT) / 100n >= ceiling
-  const isAtFloor = fees.maxPriorityFeePerGas === MIN_PRIORITY_FEE
-  return capFees(isLastVersion && isAtFloor ? toOverdueFees(fees) : fees, ceiling)
+  return capFees(isReplaceable(fees, ceiling) ? fees : { ...toOverdueFees(fees), maxFeePerGas: ceiling }, ceiling)
 }
 
 /**

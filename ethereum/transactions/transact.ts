@@ -14,7 +14,7 @@ import {
 } from '../../client/rpc/receipt.ts'
 import { WalletError } from '../execution/provider.ts'
 import { broadcast, sign } from './broadcast.ts'
-import { bumpFees, capFees, toOverdueFees } from './fees.ts'
+import { bumpFees, getReplacementTarget } from './fees.ts'
 import { chooseFees, type GasCeiling, quoteGas, readMarket } from './quote.ts'
 import { waitForPendingTransactions } from './stuck.ts'
 
@@ -90,9 +90,9 @@ async function repriceIfNeeded(wallet: BaseWallet, signed: string, maxGasPrice: 
   const { to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas } = Transaction.from(signed)
   const before = { maxFeePerGas: maxFeePerGas ?? 0n, maxPriorityFeePerGas: maxPriorityFeePerGas ?? 0n }
   const market = await readMarket(wallet.provider as Provider)
-  const now = capFees(toOverdueFees(market.fees), maxGasPrice)
+  const now = getReplacementTarget(before, market, maxGasPrice)
   const hasRisen = now.maxFeePerGas > before.maxFeePerGas || now.maxPriorityFeePerGas > before.maxPriorityFeePerGas
-  const fees = hasRisen ? bumpFees(before, now) : undefined
+  const fees = hasRisen ? bumpFees(before, now, maxGasPrice) : undefined
   if (fees === undefined || fees.maxFeePerGas > maxGasPrice) return signed
   return sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
 }

@@ -26,6 +26,8 @@ const toFailed = (found: string, advice: string): CheckResult => ({ status: 'fai
 export type Check<Node> = {
   /** Slots until a node that has passed is checked again. */
   readonly intervalSlots: number
+  /** Slots until a node that has not passed is checked again, if that is to be sooner than usual. */
+  readonly retrySlots?: number
   /** Throws if the node does not respond. Call it through `runCheck`. */
   readonly run: (node: Node, signal: AbortSignal) => Promise<CheckResult>
 }
@@ -45,6 +47,9 @@ export type CheckedBeaconNode = {
 }
 export type CheckedClient = { readonly rpc: Pick<JsonRpc, 'request'>; readonly registry: Address }
 
+/** In both lists, the position of the check whether a node is synced. It is the one that duties depend on. */
+export const SYNC_CHECK = 0
+
 export const BEACON_CHECKS: readonly Check<CheckedBeaconNode>[] = [
   { intervalSlots: 1, run: checkSync },
   { intervalSlots: 32, run: checkEvents },
@@ -53,7 +58,8 @@ export const BEACON_CHECKS: readonly Check<CheckedBeaconNode>[] = [
 ]
 
 export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
-  { intervalSlots: 4, run: checkClientSync },
+  // One bad answer must not stay on record for long enough to move the lease.
+  { intervalSlots: 4, retrySlots: 1, run: checkClientSync },
   { intervalSlots: 32, run: checkLogs },
 ]
 

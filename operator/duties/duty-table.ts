@@ -182,7 +182,7 @@ export class DutyTable {
     const readEntry = async <D>(request: () => Promise<Duties<D>>): Promise<Entry<D>> => {
       const first = await request()
       const root = movedTo ?? first.dependentRoot
-      const { duties, dependentRoot } = first.dependentRoot === root ? first : await request()
+      const { duties, dependentRoot } = first.dependentRoot === root ? first : await request().catch(() => first)
       return { duties, validators, root, isDoubtful: dependentRoot !== root }
     }
     try {

@@ -15,15 +15,14 @@ import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import {
   bumpFees,
-  capFees,
   capFirstFees,
   type Fees,
   getMinFeePerGas,
   getOutbiddingFees,
+  getReplacementTarget,
   isOutbid,
   suggestFees,
   toNextBlockFees,
-  toOverdueFees,
 } from '../../ethereum/transactions/fees.ts'
 import type { FollowUp, TransactionOutcome } from '../core/ports/chain.ts'
 import type { GasBudget } from './gas-budget.ts'
@@ -383,7 +382,7 @@ export class TransactionSender {
   async #bump(transaction: PendingTransaction, head: BlockRef): Promise<PendingTransaction> {
     const { rpc, log } = this.#options
     const { nonce, urgency = 1 } = transaction
-    const suggested = toOverdueFees(await suggestFees(rpc, head))
+    const suggested = await suggestFees(rpc, head)
     const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined
     const shouldCancel = !isDue || this.#getMaxUrgencyFrom(nonce) > urgency
     // If the call would still succeed (`isDue`), try to raise its fee. Replace it with an empty transfer if it would
@@ -417,7 +416,11 @@ export class TransactionSender {
     const getFees = (ceiling: bigint): Fees | undefined =>
       transaction.isOutbid
         ? getOutbiddingFees(transaction, ceiling)
-        : bumpFees(transaction, capFees(suggested, ceiling))
+        : bumpFees(
+            transaction,
+            getReplacementTarget(transaction, { baseFee: head.baseFeePerGas, fees: suggested }, ceiling),
+            ceiling,
+          )
     const getNeededPrice = (ceiling: bigint): bigint => {
       const fees = getFees(ceiling) ?? transaction
       return fees.maxFeePerGas > getMinFeePerGas(head, fees) ? fees.maxFeePerGas : getMinFeePerGas(head, fees)

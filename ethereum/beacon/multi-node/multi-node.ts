@@ -12,7 +12,7 @@ import { getSlotDurationMs } from '../../core/slots.ts'
 import { sendToAll, withFailover } from '../../endpoints/failover.ts'
 import type { BeaconNodeClient } from '../node.ts'
 import { createBestAttestation } from './best-attestation.ts'
-import { NodeRanking } from './ranking.ts'
+import { NodeRanking, type SyncFaults } from './ranking.ts'
 
 /**
  * Which nodes receive a request.
@@ -76,7 +76,7 @@ export type BeaconNodes = BeaconNode & {
   health(): readonly EndpointHealth[]
 }
 
-export type MultiNodeOptions = {
+export type MultiNodeOptions = SyncFaults & {
   /** The nodes in the order of preference. */
   readonly nodes: readonly BeaconNodeClient[]
   readonly spec: ChainSpec
@@ -84,12 +84,12 @@ export type MultiNodeOptions = {
 }
 
 /** Combines several beacon nodes into one, with failover and majority voting. */
-export function joinBeaconNodes({ nodes, spec, log }: MultiNodeOptions): BeaconNodes {
+export function joinBeaconNodes({ nodes, spec, log, getSyncFault }: MultiNodeOptions): BeaconNodes {
   const [first] = nodes
   if (first === undefined) throw new Error('expected a beacon node, got none')
   if (nodes.length === 1) return { ...first, health: () => [first.health()] }
 
-  const ranking = new NodeRanking({ nodes, spec, log })
+  const ranking = new NodeRanking({ nodes, spec, log, getSyncFault })
   const bestAttestation = createBestAttestation(ranking, spec, ranking.splits)
   const getAttestationByMajority: NonNullable<BeaconNode['getAttestationByMajority']> = (slot, request) =>
     bestAttestation(slot, request).finally(() => ranking.refresh())

@@ -27,6 +27,11 @@ const SPLIT_REASONS: Readonly<Record<SplitStatus, string>> = {
   tied: 'chain split: the nodes are on different chains, and none has a majority',
 }
 
+export type SyncFaults = {
+  /** Returns why the node at an index is not synced, although its head may be new: it is optimistic, for example. */
+  readonly getSyncFault?: ((index: number) => string | undefined) | undefined
+}
+
 type Handlers = Parameters<BeaconNode['follow']>[0]
 
 type NodeStatus = {
@@ -47,6 +52,7 @@ export class NodeRanking {
   readonly splits = new Map<BeaconNodeClient, SplitStatus>()
   readonly #statuses: readonly NodeStatus[]
   readonly #spec: ChainSpec
+  readonly #getSyncFault: SyncFaults['getSyncFault']
   readonly #report: ReturnType<typeof createHealthReport>
   readonly #blocks = new BoundedMap<Root, Slot>(MAX_KNOWN_BLOCKS)
   readonly #followers = new Set<() => void>()
@@ -55,8 +61,10 @@ export class NodeRanking {
     nodes,
     spec,
     log,
-  }: { readonly nodes: readonly BeaconNodeClient[]; readonly spec: ChainSpec; readonly log: Log }) {
+    getSyncFault,
+  }: SyncFaults & { readonly nodes: readonly BeaconNodeClient[]; readonly spec: ChainSpec; readonly log: Log }) {
     this.#spec = spec
+    this.#getSyncFault = getSyncFault
     this.#report = createHealthReport('a beacon node', log)
     this.#statuses = nodes.map((node) => ({ node, heads: [], finalized: undefined, behind: undefined, lateAt: 0 }))
     for (const { node } of this.#statuses) node.onHealthChange(() => this.refresh())
@@ -171,10 +179,14 @@ export class NodeRanking {
     const slot = this.getNewestSlot()
     const last = this.#getMaxSlot()
     const epoch = Math.max(-1, ...this.#getHealthy().map(({ finalized }) => finalized?.epoch ?? -1))
-    for (const status of this.#statuses) {
+    // A fault that all nodes share, as with a wrong local clock, must not hide which of them has the newest head.
+    const faults = this.#statuses.map((_, index) => this.#getSyncFault?.(index))
+    const isAnySynced = faults.includes(undefined)
+    for (const [index, status] of this.#statuses.entries()) {
+      const fault = isAnySynced ? faults[index] : undefined
       const split = this.splits.get(status.node)
       status.behind = updateLag(
-        split ? SPLIT_REASONS[split] : describeLag(status, { slot, epoch, last }),
+        split ? SPLIT_REASONS[split] : (describeLag(status, { slot, epoch, last }) ?? fault),
         status.behind,
       )
     }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Address, PublicKey } from '../../../client/ids.ts'
 import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
+import { assertNotUtf16, readOperatorPassword } from '../../../ethereum/keys/password.ts'
 import { createPrivateDirectory, writeDurably } from '../../signer/files.ts'
 import { openAccessKey } from '../../signer/keys/access-key.ts'
 import { createPeerIdentity, openPeerIdentity } from '../../signer/keys/peer-identity.ts'
@@ -106,6 +106,7 @@ export function assertSamePhrase(dataDir: string, phrase: RecoveryPhrase): void 
  */
 export function readVerifiedPassword(dataDir: string, passwordFile: string): string {
   const password = readOperatorPassword(passwordFile)
+  if (!hasKeys(dataDir)) assertNotUtf16(password)
   try {
     if (hasKeys(dataDir)) openPeerIdentity({ dataDir, password }).fill(0)
     return password

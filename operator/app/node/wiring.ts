@@ -22,6 +22,7 @@ import { SlotClock } from '../../duties/time.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import { readPaid } from '../account/paid.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '../account/registered-address.ts'
+import { SYNC_CHECK } from '../checks.ts'
 import type { OperatorConfig } from '../config.ts'
 import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
@@ -96,10 +97,15 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // Lodestar's preset is chosen by the chain's spec, so no module that depends on it may be loaded before this.
   const spec = await waitFor({ what: 'the beacon node', board, log }, () => loadFirstSpec(beaconUrls, signal), signal)
   assertTwoUsers(config, spec.depositChainId)
-  const beacon = createBeaconHub({ node: await openBeaconNodes({ urls: beaconUrls, spec, log }), log }, signal)
+  const faults = watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal)
+  const getSyncFault = (index: number) => faults.beacon[SYNC_CHECK]?.[index]?.found
+  const beacon = createBeaconHub(
+    { node: await openBeaconNodes({ urls: beaconUrls, spec, log, getSyncFault }), log },
+    signal,
+  )
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
   board.add({ beacon, versions, unknownFork: watchForks({ urls: beaconUrls, spec, log }, signal) })
-  board.add({ faults: watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal) })
+  board.add({ faults })
   // Wait for a synced beacon node before `takeOver` competes with standby processes of this operator, so that an
   // unsynced process leaves the work to them.
   const chainTimeStep = { what: 'a synced beacon node', board, log }

@@ -45,7 +45,10 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
             log.warn('a node reports a problem', { node: redactUrl(url), ...result.warning })
           hasWarned = result.warning !== undefined
         }
-        const slots = result.status === 'passed' ? check.intervalSlots : Math.min(check.intervalSlots, RETRY_SLOTS)
+        const slots =
+          result.status === 'passed'
+            ? check.intervalSlots
+            : Math.min(check.intervalSlots, check.retrySlots ?? RETRY_SLOTS)
         await sleep(slots * getSlotDurationMs(spec, Date.now()), undefined, { signal, ref: false }).catch(
           () => undefined,
         )

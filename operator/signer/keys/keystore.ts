@@ -14,6 +14,7 @@ import {
   parseKdf,
   serializeKdf,
 } from '../../../ethereum/keys/keystore-crypto.ts'
+import { assertNotUtf16 } from '../../../ethereum/keys/password.ts'
 import { blst } from '../../protocol/bls/backend.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
@@ -112,6 +113,7 @@ export async function readKeystore(
       { cause },
     )
   }
+  assertNotUtf16(password)
   throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
 }
 

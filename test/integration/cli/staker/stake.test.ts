@@ -252,7 +252,7 @@ describe('the staker’s commands on a real chain', () => {
         /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\. "openpools claim --wait" waits/,
         env,
       )
-      await assertFails(['claim', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
+      await assertFails(['claim', '1'], /has nothing to claim now: request 1 /, env)
 
       const { minRequestAge } = await openNetwork(provider, env.OPENPOOLS_REGISTRY)
       const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0

@@ -137,9 +137,12 @@ describe('assertTrusted', () => {
     const call = { to: toAddress(THIEF), data: '0x', value: 6n * 10n ** 14n } as const
     await account.approve({ summary: [], transactions: [] })
     await account.send(call)
-    await assert.rejects(account.send(call), { code: 'HELD_BACK' })
-    await assert.rejects(account.approve({ summary: [], transactions: [call] }), { code: 'HELD_BACK' })
+    await assert.rejects(account.send(call), { code: 'UNVERIFIED_LIMIT' })
+    await assert.rejects(account.approve({ summary: [], transactions: [call] }), { code: 'UNVERIFIED_LIMIT' })
     assert.equal(await provider.getBalance(THIEF), call.value)
+    await account.approve({ summary: [], transactions: [], gas: 1n })
+    await account.send({ ...call, value: 0n })
+    await assert.rejects(account.send({ ...call, value: 0n }), /limit for gas/)
   })
 
   it('rejects a deployment on an unknown chain, unless that is declared a test chain', async (test) => {

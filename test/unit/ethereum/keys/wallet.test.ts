@@ -105,7 +105,10 @@ it('openWallet opens files that geth and ethers wrote with a non-ASCII password'
   }
 })
 
-it('readOperatorPassword refuses UTF-16 without a byte order mark', () => {
-  const file = fileWith('unmarked', Buffer.from('correct horse\r\n', 'utf16le'))
-  assert.throws(() => readOperatorPassword(file), { code: 'BAD_PASSWORD', message: /expected UTF-8/ })
+it('openWallet names UTF-16 without a byte order mark, unless the key was encrypted with those bytes', async () => {
+  const bytes = Buffer.from('correct horse', 'utf16le')
+  const passwordFile = fileWith('unmarked', bytes)
+  const keyFile = await readKeyFile('for-utf8', 'correct horse')
+  assert.throws(() => openWallet({ keyFile, passwordFile }), { code: 'BAD_PASSWORD', message: /got UTF-16/ })
+  assert.equal(openWallet({ keyFile: await readKeyFile('for-utf16', bytes), passwordFile }).address, address)
 })

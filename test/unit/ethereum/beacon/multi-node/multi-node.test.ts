@@ -24,7 +24,7 @@ function attestationFor(block: Root, { slot = NOW, source = 11, target = 12 } = 
 }
 
 /** Two nodes as one, with what a follower of it sees. */
-function pair() {
+function pair(syncFaults: readonly string[] = []) {
   const spec = {
     genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
     slotDurationMs: SLOT_MS,
@@ -32,7 +32,12 @@ function pair() {
   } as ChainSpec
   const first = new FakeNode('http://first')
   const second = new FakeNode('http://second')
-  const both = joinBeaconNodes({ nodes: [first.client, second.client], spec, log: recordingLog() })
+  const both = joinBeaconNodes({
+    nodes: [first.client, second.client],
+    spec,
+    log: recordingLog(),
+    getSyncFault: (index) => syncFaults[index],
+  })
   const seen: string[] = []
   const handlers = {
     onHead: ({ slot, block }: HeadEvent) =>
@@ -53,6 +58,13 @@ describe('joinBeaconNodes: requests', () => {
     first.answers.getFinality = 'of the first'
     assert.equal(await both.getFinality(), 'of the first')
     assert.deepEqual(second.asked, [])
+  })
+
+  it('go to the next node if the first has a new head, but fails the sync check', async () => {
+    const { both, second, heads } = pair(['waits for its execution client'])
+    heads(NOW)
+    second.answers.getFinality = 'of the second'
+    assert.equal(await both.getFinality(), 'of the second')
   })
 
   it('go to the next node if the first is down, rejects them or never responds', async () => {

@@ -75,9 +75,12 @@ describe('Readiness', () => {
     for (const aheadMs of [0, 500, -500]) assert.deepEqual((await running({ aheadMs })).codes(), [], `${aheadMs} ms`)
   })
 
-  it('is healthy as a standby only while its nodes pass their checks', async () => {
+  it('is healthy as a standby only while its nodes are synced', async () => {
     const { readiness } = await running()
     readiness.enter(STANDING_BY)
+    readiness.add({
+      faults: { beacon: [[], [], [{ found: 'serves no states', advice: 'enable them' }]], execution: [] },
+    })
     assert.equal(readiness.isHealthy(), true)
     readiness.add({ faults: { beacon: [[{ found: 'is 9 slots behind', advice: 'wait' }]], execution: [] } })
     assert.deepEqual([readiness.isHealthy(), readiness.hasBeaconNode()], [false, true])
