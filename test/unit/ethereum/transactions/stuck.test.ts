@@ -49,11 +49,14 @@ describe('transact, with an older pending transaction', { concurrency: true }, (
         `is stuck \\(${revealsPool ? `nonce 0, ${old.hash}, 1 ETH to .*2 gwei` : 'nonce 0'}\\).*cancel --nonce 0`,
       )
       for (const send of [transact, transact])
-        await assert.rejects(whileMining(send(wallet, { to, value })), { code: 'STUCK', message })
+        await assert.rejects(whileMining(send(wallet, { to, value }, { maxGasPrice: CEILING })), {
+          code: 'STUCK',
+          message,
+        })
       await assert.rejects(cancel(wallet, 1, CEILING), { code: 'NOT_STUCK' })
       await whileMining(cancel(wallet, 0, CEILING))
       await assert.rejects(cancel(wallet, 0, CEILING), { code: 'NOT_STUCK', message: /in a block already/ })
-      await whileMining(transact(wallet, { to, value: 1n }))
+      await whileMining(transact(wallet, { to, value: 1n }, { maxGasPrice: CEILING }))
       assert.equal(await provider.getBalance(to), 1n)
     })
   }
