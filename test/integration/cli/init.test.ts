@@ -84,7 +84,7 @@ describe('openpools init', () => {
       const unasked = await atHome(['register'])
       assert.match(
         unasked.stderr,
-        /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
+        /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}node .*\n.*2 bonds.* of 128 data columns.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
       )
       const { producers } = await done('register', '--yes')
       assert.equal(producers.length, 2)
