@@ -1,7 +1,7 @@
 import type { TransactionReceipt } from 'ethers'
 import type { Call } from '../../client/actions.ts'
 import { formatEth } from '../../client/amounts.ts'
-import { STAKER_GAS_RESERVE } from '../../client/gas.ts'
+import { STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '../../client/gas.ts'
 import { getLatestView } from '../../client/network.ts'
 import { estimateCurrentProofGas } from '../../client/pool-lifecycle.ts'
 import { computeExitFee, convertToAssets, getOverview } from '../../client/queries.ts'
@@ -10,10 +10,18 @@ import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts
 import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
 import type { Account, Progress } from '../../upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '../../upkeep/rescue/balance-proof.ts'
+import { MAX_REQUEST_FEE } from '../../upkeep/rescue/context.ts'
 import { type Amount, readHoldings } from '../../upkeep/rescue/requests.ts'
 import * as upkeep from '../../upkeep/rescue/rescue.ts'
-import { approve } from '../support/approve.ts'
-import { connectAccount, formatGasFee, printResult, sumGasFees, toReceiptJson, type WalletFlags } from './connection.ts'
+import {
+  connectAccount,
+  formatGasFee,
+  type Payer,
+  printResult,
+  sumGasFees,
+  toReceiptJson,
+  type WalletFlags,
+} from './connection.ts'
 
 type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 
@@ -50,11 +58,11 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 }
 
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
-async function printStep(flags: WalletFlags, { network, address }: Account, call: Call | undefined): Promise<void> {
+async function printStep(account: Payer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
   const [name] = Object.values(INTERFACES).flatMap((contract) => contract.parseTransaction(call)?.name ?? [])
   const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
-  await approve(flags, { provider: network.provider, address }, { summary, transactions: [call] })
+  await account.approve({ summary, transactions: [call] })
 }
 
 /** Estimates the gas of a balance proof of all pools. */
@@ -63,12 +71,12 @@ async function estimateProofGas({ network }: Account): Promise<bigint> {
 }
 
 export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags)
+  const account = await connectAccount(flags, { isLeaving: true })
   const { network, address } = account
   const options = { ...createRunOptions(flags, flags.json || flags.print ? console.error : console.log), amount }
   if (flags.print && amount !== 'all')
     console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
-  if (flags.print) return printStep(flags, account, await upkeep.getNextRescueCall(account, options))
+  if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
   // An interrupted rescue may have left its withdrawal request pending.
   if (account.wallet !== undefined) await waitForPendingTransactions(account.wallet)
   const { overview, balance, wrapped, open } = await readHoldings(account)
@@ -81,13 +89,14 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
   const summary = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
-    'That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee.',
+    `That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}.`,
   ]
-  await approve(
-    flags,
-    { provider: network.provider, address },
-    { summary, transactions: [], gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)) },
-  )
+  await account.approve({
+    summary,
+    transactions: [],
+    gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)),
+    minCeiling: UNATTENDED_MAX_GAS_PRICE,
+  })
   const paid = await upkeep.rescue(account, options)
   const cost = sumGasFees(options.steps.map(({ receipt }) => receipt))
   const steps = options.steps.map(({ call, receipt }) => ({ call, ...toReceiptJson(receipt) }))
@@ -99,19 +108,20 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
 }
 
 export async function proveBalances(flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags)
-  const { network, address } = account
+  const account = await connectAccount(flags, { isLeaving: true })
+  const { network } = account
   const options = createRunOptions(flags, () => undefined)
-  if (flags.print) return printStep(flags, account, await getNextBalanceProofCall(account, options))
+  if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
   const before = await getOverview(network, await getLatestView(network))
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,
   ]
-  await approve(
-    flags,
-    { provider: network.provider, address },
-    { summary, transactions: [], gas: await estimateProofGas(account) },
-  )
+  await account.approve({
+    summary,
+    transactions: [],
+    gas: await estimateProofGas(account),
+    minCeiling: UNATTENDED_MAX_GAS_PRICE,
+  })
   await proveBalancesNow(account, options)
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)

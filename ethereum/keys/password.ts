@@ -23,6 +23,18 @@ export function readOperatorPassword(path: string): string {
   throw new KeyFileError('BAD_PASSWORD', message, { path })
 }
 
+/**
+ * Throws `KeyFileError` BAD_PASSWORD for zero bytes, which give away UTF-16 without a byte order mark. Call it for a new
+ * password or a wrong one. Keys that an earlier release has encrypted with such a file must still open.
+ */
+export function assertNotUtf16(password: string): void {
+  if (password.includes('\0'))
+    throw new KeyFileError(
+      'BAD_PASSWORD',
+      'expected UTF-8 text in the password file, got UTF-16: save it again as UTF-8',
+    )
+}
+
 function readUtf8(path: string): string {
   let bytes: Buffer
   try {

@@ -1,3 +1,4 @@
+import { UNATTENDED_MAX_GAS_PRICE } from '../../client/gas.ts'
 import type { Address } from '../../client/ids.ts'
 import { type GasLimits, MAX_URGENCY } from '../../upkeep/core/ports/chain.ts'
 
@@ -54,10 +55,17 @@ export type OperatorConfig = GasLimits & {
 
 /** The default limits for gas spending. */
 export const DEFAULT_GAS_LIMITS: GasLimits = {
-  maxGasPrice: 30n * 10n ** 9n,
+  maxGasPrice: UNATTENDED_MAX_GAS_PRICE,
   dailyGasBudget: 5n * 10n ** 16n,
   maxUrgency: MAX_URGENCY,
 }
 
 /** The file with jobs and with data from the chain, in the data directory. */
 export const STATE_FILE = 'state.sqlite'
+
+/**
+ * Returns whether an environment variable is a service link rather than a setting. For a service named
+ * openpools-signer, Kubernetes sets OPENPOOLS_SIGNER_PORT=tcp://10.0.0.1:8650 in every pod.
+ */
+export const isServiceLink = (name: string, value = ''): boolean =>
+  /^OPENPOOLS_\w*PORT$/.test(name) && /^(tcp|udp|sctp):\/\//.test(value)

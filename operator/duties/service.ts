@@ -180,11 +180,13 @@ export class DutyService {
     if (signal.aborted) return
     const now = this.#time.now()
     const { clock } = this.#ports
-    const next = Math.max(0, now + 1) as Slot
+    // It also ticks before genesis, because such a clock may be wrong and get corrected.
+    const next = (now + 1) as Slot
     // `#announce` makes the signer wait for an fsync, so it runs in the last quarter of the slot, when no duty is
     // urgent. Preferences are resent then too, because a beacon node refuses them once their slot has begun.
     const late = this.#time.getStartTime(next - 1 / 4)
     const cancelLateWork = clock.at(late, () => {
+      if (next < 0) return
       this.#announce(next)
       for (const duty of this.#listUpcomingPreferences())
         this.#preferences.resend(duty, signal).catch(this.#logFailure('resending proposer preferences', signal))

@@ -3,7 +3,7 @@ import type { Root } from '../../client/ids.ts'
 import { ChainError } from '../../client/rpc/errors.ts'
 import { computeGasLimit } from '../../client/rpc/gas-limit.ts'
 import { parseQuantity, parseSafeQuantity, toQuantity } from '../../client/rpc/quantity.ts'
-import { type ReceiptWatch, waitUntilIncluded } from '../../client/rpc/receipt.ts'
+import { findReceipt, type ReceiptWatch, waitUntilIncluded } from '../../client/rpc/receipt.ts'
 import { isHeldBack, logFailure } from '../../ethereum/core/background.ts'
 import { keccak256 } from '../../ethereum/core/keccak.ts'
 import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
@@ -15,10 +15,11 @@ import type { BlockRef } from '../../ethereum/execution/blocks.ts'
 import type { Rpc } from '../../ethereum/execution/rpc.ts'
 import {
   bumpFees,
-  capFees,
+  capFirstFees,
   type Fees,
   getMinFeePerGas,
   getOutbiddingFees,
+  getReplacementTarget,
   isOutbid,
   suggestFees,
   toNextBlockFees,
@@ -210,7 +211,7 @@ export class TransactionSender {
     const { budget } = this.#options
     const nonce = this.#findFreeNonce(accountNonce)
     const expense = { ...request, id: this.#getExpenseId(nonce), gasLimit }
-    const getNeededPrice = (ceiling: bigint): bigint => getMinFeePerGas(head, capFees(fees, ceiling))
+    const getNeededPrice = (ceiling: bigint): bigint => getMinFeePerGas(head, capFirstFees(fees, ceiling))
     // This throws HELD_BACK if the budget does not cover the follow-up calls too. Its result is not needed.
     if (followUp !== undefined)
       budget.getPriceCeiling(
@@ -220,7 +221,7 @@ export class TransactionSender {
     const ceiling = budget.getPriceCeiling(expense, getNeededPrice)
     const transaction = await this.#sign(
       { ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number },
-      capFees(fees, ceiling),
+      capFirstFees(fees, ceiling),
     )
     this.#record(transaction)
     return transaction
@@ -415,7 +416,11 @@ export class TransactionSender {
     const getFees = (ceiling: bigint): Fees | undefined =>
       transaction.isOutbid
         ? getOutbiddingFees(transaction, ceiling)
-        : bumpFees(transaction, capFees(suggested, ceiling))
+        : bumpFees(
+            transaction,
+            getReplacementTarget(transaction, { baseFee: head.baseFeePerGas, fees: suggested }, ceiling),
+            ceiling,
+          )
     const getNeededPrice = (ceiling: bigint): bigint => {
       const fees = getFees(ceiling) ?? transaction
       return fees.maxFeePerGas > getMinFeePerGas(head, fees) ? fees.maxFeePerGas : getMinFeePerGas(head, fees)
@@ -461,23 +466,20 @@ export class TransactionSender {
 
   async #readOutcome(transaction: PendingTransaction): Promise<TransactionOutcome | 'replaced' | undefined> {
     const { nonce, hashes, maxFeePerGas, cancelledFrom = hashes.length } = transaction
-    for (const hash of hashes.toReversed()) {
-      const receipt = (await this.#options.rpc.request('eth_getTransactionReceipt', [hash])) as Readonly<
-        Record<string, unknown>
-      > | null
-      if (receipt === null) continue
-      const blockNumber = parseSafeQuantity('block number', receipt.blockNumber)
-      const gasUsed = parseQuantity('gas used', receipt.gasUsed)
-      const price =
-        receipt.effectiveGasPrice == null ? maxFeePerGas : parseQuantity('gas price', receipt.effectiveGasPrice)
-      this.#options.budget.settle(this.#getExpenseId(nonce), gasUsed * price)
-      if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
-      if (parseSafeQuantity('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
-      // The transaction reverted on chain. A receipt has no reason, so replay the call at that block to get one.
-      const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
-      return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }
-    }
-    return undefined
+    const found = await findReceipt(hashes, (hash) => this.#options.rpc.request('eth_getTransactionReceipt', [hash]))
+    if (found === undefined) return undefined
+    const { hash } = found
+    const receipt = found.receipt as Readonly<Record<string, unknown>>
+    const blockNumber = parseSafeQuantity('block number', receipt.blockNumber)
+    const gasUsed = parseQuantity('gas used', receipt.gasUsed)
+    const price =
+      receipt.effectiveGasPrice == null ? maxFeePerGas : parseQuantity('gas price', receipt.effectiveGasPrice)
+    this.#options.budget.settle(this.#getExpenseId(nonce), gasUsed * price)
+    if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
+    if (parseSafeQuantity('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
+    // The transaction reverted on chain. A receipt has no reason, so replay the call at that block to get one.
+    const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
+    return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }
   }
 
   /** Returns the account's nonce. All pending transactions share one request per poll interval. */

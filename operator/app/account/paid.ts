@@ -1,8 +1,9 @@
 import type { Address, Milliseconds, ProducerId } from '../../../client/ids.ts'
 import { LogPager } from '../../../client/rpc/logs.ts'
 import { parseSafeQuantity, toQuantity } from '../../../client/rpc/quantity.ts'
-import { findRpcError } from '../../../client/rpc/revert.ts'
+import { isRefusal } from '../../../client/rpc/revert.ts'
 import type { Store } from '../../../ethereum/core/ports/store.ts'
+import { MIN_KEPT_BLOCKS } from '../../../ethereum/execution/logs.ts'
 import type { Rpc } from '../../../ethereum/execution/rpc.ts'
 import { decodeEvent, encodeEventFilter } from '../../../upkeep/contracts/events.ts'
 import type { ChainView, Contracts } from '../../../upkeep/core/ports/chain.ts'
@@ -11,8 +12,6 @@ const STORE_NAMESPACE = 'paid'
 const KEY = 'totals'
 /** The longest range of blocks in one request. */
 const MAX_BLOCKS = 2_000
-/** Every execution client keeps the logs of this many recent blocks. Reth's full node keeps 10,064. */
-const MIN_KEPT_BLOCKS = 10_000
 /**
  * bETH is a rebasing token, so the contracts count it in shares whose value changes. The price is read as the value of
  * this many shares, which keeps the rounding error negligible.
@@ -60,9 +59,10 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
   const stored = store.get(STORE_NAMESPACE, KEY)
   const empty: Ledger = { since: now, block: headBlock, totals: {} }
   let ledger: Ledger = stored === undefined ? empty : JSON.parse(stored)
+  if (headBlock - ledger.block > MIN_KEPT_BLOCKS && (await omitsLogs(sources, ledger.block + 1))) ledger = empty
   const events = await readClaims(sources, ledger.block + 1).catch((error: unknown) => {
     // Clients have no common error for pruned logs, so any refusal of such old blocks counts as one.
-    if (findRpcError(error) === undefined || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
+    if (!isRefusal(error) || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
     ledger = empty
     return []
   })
@@ -90,6 +90,16 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
       return [id, { pooledEth: (BigInt(shares) * price) / PRICE_SHARES, cdt: BigInt(cdt), since: ledger.since }]
     }),
   )
+}
+
+/**
+ * Returns whether the client serves no log of any contract for a few blocks. On a public chain that means that it has
+ * pruned them, and does not say so. A failure is left to the request for the claims.
+ */
+async function omitsLogs({ rpc }: Sources, from: number): Promise<boolean> {
+  const range = { fromBlock: toQuantity(from), toBlock: toQuantity(from + 3) }
+  const logs = await rpc.request('eth_getLogs', [range]).catch(() => undefined)
+  return Array.isArray(logs) && logs.length === 0
 }
 
 /** Reads the `PayClaimed` events of these producers, from `fromBlock` to the head. */

@@ -147,6 +147,8 @@ describe('the staker’s commands on a real chain', () => {
       env,
     )
     await assertFails(['claim'], /^openpools: 0x\w{40} has nothing to claim now\n/, env)
+    await assertFails(['claim', '99'], /^openpools: There is no open request 99\./, env)
+    await assertFails(['cdt', 'claim', '99'], /^openpools: There is no position 99\./, env)
     await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
     const nowhere = ['balance', SOMEBODY, '--registry', SOMEBODY]
     await assertFails(nowhere, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
@@ -164,17 +166,14 @@ describe('the staker’s commands on a real chain', () => {
   })
 
   const json = async (...args: readonly string[]) => {
-    const { status, stdout, stderr } = await runCommand(
-      [...args, '--json', ...(['balance', 'requests'].includes(args[0] ?? '') ? [] : ['--yes'])],
-      env,
-    )
+    const { status, stdout, stderr } = await runCommand([...args, '--json', '--yes'], env)
     assert.equal(status, 0, stderr)
     return JSON.parse(stdout) as Readonly<Record<string, unknown>>
   }
 
   it('show the cost, and send nothing without --yes', async () => {
     const summary =
-      /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\.\n(.*\n)+ {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n.*add --yes/
+      /^Stake 0\.5 ETH\. You receive 0\.5 ETH as bETH\.\n(.*\n)+ {2}sends +0\.5 ETH\n {2}gas +about .* gas at .*\n {2}limit +at most .* gwei.*\n.*add --yes/
     await assertFails(['stake', '0.5'], summary, env)
     await assertFails(
       ['stake', '0.5'],
@@ -182,7 +181,16 @@ describe('the staker’s commands on a real chain', () => {
       env,
     )
     for (const args of [['rescue'], ['prove-balances'], ['cancel', '--nonce', '0']])
-      await assertFails(args, / {2}gas +about .*\n.*add --yes/, env)
+      await assertFails(args, / {2}gas +about .*\n {2}limit .*\n.*add --yes/, env)
+    assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
+  })
+
+  it('send nothing while gas costs more than --max-gas-price', async () => {
+    for (const args of [
+      ['stake', '0.5'],
+      ['cancel', '--nonce', '0'],
+    ])
+      await assertFails([...args, '--yes', '--max-gas-price', '0.000000001'], /not sent.* higher --max-gas-price/, env)
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
 
@@ -244,7 +252,7 @@ describe('the staker’s commands on a real chain', () => {
         /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\. "openpools claim --wait" waits/,
         env,
       )
-      await assertFails(['claim', '1'], /^openpools: The ETH of this request is not here yet\.\n/, env)
+      await assertFails(['claim', '1'], /has nothing to claim now: request 1 /, env)
 
       const { minRequestAge } = await openNetwork(provider, env.OPENPOOLS_REGISTRY)
       const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0

@@ -21,6 +21,7 @@ async function findingsWith(t: TestContext, syncing: object, more: Partial<Docto
     '/eth/v1/config/spec': MAINNET_SPEC,
     '/eth/v1/beacon/genesis': MAINNET_GENESIS,
     '/eth/v2/debug/beacon/states/head': {},
+    '/eth/v1/node/identity': { metadata: { custody_group_count: '45' } },
     '/eth/v1/node/syncing': {
       is_syncing: false,
       is_optimistic: false,
@@ -54,7 +55,12 @@ describe('runDoctor', () => {
       [{ head_slot: slotNow() }, /^synced, gives events/, undefined],
       [{ head_slot: slotNow() - 2, sync_distance: '2' }, /^synced/, undefined],
       [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait until/],
-      [{ head_slot: slotNow(), el_offline: true }, /^has no execution client$/, /^start the execution client/],
+      [{ head_slot: slotNow(), el_offline: true }, /^follows the chain, but/, /^check the connection/],
+      [
+        { head_slot: slotNow() - 9, sync_distance: '9', el_offline: true },
+        /^has no execution client$/,
+        /^start the execution client/,
+      ],
       [{ head_slot: slotNow(), is_optimistic: true }, /^waits for its execution client$/, /^wait until/],
       [{ head_slot: slotNow() + 50 }, /this clock is \d+ slots behind$/, /NTP/],
       [{ head_slot: slotNow() - 50 }, /this clock is \d+ slots ahead$/, /NTP/],
@@ -71,11 +77,16 @@ describe('runDoctor', () => {
     const findings = await findingsWith(t, { head_slot: slotNow() })
     assert.deepEqual(
       [...findings.keys()],
-      ['beacon node', 'execution client', 'network', 'gas', 'operator', 'disk', 'memory'],
+      ['beacon node', 'execution client', 'network', 'custody', 'gas', 'operator', 'disk', 'memory'],
     )
     for (const what of ['execution client', 'gas'])
       assert.match(findings.get(what)?.advice ?? '', /no execution client answers/)
     assert.equal(findings.get('network')?.advice, 'fix the nodes first')
+  })
+
+  it('reports the data columns that the beacon node keeps', async (t) => {
+    const findings = await findingsWith(t, { head_slot: slotNow() })
+    assert.deepEqual(findings.get('custody'), { what: 'custody', found: 'the beacon node keeps 45 data columns' })
   })
 
   it('reports each node by its URL, with API keys redacted', async (t) => {
