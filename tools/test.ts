@@ -94,13 +94,13 @@ async function runSuites(suites: readonly Suite[]): Promise<void> {
     { name: 'bindings are fresh', command: [process.execPath, 'tools/check-bindings.ts', bindings] },
     { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...findTests('contracts')] },
   ]
-  // Tests with real processes often wait, but their chains need the CPU on time. So they have priority, and the tests
-  // that only compute fill the gaps.
+  // Tests with real processes often wait, but their chains need the CPU on time. So they have priority, and so have the
+  // contracts, which take longest. The other tests fill the gaps.
   await runInParallel(
     'cache/test',
     [...createSteps('e2e', 1), ...createSteps('browser', halfOfCores)],
     createSteps('integration', CORES),
-    suites.includes('contracts') ? contractSteps.map(lowerPriority) : [],
+    suites.includes('contracts') ? contractSteps : [],
     [...createSteps('unit', CORES), ...createSteps('simulation', CORES), ...createSteps('stress', CORES)].map(
       lowerPriority,
     ),
