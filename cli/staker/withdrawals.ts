@@ -108,7 +108,7 @@ async function waitForPayment(
   const unpaid = describeUnpaid()
   if (unpaid === undefined) return open
   const canAsk = process.stdin.isTTY && !flags.yes
-  const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid}. Wait for it?`)))
+  const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid}. That can take days. Wait?`)))
   if (!agrees) {
     const advice = '"openpools claim --wait" waits for it, and "openpools requests" estimates how long'
     throw new StakerError('NOTHING_TO_CLAIM', `${account.address} has nothing to claim now: ${unpaid}. ${advice}`)

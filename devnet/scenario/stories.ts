@@ -55,7 +55,7 @@ export function createFullStory(
     .add(departureStage, { epochs: 1 })
     .add(activationStage, { epochs: 8 })
     .add(attestationStage, { epochs: 1 })
-    .add(outageStage, { epochs: 8 })
+    .add(outageStage, { epochs: 10 })
     .add(rewardStage, { epochs: 0 })
     .add(termStage, { epochs: 11 })
   if (!options.canWithdraw) return rotated.add(accountingStage, { epochs: 0 })
