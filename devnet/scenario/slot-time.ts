@@ -4,6 +4,8 @@ import { SecretKey, verify } from '@chainsafe/blst'
 
 /** A machine that verifies a BLS signature within this time keeps up with slots of one second. */
 const VERIFICATION_MS_FOR_ONE_SECOND_SLOTS = 1.4
+/** The number of operators for which that holds. Fewer can do with a slower machine. */
+const REFERENCE_OPERATORS = 7
 /** Idle cores that each operator needs with slots of one second, including its signer and its part of the chain. */
 const CORES_PER_OPERATOR = 0.37
 /** The scheduler gives the scenario about this much even when other programs keep all cores busy. */
@@ -42,7 +44,7 @@ export function getMinSlotSeconds(operators: number, idleCores: number): number 
 
 /** Measures this machine's speed and load, and returns the slot time in seconds for a number of operators. */
 export async function chooseSlotSeconds(operators: number): Promise<number> {
-  const bySpeed = computeSlotSeconds(measureVerification(), measureSlowdown())
+  const bySpeed = computeSlotSeconds((measureVerification() * operators) / REFERENCE_OPERATORS, measureSlowdown())
   return Math.max(bySpeed, getMinSlotSeconds(operators, await measureIdleCores()))
 }
 
