@@ -1,5 +1,5 @@
 import { Argument, Command, InvalidArgumentError } from 'commander'
-import { configureOutput, runProgram } from '../cli/support/run-program.ts'
+import { configureOutput, runProgram } from '#cli/support/run-program.ts'
 import { BLOCKS_RUNS } from './blocks.ts'
 import { benchCeremonies } from './ceremonies.ts'
 import { LINES_RUNS } from './lines.ts'

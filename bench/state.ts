@@ -1,7 +1,7 @@
-import { bytesToHex, toPublicKey, toValidatorIndex } from '../ethereum/core/parse.ts'
-import { DEPOSIT_BYTES } from '../ethereum/proofs/pending-deposits.ts'
-import { openState } from '../ethereum/proofs/provable-state.ts'
-import { ssz } from '../ethereum/ssz.ts'
+import { DEPOSIT_BYTES } from '#ethereum/proofs/pending-deposits.ts'
+import { openState } from '#ethereum/proofs/provable-state.ts'
+import { bytesToHex, toPublicKey, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { ssz } from '#ethereum/ssz.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
 const VALIDATOR_BYTES = 121

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 // Every import is dynamic, so that the signer process, which holds the keys, never loads the packages of other
 // commands.
-import '../operator/app/unix-process.ts'
+import '#operator/app/unix-process.ts'
 
 const [, , name, ...args] = process.argv
 
 if (name === 'signer' && !args.includes('--help') && !args.includes('-h')) {
   process.argv.splice(2, 1)
-  await import('../operator/app/signer/main.ts')
+  await import('#operator/app/signer/main.ts')
 } else {
   const { createProgram } = await import('./program.ts')
   const { runProgram } = await import('./support/run-program.ts')

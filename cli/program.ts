@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { getVersion } from '../operator/app/version.ts'
+import { getVersion } from '#operator/app/version.ts'
 import { deployCommand, verifyCommand } from './deployer/commands.ts'
 import { addBondCommand } from './producer/add-bond.ts'
 import { ceremonyCommand } from './producer/ceremony.ts'

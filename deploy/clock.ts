@@ -1,6 +1,6 @@
 import { getCreateAddress, type Provider } from 'ethers'
-import { isRevert } from '../client/rpc/revert.ts'
-import { Clock__factory } from '../typechain-types/factories/contracts/Clock__factory.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import { Clock__factory } from '#typechain/factories/contracts/Clock__factory.ts'
 
 /** `SLOTNUM PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`. */
 export const PROBE_CODE = '0x4b5f5260205ff3'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BaseWallet, Provider } from 'ethers'
-import type { GasCeiling } from '../ethereum/transactions/quote.ts'
+import type { GasCeiling } from '#ethereum/transactions/quote.ts'
 import { DeployError } from './errors.ts'
 import type { ProtocolParameters } from './parameters.ts'
 import { type ChainFacts, type NetworkAddresses, planCreations, predictAddresses } from './plan.ts'

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 export type DeployErrorCode =
   | 'BEACON_FACT_MISSING'

@@ -1,4 +1,4 @@
-import { assertPortFree, reserveFreePorts } from '../ethereum/endpoints/free-ports.ts'
+import { assertPortFree, reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 export const LOCALHOST = '127.0.0.1'
 

@@ -1,14 +1,14 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { DEVNET_CHAIN_ID, serveTestNetwork } from '../test/support/network/served-test-network.ts'
+import { DEVNET_CHAIN_ID, serveTestNetwork } from '#test/support/network/served-test-network.ts'
 import { parseFlags, refuse } from './support/flags.ts'
 import { installPackage, makePackage } from './support/package.ts'
 import { runAll } from './support/steps.ts'
 
 const { values } = parseFlags({
   name: 'examples',
-  help: `npm run tool -- examples [--rpc-url URL --registry ADDRESS]: runs the tests of examples/ with the packed package.
+  help: `npm run tool -- examples [--rpc-url URL --registry ADDRESS]: runs the tests of sdk/examples/ with the packed package.
 
 They run on a fork of that chain, such as the one of npm start. Nothing is sent to it.
 Without flags they run on a fork of a new Hardhat network, into which a network is deployed first.`,
@@ -27,7 +27,7 @@ async function findSource() {
 const directory = mkdtempSync(join(tmpdir(), 'open-pools-examples-'))
 process.on('exit', () => rmSync(directory, { recursive: true }))
 const project = join(directory, 'examples')
-cpSync(new URL('../examples', import.meta.url), project, {
+cpSync(new URL('../sdk/examples', import.meta.url), project, {
   recursive: true,
   filter: (path) => !['node_modules', 'artifacts', 'cache'].includes(basename(path)),
 })

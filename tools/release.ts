@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildPage } from '../cli/page/build.ts'
+import { buildPage } from '#cli/page/build.ts'
 import { findTar, pack } from './release/archive.ts'
 import { createSbom } from './release/sbom.ts'
 import { parseFlags, refuse } from './support/flags.ts'
@@ -54,12 +54,12 @@ writeFileSync(join(unfinished, 'package.json'), `${JSON.stringify(manifest, null
 writeFileSync(join(unfinished, 'sbom.cdx.json'), createSbom(unfinished))
 // npm's own notes differ with its version and its registry.
 for (const file of ['package-lock.json', 'node_modules/.package-lock.json', ...BUILD_ONLY])
-  rmSync(join(unfinished, file))
+  rmSync(join(unfinished, file), { recursive: true })
 warnOfSlowSignatures(unfinished)
 
 writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(await buildPage()))
 for (const file of ['openpools', 'openpools.service', 'openpools-signer.service'])
-  cpSync(join(ROOT, 'packaging', file), join(unfinished, file))
+  cpSync(join(ROOT, 'operator/packaging', file), join(unfinished, file))
 
 rmSync(release, { recursive: true, force: true })
 renameSync(unfinished, release)

@@ -1,5 +1,5 @@
 import type { FunctionFragment, Interface, ParamType } from 'ethers'
-import { INTERFACES } from '../upkeep/contracts/interfaces.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 
 // The signer loads neither ethers nor the bindings, so `npm run build` writes the little that it needs of the ABIs
 // into a source file: function selectors, and the positions of fields in the results of its view calls.

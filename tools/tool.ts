@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url'
-import { alignColumns } from '../client/text.ts'
+import { alignColumns } from '#common/text.ts'
 import { parseFlags, refuse } from './support/flags.ts'
 import { TOOLS } from './support/tools.ts'
 

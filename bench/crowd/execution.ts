@@ -1,10 +1,10 @@
 import { network } from 'hardhat'
-import { readParameters } from '../../deploy/parameters.ts'
-import { planCreations, predictAddresses } from '../../deploy/plan.ts'
-import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
-import { sendJson, TestServer } from '../../test/support/adapters/http.ts'
-import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
-import { CONTRACTS, type ContractName } from '../../upkeep/core/ports/chain.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { planCreations, predictAddresses } from '#deploy/plan.ts'
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { CONTRACTS, type ContractName } from '#upkeep/ports/chain.ts'
 import { type BenchChain, SLOT_MS, SLOTS_PER_EPOCH } from '../seats/beacon.ts'
 import { createBlock, hex, MAINNET_CONSTANTS, parseBlockTag } from '../seats/execution.ts'
 import { encodeRoot } from '../seats/names.ts'

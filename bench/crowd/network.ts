@@ -1,18 +1,13 @@
 import { hash } from 'node:crypto'
-import type { ProducerId } from '../../client/ids.ts'
-import { readParameters } from '../../deploy/parameters.ts'
-import { bytesToHex, toProducerId } from '../../ethereum/core/parse.ts'
-import { createPeerAddress } from '../../operator/adapters/p2p/identity.ts'
-import { privateKeyToAddress } from '../../operator/protocol/messages/ecdsa.ts'
-import { hashPublicShares } from '../../operator/protocol/messages/public-shares.ts'
-import {
-  type PlantedPool,
-  type PlantedProducer,
-  plantPools,
-  plantProducers,
-} from '../../test/support/network/planted.ts'
-import { type Member, signCheckIn } from '../../test/support/network/signing.ts'
-import { listIds } from '../../upkeep/core/network.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { bytesToHex, toProducerId } from '#ethereum/spec/parse.ts'
+import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { type PlantedPool, type PlantedProducer, plantPools, plantProducers } from '#test/support/network/planted.ts'
+import { type Member, signCheckIn } from '#test/support/network/signing.ts'
+import { listIds } from '#upkeep/state/network.ts'
 import { type BenchChain, SLOT_MS } from '../seats/beacon.ts'
 import { type BenchPool, getOtherOperatorKey } from '../seats/pools.ts'
 import { CHAIN_ID, type CrowdExecution } from './execution.ts'

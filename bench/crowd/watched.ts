@@ -21,4 +21,4 @@ process.on('SIGWINCH', () => {
   timer = timer === undefined ? watch() : undefined
 })
 
-await import('../../cli/main.ts')
+await import('#cli/main.ts')

@@ -1,6 +1,6 @@
-import type { Root } from '../../client/ids.ts'
-import { toAddress, toRoot } from '../../ethereum/core/parse.ts'
-import { CONTRACTS, type ContractAddresses } from '../../upkeep/core/ports/chain.ts'
+import type { Root } from '#common/ids.ts'
+import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
+import { CONTRACTS, type ContractAddresses } from '#upkeep/ports/chain.ts'
 
 /** The number of the draw that completes each cluster. */
 export const DRAW_ID = 1

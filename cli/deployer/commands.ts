@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander'
-import { DEPLOY_TARGETS } from '../../deploy/networks.ts'
+import { DEPLOY_TARGETS } from '#deploy/networks.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command, lazyAction, payerFlags } from '../support/command.ts'
 import { beaconUrl, flag, json, registry, rpcUrl } from '../support/flags.ts'

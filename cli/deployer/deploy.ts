@@ -1,20 +1,20 @@
 import { writeFileSync } from 'node:fs'
-import { connectChain } from '../../deploy/chain.ts'
-import { describeClockSource, readClockSource } from '../../deploy/clock.ts'
-import { buildStandardJsonInput, SOLC_VERSION } from '../../deploy/compiler.ts'
-import { deployNetwork, prepareNetwork } from '../../deploy/deploy.ts'
-import { DeployError } from '../../deploy/errors.ts'
-import { DEPLOY_TARGETS, type DeployTarget } from '../../deploy/networks.ts'
+import { connectChain } from '#deploy/chain.ts'
+import { describeClockSource, readClockSource } from '#deploy/clock.ts'
+import { buildStandardJsonInput, SOLC_VERSION } from '#deploy/compiler.ts'
+import { deployNetwork, prepareNetwork } from '#deploy/deploy.ts'
+import { DeployError } from '#deploy/errors.ts'
+import { DEPLOY_TARGETS, type DeployTarget } from '#deploy/networks.ts'
 import {
   assertParametersFitChain,
   listNetworksFor,
   type ProtocolParameters,
   readParameters,
   readParametersFile,
-} from '../../deploy/parameters.ts'
-import type { ChainFacts } from '../../deploy/plan.ts'
-import { countDeployed } from '../../deploy/unfinished.ts'
-import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts'
+} from '#deploy/parameters.ts'
+import type { ChainFacts } from '#deploy/plan.ts'
+import { countDeployed } from '#deploy/unfinished.ts'
+import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { approve, type PayerFlags, resolvePayer } from '../support/approve.ts'
 import { rewriteCommandName } from '../support/invocation.ts'
 import { print } from '../support/print.ts'

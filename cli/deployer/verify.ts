@@ -1,16 +1,11 @@
-import { alignColumns } from '../../client/text.ts'
-import { connectChain } from '../../deploy/chain.ts'
-import { describeClockSource, readClockSource } from '../../deploy/clock.ts'
-import { DeployError } from '../../deploy/errors.ts'
-import {
-  assertParametersFitChain,
-  listNetworksFor,
-  readParameters,
-  readParametersFile,
-} from '../../deploy/parameters.ts'
-import { type Differences, findDifferences } from '../../deploy/verify/differences.ts'
-import { formatConstants } from '../../deploy/verify/parameters.ts'
-import { type Verification, type VerifiedContract, verifyDeployment } from '../../deploy/verify/verify.ts'
+import { alignColumns } from '#common/text.ts'
+import { connectChain } from '#deploy/chain.ts'
+import { describeClockSource, readClockSource } from '#deploy/clock.ts'
+import { DeployError } from '#deploy/errors.ts'
+import { assertParametersFitChain, listNetworksFor, readParameters, readParametersFile } from '#deploy/parameters.ts'
+import { type Differences, findDifferences } from '#deploy/verify/differences.ts'
+import { formatConstants } from '#deploy/verify/parameters.ts'
+import { type Verification, type VerifiedContract, verifyDeployment } from '#deploy/verify/verify.ts'
 import { print } from '../support/print.ts'
 
 type Flags = {

@@ -1,4 +1,4 @@
-import '../../operator/app/unix-process.ts'
+import '#operator/app/unix-process.ts'
 import { buildPage } from './build.ts'
 
 // The child process of `loader.ts`, which reads the built files from stdout.

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { build, type InlineConfig } from 'vite'
-import type { PageFile } from '../../dapp/server/files.ts'
+import type { PageFile } from '#dapp/server/files.ts'
 import { buildDocuments } from './documents.ts'
 import { buildSourceManifest } from './source-manifest.ts'
 

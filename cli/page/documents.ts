@@ -1,8 +1,8 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { PageFile } from '../../dapp/server/files.ts'
-import { GUIDES, type GuideName, getDocumentPath } from '../../dapp/src/documents.ts'
+import type { PageFile } from '#dapp/server/files.ts'
+import { GUIDES, type GuideName, getDocumentPath } from '#dapp/src/documents.ts'
 import { escapeHtml, renderMarkdown } from './markdown.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))

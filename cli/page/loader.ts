@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import type { PageFile } from '../../dapp/server/files.ts'
+import type { PageFile } from '#dapp/server/files.ts'
 
 const BUILD_SCRIPT = fileURLToPath(new URL('./build-process.ts', import.meta.url))
 const PREBUILT_PAGE = fileURLToPath(new URL('./page.json', import.meta.url))

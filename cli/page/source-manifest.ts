@@ -1,9 +1,9 @@
 import { dataLength, keccak256 } from 'ethers'
-import type { SourceManifest, Values } from '../../dapp/src/source-manifest.ts'
-import { KNOWN_CHAINS } from '../../deploy/known-chains.ts'
-import { NETWORKS } from '../../deploy/networks.ts'
-import { readParameters } from '../../deploy/parameters.ts'
-import { listInitCodes } from '../../deploy/plan.ts'
+import type { SourceManifest, Values } from '#dapp/src/source-manifest.ts'
+import { KNOWN_CHAINS } from '#deploy/known-chains.ts'
+import { NETWORKS } from '#deploy/networks.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { listInitCodes } from '#deploy/plan.ts'
 
 const stringifyValues = (values: object): Values =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]))

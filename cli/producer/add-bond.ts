@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { formatEth } from '../../client/amounts.ts'
+import { formatEth } from '#client/amounts.ts'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
 import {
@@ -65,7 +65,7 @@ export function addBondCommand(): Command {
     const [keyFile, passwordFile] = usesOwnerKey
       ? [flags.ownerKeyFile, flags.ownerPasswordFile]
       : [flags.keyFile, flags.keyPasswordFile]
-    const { addBond, buildAddBondTransaction } = await import('../../operator/app/account/add-bond.ts')
+    const { addBond, buildAddBondTransaction } = await import('../account/add-bond.ts')
     const owner = flags.producer === undefined ? flags.owner : undefined
     const producer = resolveProducer(flags, invoked)
     const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice }

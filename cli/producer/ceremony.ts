@@ -16,13 +16,13 @@ export function ceremonyCommand(): Command {
     flags: [operatorUrl(), new Option('--once', 'print once and exit'), json().conflicts(['once'])],
     example: ['openpools ceremony --url http://127.0.0.1:8645'],
   }).action(async ({ url, once, json: asJson }: Flags) => {
-    const { readStatus } = await import('../../operator/app/status/table.ts')
+    const { readStatus } = await import('./status/table.ts')
     const status = await readStatus(url)
     if (asJson || once) {
-      const { formatCeremonyTable } = await import('../../operator/app/status/ceremony-table.ts')
+      const { formatCeremonyTable } = await import('./status/ceremony-table.ts')
       return print({ json: asJson === true, text: formatCeremonyTable(status, Date.now()), data: status.ceremonies })
     }
-    const { watchCeremonies } = await import('../../operator/app/status/ceremony-watch.ts')
+    const { watchCeremonies } = await import('./status/ceremony-watch.ts')
     await watchCeremonies({ url, first: status, screen: process.stdout })
   })
 }

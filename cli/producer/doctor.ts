@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
-import { getErrorMessage, OpenPoolsError } from '../../client/errors.ts'
-import { alignColumns } from '../../client/text.ts'
-import type { DoctorOptions, Finding } from '../../operator/app/doctor.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import { alignColumns } from '#common/text.ts'
 import { command } from '../support/command.ts'
 import {
   beaconUrls,
@@ -17,6 +16,7 @@ import {
   testChain,
 } from '../support/flags.ts'
 import { print } from '../support/print.ts'
+import type { DoctorOptions, Finding } from './doctor/checks.ts'
 
 type Flags = Omit<DoctorOptions, 'rpcUrls' | 'beaconUrls'> & NodeFlags & TestChainFlag & { readonly json?: true }
 
@@ -65,7 +65,7 @@ export function doctorCommand(): Command {
       '  --registry 0x… --address /ip4/203.0.113.7/tcp/8640',
     ],
   }).action(async ({ rpcUrl, beaconUrl, ...flags }: Flags) => {
-    const { runDoctor } = await import('../../operator/app/doctor.ts')
+    const { runDoctor } = await import('./doctor/checks.ts')
     const checkup = { ...flags, rpcUrls: rpcUrl, beaconUrls: beaconUrl }
     const findings = (await Promise.all([runDoctor(checkup), checkDeployment(checkup)])).flat()
     const rows = findings.map(({ what, found, advice }) => [

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
-import { hasInstallation, INSTALLED_DATA_DIR, INSTALLED_SETTINGS } from '../../operator/app/layout.ts'
+import { hasInstallation, INSTALLED_DATA_DIR, INSTALLED_SETTINGS } from '#operator/app/layout.ts'
 import { shellQuote } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
@@ -36,7 +36,7 @@ export function installCommand(): Command {
     example: ['sudo openpools install --data-dir ~/.openpools', 'sudo openpools install'],
   }).action(async (flags: Flags) => {
     const { install, prepare } = await import('./install/install.ts')
-    const { readStatus } = await import('../../operator/app/status/table.ts')
+    const { readStatus } = await import('./status/table.ts')
     const approve = (summary: readonly string[]) => confirm(summary, flags)
     const readState = () =>
       readStatus(flags.url).then(

@@ -51,8 +51,8 @@ export function leaveCommand(): Command {
   }).action(async (flags: Flags, invoked: Command) => {
     const { ownerKeyFile: keyFile, ownerPasswordFile: passwordFile } = flags
     const producer = resolveProducer(flags, invoked)
-    const { leave, buildLeaveTransaction } = await import('../../operator/app/account/leave.ts')
-    const { formatExitStatus } = await import('../../operator/app/account/exit-status-text.ts')
+    const { leave, buildLeaveTransaction } = await import('../account/leave.ts')
+    const { formatExitStatus } = await import('../account/exit-status-text.ts')
     const request = {
       rpcUrl: flags.rpcUrl,
       registry: flags.registry,

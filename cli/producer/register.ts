@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
-import { formatEth } from '../../client/amounts.ts'
-import type { RegisteredProducer, RegisterRequest, RegistrationResult } from '../../operator/app/account/register.ts'
+import { formatEth } from '#client/amounts.ts'
+import type { RegisteredProducer, RegisterRequest, RegistrationResult } from '../account/register.ts'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
 import {
@@ -102,7 +102,7 @@ export function registerCommand(): Command {
     ],
     example: ['openpools register', 'openpools register --print --owner 0x…'],
   }).action(async (flags: Flags, invoked: Command) => {
-    const { register, buildRegistrationTransactions } = await import('../../operator/app/account/register.ts')
+    const { register, buildRegistrationTransactions } = await import('../account/register.ts')
     const { assertDeploymentTrusted } = await import('../support/trust.ts')
     const { ownerKeyFile: keyFile, ownerPasswordFile } = flags
     // An explicit --owner-key-file overrides the owner in the settings file.

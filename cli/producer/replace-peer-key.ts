@@ -17,7 +17,7 @@ export function replacePeerKeyCommand(): Command {
     flags: [dataDir(), passwordFile(), yes(), json()],
     example: ['openpools replace-peer-key'],
   }).action(async (flags: Flags) => {
-    const { replacePeerKey } = await import('../../operator/app/account/peer-key.ts')
+    const { replacePeerKey } = await import('../account/peer-key.ts')
     const peerId = await replacePeerKey(flags, (summary) => confirm(summary, flags))
     const text = [
       `The new peer id is ${peerId}. Restart the operator and its signer: the operator registers it.`,

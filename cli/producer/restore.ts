@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import type { RestoreRequest } from '../../operator/app/account/restore.ts'
-import { isInstalledDataDir } from '../../operator/app/layout.ts'
+import { isInstalledDataDir } from '#operator/app/layout.ts'
+import type { RestoreRequest } from '../account/restore.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
@@ -35,7 +35,7 @@ export function restoreCommand(): Command {
     ],
     example: ['openpools restore --from /mnt/backup'],
   }).action(async (flags: RestoreRequest & { readonly yes?: true; readonly json?: true }) => {
-    const { restore } = await import('../../operator/app/account/restore.ts')
+    const { restore } = await import('../account/restore.ts')
     if (isInstalledDataDir(flags.dataDir)) {
       const { createDataDir, makeBackupReadable } = await import('./install/directories.ts')
       createDataDir()

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { SIGNER_PORT } from '../../operator/app/config.ts'
+import { SIGNER_PORT } from '#operator/app/config.ts'
 import { parseHost } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import {

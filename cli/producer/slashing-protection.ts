@@ -1,5 +1,5 @@
 import { Command, type Option } from 'commander'
-import type { RecordsRequest } from '../../operator/app/account/signing-records.ts'
+import type { RecordsRequest } from '../account/signing-records.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import { confirm, yes } from '../support/confirm.ts'
@@ -31,7 +31,7 @@ function exportCommand(): Command {
     flags: [...sharedFlags(), flag('--to <file>', 'the file to write').argParser(parsePath).makeOptionMandatory()],
     example: example('export --to records.json'),
   }).action(async ({ to, json: asJson, ...request }: Flags & { readonly to: string }) => {
-    const { exportRecords } = await import('../../operator/app/account/signing-records.ts')
+    const { exportRecords } = await import('../account/signing-records.ts')
     await exportRecords(request, to)
     print({ json: asJson === true, text: [`The records are in ${to}.`], data: { to } })
   })
@@ -50,7 +50,7 @@ function importCommand(): Command {
     ],
     example: example('import --from records.json'),
   }).action(async ({ from, json: asJson, ...request }: Flags & { readonly from: string; readonly yes?: true }) => {
-    const { importRecords } = await import('../../operator/app/account/signing-records.ts')
+    const { importRecords } = await import('../account/signing-records.ts')
     await confirm(
       [`Add the records of ${from} to ${request.dataDir}. This is final, and costs the duties that they rule out.`],
       request,

@@ -1,9 +1,9 @@
-import { createStatusPageHandler } from '../../dapp/server/handler.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { OperatorConfig } from '../../operator/app/config.ts'
-import { createLog } from '../../operator/app/log.ts'
-import { runService } from '../../operator/app/node/lifecycle.ts'
-import { startOperator } from '../../operator/app/node/wiring.ts'
+import type { Log } from '#common/log.ts'
+import { createStatusPageHandler } from '#dapp/server/handler.ts'
+import type { OperatorConfig } from '#operator/app/config.ts'
+import { createLog } from '#operator/app/log.ts'
+import { runService } from '#operator/app/node/lifecycle.ts'
+import { startOperator } from '#operator/app/node/wiring.ts'
 import { createPageLoader } from '../page/loader.ts'
 
 /** Runs the operator with its status page until it is stopped. Rejects if it cannot start. */

@@ -13,10 +13,10 @@ export function statusCommand(): Command {
     flags: [operatorUrl(), dataDir().makeOptionMandatory(false), json()],
     example: ['openpools status --url http://127.0.0.1:8645'],
   }).action(async (flags: Flags, invoked: Command) => {
-    const { readStatus, formatStatusTable } = await import('../../operator/app/status/table.ts')
+    const { readStatus, formatStatusTable } = await import('./status/table.ts')
     const status = await readStatus(flags.url)
     if (flags.dataDir !== undefined && !isSetExplicitly(invoked, 'url')) {
-      const { readFirstOperator } = await import('../../operator/app/account/keys.ts')
+      const { readFirstOperator } = await import('../account/keys.ts')
       const expected = readFirstOperator(flags.dataDir)
       if (expected !== undefined && expected.toLowerCase() !== status.operator.toLowerCase()) {
         console.error(

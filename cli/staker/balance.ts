@@ -1,8 +1,7 @@
-import { formatEth, formatExactEth } from '../../client/amounts.ts'
-import { canAnnualize, computeNetRate, getPriceHistory, type Rate } from '../../client/history.ts'
-import type { Address } from '../../client/ids.ts'
-import { getLatestView, type Network } from '../../client/network.ts'
-import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '../../client/notices.ts'
+import { formatEth, formatExactEth } from '#client/amounts.ts'
+import { canAnnualize, computeNetRate, getPriceHistory, type Rate } from '#client/history.ts'
+import { getLatestView, type Network } from '#client/network.ts'
+import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import {
   computeLossCover,
   convertToAssets,
@@ -10,8 +9,9 @@ import {
   getPosition,
   getWithdrawalRequests,
   type Position,
-} from '../../client/queries.ts'
-import { formatRoughDuration } from '../../client/text.ts'
+} from '#client/queries.ts'
+import type { Address } from '#common/ids.ts'
+import { formatRoughDuration } from '#common/text.ts'
 import { connect, printResult, type ReadFlags, resolveAddress } from './connection.ts'
 import { formatRequest } from './format.ts'
 

@@ -1,5 +1,5 @@
-import { connectProvider } from '../../ethereum/execution/provider.ts'
-import * as stuck from '../../ethereum/transactions/stuck.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import * as stuck from '#ethereum/transactions/stuck.ts'
 import { approve, resolvePayer } from '../support/approve.ts'
 import { formatGasFee, printResult, toReceiptJson, type WalletFlags } from './connection.ts'
 

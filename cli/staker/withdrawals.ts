@@ -1,20 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { claimInBatches } from '../../client/actions.ts'
-import { formatEth } from '../../client/amounts.ts'
-import type { Address } from '../../client/ids.ts'
-import { getLatestView } from '../../client/network.ts'
-import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '../../client/notices.ts'
-import { computeStakeValue, getOverview, getWithdrawalRequests, type WithdrawalRequest } from '../../client/queries.ts'
-import { explainError } from '../../client/refusals.ts'
-import { estimateClaimPeriod, estimateWaits } from '../../client/wait-times.ts'
-import { type Account, StakerError } from '../../upkeep/rescue/account.ts'
+import { claimInBatches } from '#client/actions.ts'
+import { formatEth } from '#client/amounts.ts'
+import { getLatestView } from '#client/network.ts'
+import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
+import { computeStakeValue, getOverview, getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
+import { explainError } from '#client/refusals.ts'
+import { estimateClaimPeriod, estimateWaits } from '#client/wait-times.ts'
+import type { Address } from '#common/ids.ts'
+import { type Account, StakerError } from '#upkeep/rescue/account.ts'
 import {
   type Amount,
   buildRequestCalls,
   parseClaimedAmount,
   parseWithdrawalRequest,
   readHoldings,
-} from '../../upkeep/rescue/requests.ts'
+} from '#upkeep/rescue/requests.ts'
 import { askYesOrNo } from '../support/confirm.ts'
 import {
   confirmAndSend,

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import { Option } from 'commander'
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /**
  * Thrown if the user did not confirm a command.

@@ -1,12 +1,12 @@
 import { isIPv4, isIPv6 } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { getAddress } from 'ethers/address'
-import { WEI_PER_GWEI } from '../../client/amounts.ts'
-import type { Address, PoolId, ProducerId } from '../../client/ids.ts'
-import { toAddress, toPoolId, toProducerId } from '../../ethereum/core/parse.ts'
-import type { ProducerChoice } from '../../operator/app/account/producer.ts'
-import { classifyReachability } from '../../operator/app/account/reachability.ts'
-import { LOG_FORMATS, LOG_LEVELS } from '../../operator/app/config.ts'
+import { WEI_PER_GWEI } from '#client/amounts.ts'
+import type { Address, PoolId, ProducerId } from '#common/ids.ts'
+import { toAddress, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { classifyReachability } from '#operator/app/account/reachability.ts'
+import { LOG_FORMATS, LOG_LEVELS } from '#operator/app/config.ts'
+import type { ProducerChoice } from '../account/producer.ts'
 import { assertNoShellArtifacts, isHostName, parsePath } from './arguments.ts'
 import { isSetExplicitly, Setting } from './settings.ts'
 
@@ -240,7 +240,7 @@ export const registry = (): Option =>
 /** For commands that have to look up the network of keys that do not name it yet. */
 export const registrationSource = (): readonly Option[] =>
   [rpcUrl(), registry()].map((option) => option.makeOptionMandatory(false))
-/** The registry for stakers. `client/` knows the published networks. */
+/** The registry for stakers. `lib/client/` knows the published networks. */
 export const publishedRegistry = (): Option =>
   setting(
     '--registry <address>',

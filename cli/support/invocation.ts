@@ -1,5 +1,5 @@
 import { basename, delimiter, dirname } from 'node:path'
-import { rewriteHints } from '../../operator/app/layout.ts'
+import { rewriteHints } from '#operator/app/layout.ts'
 import { shellQuote } from './arguments.ts'
 
 /**

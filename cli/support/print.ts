@@ -1,4 +1,4 @@
-import { rewriteHints } from '../../operator/app/layout.ts'
+import { rewriteHints } from '#operator/app/layout.ts'
 import { rewriteCommandName } from './invocation.ts'
 
 /** Prints a result as text, or as one JSON object. In JSON, a bigint becomes a decimal string. */

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import type { KeyFiles } from '../../ethereum/keys/wallet.ts'
+import type { KeyFiles } from '#ethereum/keys/wallet.ts'
 import { ConfirmError } from './confirm.ts'
 
 /**
@@ -22,7 +22,7 @@ export async function prompt(question: string, isSecret = false): Promise<string
 
 /** Prompts for the password of an encrypted key file, if there is a terminal and no password file. */
 export async function withPassword(files: KeyFiles): Promise<KeyFiles> {
-  const { isEncrypted } = await import('../../ethereum/keys/wallet.ts')
+  const { isEncrypted } = await import('#ethereum/keys/wallet.ts')
   if (files.passwordFile !== undefined || process.stdin.isTTY !== true || !isEncrypted(files.keyFile)) return files
   return { ...files, password: await prompt(`Password of ${files.keyFile} (not shown, not stored): `, true) }
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
-import { OpenPoolsError } from '../../client/errors.ts'
-import { describeFileError } from '../../ethereum/keys/file-errors.ts'
-import { formatStopHint, hasInstallation, isRoot } from '../../operator/app/layout.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { formatStopHint, hasInstallation, isRoot } from '#operator/app/layout.ts'
 import { rejectFlagsConsumedByNpm } from './arguments.ts'
 import { rewriteCommandName } from './invocation.ts'
 
@@ -71,7 +71,7 @@ export async function runProgram(program: Command, args: readonly string[] = pro
     await program.parseAsync(args, { from: 'user' })
   } catch (error) {
     // Loaded only when needed, because it is large.
-    const { explain } = await import('../../upkeep/contracts/revert.ts')
+    const { explain } = await import('#upkeep/contracts/revert.ts')
     const isLocked = error instanceof OpenPoolsError && error.code === 'DATA_DIR_IN_USE'
     const message = `${describeFileError(error) ?? explain(error)}${isLocked ? formatStopHint() : ''}`
     process.stderr.write(rewriteCommandName(`${program.name()}: ${message}\n`))

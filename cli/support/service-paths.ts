@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, readlinkSync, type Stats } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { OpenPoolsError } from '../../client/errors.ts'
-import { hasInstallation, INSTALLED_DATA_DIR, isRoot, SIGNER_USER } from '../../operator/app/layout.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { hasInstallation, INSTALLED_DATA_DIR, isRoot, SIGNER_USER } from '#operator/app/layout.ts'
 
 /**
  * Says why a command cannot be used like this on a machine with an installed operator.

@@ -2,17 +2,17 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Command, CommanderError, Option } from 'commander'
-import { readFileWithPath } from '../../ethereum/keys/file-errors.ts'
-import { findHomeDir } from '../../ethereum/keys/home-dir.ts'
-import { isServiceLink } from '../../operator/app/config.ts'
-import { INSTALLED_DATA_DIR, INSTALLED_SETTINGS, isInstalledDataDir } from '../../operator/app/layout.ts'
+import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
+import { findHomeDir } from '#ethereum/keys/home-dir.ts'
+import { isServiceLink } from '#operator/app/config.ts'
+import { INSTALLED_DATA_DIR, INSTALLED_SETTINGS, isInstalledDataDir } from '#operator/app/layout.ts'
 import {
   createLineError,
   formatSetting,
   parseSettings,
   SETTINGS_FILE,
   SettingsError,
-} from '../../operator/app/settings-file.ts'
+} from '#operator/app/settings-file.ts'
 import { parsePath, shellQuote } from './arguments.ts'
 import { enterLayout, prepareAction } from './layout.ts'
 

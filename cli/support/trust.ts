@@ -1,6 +1,6 @@
-import { OpenPoolsError } from '../../client/errors.ts'
-import { assertTrusted, type TrustRequest } from '../../deploy/verify/trust.ts'
-import { connectProvider } from '../../ethereum/execution/provider.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { assertTrusted, type TrustRequest } from '#deploy/verify/trust.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
 
 /** Connects to `rpcUrl` and runs `assertTrusted`, for commands that have no provider yet. Also throws `WalletError`. */
 export async function assertDeploymentTrusted(flags: TrustRequest & { readonly rpcUrl: string }): Promise<string> {

@@ -1,5 +1,5 @@
-import { openThread } from '../../ethereum/worker-thread.ts'
-import type { Clients } from '../../upkeep/clients.ts'
+import { openThread } from '#ethereum/worker-thread.ts'
+import type { Clients } from '#upkeep/clients.ts'
 
 /** Returns the next call of a balance proof that covers a withdrawal request. Undefined when the proof is complete. */
 export type BuildProofCall = (requestId: bigint) => Promise<ProofCall | undefined>

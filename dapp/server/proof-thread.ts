@@ -1,16 +1,16 @@
 // The worker thread of `proof-calls.ts`. For each request id that it receives, it responds with the next call.
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { getErrorMessage } from '../../client/errors.ts'
-import { toAddress, toEpoch, toSlot } from '../../ethereum/core/parse.ts'
-import { openClients } from '../../upkeep/clients.ts'
-import { createReader, toTransactionRequest } from '../../upkeep/contracts/contracts.ts'
-import { formatUtcTime } from '../../upkeep/contracts/error-messages.ts'
-import { getPeriodSeconds } from '../../upkeep/core/periods.ts'
-import { SnapshotSelector } from '../../upkeep/core/snapshots.ts'
-import { getSlotTimestamp } from '../../upkeep/task.ts'
-import { getNextProofCall } from '../../upkeep/tasks/balance-proofs.ts'
-import { readWithdrawalRequest } from '../../upkeep/tasks/withdrawals.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { toAddress, toEpoch, toSlot } from '#ethereum/spec/parse.ts'
+import { openClients } from '#upkeep/clients.ts'
+import { createReader, toTransactionRequest } from '#upkeep/contracts/contracts.ts'
+import { formatUtcTime } from '#upkeep/contracts/error-messages.ts'
+import { getPeriodSeconds } from '#upkeep/state/periods.ts'
+import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
+import { getSlotTimestamp } from '#upkeep/task.ts'
+import { getNextProofCall } from '#upkeep/tasks/balance-proofs.ts'
+import { readWithdrawalRequest } from '#upkeep/tasks/withdrawals.ts'
 import type { ProofCall, ProofResponse, ProverConfig } from './proof-calls.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
-import { isLocalChain } from '../../client/local-chain.ts'
-import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '../../client/notices.ts'
+import { isLocalChain } from '#client/local-chain.ts'
+import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import { ClaimNotice } from './components/claim-notice.tsx'
 import { ErrorBoundary } from './components/error-boundary.tsx'
 import { LaunchNotice } from './components/launch-notice.tsx'

@@ -1,8 +1,8 @@
 import { formatEther } from 'ethers'
-import { ROUNDING_TOLERANCE } from '../../client/amounts.ts'
-import { isPoolOpen, type Pool } from '../../client/pool-lifecycle.ts'
-import type { MemberPay } from '../../client/producers.ts'
-import type { Period } from '../../client/wait-times.ts'
+import { ROUNDING_TOLERANCE } from '#client/amounts.ts'
+import { isPoolOpen, type Pool } from '#client/pool-lifecycle.ts'
+import type { MemberPay } from '#client/producers.ts'
+import type { Period } from '#client/wait-times.ts'
 
 const GROUPS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 

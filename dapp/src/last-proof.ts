@@ -1,6 +1,6 @@
-import type { BlockView, Network } from '../../client/network.ts'
-import { type BalanceProof, getLastBalanceProof } from '../../client/proof-of-reserves.ts'
-import type { Overview } from '../../client/queries.ts'
+import type { BlockView, Network } from '#client/network.ts'
+import { type BalanceProof, getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import type { Overview } from '#client/queries.ts'
 
 type CacheEntry = {
   readonly network: Network

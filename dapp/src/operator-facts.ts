@@ -1,13 +1,13 @@
-import { CEREMONY_STAGES } from '../../client/operator/ceremony-stages.ts'
-import { CHECK_IN_OBSTACLES } from '../../client/operator/check-ins.ts'
+import { CEREMONY_STAGES } from '#client/operator/ceremony-stages.ts'
+import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type {
   CeremonySummary,
   OperatorSummary,
   ProducerSummary,
   SeatSummary,
   ServerSummary,
-} from '../../client/operator/status.ts'
-import { formatDuration } from '../../client/text.ts'
+} from '#client/operator/status.ts'
+import { formatDuration } from '#common/text.ts'
 import { formatAmount, formatDate, formatDateTime, formatPercent } from './format.ts'
 
 const GIB = 2 ** 30

@@ -1,6 +1,6 @@
 import { isHexString, Signature, TypedDataEncoder } from 'ethers'
-import type { Permit } from '../../client/actions.ts'
-import { getLatestView, type Network } from '../../client/network.ts'
+import type { Permit } from '#client/actions.ts'
+import { getLatestView, type Network } from '#client/network.ts'
 import { assertSameDeployment, isContractCode } from './send.ts'
 import { type Connection, canBatch } from './wallet.ts'
 import { isUnsupported } from './wallet-errors.ts'

@@ -1,4 +1,4 @@
-import { getWithdrawalRequests, type WithdrawalRequest } from '../../client/queries.ts'
+import { getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
 import { useChainRead } from './state.ts'
 import { connection } from './wallet.ts'
 

@@ -1,4 +1,4 @@
-import { isPoolOpen, type PackedPool } from '../../client/pool-lifecycle.ts'
+import { isPoolOpen, type PackedPool } from '#client/pool-lifecycle.ts'
 import { parseId } from './format.ts'
 import { getStageName } from './stages.ts'
 

@@ -1,7 +1,7 @@
-import type { Call } from '../../client/actions.ts'
-import { type Network, openNetwork } from '../../client/network.ts'
-import { computeGasLimit } from '../../client/rpc/gas-limit.ts'
-import { type Outcome, type SentCall, type StateBeforeSend, waitForOutcome } from '../../client/rpc/inclusion.ts'
+import type { Call } from '#client/actions.ts'
+import { type Network, openNetwork } from '#client/network.ts'
+import { computeGasLimit } from '#client/rpc/gas-limit.ts'
+import { type Outcome, type SentCall, type StateBeforeSend, waitForOutcome } from '#client/rpc/inclusion.ts'
 import { isLeaveOnly, pageChainId, refresh, store } from './state.ts'
 import {
   type Connection,

@@ -1,7 +1,7 @@
 import { formatEther, ZeroAddress } from 'ethers'
-import { getEvents } from '../../client/events.ts'
-import type { Gain, RecordedMovement } from '../../client/history.ts'
-import { type BlockView, getBlockTime, type Network } from '../../client/network.ts'
+import { getEvents } from '#client/events.ts'
+import type { Gain, RecordedMovement } from '#client/history.ts'
+import { type BlockView, getBlockTime, type Network } from '#client/network.ts'
 
 /** ETH that an account received by claiming a withdrawal request. */
 export type Claim = { readonly time: number; readonly amount: bigint; readonly transactionHash: string }

@@ -1,4 +1,4 @@
-import { explainError } from '../../client/refusals.ts'
+import { explainError } from '#client/refusals.ts'
 
 /** The error codes of wallets: EIP-1193, EIP-3326 (4902), and JSON-RPC with EIP-1474 (the negative ones). */
 export const WALLET_ERROR = {

@@ -1,5 +1,5 @@
-import { formatExactEth } from '../../client/amounts.ts'
-import { formatRoughDuration } from '../../client/text.ts'
+import { formatExactEth } from '#client/amounts.ts'
+import { formatRoughDuration } from '#common/text.ts'
 import { type ProtocolParameters, UNITS, type Unit } from '../parameters.ts'
 import type { ChainFacts } from '../plan.ts'
 import type { DeploymentConstants } from './differences.ts'

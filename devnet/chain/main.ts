@@ -2,7 +2,7 @@
 import './preset.ts'
 
 import { Command, InvalidArgumentError } from 'commander'
-import { parseHost, parsePath, rejectFlagsConsumedByNpm } from '../../cli/support/arguments.ts'
+import { parseHost, parsePath, rejectFlagsConsumedByNpm } from '#cli/support/arguments.ts'
 import { startNode } from './node.ts'
 import { type ChainCommand, DEFAULT_OPTIONS, NO_GLOAS } from './options.ts'
 

@@ -1,6 +1,6 @@
 import { formatEther, parseEther } from 'ethers'
-import { formatEth } from '../../client/amounts.ts'
-import type { TestNetwork } from '../../kit/testing.ts'
+import { formatEth } from '#client/amounts.ts'
+import type { TestNetwork } from '#sdk/testing.ts'
 import { APR_PERCENT, readOverview, SECONDS_PER_DAY, skipTime } from './network.ts'
 
 export const COMMAND_HELP: readonly string[] = [

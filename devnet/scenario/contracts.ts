@@ -1,5 +1,5 @@
 import type { JsonRpcProvider } from 'ethers'
-import type { NetworkAddresses } from '../../deploy/plan.ts'
+import type { NetworkAddresses } from '#deploy/plan.ts'
 import {
   Accounting__factory,
   Clusters__factory,
@@ -9,7 +9,7 @@ import {
   Producers__factory,
   StakingPool__factory,
   WithdrawalQueue__factory,
-} from '../../typechain-types/index.ts'
+} from '#typechain/index.ts'
 
 export type Contracts = ReturnType<typeof connectContracts>
 

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { reserveFreePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { getDataDirFlags, getNetworkFlags, getOwnerFlags } from './cli-flags.ts'
 import { type Home, LOOPBACK } from './network/homes.ts'
 import type { Environment, Processes, RunningProcess } from './processes.ts'

@@ -1,5 +1,5 @@
 import type { BaseWallet } from 'ethers'
-import type { Connected } from '../../deploy/chain.ts'
+import type { Connected } from '#deploy/chain.ts'
 import type { Ports } from '../ports.ts'
 import type { Contracts } from './contracts.ts'
 import type { Site } from './network/homes.ts'

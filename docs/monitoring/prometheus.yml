@@ -7,5 +7,5 @@ scrape_configs:
   - job_name: openpools
     scrape_interval: 30s
     static_configs:
-      # One target for each process. With packaging/compose.yaml it is openpools:8645.
+      # One target for each process. With operator/packaging/compose.yaml it is openpools:8645.
       - targets: ["127.0.0.1:8645"]

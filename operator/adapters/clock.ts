@@ -1,5 +1,5 @@
-import type { Milliseconds } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Milliseconds } from '#common/ids.ts'
 
 /** A long timer looks at the clock this often. One that was set while the clock was years behind would wait for years. */
 const MAX_DELAY_MS = 30_000

@@ -1,16 +1,16 @@
 // The checks of an operator's beacon nodes and execution clients. `openpools doctor` runs them once. A running operator
 // repeats them, and is ready only while they pass.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage } from '../../client/errors.ts'
-import type { Address } from '../../client/ids.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
-import type { JsonRpc } from '../../client/rpc/json-rpc.ts'
-import { readText } from '../../client/rpc/read-text.ts'
-import { isHead, readEvents } from '../../ethereum/beacon/api/event-stream.ts'
-import { buildUrl, getData, toHttpError, toUnreachableError } from '../../ethereum/beacon/api/rest.ts'
-import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
-import { getSlotAt, getSlotDurationMs, type SlotSchedule } from '../../ethereum/core/slots.ts'
-import { isSynced, MAX_SYNC_DISTANCE } from '../../ethereum/execution/syncing.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { readText } from '#client/rpc/read-text.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Address } from '#common/ids.ts'
+import { isHead, readEvents } from '#ethereum/beacon/api/event-stream.ts'
+import { buildUrl, getData, toHttpError, toUnreachableError } from '#ethereum/beacon/api/rest.ts'
+import { isSynced, MAX_SYNC_DISTANCE } from '#ethereum/execution/syncing.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { getSlotAt, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 
 /** What is wrong with a node, and what to do about it. */
 export type Fault = { readonly found: string; readonly advice: string }

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /**
  * Says why the operator cannot start, or why a command failed.

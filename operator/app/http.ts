@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import { getErrorMessage, OpenPoolsError } from '../../client/errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import { describeListenFailure } from '../core/listen-failure.ts'
 import { rewriteHints } from './layout.ts'
 import type { NodeMetrics } from './metrics.ts'

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { SETTINGS_FILE } from './settings-file.ts'
 
-/** The user of packaging/openpools-signer.service. */
+/** The user of operator/packaging/openpools-signer.service. */
 export const SIGNER_USER = 'openpools'
 /** The keys of an installation. The directory belongs to `SIGNER_USER`. */
 export const INSTALLED_DATA_DIR = '/var/lib/openpools'

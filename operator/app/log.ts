@@ -1,7 +1,8 @@
 // The log of the operator and of the signer. It uses no library, because each package in the
 // signer's process could read the keys.
-import { escapeControls } from '../../client/text.ts'
-import type { Log, LogData } from '../../ethereum/core/ports/log.ts'
+
+import type { Log, LogData } from '#common/log.ts'
+import { escapeControls } from '#common/text.ts'
 import { LOG_LEVELS, type LogFormat, type LogLevel } from './config.ts'
 import { rewriteHints } from './layout.ts'
 

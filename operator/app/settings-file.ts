@@ -1,6 +1,6 @@
 // The only parser of settings.env. The signer and all commands use it, and systemd passes the file on without reading
 // it, so a line means the same to every process.
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /**
  * Says why the settings file cannot be used.

@@ -1,17 +1,8 @@
-import type {
-  Address,
-  Epoch,
-  Milliseconds,
-  PoolId,
-  ProducerId,
-  PublicKey,
-  Slot,
-  ValidatorIndex,
-} from '../../client/ids.ts'
-import type { OperatorSummary, ProducerSummary, SeatSummary } from '../../client/operator/status.ts'
-import type { UnknownFork } from '../../ethereum/core/forks.ts'
-import type { EndpointHealth } from '../../ethereum/core/ports/health.ts'
-import type { GasStatus } from '../../upkeep/core/ports/chain.ts'
+import type { OperatorSummary, ProducerSummary, SeatSummary } from '#client/operator/status.ts'
+import type { Address, Epoch, Milliseconds, PoolId, ProducerId, PublicKey, Slot, ValidatorIndex } from '#common/ids.ts'
+import type { EndpointHealth } from '#ethereum/ports/health.ts'
+import type { UnknownFork } from '#ethereum/spec/forks.ts'
+import type { GasStatus } from '#upkeep/ports/chain.ts'
 import type { CeremonyProgress } from '../ceremonies/types.ts'
 import type { DialBackCount } from '../core/ports/network.ts'
 import type { DepositProgress } from '../deposit/service.ts'

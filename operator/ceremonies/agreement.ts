@@ -1,5 +1,5 @@
-import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
-import { slotsToMs } from '../../ethereum/core/slots.ts'
+import type { MemberIndex, Milliseconds } from '#common/ids.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
 import type { AttemptId } from '../core/ports/ceremony.ts'
 import { getDomainSeparator } from '../protocol/messages/eip712.ts'
 import { getAttemptHeight } from '../protocol/messages/operator-messages.ts'

@@ -1,5 +1,5 @@
-import type { Hex, MemberIndex, ProducerId, PublicKey, Root } from '../../client/ids.ts'
-import { logFailure } from '../../ethereum/core/background.ts'
+import type { Hex, MemberIndex, ProducerId, PublicKey, Root } from '#common/ids.ts'
+import { logFailure } from '#ethereum/background.ts'
 import type { Dealing } from '../core/ports/ceremony.ts'
 import type { DealingDispute } from '../core/ports/disputes.ts'
 import { g1FromEip2537 } from '../protocol/bls/points.ts'

@@ -1,5 +1,5 @@
-import type { Address, EcdsaSignature, MemberIndex, Milliseconds, ProducerId, Root } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Address, EcdsaSignature, MemberIndex, Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 

@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../../client/ids.ts'
+import type { MemberIndex } from '#common/ids.ts'
 import { countDealings, type PublicContext } from '../protocol/dkg/dealing.ts'
 import { type Choice, checkChoice, decodeChoice, encodeChoice, getChoiceLength } from '../protocol/dkg/result.ts'
 import { createLeaderSchedule } from '../protocol/qbft/identity.ts'

@@ -1,7 +1,7 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { Hex, MemberIndex, Milliseconds } from '../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../ethereum/core/parse.ts'
-import { getEpochStartTime, slotsToMs } from '../../ethereum/core/slots.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Hex, MemberIndex, Milliseconds } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { getEpochStartTime, slotsToMs } from '#ethereum/spec/slots.ts'
 import { encodeCeremony } from '../protocol/messages/ceremony-codec.ts'
 import type { AttemptRun } from './run.ts'
 

@@ -1,4 +1,4 @@
-import type { BlsSignature, MemberIndex, PublicKey, Root } from '../../client/ids.ts'
+import type { BlsSignature, MemberIndex, PublicKey, Root } from '#common/ids.ts'
 import type { CeremonyResult, ShareHolder } from '../core/ports/ceremony.ts'
 import { g1FromCompressed, g1FromPublicShare } from '../protocol/bls/points.ts'
 import { haveDegreeBelow } from '../protocol/bls/polynomials.ts'

@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../../client/ids.ts'
+import type { MemberIndex } from '#common/ids.ts'
 import { type FaultKind, isSuspected } from '../protocol/qbft/types.ts'
 
 /**

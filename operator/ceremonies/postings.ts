@@ -1,4 +1,4 @@
-import type { Root } from '../../client/ids.ts'
+import type { Root } from '#common/ids.ts'
 import type { AttemptId, SignedDealing } from '../core/ports/ceremony.ts'
 import { computeCeremonyDigest, getDealingHash } from '../protocol/messages/ceremony.ts'
 import type {

@@ -1,5 +1,5 @@
-import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
-import { CEREMONY_STAGES, type CeremonyStage } from '../../client/operator/ceremony-stages.ts'
+import { CEREMONY_STAGES, type CeremonyStage } from '#client/operator/ceremony-stages.ts'
+import type { MemberIndex, Milliseconds } from '#common/ids.ts'
 import type { FaultLog } from './faults.ts'
 import type { Ceremony, CeremonyPorts, CeremonyProgress } from './types.ts'
 

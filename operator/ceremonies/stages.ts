@@ -1,5 +1,5 @@
-import type { Root } from '../../client/ids.ts'
-import { slotsToMs } from '../../ethereum/core/slots.ts'
+import type { Root } from '#common/ids.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
 import type { OpenedDealing } from '../core/ports/ceremony.ts'
 import { countDealings, listDealers, type PublicContext } from '../protocol/dkg/dealing.ts'
 import type { Choice } from '../protocol/dkg/result.ts'

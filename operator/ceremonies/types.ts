@@ -1,3 +1,5 @@
+import type { CeremonyStage } from '#client/operator/ceremony-stages.ts'
+import type { Clock } from '#common/clock.ts'
 import type {
   BlsSignature,
   Epoch,
@@ -8,14 +10,12 @@ import type {
   PublicKey,
   Root,
   Slot,
-} from '../../client/ids.ts'
-import type { CeremonyStage } from '../../client/operator/ceremony-stages.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { Store } from '../../ethereum/core/ports/store.ts'
-import type { Producer } from '../../upkeep/core/network.ts'
-import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
+} from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { ChainFollower, Contracts } from '#upkeep/ports/chain.ts'
+import type { Producer } from '#upkeep/state/network.ts'
 import type { CeremonyContext, CeremonySecrets } from '../core/ports/ceremony.ts'
 import type { Disputes } from '../core/ports/disputes.ts'
 import type { Network } from '../core/ports/network.ts'

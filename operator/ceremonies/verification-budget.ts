@@ -1,4 +1,4 @@
-import type { ProducerId } from '../../client/ids.ts'
+import type { ProducerId } from '#common/ids.ts'
 
 /** How many joins with an invalid signature or proof are verified for each sender. Honest members forward none. */
 export const MAX_INVALID_JOINS = 8

@@ -1,4 +1,4 @@
-import { getErrorMessage } from '../../client/errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is taken',

@@ -1,8 +1,8 @@
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import { slotsToMs } from '../../ethereum/core/slots.ts'
-import { sleep } from '../../ethereum/core/time.ts'
-import type { ChainFollower } from '../../upkeep/core/ports/chain.ts'
+import type { Clock } from '#common/clock.ts'
+import { sleep } from '#common/time.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
+import type { ChainFollower } from '#upkeep/ports/chain.ts'
 
 type Ports = { readonly clock: Clock; readonly chain: ChainFollower; readonly beacon: BeaconNode }
 

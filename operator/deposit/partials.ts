@@ -1,5 +1,5 @@
-import type { BlsSignature, MemberIndex, Root } from '../../client/ids.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { BlsSignature, MemberIndex, Root } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
 import { combineChecked, type SharedKey, type ThresholdScheme } from '../protocol/bls/combine-checked.ts'
 import type { DepositMessage } from '../protocol/messages/deposit.ts'
 

@@ -1,8 +1,8 @@
-import { computeMaxFaulty } from '../../client/cluster.ts'
-import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
-import type { ChainView } from '../../upkeep/core/ports/chain.ts'
-import { sortForTask } from '../../upkeep/core/turns.ts'
+import { computeMaxFaulty } from '#client/cluster.ts'
+import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
+import type { ChainView } from '#upkeep/ports/chain.ts'
+import type { Pool } from '#upkeep/state/network.ts'
+import { sortForTask } from '#upkeep/state/turns.ts'
 
 /** The longest backoff of a member whose transactions miss their blocks: 3.4 hours on mainnet. */
 export const MAX_BACKOFF_SLOTS = 1_024

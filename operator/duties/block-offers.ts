@@ -6,11 +6,11 @@
 //
 // This is not consensus: in its own turn, a Byzantine member can make honest members choose different blocks. That is
 // safe, because each signer signs one block per slot, so no two blocks get t signatures.
-import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
-import { logFailure } from '../../ethereum/core/background.ts'
-import type { BeaconNode, ProducedBlock } from '../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { MemberIndex, Milliseconds } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { raceAbort } from '#common/time.ts'
+import { logFailure } from '#ethereum/background.ts'
+import type { BeaconNode, ProducedBlock } from '#ethereum/ports/beacon.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { Offer } from '../protocol/messages/block.ts'
 import { encodeOfferFrame } from '../protocol/messages/duty.ts'

@@ -1,5 +1,5 @@
-import type { Slot } from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Slot } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { SlotClock } from './time.ts'
 import type { DutyType } from './types.ts'
 

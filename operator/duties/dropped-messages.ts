@@ -1,6 +1,6 @@
-import type { ProducerId } from '../../client/ids.ts'
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
 import type { DropReason, DutyMetrics } from './metrics.ts'
 
 /** There is one counter for each pair of producer and reason. */

@@ -1,9 +1,9 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { Epoch, Root, Slot } from '../../client/ids.ts'
-import { hasProposerLookahead } from '../../ethereum/core/forks.ts'
-import type { AttesterDuty, BeaconNode, Duties, HeadEvent, SlotDuty } from '../../ethereum/core/ports/beacon.ts'
-import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Epoch, Root, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { AttesterDuty, BeaconNode, Duties, HeadEvent, SlotDuty } from '#ethereum/ports/beacon.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { hasProposerLookahead } from '#ethereum/spec/forks.ts'
 import type {
   AttestationDuty,
   DutyPool,

@@ -1,6 +1,6 @@
-import type { Root, Slot } from '../../client/ids.ts'
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { BeaconHeaderInfo, BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { Root, Slot } from '#common/ids.ts'
+import type { BeaconHeaderInfo, BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { AttestationDuty, Duty, PayloadDuty, ProposalDuty, SyncMessageDuty } from './types.ts'
 
 /** The duties whose inclusion can be observed on chain. */

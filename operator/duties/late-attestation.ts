@@ -1,10 +1,10 @@
-import type { Epoch, Slot } from '../../client/ids.ts'
+import type { Epoch, Slot } from '#common/ids.ts'
 import {
   type AttestationDataValue,
   BeaconError,
   type BeaconHeaderInfo,
   type BeaconNode,
-} from '../../ethereum/core/ports/beacon.ts'
+} from '#ethereum/ports/beacon.ts'
 
 const createError = (slot: Slot, reason: string): BeaconError =>
   new BeaconError('NOT_FOUND', `cannot attest to slot ${slot} any more: ${reason}`)

@@ -1,5 +1,5 @@
-import type { PoolId, ProducerId, Slot } from '../../client/ids.ts'
-import type { ReasonCode } from '../../client/operator/missed-duties.ts'
+import type { ReasonCode } from '#client/operator/missed-duties.ts'
+import type { PoolId, ProducerId, Slot } from '#common/ids.ts'
 import type { Stage } from './pipeline.ts'
 import type { DutyType } from './types.ts'
 

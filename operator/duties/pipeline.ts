@@ -1,4 +1,4 @@
-import type { BlsSignature } from '../../client/ids.ts'
+import type { BlsSignature } from '#common/ids.ts'
 import { type RetryPorts, signWithRetry } from './stages/retry.ts'
 import type { Agreed, Duty, Signed } from './types.ts'
 

@@ -1,5 +1,5 @@
-import { OpenPoolsError } from '../../client/errors.ts'
-import { MISSED_DUTY_REASONS, type ReasonCode } from '../../client/operator/missed-duties.ts'
+import { MISSED_DUTY_REASONS, type ReasonCode } from '#client/operator/missed-duties.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /** A stage of a duty has failed. `code` is the reason that logs and metrics report. */
 export class DutyError extends OpenPoolsError<ReasonCode> {

@@ -1,4 +1,4 @@
-import type { Epoch, ProducerId, Slot } from '../../client/ids.ts'
+import type { Epoch, ProducerId, Slot } from '#common/ids.ts'
 import { decodeOffer } from '../protocol/messages/block.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import type { DutyFrame } from '../protocol/messages/duty.ts'

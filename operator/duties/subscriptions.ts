@@ -1,13 +1,13 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { BlsSignature, Slot } from '../../client/ids.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { BlsSignature, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
 import {
   BeaconError,
   type BeaconNode,
   isAlreadyKnown,
   type ProposerPreferences,
   type SyncPeriod,
-} from '../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
+} from '#ethereum/ports/beacon.ts'
 import type { AttestationDuty, DutyPool, PreferencesDuty } from './types.ts'
 
 type Ports = { readonly beacon: BeaconNode; readonly log: Log }

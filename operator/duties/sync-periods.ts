@@ -1,7 +1,7 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { Epoch, Slot } from '../../client/ids.ts'
-import type { BeaconNode, SyncPeriod } from '../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Epoch, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode, SyncPeriod } from '#ethereum/ports/beacon.ts'
 import type { DutyPools, SyncMessageDuty } from './types.ts'
 
 type CachedPeriod = SyncPeriod & {

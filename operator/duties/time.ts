@@ -1,7 +1,7 @@
-import type { Epoch, Milliseconds, Slot } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import { getSlotAt, getSlotDurationMs, getSlotStartTime, type SlotSchedule } from '../../ethereum/core/slots.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Epoch, Milliseconds, Slot } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
+import { getSlotAt, getSlotDurationMs, getSlotStartTime, type SlotSchedule } from '#ethereum/spec/slots.ts'
 
 /** Converts between slots, epochs and this node's clock. */
 export class SlotClock {

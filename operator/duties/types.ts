@@ -10,8 +10,8 @@ import type {
   Root,
   Slot,
   ValidatorIndex,
-} from '../../client/ids.ts'
-import type { AttesterDuty, Envelope, ProducedBlock, SyncDuty } from '../../ethereum/core/ports/beacon.ts'
+} from '#common/ids.ts'
+import type { AttesterDuty, Envelope, ProducedBlock, SyncDuty } from '#ethereum/ports/beacon.ts'
 import type { WitnessedDuty } from '../core/ports/witness.ts'
 
 /** A pool that this producer serves, and whose validator the beacon chain knows. */

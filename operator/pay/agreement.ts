@@ -1,5 +1,5 @@
-import { computeThreshold } from '../../client/cluster.ts'
-import type { EcdsaSignature, MemberIndex } from '../../client/ids.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { EcdsaSignature, MemberIndex } from '#common/ids.ts'
 import type { ParticipationKind } from '../protocol/messages/participation.ts'
 import {
   FULL_PARTICIPATION,

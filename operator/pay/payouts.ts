@@ -1,8 +1,8 @@
-import { CLAIM_GAS, MIN_CLAIM_RATIO } from '../../client/gas.ts'
-import type { Epoch, PoolId } from '../../client/ids.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
-import { type Call, type ChainView, DEADLINE_URGENCY } from '../../upkeep/core/ports/chain.ts'
-import { computeRank, getBlocksUntilTurn } from '../../upkeep/core/turns.ts'
+import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/gas.ts'
+import type { Epoch, PoolId } from '#common/ids.ts'
+import { type Call, type ChainView, DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
+import type { Pool } from '#upkeep/state/network.ts'
+import { computeRank, getBlocksUntilTurn } from '#upkeep/state/turns.ts'
 import { type SignedParticipation, toParticipationArgs } from '../protocol/messages/pay.ts'
 import type { PayPorts } from './pipeline.ts'
 

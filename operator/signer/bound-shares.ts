@@ -1,4 +1,4 @@
-import type { Hex } from '../../client/ids.ts'
+import type { Hex } from '#common/ids.ts'
 import type { DepositSigner } from '../core/ports/deposit.ts'
 import type { Synchronous } from '../core/ports/keys.ts'
 import type { KnownTerms } from '../core/ports/signer.ts'

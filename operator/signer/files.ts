@@ -17,9 +17,9 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { KeyFileError } from '../../ethereum/keys/errors.ts'
-import { readFileWithPath } from '../../ethereum/keys/file-errors.ts'
-import { resolveSymlink } from '../../ethereum/keys/real-path.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
+import { resolveSymlink } from '#ethereum/keys/real-path.ts'
 
 const OWNER_ONLY_FILE = 0o600
 const OWNER_ONLY_DIRECTORY = 0o700

@@ -1,13 +1,13 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { runShell } from '../../devnet/scenario/network/namespaces.ts'
+import { runShell } from '#devnet/scenario/network/namespaces.ts'
 import {
   type Endpoints,
   type Operator,
   type ProcessOverrides,
   startOperator,
   type Watchers,
-} from '../../devnet/scenario/operators.ts'
+} from '#devnet/scenario/operators.ts'
 import type { Random } from '../simulation/random.ts'
 import { TcpProxy } from '../support/processes/tcp-proxy.ts'
 import { flood } from './connection-flood.ts'

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { runShell } from '../../devnet/scenario/network/namespaces.ts'
+import { runShell } from '#devnet/scenario/network/namespaces.ts'
 
 /** The address at which members reach this process. */
 export const HUB = '10.0.0.254'

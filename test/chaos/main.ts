@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs'
-import { moveIntoNamespaces } from '../../devnet/scenario/network/namespaces.ts'
-import { parseFlags, parseNumberFlag, refuse } from '../../tools/support/flags.ts'
+import { moveIntoNamespaces } from '#devnet/scenario/network/namespaces.ts'
+import { parseFlags, parseNumberFlag, refuse } from '#tools/support/flags.ts'
 import { Random } from '../simulation/random.ts'
 import { ALL_KINDS, planFaults } from './plan.ts'
 import { runChaos } from './run.ts'

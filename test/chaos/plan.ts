@@ -1,4 +1,4 @@
-import { computeThreshold } from '../../client/cluster.ts'
+import { computeThreshold } from '#client/cluster.ts'
 import type { Random } from '../simulation/random.ts'
 
 export const MEMBERS = 4

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import type { AttestationData, Header } from '../../devnet/scenario/watch/beacon-api.ts'
+import type { AttestationData, Header } from '#devnet/scenario/watch/beacon-api.ts'
 import type { SignatureReader, SignedAttestation, SignedBlock } from './signatures.ts'
 
 type SentAttestation = { readonly attester_index: string; readonly data: AttestationData }

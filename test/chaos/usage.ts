@@ -1,7 +1,7 @@
 import { globSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { listChildPids } from '../../devnet/scenario/watch/machine.ts'
-import { readResidentMb } from '../../devnet/scenario/watch/memory.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import { readResidentMb } from '#devnet/scenario/watch/memory.ts'
 
 /** What an operator and its signer use together. */
 export type Usage = { readonly memoryMb: number; readonly descriptors: number; readonly databasesKb: number }

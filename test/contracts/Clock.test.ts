@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { Clock__factory } from '../../typechain-types/index.ts'
+import { Clock__factory } from '#typechain/index.ts'
 import { DAY } from '../support/ethereum/beacon-rules.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '../support/network/checks.ts'
 import { finalizeRequests, tenPools, young } from '../support/network/fixtures.ts'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import type { SecretKey } from '@chainsafe/blst'
 import { Contract, concat, getBytes, id, toBeHex } from 'ethers'
 import { network } from 'hardhat'
-import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
-import { ssz } from '../../ethereum/ssz.ts'
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
+import { ssz } from '#ethereum/ssz.ts'
 import { at } from '../support/at.ts'
 import { compressed, depositSigningRoot } from '../support/contracts/deposits.ts'
 import { newKey } from '../support/contracts/signatures.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { Keeper } from '../../upkeep/rescue/keeper.ts'
-import { exitAll } from '../../upkeep/tasks/wind-down.ts'
+import { Keeper } from '#upkeep/rescue/keeper.ts'
+import { exitAll } from '#upkeep/tasks/wind-down.ts'
 import { type Network, type Period, SMALL, startNetwork } from '../support/network/network.ts'
 import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { KNOWN_CHAINS } from '../../deploy/known-chains.ts'
-import { createLaunchReader } from '../../operator/app/status/launch.ts'
+import { KNOWN_CHAINS } from '#deploy/known-chains.ts'
+import { createLaunchReader } from '#operator/app/status/launch.ts'
 import { type Period, STAGE, startNetwork } from '../support/network/network.ts'
 import { upkeepOn } from '../support/network/upkeep.ts'
 

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { after, beforeEach, describe, it } from 'node:test'
 import { parseEther } from 'ethers'
 import { network as hardhat } from 'hardhat'
-import { JsonRpc } from '../../client/rpc/json-rpc.ts'
-import { openTestNetwork } from '../../kit/testing.ts'
-import { StakingPool__factory, WithdrawalQueue__factory } from '../../typechain-types/index.ts'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { openTestNetwork } from '#sdk/testing.ts'
+import { StakingPool__factory, WithdrawalQueue__factory } from '#typechain/index.ts'
 import { DEVNET_CHAIN_ID, serveTestNetwork } from '../support/network/served-test-network.ts'
 
 const STAKE = parseEther('1')

@@ -1,6 +1,6 @@
-import { OpenPoolsError } from '../../client/errors.ts'
-import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import type { Random } from '../simulation/random.ts'
 
 const VALIDATORS = [0, 1, 2, 3].map((index) => toValidatorIndex(index))

@@ -2,9 +2,9 @@
 import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:tls'
 import { parentPort, workerData } from 'node:worker_threads'
-import type { Request } from '../../operator/adapters/remote-signer/calls.ts'
-import { ENCRYPTION, onLines } from '../../operator/adapters/remote-signer/channel.ts'
-import { decodeLine, encodeLine } from '../../operator/adapters/remote-signer/codec.ts'
+import type { Request } from '#operator/adapters/remote-signer/calls.ts'
+import { ENCRYPTION, onLines } from '#operator/adapters/remote-signer/channel.ts'
+import { decodeLine, encodeLine } from '#operator/adapters/remote-signer/codec.ts'
 
 const server = createServer({ ...ENCRYPTION, pskCallback: () => workerData }, (socket) => {
   socket.write(`${encodeLine({ id: 0, result: { producers: [{}] } })}\n`)

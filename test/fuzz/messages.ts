@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 import type {
   BlsSignature,
   EcdsaSignature,
@@ -11,31 +11,31 @@ import type {
   PublicKey,
   Root,
   Slot,
-} from '../../client/ids.ts'
-import { decodeEnvelope, type Envelope, encodeEnvelopeHeader } from '../../operator/adapters/p2p/envelopes.ts'
-import { encodeFrameHeader, FrameError, FrameReader } from '../../operator/adapters/p2p/frames.ts'
-import { decodeAttestationData, encodeAttestationData } from '../../operator/duties/stages/attestation.ts'
-import { decodePayloadStatus, encodePayloadStatus } from '../../operator/duties/stages/payload-attestation.ts'
-import { decodeChoice, encodeChoice } from '../../operator/protocol/dkg/result.ts'
-import { decodeOffer, encodeOffer } from '../../operator/protocol/messages/block.ts'
-import { CodecError } from '../../operator/protocol/messages/bytes.ts'
+} from '#common/ids.ts'
+import { decodeEnvelope, type Envelope, encodeEnvelopeHeader } from '#operator/adapters/p2p/envelopes.ts'
+import { encodeFrameHeader, FrameError, FrameReader } from '#operator/adapters/p2p/frames.ts'
+import { decodeAttestationData, encodeAttestationData } from '#operator/duties/stages/attestation.ts'
+import { decodePayloadStatus, encodePayloadStatus } from '#operator/duties/stages/payload-attestation.ts'
+import { decodeChoice, encodeChoice } from '#operator/protocol/dkg/result.ts'
+import { decodeOffer, encodeOffer } from '#operator/protocol/messages/block.ts'
+import { CodecError } from '#operator/protocol/messages/bytes.ts'
 import {
   type CeremonyMessage,
   decodeCeremony,
   decodeCeremonyHeader,
   encodeCeremony,
-} from '../../operator/protocol/messages/ceremony-codec.ts'
-import { decodeDepositMessage, encodeDepositMessage } from '../../operator/protocol/messages/deposit.ts'
+} from '#operator/protocol/messages/ceremony-codec.ts'
+import { decodeDepositMessage, encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import {
   decodeDutyFrame,
   decodePartialBody,
   decodeQbftBody,
   encodePartialFrame,
   encodeQbftFrame,
-} from '../../operator/protocol/messages/duty.ts'
-import { decodePayMessage, encodePayMessage } from '../../operator/protocol/messages/pay.ts'
-import type { QbftMessage, SignedStatement } from '../../operator/protocol/qbft/types.ts'
-import { NEWEST_PROTOCOL } from '../../operator/protocol/state/protocols.ts'
+} from '#operator/protocol/messages/duty.ts'
+import { decodePayMessage, encodePayMessage } from '#operator/protocol/messages/pay.ts'
+import type { QbftMessage, SignedStatement } from '#operator/protocol/qbft/types.ts'
+import { NEWEST_PROTOCOL } from '#operator/protocol/state/protocols.ts'
 import { attestationData } from '../unit/operator/duties/support.ts'
 import { createCeremony } from '../unit/operator/protocol/dkg/support.ts'
 

@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 import { Random } from '../simulation/random.ts'
 import { until } from '../support/adapters/wait.ts'
 import { mutate, mutateJson } from './mutations.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { JsonRpcProvider, type TransactionRequest } from 'ethers'
-import { type Endpoints, startOperator } from '../../devnet/scenario/operators.ts'
-import { type Account, createAccount, deriveWallet } from '../../devnet/scenario/wallets.ts'
+import { type Endpoints, startOperator } from '#devnet/scenario/operators.ts'
+import { type Account, createAccount, deriveWallet } from '#devnet/scenario/wallets.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 import { LAN_HOST } from './guest.ts'
 

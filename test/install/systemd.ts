@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findTar, pack } from '../../tools/release/archive.ts'
+import { findTar, pack } from '#tools/release/archive.ts'
 import { BACKUP_DIR, type Guest, USER } from './guest.ts'
 import { readGuide } from './guide.ts'
 import { run } from './host.ts'

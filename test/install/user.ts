@@ -1,7 +1,7 @@
 // What a producer does that the guides describe in words.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import type { OperatorStatus } from '../../operator/app/status.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
 import { BACKUP_DIR, type Guest } from './guest.ts'
 import type { Network } from './network.ts'
 import type { Answer } from './terminal.ts'

@@ -3,9 +3,9 @@ import { globSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { JsonRpcProvider } from 'ethers'
-import { startOperator } from '../../devnet/scenario/operators.ts'
-import { BeaconApi } from '../../devnet/scenario/watch/beacon-api.ts'
-import { STATE_FILE } from '../../operator/app/config.ts'
+import { startOperator } from '#devnet/scenario/operators.ts'
+import { BeaconApi } from '#devnet/scenario/watch/beacon-api.ts'
+import { STATE_FILE } from '#operator/app/config.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 /** Less than geth's 128 blocks, so that the finalized state is gone sooner. */

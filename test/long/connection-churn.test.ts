@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Connection } from '../../operator/adapters/p2p/types.ts'
+import type { Connection } from '#operator/adapters/p2p/types.ts'
 import { CHURNS, churnConnections } from '../unit/operator/adapters/p2p/churn.ts'
 
 const COUNT = 1_000

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { startChain } from '../../devnet/chain/start-chain.ts'
-import { createFullProfile } from '../../devnet/scenario/profile.ts'
+import { startChain } from '#devnet/chain/start-chain.ts'
+import { createFullProfile } from '#devnet/scenario/profile.ts'
 import { runScenario } from '../support/processes/scenario.ts'
 
 /** The pools are active some epochs before it, and their first terms end some epochs after it. */

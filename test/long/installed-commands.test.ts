@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '../browser/support/active-network.ts'
-import { startMainnet } from '../unit/operator/app/account/support.ts'
+import { startMainnet } from '../unit/cli/account/support.ts'
 
 const SIGNER_UID = '4711'
 const USER_UID = '4712'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { type Operator, startOperator } from '../../devnet/scenario/operators.ts'
-import { reserveFreePorts } from '../../ethereum/endpoints/free-ports.ts'
+import { type Operator, startOperator } from '#devnet/scenario/operators.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 describe('copies of a member that cannot reach its own registered address', { timeout: 2_400_000 }, () => {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Epoch, Root, Slot } from '../../client/ids.ts'
-import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { listTurns } from '../../operator/duties/block-offers.ts'
-import { getFirstRoundMs } from '../../operator/duties/deadlines.ts'
-import type { DutyServicePorts } from '../../operator/duties/service.ts'
-import { DUTY_CODES } from '../../operator/duties/types.ts'
-import { decodeDutyFrame } from '../../operator/protocol/messages/duty.ts'
+import type { Epoch, Root, Slot } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import { listTurns } from '#operator/duties/block-offers.ts'
+import { getFirstRoundMs } from '#operator/duties/deadlines.ts'
+import type { DutyServicePorts } from '#operator/duties/service.ts'
+import { DUTY_CODES } from '#operator/duties/types.ts'
+import { decodeDutyFrame } from '#operator/protocol/messages/duty.ts'
 import { until } from '../support/adapters/wait.ts'
 import { startChainCluster } from '../support/processes/chain-cluster.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { startOperator } from '../../devnet/scenario/operators.ts'
+import { startOperator } from '#devnet/scenario/operators.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 const CLI = 'cli/main.ts'

@@ -1,5 +1,5 @@
 // Lodestar's preset has to be set before any of its modules is loaded.
-import '../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

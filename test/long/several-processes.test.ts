@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { type Operator, startOperator } from '../../devnet/scenario/operators.ts'
+import { type Operator, startOperator } from '#devnet/scenario/operators.ts'
 import { startRedis, WITHOUT_REDIS } from '../support/processes/redis.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 import { startSharedSigner } from '../support/processes/shared-signer.ts'

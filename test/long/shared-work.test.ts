@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { it } from 'node:test'
-import { LEASE_MS } from '../../operator/adapters/lease/redis-lease.ts'
+import { LEASE_MS } from '#operator/adapters/lease/redis-lease.ts'
 import { WITHOUT_REDIS } from '../support/processes/redis.ts'
 import { assertSound, longestIdle, shareWork } from '../support/processes/shared-work.ts'
 

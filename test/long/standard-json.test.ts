@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { buildStandardJsonInput } from '../../deploy/compiler.ts'
-import * as bindings from '../../typechain-types/index.ts'
+import { buildStandardJsonInput } from '#deploy/compiler.ts'
+import * as bindings from '#typechain/index.ts'
 
 type Output = {
   readonly contracts: Record<

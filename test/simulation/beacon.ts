@@ -1,4 +1,4 @@
-import type { BlsSignature, Epoch, Hex, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { BlsSignature, Epoch, Hex, Root, Slot, ValidatorIndex } from '#common/ids.ts'
 import type {
   Aggregation,
   BeaconNode,
@@ -7,8 +7,8 @@ import type {
   ProducedBlock,
   SelectedAggregate,
   SyncDuty,
-} from '../../ethereum/core/ports/beacon.ts'
-import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
+} from '#ethereum/ports/beacon.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { aggregatorMessage, forkAt, getAttestationRoot, getMessageRoot } from '../support/duty-messages.ts'
 import type { SimChain, View } from './chain.ts'
 import { sha } from './crypto.ts'

@@ -1,5 +1,5 @@
-import type { BlsSignature, Epoch, Root, Slot } from '../../client/ids.ts'
-import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
+import type { BlsSignature, Epoch, Root, Slot } from '#common/ids.ts'
+import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { sha } from './crypto.ts'
 import type { Plan } from './plan.ts'
 import { getPayloadAttestationSlot, getSlotTime, SLOTS_PER_EPOCH, START_SLOT } from './plan.ts'

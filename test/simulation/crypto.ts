@@ -8,10 +8,10 @@ import type {
   PartialSignature,
   PublicKey,
   Root,
-} from '../../client/ids.ts'
-import type { ThresholdScheme } from '../../operator/duties/types.ts'
-import type { EcdsaVerifier } from '../../operator/protocol/messages/ecdsa.ts'
-import { privateKeyToAddress, signEcdsa } from '../../operator/protocol/messages/ecdsa.ts'
+} from '#common/ids.ts'
+import type { ThresholdScheme } from '#operator/duties/types.ts'
+import type { EcdsaVerifier } from '#operator/protocol/messages/ecdsa.ts'
+import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 
 export function sha(...parts: readonly (string | number)[]): Hex {
   return `0x${hash('sha256', parts.join('|'))}`
@@ -122,7 +122,7 @@ export function createHashCrypto(): SimCrypto {
 export async function createRealCrypto(): Promise<SimCrypto> {
   const { default: blst } = await import('@chainsafe/blst')
   const { scheme, verdicts, verifyEcdsa } = await import('./verifiers.ts')
-  const { GROUP_ORDER } = await import('../../operator/protocol/bls/backend.ts')
+  const { GROUP_ORDER } = await import('#operator/protocol/bls/backend.ts')
   const scalar = (...parts: readonly (string | number)[]): bigint => BigInt(sha(...parts)) % GROUP_ORDER
   const secretKey = (value: bigint) =>
     blst.SecretKey.fromBytes(Buffer.from(value.toString(16).padStart(64, '0'), 'hex'))

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import type { Clock } from '#common/clock.ts'
 import type {
   Address,
   BlsSignature,
@@ -10,15 +11,14 @@ import type {
   PublicKey,
   Root,
   ValidatorIndex,
-} from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { Network } from '../../operator/core/ports/network.ts'
-import type { DutyMetrics } from '../../operator/duties/metrics.ts'
-import { DutyService } from '../../operator/duties/service.ts'
-import type { DutyPool } from '../../operator/duties/types.ts'
-import { computeMessageDigest } from '../../operator/protocol/messages/operator-messages.ts'
+} from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import type { DutyMetrics } from '#operator/duties/metrics.ts'
+import { DutyService } from '#operator/duties/service.ts'
+import type { DutyPool } from '#operator/duties/types.ts'
+import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { rootToSign } from '../support/duty-messages.ts'
 import { POOLS } from './spec.ts'
 

@@ -1,8 +1,8 @@
-import type { Address } from '../../client/ids.ts'
-import { hexToBytes } from '../../ethereum/core/parse.ts'
-import { blst } from '../../operator/protocol/bls/backend.ts'
-import { privateKeyToAddress } from '../../operator/protocol/messages/ecdsa.ts'
-import { createSigningKey } from '../../operator/signer/keys/signing-key.ts'
+import type { Address } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
+import { createSigningKey } from '#operator/signer/keys/signing-key.ts'
 import { sha } from './crypto.ts'
 
 /** A producer's two keys. */

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../client/ids.ts'
-import type { ChainFollower, ChainView } from '../../upkeep/core/ports/chain.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { ChainFollower, ChainView } from '#upkeep/ports/chain.ts'
 
 type Listener = Parameters<ChainFollower['onChange']>[0]
 

@@ -1,4 +1,4 @@
-import { parseFlags, parseNumberFlag, refuse as refuseAs } from '../../tools/support/flags.ts'
+import { parseFlags, parseNumberFlag, refuse as refuseAs } from '#tools/support/flags.ts'
 import { runSearch } from './ceremony/run.ts'
 import { createHashCrypto, createRealCrypto } from './crypto.ts'
 import { runPay } from './pay/run.ts'

@@ -1,8 +1,8 @@
 // Importing this file memoizes the BLS libraries. All members of a simulation check the same proofs in one process,
 // each in its operator and again in its signer. Every check still runs: only a product or signature of identical
 // operands is not computed twice.
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import { blst, type G1, herumi, type Scalar } from '../../operator/protocol/bls/backend.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import { blst, type G1, herumi, type Scalar } from '#operator/protocol/bls/backend.ts'
 
 const CACHE_SIZE = 5_000
 

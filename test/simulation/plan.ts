@@ -1,4 +1,4 @@
-import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '#common/ids.ts'
 import type { NetworkConditions } from './network.ts'
 import type { Random } from './random.ts'
 

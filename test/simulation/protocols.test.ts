@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, ProducerId } from '../../client/ids.ts'
-import { getClusterProtocol } from '../../operator/protocol/state/protocols.ts'
+import type { Epoch, ProducerId } from '#common/ids.ts'
+import { getClusterProtocol } from '#operator/protocol/state/protocols.ts'
 import { runSeed } from './run.ts'
 
 /** What a member has registered, and the newest protocol of the release that it runs. */

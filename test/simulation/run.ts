@@ -1,5 +1,5 @@
-import { computeThreshold } from '../../client/cluster.ts'
-import type { PoolId, ProducerId } from '../../client/ids.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { PoolId, ProducerId } from '#common/ids.ts'
 import type { View } from './chain.ts'
 import { SimChain } from './chain.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'

@@ -1,5 +1,5 @@
-import type { Milliseconds } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Milliseconds } from '#common/ids.ts'
 
 type Event = { readonly time: number; readonly order: number; readonly isQuiet: boolean; run: (() => void) | undefined }
 

@@ -1,7 +1,7 @@
 import blst from '@chainsafe/blst'
-import type { PartialSignature, PublicKey, Root } from '../../client/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../ethereum/core/parse.ts'
-import { verifySignature } from '../../operator/protocol/bls/signatures.ts'
+import type { PartialSignature, PublicKey, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 
 export const aggregateKeys = (keys: readonly PublicKey[]): PublicKey =>
   toPublicKey(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeMaxFaulty } from '../../client/cluster.ts'
+import { computeMaxFaulty } from '#client/cluster.ts'
 import { createHashCrypto } from './crypto.ts'
 import { runSeed } from './run.ts'
 import { describeFailure, runSeeds } from './seeds.ts'

@@ -1,8 +1,8 @@
 // Runs a cluster of duty services in one process, on a simulated clock and network, for the given number of slots. Then
 // prints a JSON array of heap samples. Needs --expose-gc.
 
-import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { forkAt, NEVER_SELECTED } from '../support/duty-messages.ts'
 import { hashToLength, sha, startKeyless } from './keyless.ts'
 import { SimNetwork } from './network.ts'

@@ -1,5 +1,5 @@
-import { toRoot } from '../../ethereum/core/parse.ts'
-import type { ChainSpec } from '../../ethereum/core/ports/beacon.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { toRoot } from '#ethereum/spec/parse.ts'
 
 /** Number of pools, and of slots in an epoch. So each validator attests once an epoch. */
 export const POOLS = 8

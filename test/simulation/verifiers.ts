@@ -1,11 +1,12 @@
 // The real verifiers, memoized. All members of a simulation verify the same signatures in one process.
-import type { BlsSignature, PartialSignature, PublicKey, Root } from '../../client/ids.ts'
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { CeremonyPorts } from '../../operator/ceremonies/types.ts'
-import type { ThresholdScheme } from '../../operator/duties/types.ts'
-import { aggregateSignatures, verifyEach, verifySignature } from '../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../operator/protocol/bls/threshold.ts'
-import { type EcdsaVerifier, verifyEcdsa as verifyAgain } from '../../operator/protocol/messages/ecdsa.ts'
+
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
+import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
+import type { ThresholdScheme } from '#operator/duties/types.ts'
+import { aggregateSignatures, verifyEach, verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { type EcdsaVerifier, verifyEcdsa as verifyAgain } from '#operator/protocol/messages/ecdsa.ts'
 
 /** The results, by their arguments. */
 export const verdicts = new BoundedMap<string, boolean>(20_000)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import '../simulation/memoized-bls.ts'
-import { decodeCeremony } from '../../operator/protocol/messages/ceremony-codec.ts'
+import { decodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
 import { runSearch } from '../simulation/ceremony/run.ts'
 import type { Tamper } from '../simulation/rotation/node.ts'
 

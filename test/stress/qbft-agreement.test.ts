@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeMaxFaulty, computeThreshold } from '../../client/cluster.ts'
-import { QbftEngine } from '../../operator/protocol/qbft/engine.ts'
-import { computeValueRoot } from '../../operator/protocol/qbft/session.ts'
-import type { PreparedCertificate, QbftEffect, QbftMessage } from '../../operator/protocol/qbft/types.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
+import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
+import type { PreparedCertificate, QbftEffect, QbftMessage } from '#operator/protocol/qbft/types.ts'
 import { Random } from '../simulation/random.ts'
 import { bytes, member, settings, signed, text } from '../unit/operator/protocol/qbft/support.ts'
 

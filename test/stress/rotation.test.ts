@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import '../simulation/memoized-bls.ts'
-import type { ProducerId } from '../../client/ids.ts'
-import { UNSIGNED_PARTICIPATION } from '../../operator/ceremonies/types.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
 import { QUIET, type RotationPlan } from '../simulation/rotation/plan.ts'
 import { runRotations } from '../simulation/rotation/run.ts'
 

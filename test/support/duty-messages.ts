@@ -1,8 +1,8 @@
-import type { BlsSignature, Epoch, Hex, PoolId, Root, Slot, ValidatorIndex } from '../../client/ids.ts'
-import type { AttestationDataValue, BeaconNode, BlockHeader } from '../../ethereum/core/ports/beacon.ts'
-import { computeSigningRoot } from '../../ethereum/core/signing-roots.ts'
-import { type DutyMessage, type Fork, getMessageEpoch } from '../../ethereum/core/validator-messages.ts'
-import type { DutyToSign } from '../../operator/core/ports/signer.ts'
+import type { BlsSignature, Epoch, Hex, PoolId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import type { AttestationDataValue, BeaconNode, BlockHeader } from '#ethereum/ports/beacon.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { type DutyMessage, type Fork, getMessageEpoch } from '#ethereum/spec/validator-messages.ts'
+import type { DutyToSign } from '#operator/core/ports/signer.ts'
 
 const filled = (mark: number): Root => `0x${mark.toString(16).padStart(64, '0')}` as Root
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { parseFlags } from '../support/flags.ts'
 
-const HELP = `Measures the contracts' gas, and compares it with the snapshot in client/economics/measured-gas.json.
+const HELP = `Measures the contracts' gas, and compares it with the snapshot in lib/client/economics/measured-gas.json.
 
   npm run tool -- gas [--update]
 

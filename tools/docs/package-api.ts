@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url'
 import { GENERATED_NOTICE, renderPage } from './markdown.ts'
 
 const ENTRIES = {
-  'open-pools-client': '../../kit/index.ts',
-  'open-pools-client/testing': '../../kit/testing.ts',
+  'open-pools-client': '../../sdk/index.ts',
+  'open-pools-client/testing': '../../sdk/testing.ts',
 }
 
 export type ApiItem = {

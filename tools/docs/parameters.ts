@@ -1,6 +1,6 @@
-import { EPOCHS_PER_DAY } from '../../client/economics/network.ts'
-import { NETWORKS, type NetworkName } from '../../deploy/networks.ts'
-import { type ProtocolParameters, readParameters, UNITS } from '../../deploy/parameters.ts'
+import { EPOCHS_PER_DAY } from '#client/economics/network.ts'
+import { NETWORKS, type NetworkName } from '#deploy/networks.ts'
+import { type ProtocolParameters, readParameters, UNITS } from '#deploy/parameters.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from './markdown.ts'
 
 type ParameterName = keyof ProtocolParameters

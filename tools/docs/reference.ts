@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from 'node:fs'
 import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
-import { createProgram } from '../../cli/program.ts'
-import { MISSED_DUTY_REASONS } from '../../client/operator/missed-duties.ts'
-import { createMetrics } from '../../operator/app/metrics.ts'
+import { createProgram } from '#cli/program.ts'
+import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { createMetrics } from '#operator/app/metrics.ts'
 import { renderEconomicsFiles } from '../economics/page.ts'
 import { renderContractsPage } from './contracts.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from './markdown.ts'
@@ -26,7 +26,7 @@ export async function generateReference(): Promise<Readonly<Record<string, strin
 }
 
 function renderGasPage(): string {
-  const measured = JSON.parse(readFileSync('client/economics/measured-gas.json', 'utf8')) as Record<string, number>
+  const measured = JSON.parse(readFileSync('lib/client/economics/measured-gas.json', 'utf8')) as Record<string, number>
   const rows = Object.entries(measured).map(([call, gas]) => [call, gas.toLocaleString('en-US')])
   const about =
     'What each call costs before Glamsterdam. [How it is measured, and what that upgrade changes](../gas.md).'
@@ -91,7 +91,7 @@ async function renderMetricsPage(): Promise<string> {
  * explanation.
  */
 function renderErrorsPage(): string {
-  const classes = globSync('{client,ethereum,upkeep,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)
+  const classes = globSync('{lib,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)
   const known = new Map(classes.flatMap(({ meanings }) => [...meanings]))
   const sections = classes
     .filter(({ meanings }) => meanings.size > 0)

@@ -1,5 +1,5 @@
-import { ENTRY_QUEUE_DAYS, EXIT_DAYS } from '../../client/economics/assumptions.ts'
-import { MISSED_PENALTY, type ModelNetwork } from '../../client/economics/network.ts'
+import { ENTRY_QUEUE_DAYS, EXIT_DAYS } from '#client/economics/assumptions.ts'
+import { MISSED_PENALTY, type ModelNetwork } from '#client/economics/network.ts'
 import { computeOdds, toNumber } from './capture.ts'
 
 /** Parts of all rewards that pools lose, before any penalty. */

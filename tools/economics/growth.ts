@@ -1,7 +1,7 @@
-import { BASELINE_LEVERAGE, type Conditions, ENTRY_QUEUE_DAYS, OUTFLOW } from '../../client/economics/assumptions.ts'
-import { computeGasCost, computeYearlyGas } from '../../client/economics/gas.ts'
-import { DAYS_PER_YEAR, type ModelNetwork } from '../../client/economics/network.ts'
-import { computeProducerPay } from '../../client/economics/producer.ts'
+import { BASELINE_LEVERAGE, type Conditions, ENTRY_QUEUE_DAYS, OUTFLOW } from '#client/economics/assumptions.ts'
+import { computeGasCost, computeYearlyGas } from '#client/economics/gas.ts'
+import { DAYS_PER_YEAR, type ModelNetwork } from '#client/economics/network.ts'
+import { computeProducerPay } from '#client/economics/producer.ts'
 
 export const YEARS = 3
 /** ETH that stakers deposit on a day. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { toModelNetwork } from '../../client/economics/network.ts'
-import { getErrorMessage } from '../../client/errors.ts'
-import { parseParameters, readParameters } from '../../deploy/parameters.ts'
+import { toModelNetwork } from '#client/economics/network.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { parseParameters, readParameters } from '#deploy/parameters.ts'
 import { parseFlags, refuse } from '../support/flags.ts'
 import { PAGE } from './page.ts'
 import { terminalTables } from './tables.ts'
@@ -12,7 +12,7 @@ const HELP = `What a producer earns, what a slashing costs, and how hard it is t
   npm run tool -- economics --parameters my.json        what other parameters would lead to
 
 To try other parameters, copy deploy/parameters/mainnet.json, change a number and name the copy.
-The assumptions stand in client/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
+The assumptions stand in lib/client/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
 `
 const { values } = parseFlags({
   name: 'economics',

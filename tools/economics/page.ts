@@ -1,6 +1,6 @@
-import { BASELINE, BASELINE_LEVERAGE, KEY_YEARS } from '../../client/economics/assumptions.ts'
-import { BLOBS_PER_BLOCK } from '../../client/economics/custody.ts'
-import { DAYS_PER_YEAR, type ModelNetwork, toModelNetwork } from '../../client/economics/network.ts'
+import { BASELINE, BASELINE_LEVERAGE, KEY_YEARS } from '#client/economics/assumptions.ts'
+import { BLOBS_PER_BLOCK } from '#client/economics/custody.ts'
+import { DAYS_PER_YEAR, type ModelNetwork, toModelNetwork } from '#client/economics/network.ts'
 import {
   computeExcessEarnings,
   computeExcessReturn,
@@ -10,8 +10,8 @@ import {
   computeStakerYield,
   findBreakEvenLeverage,
   getMaxStakerLeverage,
-} from '../../client/economics/producer.ts'
-import { readParameters } from '../../deploy/parameters.ts'
+} from '#client/economics/producer.ts'
+import { readParameters } from '#deploy/parameters.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from '../docs/markdown.ts'
 import { computeHarm } from './blocking.ts'
 import { atLeastOnce, computeOdds, everCaptured, type Odds, toNumber } from './capture.ts'

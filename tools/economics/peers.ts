@@ -1,5 +1,5 @@
-import { type Conditions, computeEffectiveRewards, computeTokenYield } from '../../client/economics/assumptions.ts'
-import { computeGasCost, PEER_GAS } from '../../client/economics/gas.ts'
+import { type Conditions, computeEffectiveRewards, computeTokenYield } from '#client/economics/assumptions.ts'
+import { computeGasCost, PEER_GAS } from '#client/economics/gas.ts'
 
 /** One step of a bond curve or a reward curve: `value` holds from the key numbered `from` on. */
 type Curve = readonly (readonly [from: number, value: number])[]

@@ -1,5 +1,5 @@
-import { ENTRY_QUEUE_DAYS, TOTAL_STAKED_ETH } from '../../client/economics/assumptions.ts'
-import { DAYS_PER_YEAR, EPOCHS_PER_DAY, type ModelNetwork } from '../../client/economics/network.ts'
+import { ENTRY_QUEUE_DAYS, TOTAL_STAKED_ETH } from '#client/economics/assumptions.ts'
+import { DAYS_PER_YEAR, EPOCHS_PER_DAY, type ModelNetwork } from '#client/economics/network.ts'
 
 /**
  * Constants of consensus-specs, specs/electra/beacon-chain.md and the files that it builds on.

@@ -1,4 +1,4 @@
-import { computeThreshold } from '../../client/cluster.ts'
+import { computeThreshold } from '#client/cluster.ts'
 import {
   BASELINE,
   BASELINE_LEVERAGE,
@@ -8,16 +8,16 @@ import {
   GAS_PRICES,
   LEVERAGES,
   REWARD_RATES,
-} from '../../client/economics/assumptions.ts'
-import { computeCustodyGb, estimateColumns } from '../../client/economics/custody.ts'
-import { listGasCosts } from '../../client/economics/gas.ts'
-import type { ModelNetwork } from '../../client/economics/network.ts'
+} from '#client/economics/assumptions.ts'
+import { computeCustodyGb, estimateColumns } from '#client/economics/custody.ts'
+import { listGasCosts } from '#client/economics/gas.ts'
+import type { ModelNetwork } from '#client/economics/network.ts'
 import {
   computeExcessReturn,
   computeKeptPay,
   computeLargeNetworkSize,
   getMaxStakerLeverage,
-} from '../../client/economics/producer.ts'
+} from '#client/economics/producer.ts'
 import { CLUSTER_SIZES, computeOdds, toNumber } from './capture.ts'
 import { INFLOWS, LAUNCH_SIZES, modelGrowth, modelLaunch, SHORT_QUEUE_DAYS, YEARS } from './growth.ts'
 import { PEERS, peerReturn } from './peers.ts'

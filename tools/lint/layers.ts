@@ -1,13 +1,15 @@
+import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 
-/** The top-level folders, from the lowest layer up (docs/architecture.md). */
+/** The modules, from the lowest layer up (docs/architecture.md). */
 const LAYERS: readonly (readonly string[])[] = [
   ['typechain-types'],
-  ['client'],
-  ['ethereum'],
-  ['upkeep'],
+  ['lib/common'],
+  ['lib/client'],
+  ['lib/ethereum'],
+  ['lib/upkeep'],
   ['operator', 'deploy', 'dapp'],
-  ['cli', 'kit'],
+  ['cli', 'sdk'],
   ['devnet', 'bench', 'scripts', 'tools'],
 ]
 
@@ -15,29 +17,38 @@ const LAYERS: readonly (readonly string[])[] = [
 export const SOURCE_FOLDERS: readonly string[] = LAYERS.slice(1).flat()
 
 /** Types, ports and pure functions. Code that runs in simulation imports nothing but these. */
-const CORE = [/^client\/(?!rpc\/(?!(errors|revert)\.ts))/, 'ethereum/core/', 'upkeep/core/']
+const CORE = [
+  'lib/common/',
+  /^lib\/client\/(?!rpc\/(?!(errors|revert)\.ts))/,
+  'lib/ethereum/background.ts',
+  'lib/ethereum/ports/',
+  'lib/ethereum/spec/',
+  'lib/upkeep/ports/',
+  'lib/upkeep/state/',
+]
 const PROTOCOL = [...CORE, 'operator/core/', 'operator/protocol/']
-const LOWER = ['client/', 'ethereum/', 'upkeep/']
+const LOWER = ['lib/']
 
-/** What the helpers for tests share with the programs. */
-export const KIT_IMPORTS: readonly string[] = [
+/** What the package's test helpers share with the programs. sdk/package.json lists these files too. */
+const SDK_IMPORTS: readonly string[] = [
   'deploy/plan.ts',
   'deploy/parameters/mainnet.json',
-  'ethereum/execution/system-contracts.json',
-  'ethereum/proofs/multiproof.ts',
+  'lib/ethereum/execution/system-contracts.json',
+  'lib/ethereum/proofs/multiproof.ts',
 ]
 
 type Pattern = string | RegExp
 
-/** Modules that may import less than their layer allows: only themselves, and what is listed. */
-const MODULES: Readonly<Record<string, readonly Pattern[]>> = {
-  'client/': ['typechain-types/'],
-  'ethereum/core/': CORE,
-  'upkeep/core/': CORE,
-  'upkeep/tasks/': [...CORE, 'upkeep/task.ts', 'upkeep/backoff.ts'],
+/** Folders that may import less than their layer allows: only themselves, and what is listed. */
+const RESTRICTED_FOLDERS: Readonly<Record<string, readonly Pattern[]>> = {
+  'lib/ethereum/ports/': CORE,
+  'lib/ethereum/spec/': CORE,
+  'lib/upkeep/ports/': CORE,
+  'lib/upkeep/state/': CORE,
+  'lib/upkeep/tasks/': [...CORE, 'lib/upkeep/task.ts', 'lib/upkeep/backoff.ts'],
   'operator/core/': CORE,
   'operator/protocol/': PROTOCOL,
-  'operator/signer/': [...PROTOCOL, 'ethereum/keys/', 'client/rpc/json-rpc.ts'],
+  'operator/signer/': [...PROTOCOL, 'lib/ethereum/keys/', 'lib/client/rpc/json-rpc.ts'],
   'operator/adapters/': [...PROTOCOL, ...LOWER],
   'operator/ceremonies/': PROTOCOL,
   'operator/check-ins/': PROTOCOL,
@@ -45,14 +56,14 @@ const MODULES: Readonly<Record<string, readonly Pattern[]>> = {
   'operator/disputes/': PROTOCOL,
   'operator/duties/': PROTOCOL,
   'operator/pay/': PROTOCOL,
-  'dapp/src/': ['client/'],
+  'dapp/src/': ['lib/common/', 'lib/client/'],
   // The published package has these files too. They need no package but ethers.
-  'kit/': ['client/', 'typechain-types/', ...KIT_IMPORTS],
+  'sdk/': ['lib/common/', 'lib/client/', 'typechain-types/', ...SDK_IMPORTS],
   // The local chain is a stand-in for other teams' clients, so it shares no code that talks to
   // them.
   'devnet/chain/': [
-    'ethereum/endpoints/free-ports.ts',
-    'ethereum/execution/system-contracts.json',
+    'lib/ethereum/endpoints/free-ports.ts',
+    'lib/ethereum/execution/system-contracts.json',
     'cli/support/arguments.ts',
   ],
   // The scenario checks operators from outside.
@@ -61,25 +72,46 @@ const MODULES: Readonly<Record<string, readonly Pattern[]>> = {
 
 /** Packages that a module must not import, by prefix. */
 const REFUSED_PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  'client/': ['node:'],
+  'lib/common/': ['node:'],
+  'lib/client/': ['node:'],
   'dapp/src/': ['node:'],
-  'ethereum/core/': ['@lodestar/'],
-  'upkeep/core/': ['@lodestar/'],
+  'lib/ethereum/ports/': ['@lodestar/'],
+  'lib/ethereum/spec/': ['@lodestar/'],
+  'lib/upkeep/ports/': ['@lodestar/'],
+  'lib/upkeep/state/': ['@lodestar/'],
   'operator/core/': ['@lodestar/'],
 }
 
 /** Finds imports, re-exports, and the modules of threads and child processes. */
 const IMPORT = /(?:\bfrom |\bimport ?\(?|\bimport\.meta\.resolve\()'([^'\s]+)'|\bnew URL\('(\.[^']+\.(?:ts|mjs))'/g
 
-/** Returns what a source imports: names of packages, and paths from the repository's root. */
-export function listImports(path: string, text: string): readonly string[] {
-  return [...text.matchAll(IMPORT)]
-    .map(([, imported, loaded]) => imported ?? loaded ?? '')
-    .map((name) => (name.startsWith('.') ? `./${posix.join(posix.dirname(path), name)}` : name))
+const SUBPATHS: Readonly<Record<string, string>> = JSON.parse(
+  readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
+).imports
+
+/**
+ * Returns the path of a subpath import, by the `imports` of package.json. An unknown one gets a path outside of all
+ * layers, so that it cannot pass for a package.
+ */
+function resolveSubpath(name: string): string {
+  for (const [pattern, target] of Object.entries(SUBPATHS)) {
+    const match = name.match(`^${pattern.replace('*', '(.+)')}$`)?.[1]
+    if (match !== undefined) return posix.normalize(target.replace('*', match))
+  }
+  return name
 }
 
-const getTopFolder = (path: string): string => path.split('/', 1)[0] ?? ''
-const findLayer = (path: string): number => LAYERS.findIndex((layer) => layer.includes(getTopFolder(path)))
+/** Returns what a source imports: names of packages, and paths from the repository's root. */
+export function listImports(path: string, text: string): readonly string[] {
+  return [...text.matchAll(IMPORT)].map(([, imported, loaded]) => {
+    const name = imported ?? loaded ?? ''
+    if (name.startsWith('#')) return `./${resolveSubpath(name)}`
+    return name.startsWith('.') ? `./${posix.join(posix.dirname(path), name)}` : name
+  })
+}
+
+const getModule = (path: string): string => path.split('/', path.startsWith('lib/') ? 2 : 1).join('/')
+const findLayer = (path: string): number => LAYERS.findIndex((layer) => layer.includes(getModule(path)))
 /** Returns whether `path` begins with the string, or matches the expression. */
 const isIn = (path: string, pattern: Pattern): boolean =>
   typeof pattern === 'string' ? path.startsWith(pattern) : pattern.test(path)
@@ -94,8 +126,8 @@ export function findViolation(path: string, imported: string): string | undefine
   }
   const target = imported.slice(2)
   // The layers come first, so that no module's list can open a higher one.
-  if (!isLayerAllowed(path, target)) return `${getTopFolder(path)}/ may import only from lower layers`
-  const [module, allowed] = Object.entries(MODULES).find(([name]) => isIn(path, name)) ?? []
+  if (!isLayerAllowed(path, target)) return `${getModule(path)}/ may import only from lower layers`
+  const [module, allowed] = Object.entries(RESTRICTED_FOLDERS).find(([name]) => isIn(path, name)) ?? []
   if (module === undefined || allowed === undefined) return undefined
   return [module, ...allowed].some((pattern) => isIn(target, pattern))
     ? undefined
@@ -103,8 +135,8 @@ export function findViolation(path: string, imported: string): string | undefine
 }
 
 function isLayerAllowed(path: string, target: string): boolean {
-  if (getTopFolder(target) === getTopFolder(path)) return true
+  if (getModule(target) === getModule(path)) return true
   // Benchmarks and tools use the simulations and mocks of the tests.
-  if (getTopFolder(target) === 'test') return ['bench', 'tools'].includes(getTopFolder(path))
+  if (getModule(target) === 'test') return ['bench', 'tools'].includes(getModule(path))
   return findLayer(target) >= 0 && findLayer(target) < findLayer(path)
 }

@@ -1,6 +1,6 @@
 import type { Step } from '../support/steps.ts'
 
-export const SOLIDITY_FILES = '{contracts,examples,kit,test}/**/*.sol'
+export const SOLIDITY_FILES = '{contracts,sdk,test}/**/*.sol'
 
 /** The checks of `npm run lint`. `npm run test:all` runs them too. */
 export const LINT_STEPS: readonly Step[] = [

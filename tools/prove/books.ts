@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { AbiCoder, getBytes, id } from 'ethers'
-import { readParameters } from '../../deploy/parameters.ts'
+import { readParameters } from '#deploy/parameters.ts'
 import {
   BINDINGS,
   CONTRACT_NAMES,
@@ -10,8 +10,8 @@ import {
   type NetworkPlan,
   planCreations,
   predictAddresses,
-} from '../../deploy/plan.ts'
-import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
+} from '#deploy/plan.ts'
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { ROOT } from '../contracts/workspace.ts'
 import type { Check, Proof } from './proof.ts'
 import { compile, type Fault, plant } from './solc.ts'

@@ -1,5 +1,5 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util'
-import { describeFlagsConsumedByNpm } from '../../cli/support/arguments.ts'
+import { describeFlagsConsumedByNpm } from '#cli/support/arguments.ts'
 import { TOOLS } from './tools.ts'
 
 type Options = NonNullable<ParseArgsConfig['options']>

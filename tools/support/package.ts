@@ -2,54 +2,15 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { BINDINGS } from '../../deploy/plan.ts'
+import { BINDINGS } from '#deploy/plan.ts'
 import { renderPackageApiPage } from '../docs/package-api.ts'
-import { KIT_IMPORTS } from '../lint/layers.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const NAME = 'open-pools-client'
 
 type Versions = Readonly<Record<string, string>>
-type Manifest = {
-  readonly version: string
-  readonly license: string
-  readonly dependencies?: Versions
-  readonly devDependencies?: Versions
-}
+type Manifest = { readonly dependencies?: Versions; readonly devDependencies?: Versions }
 const readManifest = (project: string): Manifest => JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
-const rootManifest = readManifest(ROOT)
-
-const toExport = (path: string) => ({ types: `./${path}.d.ts`, default: `./${path}.js` })
-
-const MANIFEST = {
-  name: NAME,
-  version: rootManifest.version,
-  description: 'Stake with Open Pools from any program or contract, and test that on a fork',
-  license: rootManifest.license,
-  type: 'module',
-  sideEffects: false,
-  exports: {
-    '.': toExport('kit/index'),
-    './abis': toExport('kit/abis'),
-    './testing': toExport('kit/testing'),
-    './typechain': toExport('kit/typechain'),
-    './contracts/*': './contracts/*',
-  },
-  // Not the whole directory: the compiler also emits the files from which only types are imported.
-  files: [
-    'API.md',
-    'client',
-    'contracts',
-    'kit',
-    'typechain-types/**/*.d.ts',
-    'typechain-types/factories/**/*.js',
-    ...KIT_IMPORTS.map((path) => path.replace(/\.ts$/, '.js')),
-  ],
-  // Only `testing` loads it.
-  dependencies: { '@noble/curves': `^${rootManifest.devDependencies?.['@noble/curves']}` },
-  // A peer, so that the user's providers and errors are instances of the same classes as the package's.
-  peerDependencies: { ethers: `^${rootManifest.dependencies?.ethers}` },
-}
 
 const run = (program: string, args: readonly string[], cwd: string): string =>
   execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
@@ -57,19 +18,19 @@ const run = (program: string, args: readonly string[], cwd: string): string =>
 /** Builds the published package in a directory. Returns the path of its archive. */
 export function makePackage(directory: string): string {
   mkdirSync(directory, { recursive: true })
-  run(process.execPath, [join(ROOT, 'node_modules/.bin/tsc'), '--project', 'kit', '--outDir', directory], ROOT)
+  run(process.execPath, [join(ROOT, 'node_modules/.bin/tsc'), '--project', 'sdk', '--outDir', directory], ROOT)
   // Each ABI is declared as its own literal type, from which viem infers function names, arguments and results.
   const abis = Object.entries(BINDINGS).map(([name, { abi }]) => [`${name}Abi`, JSON.stringify(abi)])
-  writeFileSync(join(directory, 'kit/abis.js'), abis.map(([name, abi]) => `export const ${name} = ${abi}\n`).join(''))
+  writeFileSync(join(directory, 'sdk/abis.js'), abis.map(([name, abi]) => `export const ${name} = ${abi}\n`).join(''))
   writeFileSync(
-    join(directory, 'kit/abis.d.ts'),
+    join(directory, 'sdk/abis.d.ts'),
     abis.map(([name, abi]) => `export declare const ${name}: ${abi}\n`).join(''),
   )
-  cpSync(join(ROOT, 'kit/contracts'), join(directory, 'contracts'), { recursive: true })
-  cpSync(join(ROOT, 'kit/README.md'), join(directory, 'README.md'))
+  cpSync(join(ROOT, 'sdk/contracts'), join(directory, 'contracts'), { recursive: true })
+  cpSync(join(ROOT, 'sdk/README.md'), join(directory, 'README.md'))
   writeFileSync(join(directory, 'API.md'), renderPackageApiPage())
   cpSync(join(ROOT, 'LICENSE'), join(directory, 'LICENSE'))
-  writeFileSync(join(directory, 'package.json'), `${JSON.stringify(MANIFEST, undefined, 2)}\n`)
+  cpSync(join(ROOT, 'sdk/package.json'), join(directory, 'package.json'))
   return join(directory, run('npm', ['pack', '--offline', '--silent'], directory).trim())
 }
 
@@ -82,7 +43,11 @@ export function installPackage(archive: string, project: string): void {
   mkdirSync(join(modules, NAME), { recursive: true })
   run('tar', ['-xzf', archive, '--strip-components=1'], join(modules, NAME))
   const { dependencies, devDependencies } = readManifest(project)
-  for (const name of Object.keys({ ...MANIFEST.dependencies, ...dependencies, ...devDependencies })) {
+  for (const name of Object.keys({
+    ...readManifest(join(ROOT, 'sdk')).dependencies,
+    ...dependencies,
+    ...devDependencies,
+  })) {
     if (name === NAME) continue
     mkdirSync(dirname(join(modules, name)), { recursive: true })
     symlinkSync(join(ROOT, 'node_modules', name), join(modules, name))

@@ -7,7 +7,7 @@ import report from './reporter.ts'
 const FILE_TIMEOUT_MS = 1_500_000
 
 /** The code that ships in a release, without the generated bindings. */
-const COVERED = ['operator/**', 'upkeep/**', 'ethereum/**', 'client/**', 'cli/**', 'deploy/**']
+const COVERED = ['operator/**', 'lib/**', 'cli/**', 'deploy/**']
 
 /** Stops the running tests and their processes. */
 const interrupt = new AbortController()

@@ -1,6 +1,5 @@
 // The steps of `init` that open the data directory. They take and return plain data, for `callAsKeysOwner`.
 import { existsSync, readdirSync } from 'node:fs'
-import type { Address } from '../../../client/ids.ts'
 import {
   createKeys,
   hasKeys,
@@ -9,11 +8,12 @@ import {
   listMissingProducers,
   readFirstOperator,
   readVerifiedPassword,
-} from '../../../operator/app/account/keys.ts'
-import { callAsKeysOwner } from '../../../operator/app/account/signer-user.ts'
-import { listProducerDirs } from '../../../operator/app/producer-dirs.ts'
-import { parsePhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
-import { hasRecords } from '../../../operator/signer/open.ts'
+} from '#cli/account/keys.ts'
+import { callAsKeysOwner } from '#cli/account/signer-user.ts'
+import type { Address } from '#common/ids.ts'
+import { listProducerDirs } from '#operator/app/producer-dirs.ts'
+import { parsePhrase } from '#operator/signer/keys/recovery-phrase.ts'
+import { hasRecords } from '#operator/signer/open.ts'
 
 type Keys = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'>
 type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import type { RecoveryPhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
-import { prompt } from '../../support/prompt.ts'
+import { prompt } from '#cli/support/prompt.ts'
+import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { logLine } from './prompts.ts'
 
 const WORDS_PER_ROW = 6

@@ -1,28 +1,28 @@
 import { existsSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
-import { formatEth } from '../../../client/amounts.ts'
-import type { Address } from '../../../client/ids.ts'
-import { isLocalChain } from '../../../client/local-chain.ts'
-import { PUBLISHED_REGISTRIES } from '../../../client/registries.ts'
-import { loadBeaconSpec } from '../../../ethereum/beacon/api/spec.ts'
-import { toAddress } from '../../../ethereum/core/parse.ts'
-import { connectProvider } from '../../../ethereum/execution/provider.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import { isEncrypted, openWallet } from '../../../ethereum/keys/wallet.ts'
-import { checkDataDirNetwork } from '../../../operator/app/account/network.ts'
-import { withDeployment } from '../../../operator/app/account/producer.ts'
-import { assertSameChain, assertSameClock } from '../../../operator/app/node/execution.ts'
-import { getBeaconNetwork } from '../../../operator/signer/network.ts'
-import { explain } from '../../../upkeep/contracts/revert.ts'
-import { parsePath } from '../../support/arguments.ts'
-import { ConfirmError } from '../../support/confirm.ts'
-import { DEFAULT_PORT, parseAddress, parsePeerAddress } from '../../support/flags.ts'
-import { rewriteCommandName } from '../../support/invocation.ts'
-import { prompt, withPassword } from '../../support/prompt.ts'
-import { assertSafeForRoot } from '../../support/service-paths.ts'
-import { isSetExplicitly } from '../../support/settings.ts'
-import { assertDeploymentTrusted } from '../../support/trust.ts'
+import { checkDataDirNetwork } from '#cli/account/network.ts'
+import { withDeployment } from '#cli/account/producer.ts'
+import { parsePath } from '#cli/support/arguments.ts'
+import { ConfirmError } from '#cli/support/confirm.ts'
+import { DEFAULT_PORT, parseAddress, parsePeerAddress } from '#cli/support/flags.ts'
+import { rewriteCommandName } from '#cli/support/invocation.ts'
+import { prompt, withPassword } from '#cli/support/prompt.ts'
+import { assertSafeForRoot } from '#cli/support/service-paths.ts'
+import { isSetExplicitly } from '#cli/support/settings.ts'
+import { assertDeploymentTrusted } from '#cli/support/trust.ts'
+import { formatEth } from '#client/amounts.ts'
+import { isLocalChain } from '#client/local-chain.ts'
+import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import type { Address } from '#common/ids.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { isEncrypted, openWallet } from '#ethereum/keys/wallet.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
+import { getBeaconNetwork } from '#operator/signer/network.ts'
+import { explain } from '#upkeep/contracts/revert.ts'
 import type { Answers, InitFlags } from './types.ts'
 
 const TIMEOUT_MS = 20_000
@@ -216,8 +216,8 @@ export async function promptForSettings(
       async check(value) {
         if (value === '') return 'ok address: none. This operator will ask others to relay for it'
         // Loaded only when needed, because libp2p is large.
-        const { assertReachable } = await import('../../../operator/app/account/register.ts')
-        const { checkPort, sampleNodesByUrl } = await import('../../../operator/app/doctor-port.ts')
+        const { assertReachable } = await import('#operator/app/account/reachability.ts')
+        const { checkPort, sampleNodesByUrl } = await import('../doctor/port.ts')
         if (chainId !== undefined) assertReachable(value, chainId)
         const [url] = network.rpcUrl ?? []
         const nodes = url && network.registry ? await sampleNodesByUrl(url, network.registry).catch(() => []) : []

@@ -1,16 +1,11 @@
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
-import type { Address } from '../../../client/ids.ts'
-import { readFileWithPath } from '../../../ethereum/keys/file-errors.ts'
-import { assertSamePhrase, findLastRegistered } from '../../../operator/app/account/keys.ts'
-import { isRegistered } from '../../../operator/app/account/producer.ts'
-import { isInstalledDataDir } from '../../../operator/app/layout.ts'
-import { createPrivateDirectory, writeDurably } from '../../../operator/signer/files.ts'
-import { createPhrase, parsePhrase, type RecoveryPhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
-import { shellQuote } from '../../support/arguments.ts'
-import { NO_ADDRESS, toEnvName } from '../../support/flags.ts'
-import { print } from '../../support/print.ts'
-import { assertSafeForRoot } from '../../support/service-paths.ts'
+import { assertSamePhrase, findLastRegistered } from '#cli/account/keys.ts'
+import { isRegistered } from '#cli/account/producer.ts'
+import { shellQuote } from '#cli/support/arguments.ts'
+import { NO_ADDRESS, toEnvName } from '#cli/support/flags.ts'
+import { print } from '#cli/support/print.ts'
+import { assertSafeForRoot } from '#cli/support/service-paths.ts'
 import {
   buildSettingsText,
   formatCommand,
@@ -18,7 +13,12 @@ import {
   getDefaultPasswordFile,
   getSettingsPath,
   isSetExplicitly,
-} from '../../support/settings.ts'
+} from '#cli/support/settings.ts'
+import type { Address } from '#common/ids.ts'
+import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
+import { isInstalledDataDir } from '#operator/app/layout.ts'
+import { createPrivateDirectory, writeDurably } from '#operator/signer/files.ts'
+import { createPhrase, parsePhrase, type RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { createDataDir } from '../install/directories.ts'
 import { formatInstallHint } from '../install.ts'
 import { completeKeys, inspectKeys } from './key-steps.ts'

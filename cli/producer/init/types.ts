@@ -1,4 +1,4 @@
-import type { Address } from '../../../client/ids.ts'
+import type { Address } from '#common/ids.ts'
 
 /** What `init` writes into the settings file. */
 export type Answers = {

@@ -1,11 +1,11 @@
 // The two files of /etc/openpools: the settings, and the key with which the operator reaches the signer.
 import { chmodSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { SIGNER_PORT } from '../../../operator/app/config.ts'
-import { INSTALLED_CONFIG_DIR, INSTALLED_DATA_DIR, INSTALLED_SETTINGS } from '../../../operator/app/layout.ts'
-import { formatSetting, parseSettingsToMap, SETTINGS_FILE } from '../../../operator/app/settings-file.ts'
-import { readIfPresent, writeDurably } from '../../../operator/signer/files.ts'
-import { ACCESS_KEY, openAccessKey } from '../../../operator/signer/keys/access-key.ts'
+import { SIGNER_PORT } from '#operator/app/config.ts'
+import { INSTALLED_CONFIG_DIR, INSTALLED_DATA_DIR, INSTALLED_SETTINGS } from '#operator/app/layout.ts'
+import { formatSetting, parseSettingsToMap, SETTINGS_FILE } from '#operator/app/settings-file.ts'
+import { readIfPresent, writeDurably } from '#operator/signer/files.ts'
+import { ACCESS_KEY, openAccessKey } from '#operator/signer/keys/access-key.ts'
 import { createInstallError, type Machine, runAsSigner, toPlainText } from './machine.ts'
 
 export type Config = {

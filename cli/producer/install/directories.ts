@@ -1,11 +1,11 @@
 // Creates the directories of the signer's user, or gives existing ones to it.
 import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { INSTALLED_DATA_DIR, SIGNER_USER } from '../../../operator/app/layout.ts'
-import { PRODUCERS_DIR } from '../../../operator/app/producer-dirs.ts'
-import { PEER_IDENTITY } from '../../../operator/signer/keys/peer-identity.ts'
-import { SIGNER_DIR } from '../../../operator/signer/open.ts'
-import { assertSafeForRoot, findSignerUser } from '../../support/service-paths.ts'
+import { assertSafeForRoot, findSignerUser } from '#cli/support/service-paths.ts'
+import { INSTALLED_DATA_DIR, SIGNER_USER } from '#operator/app/layout.ts'
+import { PRODUCERS_DIR } from '#operator/app/producer-dirs.ts'
+import { PEER_IDENTITY } from '#operator/signer/keys/peer-identity.ts'
+import { SIGNER_DIR } from '#operator/signer/open.ts'
 import { createInstallError, type Machine, runStep, THIS_MACHINE, testAsSigner } from './machine.ts'
 
 /** What the signer writes into a backup directory. */

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { isRoot, SIGNER_USER } from '../../../operator/app/layout.ts'
-import { SYSTEM_PATH } from '../../support/service-paths.ts'
+import { SYSTEM_PATH } from '#cli/support/service-paths.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { isRoot, SIGNER_USER } from '#operator/app/layout.ts'
 
 /**
  * Says why the services cannot be installed.

@@ -1,18 +1,18 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
-import { BASELINE } from '../../../client/economics/assumptions.ts'
-import { computeCustodyGb, estimateColumns } from '../../../client/economics/custody.ts'
-import { type ModelParameters, toModelNetwork } from '../../../client/economics/network.ts'
+import { BASELINE } from '#client/economics/assumptions.ts'
+import { computeCustodyGb, estimateColumns } from '#client/economics/custody.ts'
+import { type ModelParameters, toModelNetwork } from '#client/economics/network.ts'
 import {
   computeExcessEarnings,
   computeExcessReturn,
   computeFirstYearShare,
   computeYearlyResult,
   getMaxStakerLeverage,
-} from '../../../client/economics/producer.ts'
-import { isLocalChain } from '../../../client/local-chain.ts'
-import type { Network } from '../../../client/network.ts'
-import type { Overview } from '../../../client/queries.ts'
+} from '#client/economics/producer.ts'
+import { isLocalChain } from '#client/local-chain.ts'
+import type { Network } from '#client/network.ts'
+import type { Overview } from '#client/queries.ts'
 import { formatPercent } from '../format.ts'
 import type { SourceManifest } from '../source-manifest.ts'
 import { Chart } from './chart.tsx'

@@ -1,4 +1,4 @@
-import { isPoolOpen, type Pool } from '../../../client/pool-lifecycle.ts'
+import { isPoolOpen, type Pool } from '#client/pool-lifecycle.ts'
 import { describeTerm, formatAmount } from '../format.ts'
 import { store } from '../state.ts'
 import { ClusterDiagram } from './cluster-diagram.tsx'

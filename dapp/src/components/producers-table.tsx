@@ -1,12 +1,12 @@
-import { getProducerRecords, getSeats, type ProducerRecord, type Seats } from '../../../client/pool-lifecycle.ts'
+import { getProducerRecords, getSeats, type ProducerRecord, type Seats } from '#client/pool-lifecycle.ts'
 import {
   type DrawObstacle,
   findDrawObstacle,
   findProducersOf,
   getPayByProducer,
   type MemberPay,
-} from '../../../client/producers.ts'
-import { formatRoughDuration } from '../../../client/text.ts'
+} from '#client/producers.ts'
+import { formatRoughDuration } from '#common/text.ts'
 import { averageParticipation, formatCount, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
 import { parseSearchedNumber } from '../search.ts'
 import { store, useChainRead } from '../state.ts'

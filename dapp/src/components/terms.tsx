@@ -1,5 +1,5 @@
-import type { Pool, Producer } from '../../../client/pool-lifecycle.ts'
-import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '../../../client/producers.ts'
+import type { Pool, Producer } from '#client/pool-lifecycle.ts'
+import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
 import { describeTerm, formatDate, formatDateTime, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
 import { store } from '../state.ts'
 import { Fact } from './fact.tsx'

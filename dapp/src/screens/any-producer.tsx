@@ -1,5 +1,5 @@
-import { getProducerRecords, getSeats } from '../../../client/pool-lifecycle.ts'
-import { getClaimablePay, getPaidTerms, getPenalties } from '../../../client/producers.ts'
+import { getProducerRecords, getSeats } from '#client/pool-lifecycle.ts'
+import { getClaimablePay, getPaidTerms, getPenalties } from '#client/producers.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero, Tiles } from '../components/hero.tsx'
 import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
-import { claimCdt, lockCdt, unlockCdt } from '../../../client/actions.ts'
-import { type CdtPosition, getCdtPositions } from '../../../client/queries.ts'
+import { claimCdt, lockCdt, unlockCdt } from '#client/actions.ts'
+import { type CdtPosition, getCdtPositions } from '#client/queries.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'

@@ -1,5 +1,5 @@
-import { getPools } from '../../../client/pool-lifecycle.ts'
-import { getPoolTerms, type PoolTerm } from '../../../client/producers.ts'
+import { getPools } from '#client/pool-lifecycle.ts'
+import { getPoolTerms, type PoolTerm } from '#client/producers.ts'
 import { Hero } from '../components/hero.tsx'
 import { ProducerLink, TransactionLink } from '../components/links.tsx'
 import { PoolFacts } from '../components/pool-facts.tsx'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
-import { addBond, claimPay, leaveNetwork, withdrawBond } from '../../../client/actions.ts'
-import { getPoolsAndProducers, type Producer } from '../../../client/pool-lifecycle.ts'
+import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
+import { getPoolsAndProducers, type Producer } from '#client/pool-lifecycle.ts'
 import {
   computeMissingBond,
   getClaimablePay,
@@ -13,7 +13,7 @@ import {
   type PrintedCall,
   parsePrintedCalls,
   stripPeerId,
-} from '../../../client/producers.ts'
+} from '#client/producers.ts'
 import { Action } from '../components/action.tsx'
 import { Command } from '../components/command.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'

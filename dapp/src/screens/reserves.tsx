@@ -1,12 +1,7 @@
-import { getPools, type Pool } from '../../../client/pool-lifecycle.ts'
-import {
-  type BalanceProof,
-  computeReserves,
-  type ProvenPool,
-  type Reserves,
-} from '../../../client/proof-of-reserves.ts'
-import type { Overview } from '../../../client/queries.ts'
-import { formatRoughDuration } from '../../../client/text.ts'
+import { getPools, type Pool } from '#client/pool-lifecycle.ts'
+import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
+import type { Overview } from '#client/queries.ts'
+import { formatRoughDuration } from '#common/text.ts'
 import { Hero } from '../components/hero.tsx'
 import { Members, PoolLink, TransactionLink, ValidatorLink } from '../components/links.tsx'
 import { LookUp } from '../components/look-up.tsx'

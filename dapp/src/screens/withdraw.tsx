@@ -1,17 +1,17 @@
 import { useSignal } from '@preact/signals'
-import { claimInBatches, withdraw } from '../../../client/actions.ts'
-import { ROUNDING_TOLERANCE } from '../../../client/amounts.ts'
-import type { Network } from '../../../client/network.ts'
-import { getWithdrawalNotices, type Notice } from '../../../client/notices.ts'
-import { computeExitFee, type Overview, type RequestStage, type WithdrawalRequest } from '../../../client/queries.ts'
-import { checkWithdrawal } from '../../../client/refusals.ts'
+import { claimInBatches, withdraw } from '#client/actions.ts'
+import { ROUNDING_TOLERANCE } from '#client/amounts.ts'
+import type { Network } from '#client/network.ts'
+import { getWithdrawalNotices, type Notice } from '#client/notices.ts'
+import { computeExitFee, type Overview, type RequestStage, type WithdrawalRequest } from '#client/queries.ts'
+import { checkWithdrawal } from '#client/refusals.ts'
 import {
   estimateClaimPeriod,
   estimateProofPeriod,
   estimateWaits,
   type Period,
   type WaitEstimate,
-} from '../../../client/wait-times.ts'
+} from '#client/wait-times.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { Hero } from '../components/hero.tsx'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { HDNodeWallet, Mnemonic } from 'ethers'
-import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { ACCOUNT_BALANCE_WEI, ACCOUNTS, CHAIN_ID, GAS_LIMIT, MNEMONIC } from './constants.ts'
 
 type Account = {

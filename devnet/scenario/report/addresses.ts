@@ -1,4 +1,4 @@
-import { formatExportLine } from '../../environment.ts'
+import { formatExportLine } from '#devnet/environment.ts'
 import type { Endpoints, Operator } from '../operators.ts'
 
 /** Returns the network's endpoints and its registry address, one per line. */

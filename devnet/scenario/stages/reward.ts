@@ -1,4 +1,4 @@
-import { formatEth } from '../../../client/amounts.ts'
+import { formatEth } from '#client/amounts.ts'
 import { until } from '../wait.ts'
 import { checkAccounting } from '../watch/accounting.ts'
 import type { Stage, WithPools } from '../world.ts'

@@ -1,4 +1,4 @@
-import { Serial } from '../../chain/beacon/serial.ts'
+import { Serial } from '#devnet/chain/beacon/serial.ts'
 import type { BeaconApi, Block } from './beacon-api.ts'
 import { listSetBits } from './bits.ts'
 

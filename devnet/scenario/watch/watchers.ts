@@ -1,4 +1,4 @@
-import type { Connected } from '../../../deploy/chain.ts'
+import type { Connected } from '#deploy/chain.ts'
 import type { Operator } from '../operators.ts'
 import { formatStatusLine } from '../report/status-line.ts'
 import type { Setup, Watched } from '../world.ts'

@@ -1,13 +1,13 @@
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { parseHexData } from '../../../client/rpc/quantity.ts'
-import { hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
-import { requestAtBlock } from '../../../ethereum/execution/at-block.ts'
-import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import { toTransactionRequest } from '../../../upkeep/contracts/contracts.ts'
-import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
-import { DEPOSIT_CONTRACT as ABI, type IDepositContract } from '../../../upkeep/contracts/interfaces.ts'
-import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
-import type { DepositChain, ParentBlock } from '../../core/ports/deposit.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { parseHexData } from '#client/rpc/quantity.ts'
+import { requestAtBlock } from '#ethereum/execution/at-block.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import { hexToBytes, toRoot } from '#ethereum/spec/parse.ts'
+import type { DepositChain, ParentBlock } from '#operator/core/ports/deposit.ts'
+import { toTransactionRequest } from '#upkeep/contracts/contracts.ts'
+import type { Deployment } from '#upkeep/contracts/deployment.ts'
+import { DEPOSIT_CONTRACT as ABI, type IDepositContract } from '#upkeep/contracts/interfaces.ts'
+import type { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 type Dependencies = {
   readonly rpc: Rpc

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { Address, PoolId, ProducerId } from '../../../client/ids.ts'
-import type { BlockId } from '../../../ethereum/core/block-id.ts'
-import { toProducerId } from '../../../ethereum/core/parse.ts'
-import { type Ids, readLastIds, readNetwork, readPoolsFor } from '../../../upkeep/contracts/views.ts'
-import { listIds, type NetworkState, type Pool, type Producer } from '../../../upkeep/core/network.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import type { Address, PoolId, ProducerId } from '#common/ids.ts'
+import type { BlockId } from '#ethereum/spec/block-id.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import { type Ids, readLastIds, readNetwork, readPoolsFor } from '#upkeep/contracts/views.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
+import { listIds, type NetworkState, type Pool, type Producer } from '#upkeep/state/network.ts'
 import { hasPeerId } from '../p2p/identity.ts'
 
 /**

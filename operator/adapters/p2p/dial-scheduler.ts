@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
 import { RELAY_LIMITS } from './limits.ts'

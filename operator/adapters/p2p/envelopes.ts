@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { Channel } from '../../core/ports/network.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Channel } from '#operator/core/ports/network.ts'
 import { FrameError } from './frames.ts'
 
 /** A message with its sender and recipient. Both are producer ids, because one node can serve several producers. */

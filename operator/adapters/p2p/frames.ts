@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 const HEADER_BYTES = 4
 

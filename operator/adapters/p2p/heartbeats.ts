@@ -6,8 +6,8 @@
 // Peers only pass on what the node's own key has signed, so they can forge neither, and one honest peer is enough.
 import { hash, randomBytes } from 'node:crypto'
 import { once, setMaxListeners } from 'node:events'
-import type { Slot } from '../../../client/ids.ts'
-import { raceAbort } from '../../../ethereum/core/time.ts'
+import type { Slot } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
 import type { privateKeyFromSeed } from './identity.ts'
 import type { Connection, Stream } from './types.ts'
 

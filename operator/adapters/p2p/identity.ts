@@ -1,8 +1,8 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Address } from '../../../client/ids.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Address } from '#common/ids.ts'
 
 /**
  * Says why a registered address cannot be used.

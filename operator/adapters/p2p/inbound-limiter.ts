@@ -1,6 +1,6 @@
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import { isRelayed, limitBytes } from './patches/noise.ts'
 

@@ -1,5 +1,5 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import { HEADER_BYTES } from './envelopes.ts'
 import { FrameReader } from './frames.ts'

@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { ProducerId, Slot } from '../../../client/ids.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { describeListenFailure } from '../../core/listen-failure.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { ProducerId, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { describeListenFailure } from '#operator/core/listen-failure.ts'
 import {
   CHANNELS,
   type Channel,
   type DialBackCount,
   type MessageHandler,
   type Network,
-} from '../../core/ports/network.ts'
+} from '#operator/core/ports/network.ts'
 import { monotonicClock } from '../clock.ts'
 import { AddressBook, listOwnAddresses, type PeerNode, type ProducerLookup } from './address-book.ts'
 import { DIAL_BACK, DialBack } from './dial-back.ts'

@@ -1,5 +1,5 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import { CONNECTION_LIMITS, type ConnectionLimits, INBOUND_PEER_LIMITS, MAX_INBOUND_PEERS } from './limits.ts'
 import { MessageScheduler } from './message-scheduler.ts'

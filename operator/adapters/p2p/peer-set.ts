@@ -1,7 +1,7 @@
 // Decides which nodes this one connects to (docs/decisions/0066-peers-and-relays.md).
 
 import { hash } from 'node:crypto'
-import type { PoolId, ProducerId } from '../../../client/ids.ts'
+import type { PoolId, ProducerId } from '#common/ids.ts'
 import { monotonicClock } from '../clock.ts'
 import type { AddressBook, PeerNode, RegisteredPeer } from './address-book.ts'
 import { type Dialer, DialScheduler } from './dial-scheduler.ts'

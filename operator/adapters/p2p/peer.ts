@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import { CHANNELS, type Channel } from '../../core/ports/network.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { CHANNELS, type Channel } from '#operator/core/ports/network.ts'
 import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
 import { decodeEnvelope, type Envelope, getChannelProtocol } from './envelopes.ts'

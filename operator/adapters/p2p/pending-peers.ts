@@ -1,6 +1,6 @@
 // A node follows only a part of the producers, so it may not recognize a dialer's peer id. The dialer therefore sends a
 // hello with a producer id, which is checked against the chain (docs/decisions/0066-peers-and-relays.md).
-import type { ProducerId } from '../../../client/ids.ts'
+import type { ProducerId } from '#common/ids.ts'
 import type { RegisteredPeer } from './address-book.ts'
 import { readExactly } from './heartbeats.ts'
 import { UNKNOWN_PEER_LIMITS } from './limits.ts'

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import type { Job, JobQueue } from '../../core/ports/queue.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import { logFailure } from '#ethereum/background.ts'
+import type { Job, JobQueue } from '#operator/core/ports/queue.ts'
 import { createJobRunner, type JobRunner, MAX_COMPLETED_JOBS } from './jobs.ts'
 
 /** How long `close` waits for interrupted jobs. */

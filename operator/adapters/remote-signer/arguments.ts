@@ -11,19 +11,8 @@ import type {
   Root,
   Slot,
   ValidatorIndex,
-} from '../../../client/ids.ts'
-import {
-  boolean,
-  hex,
-  integer,
-  list,
-  nullable,
-  oneOf,
-  record,
-  tagged,
-  text,
-  unsigned,
-} from '../../../ethereum/core/schema.ts'
+} from '#common/ids.ts'
+import { boolean, hex, integer, list, nullable, oneOf, record, tagged, text, unsigned } from '#common/schema.ts'
 
 /** An upper bound for the size of a cluster. The contracts allow fewer members. */
 const MAX_MEMBERS = 256

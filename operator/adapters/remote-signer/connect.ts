@@ -1,4 +1,4 @@
-import type { ProducerKeys } from '../../core/ports/keys.ts'
+import type { ProducerKeys } from '#operator/core/ports/keys.ts'
 import type { NetworkIdentity } from '../chain/network-store.ts'
 import {
   type BackupStatus,

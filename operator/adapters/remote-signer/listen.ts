@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { describeListenFailure } from '../../core/listen-failure.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import { describeListenFailure } from '#operator/core/listen-failure.ts'
 import { RemoteSignerError } from './calls.ts'
 import { ENCRYPTION } from './channel.ts'
 

@@ -1,10 +1,10 @@
 // The signer's side of the connection. It trusts no operator (docs/decisions/0060-signer-process.md).
 import type { Duplex } from 'node:stream'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { anything, type Infer, integer, list, record, text } from '../../../ethereum/core/schema.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import type { LocalKeys } from '../../core/ports/keys.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import { anything, type Infer, integer, list, record, text } from '#common/schema.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import type { LocalKeys } from '#operator/core/ports/keys.ts'
 import { natural, network } from './arguments.ts'
 import {
   type BackupStatus,

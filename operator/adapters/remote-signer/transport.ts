@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import type { Duplex, Readable } from 'node:stream'
 import { connect } from 'node:tls'
-import { getErrorMessage } from '../../../client/errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
 import { ENCRYPTION, onLines, PARENT_CHANNEL } from './channel.ts'
 
 /** Where a running signer listens, and the key to reach it. */

@@ -1,9 +1,9 @@
 import { mkdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '../../core/sqlite-errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '#operator/core/sqlite-errors.ts'
 
 /**
  * Says why a directory cannot be locked.

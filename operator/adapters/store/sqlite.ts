@@ -1,13 +1,13 @@
 import { chmodSync, closeSync, existsSync, mkdirSync, openSync, renameSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import { resolveSymlink } from '../../../ethereum/keys/real-path.ts'
-import { getSchemaVersion, type Migrations, migrate } from '../../core/migrate.ts'
-import { getSqliteErrorCode, isCorruptionError, SQLITE_FULL } from '../../core/sqlite-errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { resolveSymlink } from '#ethereum/keys/real-path.ts'
+import { getSchemaVersion, type Migrations, migrate } from '#operator/core/migrate.ts'
+import { getSqliteErrorCode, isCorruptionError, SQLITE_FULL } from '#operator/core/sqlite-errors.ts'
 
 /** The size limit of the database. An operator that reaches it has a bug. */
 const MAX_FILE_BYTES = 2 ** 34

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Milliseconds, ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '#ethereum/background.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
 
 const POLL_INTERVAL_MS = 60_000
 

@@ -1,4 +1,6 @@
-import { classifyIp } from '../../adapters/p2p/reachability.ts'
+import { isPublicChain } from '#ethereum/spec/public-chains.ts'
+import { classifyIp } from '#operator/adapters/p2p/reachability.ts'
+import { AppError } from '../errors.ts'
 
 /** Names that the public DNS cannot resolve (RFC 6761, 6762, 8375). */
 const LOCAL_NAME = /^[^.]+$|\.(localhost|local|internal|lan|home\.arpa|test|example|invalid)$/i
@@ -10,4 +12,11 @@ export function classifyReachability(address: string): 'unreachable' | 'local' |
   const scope = classifyIp(host)
   if (scope === 'never') return 'unreachable'
   return scope === 'public' ? 'public' : 'local'
+}
+
+/** Throws `AppError` OUT_OF_REACH for an address that no other operator can dial. */
+export function assertReachable(address: string, chainId: bigint): void {
+  if (address === '' || !isPublicChain(chainId) || classifyReachability(address) === 'public') return
+  const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine, or "none"`
+  throw new AppError('OUT_OF_REACH', message, { address, chainId })
 }

@@ -1,7 +1,7 @@
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { BeaconNodes } from '../../../ethereum/beacon/multi-node/multi-node.ts'
-import type { BeaconNode, FinalizedEvent, HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNodes } from '#ethereum/beacon/multi-node/multi-node.ts'
+import type { BeaconNode, FinalizedEvent, HeadEvent } from '#ethereum/ports/beacon.ts'
 
 type Handlers = Parameters<BeaconNode['follow']>[0]
 

@@ -1,6 +1,6 @@
-import type { Root } from '../../../client/ids.ts'
-import { BeaconError } from '../../../ethereum/core/ports/beacon.ts'
-import type { GetFinalizedPayload } from '../../../ethereum/execution/finality.ts'
+import type { Root } from '#common/ids.ts'
+import type { GetFinalizedPayload } from '#ethereum/execution/finality.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 
 /**

@@ -1,8 +1,8 @@
-import { loadSchedule, type Schedule } from '../../../ethereum/beacon/api/spec.ts'
-import { chooseSlotChanges, findUnknownFork, type UnknownFork } from '../../../ethereum/core/forks.ts'
-import type { ChainSpec } from '../../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { getEpochStartTime } from '../../../ethereum/core/slots.ts'
+import type { Log } from '#common/log.ts'
+import { loadSchedule, type Schedule } from '#ethereum/beacon/api/spec.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { chooseSlotChanges, findUnknownFork, type UnknownFork } from '#ethereum/spec/forks.ts'
+import { getEpochStartTime } from '#ethereum/spec/slots.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 
 const TIMEOUT_MS = 10_000

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import { ProtectionLostError } from '#operator/signer/errors.ts'
 import type { ProcessLog } from '../log.ts'
 import { hasTerminal } from '../unix-process.ts'
 

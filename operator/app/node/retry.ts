@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
 import type { StatusBoard } from '../status/board.ts'
 
 const MIN_BACKOFF_MS = 250

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { NetworkIdentity } from '../../adapters/chain/network-store.ts'
-import type { LeaseDenial, ProcessHealth } from '../../adapters/lease/redis-lease.ts'
-import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
-import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
-import { readAccessKey } from '../../signer/keys/access-key.ts'
+import type { Log } from '#common/log.ts'
+import type { NetworkIdentity } from '#operator/adapters/chain/network-store.ts'
+import type { LeaseDenial, ProcessHealth } from '#operator/adapters/lease/redis-lease.ts'
+import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
+import { connectSigner, type RemoteSigner } from '#operator/adapters/remote-signer/connect.ts'
+import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import type { RemoteSignerConfig } from '../config.ts'
 import { STANDING_BY } from '../status/readiness.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -104,7 +104,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
   }
   if (url === undefined) return { producers, seed, lost, backups, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
-  const { openLease } = await import('../../adapters/lease/redis-lease.ts')
+  const { openLease } = await import('#operator/adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.fail('another process has taken over')
   const lease = openLease({
     url,

@@ -1,12 +1,12 @@
-import type { ProducerId, PublicKey, ValidatorIndex } from '../../../client/ids.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { slotsToMs } from '../../../ethereum/core/slots.ts'
-import { sleep } from '../../../ethereum/core/time.ts'
-import { listProducerPools } from '../../../upkeep/core/network.ts'
-import type { ChainFollower } from '../../../upkeep/core/ports/chain.ts'
+import type { Clock } from '#common/clock.ts'
+import type { ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { sleep } from '#common/time.ts'
+import { logFailure } from '#ethereum/background.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
+import type { ChainFollower } from '#upkeep/ports/chain.ts'
+import { listProducerPools } from '#upkeep/state/network.ts'
 
 /** Returns validator indices by public key. Each change creates a new map, so callers can cache by identity. */
 export type ValidatorIndices = () => ReadonlyMap<PublicKey, ValidatorIndex>

@@ -1,24 +1,24 @@
 import type { RequestListener } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import type { Slot } from '../../../client/ids.ts'
-import { parseQuantity } from '../../../client/rpc/quantity.ts'
-import { loadFirstSpec, openBeaconNodes } from '../../../ethereum/beacon/connect.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
-import { slotsToMs } from '../../../ethereum/core/slots.ts'
-import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
-import { startFollower } from '../../adapters/chain/follower.ts'
-import { readStoredChainIdentity } from '../../adapters/chain/network-store.ts'
-import { systemClock as clock } from '../../adapters/clock.ts'
-import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
-import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
-import { startNetwork } from '../../adapters/p2p/network.ts'
-import { assertPatchesApply } from '../../adapters/p2p/patches/self-test.ts'
-import type { PeerView } from '../../adapters/p2p/peer-set.ts'
-import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
-import { SlotClock } from '../../duties/time.ts'
+import { parseQuantity } from '#client/rpc/quantity.ts'
+import type { Slot } from '#common/ids.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
+import { isPublicChain } from '#ethereum/spec/public-chains.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
+import { startFollower } from '#operator/adapters/chain/follower.ts'
+import { readStoredChainIdentity } from '#operator/adapters/chain/network-store.ts'
+import { systemClock as clock } from '#operator/adapters/clock.ts'
+import { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { startNetwork } from '#operator/adapters/p2p/network.ts'
+import { assertPatchesApply } from '#operator/adapters/p2p/patches/self-test.ts'
+import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
+import { openStoreQueue } from '#operator/adapters/queue/store-queue.ts'
+import { SlotClock } from '#operator/duties/time.ts'
+import { createReader } from '#upkeep/contracts/contracts.ts'
+import type { NetworkState } from '#upkeep/state/network.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import { readPaid } from '../account/paid.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '../account/registered-address.ts'
@@ -172,7 +172,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const queue =
     redisUrl === undefined
       ? openStoreQueue({ store, log })
-      : (await import('../../adapters/queue/redis-queue.ts')).openRedisQueue({
+      : (await import('#operator/adapters/queue/redis-queue.ts')).openRedisQueue({
           url: redisUrl,
           secret: seed,
           network: networkName,

@@ -1,8 +1,8 @@
 // The signer's process. It loads nothing of the command line or of the operator: each package here
 // could read the keys. test/integration/operator/app/signer/process.test.ts lists them.
 import '../unix-process.ts'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import { rewriteHints } from '../layout.ts'
 import { keepHeapSmall } from '../small-heap.ts'
 import { readSettings } from './settings.ts'

@@ -1,9 +1,9 @@
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
-import { createJsonRpcChain } from '../../signer/chain/json-rpc-chain.ts'
-import type { SignerChain } from '../../signer/chain/port.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
-import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { createJsonRpcChain } from '#operator/signer/chain/json-rpc-chain.ts'
+import type { SignerChain } from '#operator/signer/chain/port.ts'
+import { ProtectionLostError } from '#operator/signer/errors.ts'
+import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import {
   assertNetworkMatches,
   bindKeysToNetwork,
@@ -11,8 +11,8 @@ import {
   getDeploymentNetwork,
   type KeysNetwork,
   readKeysNetwork,
-} from '../../signer/network.ts'
-import { openSigner, type Signer } from '../../signer/open.ts'
+} from '#operator/signer/network.ts'
+import { openSigner, type Signer } from '#operator/signer/open.ts'
 import type { Lifecycle } from '../node/lifecycle.ts'
 import { getProducerNumber, listProducerDirs } from '../producer-dirs.ts'
 import type { SignerSettings } from './settings.ts'

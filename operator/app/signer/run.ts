@@ -1,14 +1,14 @@
 import { Socket } from 'node:net'
 import { dirname } from 'node:path'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { GREETING_ID } from '../../adapters/remote-signer/calls.ts'
-import { PARENT_CHANNEL } from '../../adapters/remote-signer/channel.ts'
-import { encodeLine } from '../../adapters/remote-signer/codec.ts'
-import { serveKeys, toFailure } from '../../adapters/remote-signer/serve.ts'
-import { getSqliteErrorCode, SQLITE_FULL } from '../../core/sqlite-errors.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
-import { openAccessKey } from '../../signer/keys/access-key.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import { GREETING_ID } from '#operator/adapters/remote-signer/calls.ts'
+import { PARENT_CHANNEL } from '#operator/adapters/remote-signer/channel.ts'
+import { encodeLine } from '#operator/adapters/remote-signer/codec.ts'
+import { serveKeys, toFailure } from '#operator/adapters/remote-signer/serve.ts'
+import { getSqliteErrorCode, SQLITE_FULL } from '#operator/core/sqlite-errors.ts'
+import { ProtectionLostError } from '#operator/signer/errors.ts'
+import { openAccessKey } from '#operator/signer/keys/access-key.ts'
 import { createLog } from '../log.ts'
 import { type Lifecycle, runService, startLifecycle } from '../node/lifecycle.ts'
 import { startBackups } from './backups.ts'
@@ -39,7 +39,7 @@ export const runStandalone = (settings: SignerSettings): Promise<void> =>
     const { host, accessKeyFile } = settings
     const serve = await createConnectionHandler(settings, log, lifecycle)
     // Imported here, so that a child signer, which opens no port, does not load it.
-    const { listen } = await import('../../adapters/remote-signer/listen.ts')
+    const { listen } = await import('#operator/adapters/remote-signer/listen.ts')
     const port = await listen({ ...settings, accessKey: await openAccessKey(dirname(accessKeyFile)), log }, serve)
     log.info('signer runs', { host, port, accessKeyFile })
   })

@@ -1,5 +1,5 @@
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { type CeremonyObserver, getCeremonyKey } from '../../ceremonies/types.ts'
+import type { Log } from '#common/log.ts'
+import { type CeremonyObserver, getCeremonyKey } from '#operator/ceremonies/types.ts'
 import type { CeremonyRecord } from '../status.ts'
 
 const MAX_DURATIONS = 100

@@ -1,6 +1,6 @@
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
 
 const TEST_DATA = new Uint8Array(64 * 1024)
 const TEST_FILE = '.disk-space'

@@ -1,7 +1,7 @@
-import { DUTY_NAMES, type DutyName } from '../../../client/operator/duty-names.ts'
-import type { ReasonCode } from '../../../client/operator/missed-duties.ts'
-import type { DutyMetrics } from '../../duties/metrics.ts'
-import type { DutyType } from '../../duties/types.ts'
+import { DUTY_NAMES, type DutyName } from '#client/operator/duty-names.ts'
+import type { ReasonCode } from '#client/operator/missed-duties.ts'
+import type { DutyMetrics } from '#operator/duties/metrics.ts'
+import type { DutyType } from '#operator/duties/types.ts'
 
 const MAX_DURATIONS = 1_000
 

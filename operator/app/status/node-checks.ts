@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Address } from '../../../client/ids.ts'
-import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
-import { redactUrl } from '../../../client/rpc/url.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { getSlotDurationMs } from '../../../ethereum/core/slots.ts'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { redactUrl } from '#client/rpc/url.ts'
+import type { Address } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
 import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault, runCheck } from '../checks.ts'
 
 /** The current faults, indexed by check and then by URL. Undefined where a node passes, or has not been checked yet. */

@@ -1,4 +1,4 @@
-import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, PoolId, PublicKey, Root } from '../../../client/ids.ts'
+import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, PoolId, PublicKey, Root } from '#common/ids.ts'
 
 /**
  * Identifies one attempt at a ceremony. A ceremony is the key generation for a new pool, or a rotation, which reshares

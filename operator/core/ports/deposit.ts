@@ -1,5 +1,5 @@
-import type { Address, Gwei, Hex, PartialSignature, PoolId, Root } from '../../../client/ids.ts'
-import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import type { Address, Gwei, Hex, PartialSignature, PoolId, Root } from '#common/ids.ts'
+import type { Call, TransactionOutcome } from '#upkeep/ports/chain.ts'
 
 /** The constants of a deployment that go into the key and the signature of a deposit. */
 export type DepositDomain = {

@@ -1,4 +1,4 @@
-import type { EcdsaSignature, Hex, MemberIndex, PoolId, ProducerId } from '../../../client/ids.ts'
+import type { EcdsaSignature, Hex, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import type { Complaint, Dealing } from './ceremony.ts'
 
 /**

@@ -1,5 +1,5 @@
-import type { Slot } from '../../../client/ids.ts'
-import type { TransactionSigner } from '../../../ethereum/core/ports/transaction-signer.ts'
+import type { Slot } from '#common/ids.ts'
+import type { TransactionSigner } from '#ethereum/ports/transaction-signer.ts'
 import type { CeremonySecrets } from './ceremony.ts'
 import type { DepositSigner } from './deposit.ts'
 import type { OperatorKey, ShareKeeper, ShareSigner, SigningKey, SigningScope } from './signer.ts'

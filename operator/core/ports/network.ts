@@ -1,4 +1,4 @@
-import type { ProducerId } from '../../../client/ids.ts'
+import type { ProducerId } from '#common/ids.ts'
 
 /**
  * Each kind of work has its own stream protocol, so that a flood on one channel does not block the

@@ -1,4 +1,4 @@
-import type { Epoch, Hex, MemberIndex, PoolId, Root } from '../../../client/ids.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
 import type { AttemptId, Complaint, Dealing } from './ceremony.ts'
 
 /**

@@ -9,9 +9,9 @@ import type {
   PublicKey,
   Root,
   Slot,
-} from '../../../client/ids.ts'
-import type { DutyMessage, Fork } from '../../../ethereum/core/validator-messages.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
+} from '#common/ids.ts'
+import type { DutyMessage, Fork } from '#ethereum/spec/validator-messages.ts'
+import type { Pool } from '#upkeep/state/network.ts'
 import type { DepositDomain } from './deposit.ts'
 import type { OperatorMessage } from './operator-messages.ts'
 

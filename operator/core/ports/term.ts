@@ -1,5 +1,5 @@
-import type { PoolId } from '../../../client/ids.ts'
-import type { MethodArgs } from '../../../client/typed-calls.ts'
+import type { MethodArgs } from '#client/typed-calls.ts'
+import type { PoolId } from '#common/ids.ts'
 
 type EndTermArgs = MethodArgs<'ceremonies', 'endTerm'>
 

@@ -1,4 +1,4 @@
-import type { PoolId, ProducerId, Slot } from '../../../client/ids.ts'
+import type { PoolId, ProducerId, Slot } from '#common/ids.ts'
 
 /** A duty whose result can be observed on the beacon chain. */
 export type WitnessedDuty = {

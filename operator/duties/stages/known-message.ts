@@ -1,4 +1,4 @@
-import type { DutyMessage } from '../../../ethereum/core/validator-messages.ts'
+import type { DutyMessage } from '#ethereum/spec/validator-messages.ts'
 import type { DutyStages } from '../pipeline.ts'
 import type { Duty } from '../types.ts'
 import type { StagePorts } from './ports.ts'

@@ -1,4 +1,4 @@
-import { type DutyMessage, toBlockHeader } from '../../../ethereum/core/validator-messages.ts'
+import { type DutyMessage, toBlockHeader } from '#ethereum/spec/validator-messages.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PayloadDuty } from '../types.ts'

@@ -1,5 +1,5 @@
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { BeaconNode, ProposerPreferences } from '../../../ethereum/core/ports/beacon.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { BeaconNode, ProposerPreferences } from '#ethereum/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PublishedPreferences } from '../subscriptions.ts'

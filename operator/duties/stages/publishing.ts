@@ -1,4 +1,4 @@
-import type { ProducedBlock } from '../../../ethereum/core/ports/beacon.ts'
+import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { DutyError } from '../reasons.ts'
 import { type SlotClock, sleepOrThrow } from '../time.ts'
 import type { StagePorts } from './ports.ts'

@@ -1,5 +1,5 @@
-import type { Root } from '../../../client/ids.ts'
-import { raceAbort } from '../../../ethereum/core/time.ts'
+import type { Root } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
 import type { HeadChoice } from '../head-choice.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'

@@ -1,5 +1,5 @@
-import type { Address, Hex, PoolId, PublicKey } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import type { Address, Hex, PoolId, PublicKey } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
 import type { G1, Scalar } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { G, g1FromPublicShare, g1ToCompressed, g1ToEip2537, multiply, sumPoints } from './points.ts'

@@ -1,4 +1,4 @@
-import type { BlsSignature, MemberIndex, PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
+import type { BlsSignature, MemberIndex, PartialSignature, PublicKey, Root } from '#common/ids.ts'
 
 export type MemberPartial = { readonly index: MemberIndex; readonly signature: PartialSignature }
 

@@ -1,9 +1,9 @@
 // This file is separate from `signatures.ts` because the signer loads that one. The signer verifies no duty
 // signatures, and should not depend on `@chainsafe/bls` (docs/decisions/0060-signer-process.md).
 import bls from '@chainsafe/bls/blst-native'
-import type { BlsSignature, PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/parse.ts'
 
 /** Parsing a public key costs a tenth of a verification, and a node verifies against the same keys for weeks. */
 const MAX_CACHED_KEYS = 4096

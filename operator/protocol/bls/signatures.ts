@@ -1,6 +1,6 @@
-import type { BlsSignature, PartialSignature, PublicKey, Root } from '../../../client/ids.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 import { blst } from './backend.ts'
 import { BlsError } from './errors.ts'
 

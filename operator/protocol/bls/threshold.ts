@@ -1,5 +1,5 @@
-import type { BlsSignature, PartialSignature } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import type { BlsSignature, PartialSignature } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 import { blst, FIELD_ORDER, type G2, herumi } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { INFINITY_FLAG } from './points.ts'

@@ -1,4 +1,4 @@
-import type { Hex } from '../../../client/ids.ts'
+import type { Hex } from '#common/ids.ts'
 
 const WORD_DIGITS = 64
 

@@ -1,6 +1,6 @@
-import type { Hex, PoolId } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toAddress } from '../../../ethereum/core/parse.ts'
-import type { AttemptId } from '../../core/ports/ceremony.ts'
+import type { Hex, PoolId } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toAddress } from '#ethereum/spec/parse.ts'
+import type { AttemptId } from '#operator/core/ports/ceremony.ts'
 
 const ATTEMPT_ID_BYTES = 64
 const CONTRACT_OFFSET = 32

@@ -1,7 +1,13 @@
-import type { Address, EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import type { AttemptContext, AttemptId, CeremonyResult, Dealing, SignedDealing } from '../../core/ports/ceremony.ts'
-import type { CeremonyStatement } from '../../core/ports/operator-messages.ts'
+import type { Address, EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
+import type {
+  AttemptContext,
+  AttemptId,
+  CeremonyResult,
+  Dealing,
+  SignedDealing,
+} from '#operator/core/ports/ceremony.ts'
+import type { CeremonyStatement } from '#operator/core/ports/operator-messages.ts'
 import { type G1, herumi, type Scalar } from '../bls/backend.ts'
 import { g1ToCompressed } from '../bls/points.ts'
 import { evaluateCommitments, interpolate } from '../bls/polynomials.ts'

@@ -1,6 +1,6 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import type { Hex } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import type { Hex } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 
 /**
  * A peer's bytes are not a valid message.

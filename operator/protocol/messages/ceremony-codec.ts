@@ -1,4 +1,4 @@
-import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, PublicKey, Root } from '../../../client/ids.ts'
+import type { BlsSignature, EcdsaSignature, MemberIndex, PoolId, PublicKey, Root } from '#common/ids.ts'
 import type {
   AttemptId,
   CeremonyResult,
@@ -7,7 +7,7 @@ import type {
   Dleq,
   SignedDealing,
   SignedJoinKey,
-} from '../../core/ports/ceremony.ts'
+} from '#operator/core/ports/ceremony.ts'
 import type { ClusterSizes } from '../dkg/dealing.ts'
 import { getChoiceLength } from '../dkg/result.ts'
 import type { QbftMessage } from '../qbft/types.ts'

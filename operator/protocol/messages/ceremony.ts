@@ -1,6 +1,6 @@
-import type { Hex, Root } from '../../../client/ids.ts'
-import type { AttemptId, CeremonyResult, Complaint, Dealing } from '../../core/ports/ceremony.ts'
-import type { CeremonyStatement } from '../../core/ports/operator-messages.ts'
+import type { Hex, Root } from '#common/ids.ts'
+import type { AttemptId, CeremonyResult, Complaint, Dealing } from '#operator/core/ports/ceremony.ts'
+import type { CeremonyStatement } from '#operator/core/ports/operator-messages.ts'
 import { computeTypedDigest, createStructHasher, getDomainSeparator } from './eip712.ts'
 import { hashPublicShares } from './public-shares.ts'
 

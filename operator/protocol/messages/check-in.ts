@@ -1,4 +1,4 @@
-import type { Root } from '../../../client/ids.ts'
+import type { Root } from '#common/ids.ts'
 import { computeTypedDigest, createStructHasher } from './eip712.ts'
 
 const hashCheckIn = createStructHasher('CheckIn(uint256 timestamp)')

@@ -1,4 +1,4 @@
-import type { PartialSignature, PoolId, Root } from '../../../client/ids.ts'
+import type { PartialSignature, PoolId, Root } from '#common/ids.ts'
 import { container, decode, encode, hex, root, uint, union } from './ssz.ts'
 
 /** A member's partial signature of a pool's deposit. The signing root determines the block that it is for. */

@@ -1,4 +1,4 @@
-import type { PartialSignature, Root } from '../../../client/ids.ts'
+import type { PartialSignature, Root } from '#common/ids.ts'
 import type { QbftInstance, QbftMessage } from '../qbft/types.ts'
 import { encodeOffer, type Offer } from './block.ts'
 import { type QbftLimits, qbftMessage } from './qbft-codec.ts'

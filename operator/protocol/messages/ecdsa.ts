@@ -1,7 +1,7 @@
 import secp256k1 from 'secp256k1'
-import type { Address, EcdsaSignature, Hex, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import type { Address, EcdsaSignature, Hex, Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 
 export type EcdsaCheck = { readonly digest: Root; readonly signature: EcdsaSignature; readonly address: Address }
 

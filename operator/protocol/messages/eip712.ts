@@ -1,7 +1,7 @@
-import type { Hex, Root } from '../../../client/ids.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { Hex, Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
+import { hexToBytes } from '#ethereum/spec/parse.ts'
 
 const WORD = 32
 

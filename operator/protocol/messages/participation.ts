@@ -1,5 +1,5 @@
-import type { Epoch, PoolId, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import type { Epoch, PoolId, Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
 import { computeTypedDigest, createStructHasher } from './eip712.ts'
 
 /** Identifies a term by its pool and the epoch in which it began. */

@@ -1,5 +1,5 @@
-import { encodeMemberBitmap } from '../../../client/cluster.ts'
-import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '../../../client/ids.ts'
+import { encodeMemberBitmap } from '#client/cluster.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '#common/ids.ts'
 import { toCompactSignature } from './ecdsa.ts'
 import type { TermId } from './participation.ts'
 import { assertWellFormed, container, decode, ecdsa, encode, member, perMemberList, uint, union } from './ssz.ts'

@@ -1,4 +1,4 @@
-import type { Root } from '../../../client/ids.ts'
+import type { Root } from '#common/ids.ts'
 import type { PreparedCertificate, QbftMessage, SignedStatement, Statement, StatementType } from '../qbft/types.ts'
 import { ZERO_ROOT } from '../qbft/types.ts'
 import { CodecError } from './bytes.ts'

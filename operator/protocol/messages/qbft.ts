@@ -1,5 +1,5 @@
-import type { Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
+import type { Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
 import type { QbftInstance, Statement } from '../qbft/types.ts'
 import { STATEMENT_CODES } from '../qbft/types.ts'
 import { computeTypedDigest } from './eip712.ts'

@@ -1,4 +1,4 @@
-import type { Address, PublicKey, Root } from '../../../client/ids.ts'
+import type { Address, PublicKey, Root } from '#common/ids.ts'
 import { publicKeyToEip2537 } from '../bls/points.ts'
 import { computeTypedDigest, createStructHasher, getDomainSeparator, type SigningDomain } from './eip712.ts'
 

@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../../../client/ids.ts'
+import type { MemberIndex } from '#common/ids.ts'
 import type { Effects } from './effects.ts'
 import type { Decision, SignedStatement } from './types.ts'
 import { MAX_ROUND } from './types.ts'

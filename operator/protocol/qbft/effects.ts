@@ -1,4 +1,4 @@
-import type { MemberIndex } from '../../../client/ids.ts'
+import type { MemberIndex } from '#common/ids.ts'
 import type { RoundChange } from './round-changes.ts'
 import type { QbftEffect, QbftMessage, QbftSettings, SignedStatement } from './types.ts'
 import { MAX_TIMEOUT_FACTOR } from './types.ts'

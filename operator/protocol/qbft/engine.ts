@@ -1,4 +1,4 @@
-import type { EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
+import type { EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
 import { DecidedReplies } from './decided-replies.ts'
 import { Effects } from './effects.ts'
 import { FirstRound } from './first-round.ts'

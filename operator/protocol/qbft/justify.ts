@@ -1,4 +1,4 @@
-import type { Root } from '../../../client/ids.ts'
+import type { Root } from '#common/ids.ts'
 import type { DecidedMessage, Decision, QbftSettings, SignedStatement, StatementType } from './types.ts'
 import { ZERO_ROOT } from './types.ts'
 

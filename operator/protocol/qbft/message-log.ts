@@ -1,4 +1,4 @@
-import type { MemberIndex, Root } from '../../../client/ids.ts'
+import type { MemberIndex, Root } from '#common/ids.ts'
 import type { Effects } from './effects.ts'
 import { justifyRoundChange } from './justify.ts'
 import { RoundChanges } from './round-changes.ts'

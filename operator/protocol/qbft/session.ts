@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { MemberIndex, Milliseconds, Root } from '../../../client/ids.ts'
-import type { Clock } from '../../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { MemberIndex, Milliseconds, Root } from '#common/ids.ts'
 import { QbftEngine } from './engine.ts'
 import type { QbftIdentity, QbftResumption } from './identity.ts'
 import type { Decision, QbftEffect, QbftFault, QbftMessage, QbftSettings } from './types.ts'

@@ -1,4 +1,4 @@
-import type { EcdsaSignature } from '../../../client/ids.ts'
+import type { EcdsaSignature } from '#common/ids.ts'
 import type { QbftSettings, SignedStatement } from './types.ts'
 import { MAX_ROUND } from './types.ts'
 

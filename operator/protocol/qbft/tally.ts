@@ -1,4 +1,4 @@
-import type { MemberIndex, Root } from '../../../client/ids.ts'
+import type { MemberIndex, Root } from '#common/ids.ts'
 import type { SignedStatement } from './types.ts'
 
 /** Keeps one statement of each member and round. The first one counts. */

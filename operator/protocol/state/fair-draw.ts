@@ -1,7 +1,7 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { readTurnout } from '../../../upkeep/core/turnout.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
+import { readTurnout } from '#upkeep/state/turnout.ts'
 
 /**
  * A member of the current cluster refuses to deal its share to the next cluster.

@@ -1,4 +1,4 @@
-import type { Epoch } from '../../../client/ids.ts'
+import type { Epoch } from '#common/ids.ts'
 
 /**
  * The oldest version of the peer protocol that this release supports. Members of version 1 did not announce their

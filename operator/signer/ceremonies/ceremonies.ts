@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Address, BlsSignature, Epoch, PublicKey, Root } from '../../../client/ids.ts'
+import type { Address, BlsSignature, Epoch, PublicKey, Root } from '#common/ids.ts'
 import type {
   AttemptId,
   CeremonyContext,
@@ -7,13 +7,13 @@ import type {
   CeremonySecrets,
   CurrentCluster,
   ShareHolder,
-} from '../../core/ports/ceremony.ts'
-import { g1FromCompressed, g1FromPublicShare } from '../../protocol/bls/points.ts'
-import { haveDegreeBelow } from '../../protocol/bls/polynomials.ts'
-import { verifyEach } from '../../protocol/bls/signatures.ts'
-import { computeResultDigest } from '../../protocol/messages/ceremony.ts'
-import { isAttemptOver } from '../../protocol/state/attempts.ts'
-import { getLastSafeSigningEpoch } from '../../protocol/state/terms.ts'
+} from '#operator/core/ports/ceremony.ts'
+import { g1FromCompressed, g1FromPublicShare } from '#operator/protocol/bls/points.ts'
+import { haveDegreeBelow } from '#operator/protocol/bls/polynomials.ts'
+import { verifyEach } from '#operator/protocol/bls/signatures.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
+import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
+import { getLastSafeSigningEpoch } from '#operator/protocol/state/terms.ts'
 import { type ChainState, type ChainTracker, getFinalizedEpoch } from '../chain/tracker.ts'
 import { CeremonyError } from '../errors.ts'
 import type { ShareStore } from '../keys/share-store.ts'

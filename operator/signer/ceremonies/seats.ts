@@ -1,7 +1,7 @@
-import type { Address, ProducerId, Root } from '../../../client/ids.ts'
-import type { AttemptId, CeremonyContext } from '../../core/ports/ceremony.ts'
-import { attemptIdToHex } from '../../protocol/dkg/context.ts'
-import { getCeremonyContext, getFinalizedAttempt, listParticipants } from '../../protocol/state/attempts.ts'
+import type { Address, ProducerId, Root } from '#common/ids.ts'
+import type { AttemptId, CeremonyContext } from '#operator/core/ports/ceremony.ts'
+import { attemptIdToHex } from '#operator/protocol/dkg/context.ts'
+import { getCeremonyContext, getFinalizedAttempt, listParticipants } from '#operator/protocol/state/attempts.ts'
 import { type ChainTracker, getFinalizedEpoch } from '../chain/tracker.ts'
 import { CeremonyError } from '../errors.ts'
 

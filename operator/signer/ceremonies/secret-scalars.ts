@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import type { Hex } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
-import { blst, type Scalar } from '../../protocol/bls/backend.ts'
-import { sampleScalar, scalarFromBytes, scalarToBytes } from '../../protocol/bls/scalars.ts'
+import type { Hex } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { blst, type Scalar } from '#operator/protocol/bls/backend.ts'
+import { sampleScalar, scalarFromBytes, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
 
 /** Returns a uniformly random scalar other than zero. */
 export const randomScalar = (): Scalar => sampleScalar(() => randomBytes(32))

@@ -1,8 +1,8 @@
-import type { Address, Hex, PoolId, Slot } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { toAddress, toNatural, toRoot } from '../../../ethereum/core/parse.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
-import { parsePool } from '../../../upkeep/core/pool-view.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { Address, Hex, PoolId, Slot } from '#common/ids.ts'
+import { toAddress, toNatural, toRoot } from '#ethereum/spec/parse.ts'
+import type { Pool } from '#upkeep/state/network.ts'
+import { parsePool } from '#upkeep/state/pool-view.ts'
 import {
   CLUSTER_WORDS,
   DEPLOYMENT_WORDS,

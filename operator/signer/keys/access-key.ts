@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
 /** Name of the file in the data directory. */

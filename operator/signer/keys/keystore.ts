@@ -1,9 +1,9 @@
 // EIP-2335 keystores for BLS keys. The password is stretched once for all shares, off the main thread. Doing it for
 // each file would block duties for 60 ms each, and take 12 s to open 200 shares.
 import { hash, randomBytes, randomUUID } from 'node:crypto'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { anything, oneOf, record } from '../../../ethereum/core/schema.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { anything, oneOf, record } from '#common/schema.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
 import {
   applyCipher,
   CIPHER,
@@ -13,9 +13,9 @@ import {
   type Kdf,
   parseKdf,
   serializeKdf,
-} from '../../../ethereum/keys/keystore-crypto.ts'
-import { assertNotUtf16 } from '../../../ethereum/keys/password.ts'
-import { blst } from '../../protocol/bls/backend.ts'
+} from '#ethereum/keys/keystore-crypto.ts'
+import { assertNotUtf16 } from '#ethereum/keys/password.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
 /** Rounds of PBKDF2, as in the EIP's example. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import { decryptWallet, encryptWallet } from '../../../ethereum/keys/wallet-file.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
 import { createPrivateDirectory, readIfPresent, writeDurably } from '../files.ts'
 
 /** Name of the file in the data directory. */

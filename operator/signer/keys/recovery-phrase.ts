@@ -1,10 +1,10 @@
 // Derives the keys of a data directory from one phrase (docs/decisions/0045-one-recovery-phrase.md).
 import { randomBytes } from 'node:crypto'
 import { getBytes, HDNodeWallet, Mnemonic, wordlists } from 'ethers'
-import type { Address } from '../../../client/ids.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import { blst } from '../../protocol/bls/backend.ts'
-import { privateKeyToAddress } from '../../protocol/messages/ecdsa.ts'
+import type { Address } from '#common/ids.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import type { NativeSecretKey } from './keystore.ts'
 
 /** The first level of all paths: "OP" in ASCII. Wallets have 44 there, and validators 12381. */

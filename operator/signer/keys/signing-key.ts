@@ -1,5 +1,5 @@
-import type { BlsSignature, PartialSignature, Root } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
+import type { BlsSignature, PartialSignature, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
 import type { NativeSecretKey } from './keystore.ts'
 
 /** Signs a 32-byte root. Returns a compressed signature. */

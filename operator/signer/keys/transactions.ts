@@ -1,13 +1,13 @@
-import type { Address, Hex } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import { bytesToHex, hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
+import type { Address, Hex } from '#common/ids.ts'
 import {
   MAX_CALL_VALUE,
   MAX_PRIORITY_FEE,
   type TransactionSigner,
   type UnsignedTransaction,
-} from '../../../ethereum/core/ports/transaction-signer.ts'
-import { privateKeyToAddress, signEcdsa } from '../../protocol/messages/ecdsa.ts'
+} from '#ethereum/ports/transaction-signer.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
+import { bytesToHex, hexToBytes, toRoot } from '#ethereum/spec/parse.ts'
+import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { SELECTORS } from '../chain/abi.generated.ts'
 import type { ContractName, SignerDeployment } from '../chain/port.ts'
 import { TransactionError } from '../errors.ts'

@@ -1,14 +1,14 @@
-import type { Root } from '../../../client/ids.ts'
-import type { AttemptId } from '../../core/ports/ceremony.ts'
-import type { OperatorMessage } from '../../core/ports/operator-messages.ts'
-import type { OperatorKey, SignOnceKey } from '../../core/ports/signer.ts'
-import { getDomainSeparator } from '../../protocol/messages/eip712.ts'
+import type { Root } from '#common/ids.ts'
+import type { AttemptId } from '#operator/core/ports/ceremony.ts'
+import type { OperatorMessage } from '#operator/core/ports/operator-messages.ts'
+import type { OperatorKey, SignOnceKey } from '#operator/core/ports/signer.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
 import {
   computeMessageDigest,
   getAttemptHeight,
   getRecordScope,
   getSignOnceKey,
-} from '../../protocol/messages/operator-messages.ts'
+} from '#operator/protocol/messages/operator-messages.ts'
 import { getNextEpoch } from '../chain/current-slot.ts'
 import type { ChainState } from '../chain/tracker.ts'
 import { GateError, RecordError } from '../errors.ts'

@@ -1,5 +1,5 @@
-import type { PublicKey, Root, Slot } from '../../../client/ids.ts'
-import { text as characters, hex, type Infer, list, oneOf, record, type Schema } from '../../../ethereum/core/schema.ts'
+import type { PublicKey, Root, Slot } from '#common/ids.ts'
+import { text as characters, hex, type Infer, list, oneOf, record, type Schema } from '#common/schema.ts'
 import { InterchangeError } from '../errors.ts'
 import type { ProtectionDatabase } from './database.ts'
 import type { SlashingProtection } from './slashing-protection.ts'

@@ -1,4 +1,4 @@
-import type { Epoch, PublicKey } from '../../../client/ids.ts'
+import type { Epoch, PublicKey } from '#common/ids.ts'
 import type { ProtectionDatabase } from './database.ts'
 
 /**

@@ -1,4 +1,4 @@
-import type { PublicKey } from '../../../client/ids.ts'
+import type { PublicKey } from '#common/ids.ts'
 import { SlashingProtectionError } from '../errors.ts'
 import type { Announcements } from './announcements.ts'
 import type { ProtectionDatabase } from './database.ts'

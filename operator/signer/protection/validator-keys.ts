@@ -1,4 +1,4 @@
-import type { PublicKey } from '../../../client/ids.ts'
+import type { PublicKey } from '#common/ids.ts'
 import type { ProtectionDatabase } from './database.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
 

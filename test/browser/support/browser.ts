@@ -1,9 +1,9 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
-import { buildPage } from '../../../cli/page/build.ts'
-import { createPageLoader } from '../../../cli/page/loader.ts'
-import { TIMEOUT_MS } from '../../support/adapters/wait.ts'
+import { buildPage } from '#cli/page/build.ts'
+import { createPageLoader } from '#cli/page/loader.ts'
+import { TIMEOUT_MS } from '#test/support/adapters/wait.ts'
 
 /** Builds the page once for all tests of a process. */
 export const builtPage = createPageLoader(buildPage)

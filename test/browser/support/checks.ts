@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { FrameLocator, Page, Request } from 'playwright-core'
-import { until } from '../../support/adapters/wait.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 /** The most tab stops of a screen. */

@@ -1,7 +1,7 @@
 import { type BaseWallet, type BigNumberish, HDNodeWallet, JsonRpcProvider } from 'ethers'
 import { network } from 'hardhat'
-import { serveRpc } from '../../support/chain/rpc-server.ts'
-import { type NetworkOptions, NO_QUEUE, startNetwork } from '../../support/network/network.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+import { type NetworkOptions, NO_QUEUE, startNetwork } from '#test/support/network/network.ts'
 
 export type ServedNetwork = Awaited<ReturnType<typeof serveNetwork>>
 type Options = NetworkOptions & {

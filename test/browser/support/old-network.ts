@@ -1,4 +1,4 @@
-import { SMALL } from '../../support/network/network.ts'
+import { SMALL } from '#test/support/network/network.ts'
 import { ETH } from './active-network.ts'
 import { serveNetwork } from './network.ts'
 

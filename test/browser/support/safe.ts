@@ -13,7 +13,7 @@ import {
   ZeroAddress,
 } from 'ethers'
 import type { Page } from 'playwright-core'
-import type { PageFile } from '../../../dapp/server/files.ts'
+import type { PageFile } from '#dapp/server/files.ts'
 import { TYPES } from './web-host.ts'
 
 export type Transaction = { readonly to: string; readonly data: string; readonly value?: string; readonly gas?: string }

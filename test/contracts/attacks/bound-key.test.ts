@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import type { SecretKey } from '@chainsafe/blst'
 import { ssz } from '@lodestar/types'
 import { getBytes, id, ZeroHash } from 'ethers'
-import { compressed } from '../../support/contracts/deposits.ts'
-import { g1, g2, newKey } from '../../support/contracts/signatures.ts'
-import { assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { young } from '../../support/network/fixtures.ts'
-import { type Network, STAGE } from '../../support/network/network.ts'
-import { boundSecret, ORDER, signDeposit, toScalar, toSecretKey } from '../../support/network/signing.ts'
+import { compressed } from '#test/support/contracts/deposits.ts'
+import { g1, g2, newKey } from '#test/support/contracts/signatures.ts'
+import { assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { young } from '#test/support/network/fixtures.ts'
+import { type Network, STAGE } from '#test/support/network/network.ts'
+import { boundSecret, ORDER, signDeposit, toScalar, toSecretKey } from '#test/support/network/signing.ts'
 
 const GAS = { gasLimit: 1_000_000 }
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { addPools, HIGH_CAPACITY } from '../../support/clusters/crowds.ts'
-import { makeCeremony } from '../../support/contracts/dealings.ts'
-import { getEvents, getReceipt, type Network, STAGE, startNetwork } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { addPools, HIGH_CAPACITY } from '#test/support/clusters/crowds.ts'
+import { makeCeremony } from '#test/support/contracts/dealings.ts'
+import { getEvents, getReceipt, type Network, STAGE, startNetwork } from '#test/support/network/network.ts'
 
 const DAY = 86_400
 const BOND = parseEther('4')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, running, young } from '../../support/network/fixtures.ts'
-import { getReceipt, type Network, STAGE } from '../../support/network/network.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { finalizeRequests, running, young } from '#test/support/network/fixtures.ts'
+import { getReceipt, type Network, STAGE } from '#test/support/network/network.ts'
 
 /** What a transaction may use (EIP-7825). */
 const MAX_GAS = 16_777_216

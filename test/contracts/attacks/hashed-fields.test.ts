@@ -3,12 +3,12 @@
 // The SSZ roots of beacon states have their tests in ../libraries.
 import assert from 'node:assert/strict'
 import { concat, dataLength, keccak256, TypedDataEncoder, toBeHex } from 'ethers'
-import { at } from '../../support/at.ts'
-import { makeCeremony } from '../../support/contracts/dealings.ts'
-import { g1, g1Bytes, g2, hashTypedData, signEcdsa, type Verifier } from '../../support/contracts/signatures.ts'
-import { assertReverts, ETH } from '../../support/network/checks.ts'
-import { running, shared } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, NO_QUEUE } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { makeCeremony } from '#test/support/contracts/dealings.ts'
+import { g1, g1Bytes, g2, hashTypedData, signEcdsa, type Verifier } from '#test/support/contracts/signatures.ts'
+import { assertReverts, ETH } from '#test/support/network/checks.ts'
+import { running, shared } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, NO_QUEUE } from '#test/support/network/network.ts'
 import {
   boundSecret,
   newProducer,
@@ -18,7 +18,7 @@ import {
   sumKeys,
   toScalar,
   toSecretKey,
-} from '../../support/network/signing.ts'
+} from '#test/support/network/signing.ts'
 
 const POOL_ID = 2
 const ATTEMPT = 4

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { tenPools } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
-import { upkeepOn } from '../../support/network/upkeep.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { tenPools } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
+import { upkeepOn } from '#test/support/network/upkeep.ts'
 
 const GRACE_EPOCHS = 15
 /** Eight in each block. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type FunctionFragment, Interface, type Signer, ZeroHash } from 'ethers'
-import { assertAtMost, assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
+import { assertAtMost, assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
 import {
   finalizeRequests,
   getSharePrice,
@@ -9,8 +9,8 @@ import {
   slash,
   tenPools,
   young,
-} from '../../support/network/fixtures.ts'
-import { getEvents, type Network } from '../../support/network/network.ts'
+} from '#test/support/network/fixtures.ts'
+import { getEvents, type Network } from '#test/support/network/network.ts'
 
 /** Requests all that somebody has. Returns the wei that the next balance proof pays for it. */
 async function takeAll(net: Network, holder: Signer): Promise<bigint> {

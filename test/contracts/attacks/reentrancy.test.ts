@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { ContractTransaction } from 'ethers'
-import { assertReverts, ETH } from '../../support/network/checks.ts'
-import { finalizeRequests, running } from '../../support/network/fixtures.ts'
-import { type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import { assertReverts, ETH } from '#test/support/network/checks.ts'
+import { finalizeRequests, running } from '#test/support/network/fixtures.ts'
+import { type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
 type Calls = Record<string, ContractTransaction>
 

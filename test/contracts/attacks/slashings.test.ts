@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { assertAtMost, assertNear, assertReverts, ETH } from '../../support/network/checks.ts'
-import { finalizeRequests, getSharePrice, move, running, slash, tenPools } from '../../support/network/fixtures.ts'
-import type { Network } from '../../support/network/network.ts'
+import { assertAtMost, assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
+import { finalizeRequests, getSharePrice, move, running, slash, tenPools } from '#test/support/network/fixtures.ts'
+import type { Network } from '#test/support/network/network.ts'
 
 const SIX = [5, 6, 7, 8, 9, 10]
 /** A tenth of Ethereum is slashed too. So each slashed pool loses 30 %, after 18 days. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { assertAtMost, assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { getSharePrice, shared, slash } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import { assertAtMost, assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { getSharePrice, shared, slash } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
 /** Two pools of 480 ETH and 32 producers. `thief` has 200 bETH. */
 const twoPools = shared({}, async (net) => {

@@ -2,9 +2,9 @@
 // result.
 import assert from 'node:assert/strict'
 import { MaxUint256, ZeroHash } from 'ethers'
-import { assertNear, ETH } from '../../support/network/checks.ts'
-import { finalizeRequests, move, running, slash } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, STAGE } from '../../support/network/network.ts'
+import { assertNear, ETH } from '#test/support/network/checks.ts'
+import { finalizeRequests, move, running, slash } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, STAGE } from '#test/support/network/network.ts'
 
 /** Returns every way to cut a list into consecutive batches. */
 function listSplits<T>(items: readonly T[]): T[][][] {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { randomBytes } from '../../support/randomness.ts'
+import { randomBytes } from '#test/support/randomness.ts'
 
 const BEACON_ROOTS = '0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02'
 const BLOCK_HASHES = '0x0000F90827F1C53a10cb7A02335B175320002935'

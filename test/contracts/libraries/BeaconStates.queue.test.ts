@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { getBytes, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { ssz } from '../../../ethereum/ssz.ts'
-import { beaconState, type DepositContent, MAINNET } from '../../support/network/beacon-state.ts'
-import { toHex } from '../../support/network/multiproof.ts'
-import { randomBytes, randomInt } from '../../support/randomness.ts'
+import { ssz } from '#ethereum/ssz.ts'
+import { beaconState, type DepositContent, MAINNET } from '#test/support/network/beacon-state.ts'
+import { toHex } from '#test/support/network/multiproof.ts'
+import { randomBytes, randomInt } from '#test/support/randomness.ts'
 
 const { ethers } = await network.create()
 const states = await ethers.deployContract('BeaconStatesHarness')

@@ -9,9 +9,9 @@ import {
   MINIMAL,
   type StateContent,
   type StateLayout,
-} from '../../support/network/beacon-state.ts'
-import { toHex } from '../../support/network/multiproof.ts'
-import { randomBytes, randomInt } from '../../support/randomness.ts'
+} from '#test/support/network/beacon-state.ts'
+import { toHex } from '#test/support/network/multiproof.ts'
+import { randomBytes, randomInt } from '#test/support/randomness.ts'
 
 type SpecState = {
   readonly fork: string

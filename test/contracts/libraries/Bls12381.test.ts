@@ -4,9 +4,9 @@ import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { expect } from 'chai'
 import type { Result } from 'ethers'
 import { network } from 'hardhat'
-import { type G1Words, g1FromAffine, g1FromBlst, g2FromAffine, g2FromBlst } from '../../support/contracts/eip2537.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { randomBytes } from '../../support/randomness.ts'
+import { type G1Words, g1FromAffine, g1FromBlst, g2FromAffine, g2FromBlst } from '#test/support/contracts/eip2537.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { randomBytes } from '#test/support/randomness.ts'
 
 const DST = 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_'
 const { Fp, Fp2, Fr } = bls12_381.fields

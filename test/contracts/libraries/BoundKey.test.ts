@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import type { Address, BlsSignature, PoolId, Root } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
-import { blst, FIELD_ORDER, type G1, GROUP_ORDER, type Scalar } from '../../../operator/protocol/bls/backend.ts'
+import type { Address, BlsSignature, PoolId, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { blst, FIELD_ORDER, type G1, GROUP_ORDER, type Scalar } from '#operator/protocol/bls/backend.ts'
 import {
   type Binding,
   computeBoundKey,
   computeBoundPublicShare,
   computeBoundShare,
   computeTweak,
-} from '../../../operator/protocol/bls/bound-key.ts'
-import { g1ToCompressed, sumPoints } from '../../../operator/protocol/bls/points.ts'
-import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
-import { g1FromAffine, g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { randomBytes, randomInt } from '../../support/randomness.ts'
+} from '#operator/protocol/bls/bound-key.ts'
+import { g1ToCompressed, sumPoints } from '#operator/protocol/bls/points.ts'
+import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { g1FromAffine, g1FromBlst, g2FromBlst } from '#test/support/contracts/eip2537.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { randomBytes, randomInt } from '#test/support/randomness.ts'
 
 const { ethers } = await network.create()
 const library = await ethers.deployContract('BoundKeyHarness')

@@ -5,8 +5,8 @@ import { computeDomain, computeSigningRoot, ZERO_HASH } from '@lodestar/state-tr
 import { ssz } from '@lodestar/types'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
-import { randomBytes, randomInt } from '../../support/randomness.ts'
+import { g1FromBlst, g2FromBlst } from '#test/support/contracts/eip2537.ts'
+import { randomBytes, randomInt } from '#test/support/randomness.ts'
 
 const { ethers } = await network.create()
 const deposits = await ethers.deployContract('DepositDataHarness')

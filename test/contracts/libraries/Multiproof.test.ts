@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { beaconState, MAINNET, type StateLayout } from '../../support/network/beacon-state.ts'
-import type { NodesProof } from '../../support/network/multiproof.ts'
-import { randomBytes, randomInt } from '../../support/randomness.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { beaconState, MAINNET, type StateLayout } from '#test/support/network/beacon-state.ts'
+import type { NodesProof } from '#test/support/network/multiproof.ts'
+import { randomBytes, randomInt } from '#test/support/randomness.ts'
 
 const { ethers } = await network.create()
 const states = await ethers.deployContract('BeaconStatesHarness')

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { getBytes, id } from 'ethers'
 import { network } from 'hardhat'
-import { type PermutationHarness, PermutationHarness__factory } from '../../../typechain-types/index.ts'
-import { at } from '../../support/at.ts'
-import { permute } from '../../support/clusters/order.ts'
-import { computeOdds } from '../../support/clusters/strategies.ts'
+import { at } from '#test/support/at.ts'
+import { permute } from '#test/support/clusters/order.ts'
+import { computeOdds } from '#test/support/clusters/strategies.ts'
+import { type PermutationHarness, PermutationHarness__factory } from '#typechain/index.ts'
 
 /** Numbers that one call returns, within the gas of a transaction. */
 const A_CALL = 3_000

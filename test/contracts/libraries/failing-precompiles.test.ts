@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { beaconState, MINIMAL } from '../../support/network/beacon-state.ts'
+import { beaconState, MINIMAL } from '#test/support/network/beacon-state.ts'
 
 const { ethers, networkHelpers } = await network.create()
 /** An account that refuses every call, and gives back the gas. */

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { PublicKey, Signature } from '@chainsafe/blst'
 import { getBytes } from 'ethers'
 import { network } from 'hardhat'
-import { g1FromBlst, g2FromBlst } from '../../support/contracts/eip2537.ts'
-import deposits from '../../vectors/deposits.json' with { type: 'json' }
-import hashes from '../../vectors/hash-to-g2.json' with { type: 'json' }
+import { g1FromBlst, g2FromBlst } from '#test/support/contracts/eip2537.ts'
+import deposits from '#test/vectors/deposits.json' with { type: 'json' }
+import hashes from '#test/vectors/hash-to-g2.json' with { type: 'json' }
 
 const { ethers } = await network.create()
 const bls = await ethers.deployContract('Bls12381Harness')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { keccak256, parseEther, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { g1, newKey } from '../../support/contracts/signatures.ts'
+import { g1, newKey } from '#test/support/contracts/signatures.ts'
 import {
   type Network,
   NO_BALANCE,
@@ -10,9 +10,9 @@ import {
   NO_QUEUE,
   SMALL,
   startNetwork,
-} from '../../support/network/network.ts'
-import { randomShares } from '../../support/network/signing.ts'
-import type { ResultOptions } from '../../support/network/steps/pools.ts'
+} from '#test/support/network/network.ts'
+import { randomShares } from '#test/support/network/signing.ts'
+import type { ResultOptions } from '#test/support/network/steps/pools.ts'
 
 const PARAMETERS = { ...SMALL, maxPoolSize: parseEther('32'), term: 450n }
 const ATTEMPT = 48n

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { id as hashOf, parseEther, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { lengthenList } from '../../support/clusters/crowds.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
+import { at } from '#test/support/at.ts'
+import { lengthenList } from '#test/support/clusters/crowds.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import {
   getEvents,
   getReceipt,
@@ -14,7 +14,7 @@ import {
   SMALL,
   STAGE,
   startNetwork,
-} from '../../support/network/network.ts'
+} from '#test/support/network/network.ts'
 
 const CLUSTER = { drawing: 1n, ceremony: 2n, serving: 3n, retired: 4n } as const
 /** A term of two days, so that little time has to pass. */

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { id as hashOf } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { ClustersModel, EPOCH, type Refusal } from '../../support/clusters/model.ts'
-import { computeDrawSeed, permute } from '../../support/clusters/order.ts'
-import { decodeRevert } from '../../support/network/checks.ts'
-import { getEvents, type Network, NO_QUEUE, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
-import { signCheckIn } from '../../support/network/signing.ts'
-import { randomInt, useSeed } from '../../support/randomness.ts'
+import { at } from '#test/support/at.ts'
+import { ClustersModel, EPOCH, type Refusal } from '#test/support/clusters/model.ts'
+import { computeDrawSeed, permute } from '#test/support/clusters/order.ts'
+import { decodeRevert } from '#test/support/network/checks.ts'
+import { getEvents, type Network, NO_QUEUE, SMALL, STAGE, startNetwork } from '#test/support/network/network.ts'
+import { signCheckIn } from '#test/support/network/signing.ts'
+import { randomInt, useSeed } from '#test/support/randomness.ts'
 
 /** `DRAW_RUNS=30` plays more. */
 const LIVES = Number(process.env.DRAW_RUNS ?? 2)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
-import { NEVER } from '../../support/ethereum/beacon-rules.ts'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, move, running, young } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
+import { NEVER } from '#test/support/ethereum/beacon-rules.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { finalizeRequests, move, running, young } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
 /** Requests what leaves exactly so many wei lacking, after the exit fee. */
 async function lack(net: Network, amount: bigint): Promise<bigint> {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { compressed } from '../../support/contracts/deposits.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, move, running, slash, young } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, STAGE } from '../../support/network/network.ts'
-import { toScalar, toSecretKey } from '../../support/network/signing.ts'
+import { compressed } from '#test/support/contracts/deposits.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { finalizeRequests, move, running, slash, young } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, STAGE } from '#test/support/network/network.ts'
+import { toScalar, toSecretKey } from '#test/support/network/signing.ts'
 
 const FAULT = { slashed: 2n, unaskedExit: 3n, fall: 4n }
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import type { Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '../../../client/ids.ts'
-import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import { createDepositChain } from '../../../operator/adapters/chain/deposit-chain.ts'
-import { DepositPartials } from '../../../operator/deposit/partials.ts'
+import type { Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { createDepositChain } from '#operator/adapters/chain/deposit-chain.ts'
+import { DepositPartials } from '#operator/deposit/partials.ts'
 import {
   DEPOSIT_GAS_LIMIT,
   type DepositPorts,
@@ -11,16 +11,16 @@ import {
   readAnchor,
   sendDeposit,
   signAndShare,
-} from '../../../operator/deposit/pipeline.ts'
-import { computeBoundPublicShares } from '../../../operator/protocol/bls/bound-key.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
-import { createDepositSigner } from '../../../operator/signer/bound-shares.ts'
-import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
-import { SimulatedChain } from '../../support/adapters/simulated-chain.ts'
-import { assertReverts } from '../../support/network/checks.ts'
-import { NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+} from '#operator/deposit/pipeline.ts'
+import { computeBoundPublicShares } from '#operator/protocol/bls/bound-key.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { createDepositSigner } from '#operator/signer/bound-shares.ts'
+import { SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { assertReverts } from '#test/support/network/checks.ts'
+import { NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
+import { createReader } from '#upkeep/contracts/contracts.ts'
+import type { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 const poolId = 1 as PoolId
 const { signal } = new AbortController()

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readParameters } from '../../../deploy/parameters.ts'
+import { readParameters } from '#deploy/parameters.ts'
 import {
   computeOdds,
   type Gains,
@@ -8,7 +8,7 @@ import {
   type Strategy,
   search,
   type World,
-} from '../../support/clusters/strategies.ts'
+} from '#test/support/clusters/strategies.ts'
 
 /** Random strategies from which the search climbs too. `STARTS=20` searches wider. */
 const STARTS = Number(process.env.STARTS ?? 0)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 
 const eth = (amount: number) => parseEther(String(amount))
 const FAULT = { badDealing: 0n, slashed: 2n } as const

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { move, running, slash, young } from '../../support/network/fixtures.ts'
-import { getEvents, getReceipt, type Network, SMALL, STAGE, startNetwork } from '../../support/network/network.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { move, running, slash, young } from '#test/support/network/fixtures.ts'
+import { getEvents, getReceipt, type Network, SMALL, STAGE, startNetwork } from '#test/support/network/network.ts'
 
 /** Completes a balance proof. Returns the wei that it has found. */
 async function proveAssets(net: Network, snapshotId?: bigint): Promise<bigint> {

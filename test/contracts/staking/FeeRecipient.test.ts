@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { assertReverts, ETH } from '../../support/network/checks.ts'
-import { running, young } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
+import { assertReverts, ETH } from '#test/support/network/checks.ts'
+import { running, young } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
 
 describe('The fee recipient', () => {
   it('A90 grows by no deposit and by no withdrawal, and gives a builder nothing for its payment', async () => {

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, type Signer } from 'ethers'
 import { network } from 'hardhat'
-import { Payroll__factory } from '../../../typechain-types/index.ts'
-import { at } from '../../support/at.ts'
+import { at } from '#test/support/at.ts'
 import {
   getEvents,
   type Network,
@@ -12,8 +11,9 @@ import {
   NO_QUEUE,
   SMALL,
   startNetwork,
-} from '../../support/network/network.ts'
-import { randomFrom } from '../../support/randomness.ts'
+} from '#test/support/network/network.ts'
+import { randomFrom } from '#test/support/randomness.ts'
+import { Payroll__factory } from '#typechain/index.ts'
 
 const ETH = parseEther('1')
 const DAY = 86_400

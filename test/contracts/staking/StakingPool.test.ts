@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, gain, young } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { finalizeRequests, gain, young } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
 
 const eth = parseEther
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { getEvents, type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { getEvents, type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 
 const GWEI = 10n ** 9n
 const CHARGE = parseEther('0.1')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import type { Signer } from 'ethers'
-import { DAY } from '../../support/ethereum/beacon-rules.ts'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { finalizeRequests, running, slash, tenPools, young } from '../../support/network/fixtures.ts'
-import { getEvents, type Network, REQUEST_FEE } from '../../support/network/network.ts'
+import { DAY } from '#test/support/ethereum/beacon-rules.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { finalizeRequests, running, slash, tenPools, young } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
 const redeem = async ({ windDown }: Network, owner: Signer): Promise<bigint> =>
   (await getEvents(windDown.connect(owner).redeem(), windDown, 'Redeemed'))[0]?.[1]

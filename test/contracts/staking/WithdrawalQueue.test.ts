@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { parseEther, ZeroAddress } from 'ethers'
-import { assertNear, assertReverts, ETH } from '../../support/network/checks.ts'
-import { finalizeRequests, gain, getSharePrice, move, running, young } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
-import { randomWallet } from '../../support/randomness.ts'
+import { assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
+import { finalizeRequests, gain, getSharePrice, move, running, young } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
+import { randomWallet } from '#test/support/randomness.ts'
 
 const eth = parseEther
 

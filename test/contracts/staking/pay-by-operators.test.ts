@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
-import { findRevertReason, type ParticipationArgs, type PayCase } from '../../simulation/pay/payroll.ts'
-import { runPay } from '../../simulation/pay/run.ts'
-import { decodeRevert } from '../../support/network/checks.ts'
-import { NO_QUEUE, startNetwork } from '../../support/network/network.ts'
+import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { findRevertReason, type ParticipationArgs, type PayCase } from '#test/simulation/pay/payroll.ts'
+import { runPay } from '#test/simulation/pay/run.ts'
+import { decodeRevert } from '#test/support/network/checks.ts'
+import { NO_QUEUE, startNetwork } from '#test/support/network/network.ts'
 
 const FULL = 10_000n
 const SCHEDULES = 3

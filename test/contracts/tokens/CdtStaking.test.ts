@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
-import { CdtStakingModel } from '../../support/contracts/cdt-staking-model.ts'
-import { signPermit } from '../../support/contracts/permit.ts'
-import { DAY } from '../../support/ethereum/beacon-rules.ts'
-import { assertReverts, ETH } from '../../support/network/checks.ts'
-import { young } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
-import { randomFrom } from '../../support/randomness.ts'
+import { CdtStakingModel } from '#test/support/contracts/cdt-staking-model.ts'
+import { signPermit } from '#test/support/contracts/permit.ts'
+import { DAY } from '#test/support/ethereum/beacon-rules.ts'
+import { assertReverts, ETH } from '#test/support/network/checks.ts'
+import { young } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
+import { randomFrom } from '#test/support/randomness.ts'
 
 const CDT = ETH
 const MIN_LOCK = 7

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { assertReverts, ETH } from '../../support/network/checks.ts'
-import { running } from '../../support/network/fixtures.ts'
+import { assertReverts, ETH } from '#test/support/network/checks.ts'
+import { running } from '#test/support/network/fixtures.ts'
 
 describe('The price of wbETH for exchanges and lending markets', () => {
   it('is that of wbETH now, with the time of the last balance proof and the price of each earlier one', async () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
-import { signPermit } from '../../support/contracts/permit.ts'
-import { ETH } from '../../support/network/checks.ts'
-import { gain, young } from '../../support/network/fixtures.ts'
-import { randomFrom } from '../../support/randomness.ts'
+import { signPermit } from '#test/support/contracts/permit.ts'
+import { ETH } from '#test/support/network/checks.ts'
+import { gain, young } from '#test/support/network/fixtures.ts'
+import { randomFrom } from '#test/support/randomness.ts'
 
 const STAKERS = ['alice', 'bob', 'carol'] as const
 

@@ -1,21 +1,16 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
-import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
-import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
-import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '../../../ethereum/core/parse.ts'
-import type {
-  AttestationDataValue,
-  FinalizedEvent,
-  HeadEvent,
-  IncludedCommittee,
-} from '../../../ethereum/core/ports/beacon.ts'
-import { buildLateAttestation } from '../../../operator/duties/late-attestation.ts'
-import { fuzzBeaconNode } from '../../fuzz/beacon.ts'
-import { CorruptingProxy } from '../../fuzz/relay.ts'
-import { Random } from '../../simulation/random.ts'
-import { recordingLog } from '../../support/adapters/log.ts'
-import { until } from '../../support/adapters/wait.ts'
+import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
+import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import type { AttestationDataValue, FinalizedEvent, HeadEvent, IncludedCommittee } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, toEpoch, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
+import { fuzzBeaconNode } from '#test/fuzz/beacon.ts'
+import { CorruptingProxy } from '#test/fuzz/relay.ts'
+import { Random } from '#test/simulation/random.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const VALIDATORS = Array.from({ length: 16 }, (_, index) => toValidatorIndex(index))
 
@@ -84,8 +79,8 @@ describe('beacon node adapter on a real chain', () => {
 
   it('puts together the very attestations that blocks include, for slots of this epoch and the one before', async () => {
     // The chain's preset comes first.
-    const { attestationDataToSsz } = await import('../../../ethereum/beacon/attestations.ts')
-    const { ssz } = await import('../../../ethereum/ssz.ts')
+    const { attestationDataToSsz } = await import('#ethereum/beacon/attestations.ts')
+    const { ssz } = await import('#ethereum/ssz.ts')
     const { slotsPerEpoch } = node.spec
     const head = await node.getHeader((await endOfRow({ place: 1, blocks: slotsPerEpoch + 2 })).block)
     const first = (Math.floor((head?.slot ?? 0) / slotsPerEpoch) - 1) * slotsPerEpoch

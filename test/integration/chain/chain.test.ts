@@ -1,4 +1,4 @@
-import '../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -13,11 +13,11 @@ import { computeSigningRoot } from '@lodestar/state-transition'
 import { type electra, ssz } from '@lodestar/types'
 import { toHex } from '@lodestar/utils'
 import { Contract, HDNodeWallet, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
-import { NO_GLOAS } from '../../../devnet/chain/options.ts'
-import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
-import { until } from '../../support/adapters/wait.ts'
-import { ExternalValidators } from '../../support/chain/external-validators.ts'
-import { openToOthers } from '../../support/processes/listening.ts'
+import { NO_GLOAS } from '#devnet/chain/options.ts'
+import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { ExternalValidators } from '#test/support/chain/external-validators.ts'
+import { openToOthers } from '#test/support/processes/listening.ts'
 
 const DEPOSIT_ABI = [
   'function deposit(bytes pubkey, bytes withdrawal_credentials, bytes signature, bytes32 deposit_data_root) payable',

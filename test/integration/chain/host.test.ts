@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { jsonRpc } from '../../../devnet/chain/execution/json-rpc.ts'
-import { startChain } from '../../../devnet/chain/start-chain.ts'
-import { openToOthers } from '../../support/processes/listening.ts'
+import { jsonRpc } from '#devnet/chain/execution/json-rpc.ts'
+import { startChain } from '#devnet/chain/start-chain.ts'
+import { openToOthers } from '#test/support/processes/listening.ts'
 
 it('the local chain opens JSON-RPC and the Beacon API at --host, but not the Engine API', {
   skip: process.platform !== 'linux' && 'only Linux has the address 127.0.0.2, and lists sockets in /proc',

@@ -5,12 +5,12 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { ALL_KINDS, type Fault, findFaultsIn, hadQuorum, type Kind, planFaults } from '../../chaos/plan.ts'
-import { SignatureReader } from '../../chaos/signatures.ts'
-import { Tap, toSignedAttestation, toSignedBlock } from '../../chaos/tap.ts'
-import { judgeGrowth, measureUsage } from '../../chaos/usage.ts'
-import { Random } from '../../simulation/random.ts'
-import { createTempDir } from '../../unit/operator/signer/support.ts'
+import { ALL_KINDS, type Fault, findFaultsIn, hadQuorum, type Kind, planFaults } from '#test/chaos/plan.ts'
+import { SignatureReader } from '#test/chaos/signatures.ts'
+import { Tap, toSignedAttestation, toSignedBlock } from '#test/chaos/tap.ts'
+import { judgeGrowth, measureUsage } from '#test/chaos/usage.ts'
+import { Random } from '#test/simulation/random.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 const LENGTH_MS = 1_800_000
 const EPOCH_MS = 8_000

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { moveIntoNamespaces } from '../../../devnet/scenario/network/namespaces.ts'
-import { until } from '../../../devnet/scenario/wait.ts'
-import { getLauncher, getOuterHost, Links } from '../../chaos/links.ts'
+import { moveIntoNamespaces } from '#devnet/scenario/network/namespaces.ts'
+import { until } from '#devnet/scenario/wait.ts'
+import { getLauncher, getOuterHost, Links } from '#test/chaos/links.ts'
 
 const PORT = 9000
 /** Sends a word to each host that its parent names, on one connection for each. Tells its parent what arrives. */

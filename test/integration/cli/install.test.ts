@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { install, prepare } from '../../../cli/producer/install/install.ts'
-import { type Machine, THIS_MACHINE } from '../../../cli/producer/install/machine.ts'
-import { RUNNING } from '../../../operator/app/status/readiness.ts'
-import { createSigner, openSigner, readPublicKeys } from '../../../operator/signer/open.ts'
-import { createTempDir, password, scryptCost } from '../../unit/operator/signer/support.ts'
+import { install, prepare } from '#cli/producer/install/install.ts'
+import { type Machine, THIS_MACHINE } from '#cli/producer/install/machine.ts'
+import { RUNNING } from '#operator/app/status/readiness.ts'
+import { createSigner, openSigner, readPublicKeys } from '#operator/signer/open.ts'
+import { createTempDir, password, scryptCost } from '#test/unit/operator/signer/support.ts'
 
 const approve = async (): Promise<void> => {}
 
@@ -18,7 +18,7 @@ async function setUp(test: TestContext, settings = 'OPENPOOLS_BACKUP_DIR=/mnt/10
   const root = createTempDir(test)
   for (const folder of ['run/systemd/system', 'etc/systemd/system', 'var/lib'])
     mkdirSync(join(root, folder), { recursive: true })
-  cpSync('packaging', join(root, 'opt/openpools/current'), { recursive: true })
+  cpSync('operator/packaging', join(root, 'opt/openpools/current'), { recursive: true })
   const from = join(root, 'alice')
   await createSigner({ dataDir: from, password, scryptCost })
   writeFileSync(join(from, 'settings.env'), settings)

@@ -6,11 +6,11 @@ import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
-import { listChildPids } from '../../../devnet/scenario/watch/machine.ts'
-import { reserveFreePorts } from '../../../ethereum/endpoints/free-ports.ts'
-import { createKeys } from '../../../operator/app/account/keys.ts'
-import { until } from '../../support/adapters/wait.ts'
+import { createKeys } from '#cli/account/keys.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const LAUNCHER = resolve('openpools')
 

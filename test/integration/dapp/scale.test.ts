@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { computeScale } from '../../../dapp/src/scale.ts'
+import { computeScale } from '#dapp/src/scale.ts'
 
 const getLabels = (values: readonly number[]): string => {
   const { marks, digits } = computeScale(values)

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { after, before, it } from 'node:test'
-import { forwardRpc } from '../../../dapp/server/forward.ts'
-import { servePage } from '../../../dapp/server/serve.ts'
+import { forwardRpc } from '#dapp/server/forward.ts'
+import { servePage } from '#dapp/server/serve.ts'
 
 /** An execution client that answers each question with its method. */
 const client = createServer((asked, response) => {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { JsonRpcProvider } from 'ethers'
 import { network } from 'hardhat'
-import { getProbeAddress, readClockSource } from '../../../deploy/clock.ts'
-import { formatConstants } from '../../../deploy/verify/parameters.ts'
-import { verifyDeployment } from '../../../deploy/verify/verify.ts'
-import { serveRpc } from '../../support/chain/rpc-server.ts'
-import { deploy } from '../../support/network/deployment.ts'
+import { getProbeAddress, readClockSource } from '#deploy/clock.ts'
+import { formatConstants } from '#deploy/verify/parameters.ts'
+import { verifyDeployment } from '#deploy/verify/verify.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+import { deploy } from '#test/support/network/deployment.ts'
 
 it('readClockSource reports each source of the slot, and verifyDeployment detects a foreign probe', async (t) => {
   const connection = await network.create()

@@ -5,9 +5,8 @@ import { describe, it } from 'node:test'
 import project from '../../../package.json' with { type: 'json' }
 import sources from './support/sources.json' with { type: 'json' }
 
-const SOURCE_DIRECTORIES =
-  'bench,cli,client,contracts,dapp,deploy,devnet,ethereum,kit,operator,packaging,scripts,test,tools,upkeep'
-const PAGES = globSync(['*.md', '{docs/**,devnet/**,kit,examples}/*.md']).sort()
+const SOURCE_DIRECTORIES = 'bench,cli,contracts,dapp,deploy,devnet,lib,operator,scripts,sdk,test,tools'
+const PAGES = globSync(['*.md', '{docs/**,devnet/**,sdk,sdk/examples}/*.md']).sort()
 
 /** Returns the first group of each match in a file. */
 function findAll(path: string, pattern: RegExp): readonly string[] {

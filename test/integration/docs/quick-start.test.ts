@@ -7,8 +7,8 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { it, type TestContext } from 'node:test'
-import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
-import { listCodeBlocks } from '../../support/markdown.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listCodeBlocks } from '#test/support/markdown.ts'
 
 /** With -e a shell stops at the first command that fails. Only an interactive zsh takes `#` for an argument. */
 const SHELLS = { bash: ['-e'], zsh: ['-e', '-f', '-i', '+m'] } as const

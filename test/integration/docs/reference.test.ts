@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { generateReference } from '../../../tools/docs/reference.ts'
+import { generateReference } from '#tools/docs/reference.ts'
 
 const generated = await generateReference()
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { describe, it } from 'node:test'
-import { TOOLS } from '../../../tools/support/tools.ts'
+import { TOOLS } from '#tools/support/tools.ts'
 
 type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
 

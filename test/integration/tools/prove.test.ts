@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { it, type TestContext } from 'node:test'
-import { countGoals } from '../../../tools/prove/books.ts'
-import { BOOKS_FAULTS, SHARES_FAULTS } from '../../../tools/prove/faults.ts'
-import { PROOFS } from '../../../tools/prove/proofs.ts'
-import { sharesProof } from '../../../tools/prove/shares.ts'
-import { plant } from '../../../tools/prove/solc.ts'
-import { spinProof } from '../../../tools/prove/spin.ts'
+import { countGoals } from '#tools/prove/books.ts'
+import { BOOKS_FAULTS, SHARES_FAULTS } from '#tools/prove/faults.ts'
+import { PROOFS } from '#tools/prove/proofs.ts'
+import { sharesProof } from '#tools/prove/shares.ts'
+import { plant } from '#tools/prove/solc.ts'
+import { spinProof } from '#tools/prove/spin.ts'
 
 it('each model is run, and names only code that exists', () => {
   const names = globSync('test/proofs/{*.pml,*/}').map((path) => basename(path, '.pml'))

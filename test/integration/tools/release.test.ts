@@ -18,13 +18,13 @@ import { dirname, join, relative } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parseEnv } from 'node:util'
-import { findTar, pack } from '../../../tools/release/archive.ts'
-import { createSbom } from '../../../tools/release/sbom.ts'
-import { BUILD_ONLY, PARTS } from '../../../tools/support/release-parts.ts'
+import { findTar, pack } from '#tools/release/archive.ts'
+import { createSbom } from '#tools/release/sbom.ts'
+import { BUILD_ONLY, PARTS } from '#tools/support/release-parts.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 const UNITS = ['openpools.service', 'openpools-signer.service']
-const packaged = (name: string): string => readFileSync(join(ROOT, 'packaging', name), 'utf8')
+const packaged = (name: string): string => readFileSync(join(ROOT, 'operator/packaging', name), 'utf8')
 const IMPORT =
   /^(?:import|export)(?! type)[^;'"]*? from ['"]([^'"]+)['"]|(?:import\(['"]|new URL\('(?=\.[^']*ts'))([^'"]+)['"]/gm
 
@@ -54,7 +54,7 @@ it('a release has every file and every package that its files load', () => {
 it('a release says which Node it needs', (test) => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
   test.after(() => rmSync(folder, { recursive: true }))
-  copyFileSync(join(ROOT, 'packaging/openpools'), join(folder, 'openpools'))
+  copyFileSync(join(ROOT, 'operator/packaging/openpools'), join(folder, 'openpools'))
   symlinkSync(join(ROOT, 'cli'), join(folder, 'cli'))
   const version = (options: string) => {
     const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}`, NODE_OPTIONS: options }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listTurns } from '../../../operator/duties/block-offers.ts'
+import { listTurns } from '#operator/duties/block-offers.ts'
 import { FIRST_SLOT, SIZE } from '../lines/cluster.ts'
 import { GOOD_LINKS } from '../lines/internet.ts'
 import { countLost, propose } from '../lines/proposing.ts'

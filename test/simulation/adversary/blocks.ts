@@ -1,11 +1,11 @@
-import { DUTY_CODES } from '../../../operator/duties/types.ts'
-import { decodeOffer } from '../../../operator/protocol/messages/block.ts'
+import { DUTY_CODES } from '#operator/duties/types.ts'
+import { decodeOffer } from '#operator/protocol/messages/block.ts'
 import {
   decodeDutyFrame,
   decodePartialBody,
   encodeOfferFrame,
   encodePartialFrame,
-} from '../../../operator/protocol/messages/duty.ts'
+} from '#operator/protocol/messages/duty.ts'
 import { encodeRoot, SLOT_MS } from '../lines/cluster.ts'
 import { type Intercepted, NOTHING, REAL, type Space, type Strategy, toAll } from './strategy.ts'
 

@@ -1,5 +1,5 @@
-import type { Root } from '../../../client/ids.ts'
-import { decodeDepositMessage, encodeDepositMessage } from '../../../operator/protocol/messages/deposit.ts'
+import type { Root } from '#common/ids.ts'
+import { decodeDepositMessage, encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import { SLOT_MS } from '../deposit/chain.ts'
 import { type Intercepted, NOTHING, type Space, type Strategy, toAll } from './strategy.ts'
 

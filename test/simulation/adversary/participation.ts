@@ -1,4 +1,4 @@
-import { decodePayMessage } from '../../../operator/protocol/messages/pay.ts'
+import { decodePayMessage } from '#operator/protocol/messages/pay.ts'
 import { type Intercepted, NOTHING, type Space, type Strategy, toAll } from './strategy.ts'
 
 const SLOT_MS = 12_000

@@ -1,17 +1,17 @@
-import { computeMaxFaulty, computeThreshold } from '../../../client/cluster.ts'
-import type { Epoch, ProducerId, Root } from '../../../client/ids.ts'
-import mainnet from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { bytesToHex, toPublicKey } from '../../../ethereum/core/parse.ts'
-import { getQbftInstance } from '../../../operator/ceremonies/agreement.ts'
-import { getWaits } from '../../../operator/ceremonies/attempts.ts'
-import { scalarFromBytes } from '../../../operator/protocol/bls/scalars.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
-import { privateKeyToAddress } from '../../../operator/protocol/messages/ecdsa.ts'
-import { hashPublicShares } from '../../../operator/protocol/messages/public-shares.ts'
-import { createLeaderSchedule } from '../../../operator/protocol/qbft/identity.ts'
-import { getCeremonyContext } from '../../../operator/protocol/state/attempts.ts'
-import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
+import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
+import type { Epoch, ProducerId, Root } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import { bytesToHex, toPublicKey } from '#ethereum/spec/parse.ts'
+import { getQbftInstance } from '#operator/ceremonies/agreement.ts'
+import { getWaits } from '#operator/ceremonies/attempts.ts'
+import { scalarFromBytes } from '#operator/protocol/bls/scalars.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { createLeaderSchedule } from '#operator/protocol/qbft/identity.ts'
+import { getCeremonyContext } from '#operator/protocol/state/attempts.ts'
+import { signRootWith } from '#operator/signer/keys/signing-key.ts'
 import {
   CeremonyChain,
   createProducer,
@@ -19,7 +19,7 @@ import {
   GENESIS_MS,
   POOL,
   SLOT_MS,
-} from '../../stress/keygen/support/chain.ts'
+} from '#test/stress/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 import { type NetworkFactory, SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { Waits } from '../../../operator/ceremonies/attempts.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Waits } from '#operator/ceremonies/attempts.ts'
 import type { Random } from '../random.ts'
 
 /** What the adversary can see happen in an attempt. `proposal` is each one of an honest leader. */

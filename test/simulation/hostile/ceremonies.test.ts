@@ -9,8 +9,8 @@ import type {
   ProducerId,
   PublicKey,
   ValidatorIndex,
-} from '../../../client/ids.ts'
-import { CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
+} from '#common/ids.ts'
+import { CALLS } from '#operator/adapters/remote-signer/calls.ts'
 import type {
   AttemptId,
   CeremonyResult,
@@ -18,25 +18,25 @@ import type {
   ResultWithPartial,
   ShareHolder,
   SignedDealing,
-} from '../../../operator/core/ports/ceremony.ts'
-import { proveDleq } from '../../../operator/protocol/bls/dleq.ts'
-import { G, g1ToEip2537, multiply } from '../../../operator/protocol/bls/points.ts'
-import { scalarFromBigInt } from '../../../operator/protocol/bls/scalars.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { judgeComplaint } from '../../../operator/protocol/dkg/complaint.ts'
-import { createPossessionStatement } from '../../../operator/protocol/dkg/join.ts'
-import { computeResultDigest, getDealingHash } from '../../../operator/protocol/messages/ceremony.ts'
-import { getAttemptHeight } from '../../../operator/protocol/messages/operator-messages.ts'
-import { hashPublicShares } from '../../../operator/protocol/messages/public-shares.ts'
-import { INSTANCE_CODES } from '../../../operator/protocol/qbft/types.ts'
-import { MAX_COMPLAINTS } from '../../../operator/signer/ceremonies/ceremony-secrets.ts'
-import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
-import { at } from '../../support/at.ts'
-import { attestationRequest } from '../../support/duty-messages.ts'
-import { poolWith } from '../../support/network-state.ts'
-import { createPrepare, DEPLOYMENT, FakeSignerChain } from '../../support/signer-chain.ts'
-import { filledRoot, TWEAK } from '../../unit/operator/signer/support.ts'
+} from '#operator/core/ports/ceremony.ts'
+import { proveDleq } from '#operator/protocol/bls/dleq.ts'
+import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { judgeComplaint } from '#operator/protocol/dkg/complaint.ts'
+import { createPossessionStatement } from '#operator/protocol/dkg/join.ts'
+import { computeResultDigest, getDealingHash } from '#operator/protocol/messages/ceremony.ts'
+import { getAttemptHeight } from '#operator/protocol/messages/operator-messages.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { INSTANCE_CODES } from '#operator/protocol/qbft/types.ts'
+import { MAX_COMPLAINTS } from '#operator/signer/ceremonies/ceremony-secrets.ts'
+import { signRootWith } from '#operator/signer/keys/signing-key.ts'
+import { at } from '#test/support/at.ts'
+import { attestationRequest } from '#test/support/duty-messages.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { createPrepare, DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
+import { filledRoot, TWEAK } from '#test/unit/operator/signer/support.ts'
+import type { Pool } from '#upkeep/state/network.ts'
 import { createInitialShares } from '../rotation/crypto.ts'
 import {
   ATTACKER_ID,

@@ -8,18 +8,18 @@ import { after, before, describe, it, mock } from 'node:test'
 import { inspect } from 'node:util'
 import * as params from '@lodestar/params'
 import { ssz } from '@lodestar/types'
-import type { BlsSignature, Epoch, Gwei, Hex, MemberIndex, PoolId, PublicKey, Root, Slot } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
-import { computeSigningRoot } from '../../../ethereum/core/signing-roots.ts'
-import { type DutyMessage, getGenesisFork } from '../../../ethereum/core/validator-messages.ts'
-import { CALLS } from '../../../operator/adapters/remote-signer/calls.ts'
-import type { DutyToSign } from '../../../operator/core/ports/signer.ts'
-import { computeBoundDeposit } from '../../../operator/protocol/bls/deposit.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../operator/protocol/bls/threshold.ts'
-import { getDomainSeparator } from '../../../operator/protocol/messages/eip712.ts'
-import { hashPublicShares } from '../../../operator/protocol/messages/public-shares.ts'
-import { BYTES_PER_SECOND, MAX_BURST_BYTES } from '../../../operator/signer/protection/record-rate-limit.ts'
+import type { BlsSignature, Epoch, Gwei, Hex, MemberIndex, PoolId, PublicKey, Root, Slot } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { type DutyMessage, getGenesisFork } from '#ethereum/spec/validator-messages.ts'
+import { CALLS } from '#operator/adapters/remote-signer/calls.ts'
+import type { DutyToSign } from '#operator/core/ports/signer.ts'
+import { computeBoundDeposit } from '#operator/protocol/bls/deposit.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { BYTES_PER_SECOND, MAX_BURST_BYTES } from '#operator/signer/protection/record-rate-limit.ts'
 import {
   attestationRequest,
   blockRequest,
@@ -27,10 +27,10 @@ import {
   randaoRequest,
   requestFor,
   rootToSign,
-} from '../../support/duty-messages.ts'
-import { poolWith } from '../../support/network-state.ts'
-import { createPrepare, DEPLOYMENT, FakeSignerChain } from '../../support/signer-chain.ts'
-import { bound, filledRoot, TWEAK } from '../../unit/operator/signer/support.ts'
+} from '#test/support/duty-messages.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { createPrepare, DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
+import { bound, filledRoot, TWEAK } from '#test/unit/operator/signer/support.ts'
 import { createDataDir, createSharing, type HostileOperator, QUORUM, type Sharing, SIZE, takeOver } from './cluster.ts'
 
 const from = (first: number): readonly number[] => Array.from({ length: SIZE }, (_, at) => first + at)

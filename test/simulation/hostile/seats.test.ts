@@ -1,35 +1,28 @@
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import type { Epoch, MemberIndex, PoolId, ProducerId } from '../../../client/ids.ts'
+import type { Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import type {
   AttemptContext,
   Dealing,
   ShareHolder,
   SignedDealing,
   SignedJoinKey,
-} from '../../../operator/core/ports/ceremony.ts'
-import type { G1 } from '../../../operator/protocol/bls/backend.ts'
-import {
-  G,
-  g1FromEip2537,
-  g1ToCompressed,
-  g1ToEip2537,
-  multiply,
-  sumPoints,
-} from '../../../operator/protocol/bls/points.ts'
-import { scalarFromBigInt } from '../../../operator/protocol/bls/scalars.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import { makeDealing, openShare } from '../../../operator/protocol/dkg/dealing.ts'
-import { combineShares, computeResult } from '../../../operator/protocol/dkg/result.ts'
-import { computeResultDigest } from '../../../operator/protocol/messages/ceremony.ts'
-import { privateKeyToAddress } from '../../../operator/protocol/messages/ecdsa.ts'
-import { signRootWith } from '../../../operator/signer/keys/signing-key.ts'
-import { at } from '../../support/at.ts'
-import { poolWith } from '../../support/network-state.ts'
-import { DEPLOYMENT, FakeSignerChain } from '../../support/signer-chain.ts'
-import { field } from '../../unit/operator/protocol/bls/support.ts'
-import { createScalarSource, listMembers } from '../../unit/operator/protocol/dkg/support.ts'
-import { filledRoot } from '../../unit/operator/signer/support.ts'
+} from '#operator/core/ports/ceremony.ts'
+import type { G1 } from '#operator/protocol/bls/backend.ts'
+import { G, g1FromEip2537, g1ToCompressed, g1ToEip2537, multiply, sumPoints } from '#operator/protocol/bls/points.ts'
+import { scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { makeDealing, openShare } from '#operator/protocol/dkg/dealing.ts'
+import { combineShares, computeResult } from '#operator/protocol/dkg/result.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
+import { signRootWith } from '#operator/signer/keys/signing-key.ts'
+import { at } from '#test/support/at.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
+import { field } from '#test/unit/operator/protocol/bls/support.ts'
+import { createScalarSource, listMembers } from '#test/unit/operator/protocol/dkg/support.ts'
+import { filledRoot } from '#test/unit/operator/signer/support.ts'
 import { createInitialShares } from '../rotation/crypto.ts'
 import {
   assertRefused,

@@ -1,6 +1,6 @@
-import type { Epoch, Slot, ValidatorIndex } from '../../../client/ids.ts'
-import type { AttestationDataValue, BeaconNode, HeadEvent } from '../../../ethereum/core/ports/beacon.ts'
-import { NEVER_SELECTED } from '../../support/duty-messages.ts'
+import type { Epoch, Slot, ValidatorIndex } from '#common/ids.ts'
+import type { AttestationDataValue, BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
+import { NEVER_SELECTED } from '#test/support/duty-messages.ts'
 import { POOLS } from '../spec.ts'
 import {
   Cluster,

@@ -1,10 +1,10 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { ProducerId, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
-import mainnet from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import type { BeaconHeaderInfo, BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import type { Network } from '../../../operator/core/ports/network.ts'
-import { getFirstRoundMs } from '../../../operator/duties/deadlines.ts'
-import { forkAt } from '../../support/duty-messages.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import type { BeaconHeaderInfo, BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import { getFirstRoundMs } from '#operator/duties/deadlines.ts'
+import { forkAt } from '#test/support/duty-messages.ts'
 import { startKeyless } from '../keyless.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { MessageHandler, Network } from '../../../operator/core/ports/network.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { MessageHandler, Network } from '#operator/core/ports/network.ts'
 import type { Random } from '../random.ts'
 import { type Events, TcpStream, Uplink } from './tcp.ts'
 

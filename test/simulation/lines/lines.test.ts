@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { upperBound } from '../../../bench/support/figures.ts'
+import { upperBound } from '#bench/support/figures.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
 import { attest } from './attesting.ts'

@@ -1,14 +1,14 @@
-import { findMemberIndex } from '../../../client/cluster.ts'
-import type { Network } from '../../../operator/core/ports/network.ts'
-import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
-import { getDomainSeparator } from '../../../operator/protocol/messages/eip712.ts'
-import { computeParticipationDigest } from '../../../operator/protocol/messages/participation.ts'
+import { findMemberIndex } from '#client/cluster.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeParticipationDigest } from '#operator/protocol/messages/participation.ts'
 import {
   decodePayMessage,
   encodePayMessage,
   FULL_PARTICIPATION,
   type PayMessage,
-} from '../../../operator/protocol/messages/pay.ts'
+} from '#operator/protocol/messages/pay.ts'
 import type { Random } from '../random.ts'
 import type { PayCase } from './payroll.ts'
 

@@ -1,9 +1,9 @@
-import { computeThreshold, decodeMemberBitmap } from '../../../client/cluster.ts'
-import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '../../../client/ids.ts'
-import { privateKeyToAddress, verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
-import { getDomainSeparator } from '../../../operator/protocol/messages/eip712.ts'
-import { computeParticipationDigest, type TermId } from '../../../operator/protocol/messages/participation.ts'
-import { FULL_PARTICIPATION, type toParticipationArgs } from '../../../operator/protocol/messages/pay.ts'
+import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
+import type { Address, EcdsaSignature, Epoch, Hex, PoolId, ProducerId } from '#common/ids.ts'
+import { privateKeyToAddress, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeParticipationDigest, type TermId } from '#operator/protocol/messages/participation.ts'
+import { FULL_PARTICIPATION, type toParticipationArgs } from '#operator/protocol/messages/pay.ts'
 import { sha } from '../crypto.ts'
 
 export type ParticipationArgs = ReturnType<typeof toParticipationArgs>

@@ -1,9 +1,9 @@
 import blst from '@chainsafe/blst'
-import type { MemberIndex, ProducerId, PublicKey } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
-import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
-import type { Share } from '../../../operator/signer/keys/share-store.ts'
-import { POOL } from '../../stress/keygen/support/chain.ts'
+import type { MemberIndex, ProducerId, PublicKey } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
+import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
+import type { Share } from '#operator/signer/keys/share-store.ts'
+import { POOL } from '#test/stress/keygen/support/chain.ts'
 import { sha } from '../crypto.ts'
 
 export const deriveSecretKey = (...parts: readonly (string | number)[]) => {

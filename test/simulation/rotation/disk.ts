@@ -1,13 +1,13 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Hex } from '../../../client/ids.ts'
-import { attemptIdFromHex } from '../../../operator/protocol/dkg/context.ts'
-import type { CeremonyState } from '../../../operator/signer/ceremonies/ceremony-state.ts'
-import type { SealedStates } from '../../../operator/signer/ceremonies/sealed-states.ts'
-import type { ChainStateStore } from '../../../operator/signer/chain/tracker.ts'
-import type { Share, ShareStore } from '../../../operator/signer/keys/share-store.ts'
-import { createDatabase, openDatabase, type ProtectionDatabase } from '../../../operator/signer/protection/database.ts'
-import { memoryFolder } from '../../support/memory-folder.ts'
+import type { Hex } from '#common/ids.ts'
+import { attemptIdFromHex } from '#operator/protocol/dkg/context.ts'
+import type { CeremonyState } from '#operator/signer/ceremonies/ceremony-state.ts'
+import type { SealedStates } from '#operator/signer/ceremonies/sealed-states.ts'
+import type { ChainStateStore } from '#operator/signer/chain/tracker.ts'
+import type { Share, ShareStore } from '#operator/signer/keys/share-store.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
+import { memoryFolder } from '#test/support/memory-folder.ts'
 
 /** What outlives a producer's processes. Files are maps here; the database of slashing protection records is the shipped one. */
 export type Disk = {

@@ -1,8 +1,8 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { Epoch, ProducerId } from '../../../client/ids.ts'
-import { findTerm } from '../../../operator/protocol/state/terms.ts'
-import { POOL, type PoolSnapshot } from '../../stress/keygen/support/chain.ts'
-import { attestationRequest, rootToSign } from '../../support/duty-messages.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Epoch, ProducerId } from '#common/ids.ts'
+import { findTerm } from '#operator/protocol/state/terms.ts'
+import { POOL, type PoolSnapshot } from '#test/stress/keygen/support/chain.ts'
+import { attestationRequest, rootToSign } from '#test/support/duty-messages.ts'
 import type { Node } from './node.ts'
 
 type Attestation = {

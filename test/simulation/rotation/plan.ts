@@ -1,7 +1,7 @@
-import { computeMaxFaulty } from '../../../client/cluster.ts'
-import type { ProducerId } from '../../../client/ids.ts'
-import mainnet from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import type { CeremonyChain, Periods } from '../../stress/keygen/support/chain.ts'
+import { computeMaxFaulty } from '#client/cluster.ts'
+import type { ProducerId } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import type { CeremonyChain, Periods } from '#test/stress/keygen/support/chain.ts'
 import type { NetworkConditions } from '../network.ts'
 import { Random } from '../random.ts'
 import { FAULTS, type Fault } from './faults.ts'

@@ -1,9 +1,8 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { ProducerId } from '../../../client/ids.ts'
-import { bytesToHex, toPublicKey } from '../../../ethereum/core/parse.ts'
-import { buildDisputeCall } from '../../../operator/disputes/service.ts'
-import { privateKeyToAddress } from '../../../operator/protocol/messages/ecdsa.ts'
-import { INTERFACES } from '../../../upkeep/contracts/interfaces.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { bytesToHex, toPublicKey } from '#ethereum/spec/parse.ts'
+import { buildDisputeCall } from '#operator/disputes/service.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import {
   CeremonyChain,
   createProducer,
@@ -11,7 +10,8 @@ import {
   GENESIS_MS,
   type SendFailure,
   SLOT_MS,
-} from '../../stress/keygen/support/chain.ts'
+} from '#test/stress/keygen/support/chain.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { type NetworkFactory, SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'

@@ -5,7 +5,7 @@ import { Type } from '@chainsafe/ssz'
 import { keccak256 } from 'ethers/crypto'
 import { createKeccak } from 'hash-wasm'
 import secp256k1 from 'secp256k1'
-import { blst, herumi } from '../../../operator/protocol/bls/backend.ts'
+import { blst, herumi } from '#operator/protocol/bls/backend.ts'
 
 /** Expensive operations, counted at the libraries' entry points, so that every path to them is included. */
 export type Work = {

@@ -1,22 +1,19 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '../../../client/ids.ts'
-import type { MessageHandler } from '../../../operator/core/ports/network.ts'
-import { startPay } from '../../../operator/pay/service.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
-import { getDomainSeparator } from '../../../operator/protocol/messages/eip712.ts'
-import {
-  computeParticipationDigest,
-  type ParticipationKind,
-} from '../../../operator/protocol/messages/participation.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
+import type { MessageHandler } from '#operator/core/ports/network.ts'
+import { startPay } from '#operator/pay/service.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeParticipationDigest, type ParticipationKind } from '#operator/protocol/messages/participation.ts'
 import {
   encodePayMessage,
   FULL_PARTICIPATION,
   type ParticipationReport,
   type PayMessage,
-} from '../../../operator/protocol/messages/pay.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { poolWith, producerWith } from '../../support/network-state.ts'
-import { recordingLog, settle } from '../../unit/operator/duties/support.ts'
+} from '#operator/protocol/messages/pay.ts'
+import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { recordingLog, settle } from '#test/unit/operator/duties/support.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
 import { deriveFaultyKey } from '../keygen/support/world.ts'
 import { operatorKey } from './duties.ts'
 import { type Flood, PEER, SELF, SIZE } from './qbft.ts'

@@ -1,16 +1,16 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
-import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
-import { computeQbftDigest } from '../../../operator/protocol/messages/qbft.ts'
-import { computeValueRoot } from '../../../operator/protocol/qbft/session.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
+import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import type {
   QbftInstance,
   QbftMessage,
   SignedStatement,
   Statement,
   StatementMessage,
-} from '../../../operator/protocol/qbft/types.ts'
-import { MAX_ROUND, ZERO_ROOT } from '../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/qbft/types.ts'
+import { MAX_ROUND, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { deriveFaultyKey } from '../keygen/support/world.ts'
 
 /** Members of the largest cluster, the one under test and the one that floods it. */

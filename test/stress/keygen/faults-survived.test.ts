@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
-import { toRoot } from '../../../ethereum/core/parse.ts'
-import {
-  decodeCeremony,
-  decodeCeremonyHeader,
-  encodeCeremony,
-} from '../../../operator/protocol/messages/ceremony-codec.ts'
-import { getKeys } from '../../simulation/keys.ts'
-import { Random } from '../../simulation/random.ts'
+import type { Milliseconds, ProducerId } from '#common/ids.ts'
+import { toRoot } from '#ethereum/spec/parse.ts'
+import { decodeCeremony, decodeCeremonyHeader, encodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
+import { getKeys } from '#test/simulation/keys.ts'
+import { Random } from '#test/simulation/random.ts'
 import { SLOT_MS } from './support/chain.ts'
 import {
   anotherKey,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducerId } from '../../../client/ids.ts'
+import type { ProducerId } from '#common/ids.ts'
 import { SLOT_MS } from './support/chain.ts'
 import { createOtherDealing, dropDealingsFrom, FAULTY_ID, SIZE, withTampering } from './support/faulty-member.ts'
 import { assertCompleted } from './support/oracle.ts'

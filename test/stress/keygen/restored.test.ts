@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { cpSync, rmSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import type { Slot } from '../../../client/ids.ts'
-import { openSigner } from '../../../operator/signer/open.ts'
-import { password } from '../../unit/operator/signer/support.ts'
+import type { Slot } from '#common/ids.ts'
+import { openSigner } from '#operator/signer/open.ts'
+import { password } from '#test/unit/operator/signer/support.ts'
 import { GENESIS_MS, SLOT_MS } from './support/chain.ts'
 import { createWorld } from './support/world.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducerId } from '../../../client/ids.ts'
-import { decodeCeremony } from '../../../operator/protocol/messages/ceremony-codec.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { decodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
 import { SLOT_MS } from './support/chain.ts'
 import {
   CLUSTER_SIZES,

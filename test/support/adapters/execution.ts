@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { HDNodeWallet, Mnemonic, Transaction } from 'ethers'
-import { startExecutionClient } from '../../../devnet/chain/execution/client.ts'
-import { MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
-import { jsonRpc } from '../../../devnet/chain/execution/json-rpc.ts'
-import type { TransactionSigner, UnsignedTransaction } from '../../../ethereum/core/ports/transaction-signer.ts'
-import { reserveFreePorts } from '../../../ethereum/endpoints/free-ports.ts'
+import { startExecutionClient } from '#devnet/chain/execution/client.ts'
+import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { jsonRpc } from '#devnet/chain/execution/json-rpc.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import type { TransactionSigner, UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
 
 type Payload = { readonly blockHash: string; readonly blockNumber: string; readonly timestamp: string }
 const ZERO = `0x${'00'.repeat(32)}`

@@ -1,14 +1,14 @@
-import type { Root } from '../../../client/ids.ts'
-import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
-import { toRoot, toSlot } from '../../../ethereum/core/parse.ts'
+import type { Root } from '#common/ids.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import {
   BeaconError,
   type BeaconNode,
   type ChainSpec,
   type FinalizedEvent,
   type HeadEvent,
-} from '../../../ethereum/core/ports/beacon.ts'
-import type { EndpointHealth, EndpointState } from '../../../ethereum/core/ports/health.ts'
+} from '#ethereum/ports/beacon.ts'
+import type { EndpointHealth, EndpointState } from '#ethereum/ports/health.ts'
+import { toRoot, toSlot } from '#ethereum/spec/parse.ts'
 
 export const SLOT_MS = 3_000
 export const SLOTS_PER_EPOCH = 8

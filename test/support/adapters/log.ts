@@ -1,4 +1,4 @@
-import type { Log } from '../../../ethereum/core/ports/log.ts'
+import type { Log } from '#common/log.ts'
 
 const plain = (_: string, value: unknown): unknown => (typeof value === 'bigint' ? value.toString() : value)
 

@@ -1,9 +1,9 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import type { Address, PoolId } from '../../../client/ids.ts'
-import { toProducerId } from '../../../ethereum/core/parse.ts'
-import type { RegisteredPeer } from '../../../operator/adapters/p2p/address-book.ts'
-import { createPeerAddress, privateKeyFromSeed } from '../../../operator/adapters/p2p/identity.ts'
-import type { PeerView } from '../../../operator/adapters/p2p/peer-set.ts'
+import type { Address, PoolId } from '#common/ids.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
+import { createPeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
 
 /** The seed of a producer's peer id. */
 export const getPeerSeed = (producer: number): Uint8Array => new Uint8Array(32).fill(producer)

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
-import { connectBeaconNode } from '../../../ethereum/beacon/connect.ts'
-import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
+import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { sendJson, TestServer } from './http.ts'
 import { recordingLog } from './log.ts'
 

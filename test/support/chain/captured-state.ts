@@ -1,6 +1,6 @@
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
-import { openState } from '../../../ethereum/proofs/provable-state.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
+import { openState } from '#ethereum/proofs/provable-state.ts'
 
 /** Returns the state before a block. Undefined when the node does not have all that this takes. */
 export async function captureState(

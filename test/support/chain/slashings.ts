@@ -1,7 +1,7 @@
 import type { SecretKey } from '@chainsafe/blst'
-import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '../../../ethereum/core/parse.ts'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { ssz } from '../../../ethereum/ssz.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { ssz } from '#ethereum/ssz.ts'
 import { rootAt } from '../duty-messages.ts'
 
 type Contradiction = { readonly index: number; readonly key: SecretKey; readonly slot: number }

@@ -1,6 +1,6 @@
-import type { ChainFacts } from '../../../deploy/plan.ts'
-import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
-import type { KeysNetwork } from '../../../operator/signer/network.ts'
+import type { ChainFacts } from '#deploy/plan.ts'
+import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
+import type { KeysNetwork } from '#operator/signer/network.ts'
 import { sendJson, TestServer } from '../adapters/http.ts'
 
 /** What a beacon node of mainnet says of its chain, as far as deployments ask. */

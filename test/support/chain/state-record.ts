@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { type AnchoredState, getStateEpoch } from '../../../ethereum/proofs/anchored-state.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { type AnchoredState, getStateEpoch } from '#ethereum/proofs/anchored-state.ts'
 import { captureState } from './captured-state.ts'
 
 const PAUSE_MS = 50

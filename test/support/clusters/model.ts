@@ -3,7 +3,7 @@
 //
 // A draw here copies, at its request, who is eligible at each place of the list. The contracts keep no such copy.
 // So where both agree, nothing after a request has changed its draw.
-import type { ProtocolParameters } from '../../../deploy/parameters.ts'
+import type { ProtocolParameters } from '#deploy/parameters.ts'
 import { at } from '../at.ts'
 
 /** Seconds of an epoch on mainnet. */

@@ -1,5 +1,5 @@
 // What an owner of many producers can try on the model, and what it gains. Everybody else is honest, and does upkeep at once.
-import type { ProtocolParameters } from '../../../deploy/parameters.ts'
+import type { ProtocolParameters } from '#deploy/parameters.ts'
 import { at } from '../at.ts'
 import { DAY } from '../ethereum/beacon-rules.ts'
 import { ClustersModel, EPOCH, type Pool } from './model.ts'

@@ -1,5 +1,5 @@
 import { HDNodeWallet, type Provider } from 'ethers'
-import { MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
+import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
 
 const FIRST = HDNodeWallet.fromPhrase(MNEMONIC)
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 
-const FILE = 'client/economics/measured-gas.json'
+const FILE = 'lib/client/economics/measured-gas.json'
 type Figures = Readonly<Record<string, number>>
 
 /** Compares figures with those in the repository, or writes them there when UPDATE_GAS is set. */

@@ -1,5 +1,5 @@
 import { getBytes } from 'ethers'
-import { blst } from '../../../operator/protocol/bls/backend.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
 import { depositSigningRoot } from '../contracts/deposits.ts'
 import { type BeaconRules, DAY, GWEI_PER_ETH as ETH, getEpochLength, NEVER } from './beacon-rules.ts'
 

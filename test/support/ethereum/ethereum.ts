@@ -9,7 +9,7 @@ import {
   ZeroHash,
 } from 'ethers'
 import type { NetworkConnection } from 'hardhat/types/network'
-import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import type { ProvableState } from '../network/beacon-state.ts'
 import { BeaconChain, type WithdrawalRequest } from './beacon-chain.ts'
 import type { Deposit } from './beacon-epoch.ts'

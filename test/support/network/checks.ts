@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { formatEther, Interface, type JsonFragment } from 'ethers'
-import * as bindings from '../../../typechain-types/index.ts'
+import * as bindings from '#typechain/index.ts'
 
 export const ETH = 10n ** 18n
 export const GWEI = 10n ** 9n

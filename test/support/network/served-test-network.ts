@@ -1,5 +1,5 @@
 import { network as hardhat } from 'hardhat'
-import { deployTestNetwork, type TestNetwork } from '../../../kit/testing.ts'
+import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
 
 /** The chain id of `npm start`. Hardhat treats a fork of it like that of any chain that it does not know. */
 export const DEVNET_CHAIN_ID = 32_382

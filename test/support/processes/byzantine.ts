@@ -1,8 +1,8 @@
-import type { PartialSignature, ProducerId } from '../../../client/ids.ts'
-import type { Network } from '../../../operator/core/ports/network.ts'
-import { MAX_VALUE_BYTES } from '../../../operator/duties/consensus.ts'
-import type { DutyServicePorts } from '../../../operator/duties/service.ts'
-import { DUTY_CODES } from '../../../operator/duties/types.ts'
+import type { PartialSignature, ProducerId } from '#common/ids.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import { MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
+import type { DutyServicePorts } from '#operator/duties/service.ts'
+import { DUTY_CODES } from '#operator/duties/types.ts'
 import {
   type DutyAddress,
   decodeDutyFrame,
@@ -10,16 +10,16 @@ import {
   decodeQbftBody,
   encodePartialFrame,
   encodeQbftFrame,
-} from '../../../operator/protocol/messages/duty.ts'
-import { createLeaderSchedule } from '../../../operator/protocol/qbft/identity.ts'
-import { computeValueRoot } from '../../../operator/protocol/qbft/session.ts'
+} from '#operator/protocol/messages/duty.ts'
+import { createLeaderSchedule } from '#operator/protocol/qbft/identity.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import {
   type QbftMessage,
   type SignedStatement,
   type Statement,
   type StatementMessage,
   ZERO_ROOT,
-} from '../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/qbft/types.ts'
 
 const SIZE = 4
 const FLOOD = { frames: 1_500, everyMs: 50 }

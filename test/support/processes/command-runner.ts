@@ -1,7 +1,7 @@
 // Runs one command of `openpools` after the other, as `cli/main.ts` does. See `openpoolsShared`.
-import { createProgram } from '../../../cli/program.ts'
-import { runProgram } from '../../../cli/support/run-program.ts'
-import { withSettings } from '../../../cli/support/settings.ts'
+import { createProgram } from '#cli/program.ts'
+import { runProgram } from '#cli/support/run-program.ts'
+import { withSettings } from '#cli/support/settings.ts'
 
 export type Order = { readonly args: readonly string[]; readonly env: NodeJS.ProcessEnv }
 

@@ -2,9 +2,9 @@
 
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { connectSigner } from '../../../operator/adapters/remote-signer/connect.ts'
-import { readAccessKey } from '../../../operator/signer/keys/access-key.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { connectSigner } from '#operator/adapters/remote-signer/connect.ts'
+import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import { attestationRequest } from '../duty-messages.ts'
 import { NETWORK, startSigner } from './signer-process.ts'
 

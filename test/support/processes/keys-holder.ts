@@ -1,8 +1,8 @@
 // Reaches or starts a signer as an operator does, and does nothing else. Logs what it can read.
 import { readFileSync } from 'node:fs'
-import { createLog } from '../../../operator/app/log.ts'
-import { openKeys } from '../../../operator/app/node/keys.ts'
-import { runService } from '../../../operator/app/node/lifecycle.ts'
+import { createLog } from '#operator/app/log.ts'
+import { openKeys } from '#operator/app/node/keys.ts'
+import { runService } from '#operator/app/node/lifecycle.ts'
 
 const { config, tries = [] } = JSON.parse(process.argv[2] ?? '') as Parameters<typeof openKeys>[0] & {
   readonly tries?: string[]

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
-import { listChildPids } from '../../../devnet/scenario/watch/machine.ts'
-import type { OperatorStatus } from '../../../operator/app/status.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
 import type { Order } from './command-runner.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))

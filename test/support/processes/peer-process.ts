@@ -1,11 +1,11 @@
 // A p2p node without the rest of the operator. It reads the registered producers from stdin, sends a message to each
 // twice a second, and then prints one line with its connections and the peers that it has received messages from.
 import { createInterface } from 'node:readline'
-import { toProducerId } from '../../../ethereum/core/parse.ts'
-import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import type { RegisteredPeer } from '../../../operator/adapters/p2p/address-book.ts'
-import { startNetwork } from '../../../operator/adapters/p2p/network.ts'
-import type { PeerStatus } from '../../../operator/adapters/p2p/peer.ts'
+import { silentLog } from '#common/log.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
+import { startNetwork } from '#operator/adapters/p2p/network.ts'
+import type { PeerStatus } from '#operator/adapters/p2p/peer.ts'
 import { getPeerSeed, oneCluster } from '../adapters/peers.ts'
 
 /** `heard` has for each producer when it sent its last message that arrived, in Unix milliseconds. */

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { reserveFreePorts } from '../../../ethereum/endpoints/free-ports.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 /** The Redis server of this machine. Undefined if there is none. */
 export const REDIS = (process.env.PATH ?? '')

@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { multiaddr } from '@multiformats/multiaddr'
-import { DialFilter } from '../../../operator/adapters/p2p/reachability.ts'
+import { DialFilter } from '#operator/adapters/p2p/reachability.ts'
 
 const dialable = new DialFilter()
 for (const last of [2, 3]) {

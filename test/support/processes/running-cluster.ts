@@ -2,29 +2,29 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { formatEther, JsonRpcProvider, parseEther } from 'ethers'
-import { readChainFacts } from '../../../deploy/chain.ts'
-import { deployNetwork } from '../../../deploy/deploy.ts'
-import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
-import { GETH_STATE_HISTORY } from '../../../devnet/chain/options.ts'
-import { type RunningChain, startChain } from '../../../devnet/chain/start-chain.ts'
-import { connectContracts } from '../../../devnet/scenario/contracts.ts'
+import { readChainFacts } from '#deploy/chain.ts'
+import { deployNetwork } from '#deploy/deploy.ts'
+import { type ProtocolParameters, readParameters } from '#deploy/parameters.ts'
+import { GETH_STATE_HISTORY } from '#devnet/chain/options.ts'
+import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
+import { connectContracts } from '#devnet/scenario/contracts.ts'
 import {
   createOperator,
   type Endpoints,
   type Operator,
   registerOperator,
   startOperator,
-} from '../../../devnet/scenario/operators.ts'
-import { Processes } from '../../../devnet/scenario/processes.ts'
-import { computeSlotSeconds, measureVerification } from '../../../devnet/scenario/slot-time.ts'
-import { until } from '../../../devnet/scenario/wait.ts'
-import { createAccount, deriveWallet } from '../../../devnet/scenario/wallets.ts'
-import { BeaconApi } from '../../../devnet/scenario/watch/beacon-api.ts'
-import { DutyWatch } from '../../../devnet/scenario/watch/duty-watch.ts'
-import { HeadWatch } from '../../../devnet/scenario/watch/heads.ts'
-import { MemoryWatch } from '../../../devnet/scenario/watch/memory.ts'
-import { ProcessExits } from '../../../devnet/scenario/watch/process-exits.ts'
-import type { OperatorStatus } from '../../../operator/app/status.ts'
+} from '#devnet/scenario/operators.ts'
+import { Processes } from '#devnet/scenario/processes.ts'
+import { computeSlotSeconds, measureVerification } from '#devnet/scenario/slot-time.ts'
+import { until } from '#devnet/scenario/wait.ts'
+import { createAccount, deriveWallet } from '#devnet/scenario/wallets.ts'
+import { BeaconApi } from '#devnet/scenario/watch/beacon-api.ts'
+import { DutyWatch } from '#devnet/scenario/watch/duty-watch.ts'
+import { HeadWatch } from '#devnet/scenario/watch/heads.ts'
+import { MemoryWatch } from '#devnet/scenario/watch/memory.ts'
+import { ProcessExits } from '#devnet/scenario/watch/process-exits.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
 
 /** A busy machine needs longer to make a key. */
 const CEREMONY_EPOCHS = 40n

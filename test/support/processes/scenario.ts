@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { HDNodeWallet } from 'ethers'
-import { MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
-import type { Outcome } from '../../../devnet/scenario/report/outcome.ts'
+import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import type { Outcome } from '#devnet/scenario/report/outcome.ts'
 
 const MAIN = fileURLToPath(new URL('../../../devnet/scenario/main.ts', import.meta.url))
 

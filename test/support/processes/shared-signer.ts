@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type Endpoints, type Operator, startOperator } from '../../../devnet/scenario/operators.ts'
-import { reserveFreePorts } from '../../../ethereum/endpoints/free-ports.ts'
+import { type Endpoints, type Operator, startOperator } from '#devnet/scenario/operators.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import type { RunningCluster } from './running-cluster.ts'
 
 type Options = { readonly operator: Operator; readonly network: Endpoints; readonly redisUrl: string }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { findCreations } from '../../../client/creations.ts'
-import { connectProvider } from '../../../ethereum/execution/provider.ts'
-import { sendJson, TestServer } from '../../support/adapters/http.ts'
+import { findCreations } from '#client/creations.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
 it('findCreations throws HISTORY_PRUNED, instead of finding nothing, if the node has pruned the blocks', async (t) => {
   for (const pruned of [{ error: { code: 4444, message: 'pruned history unavailable' } }, { result: null }]) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseEther } from 'ethers'
-import { describeLaunch, type Launch } from '../../../client/launch.ts'
+import { describeLaunch, type Launch } from '#client/launch.ts'
 
 const NOW = 1_000_000
 const createProducers = (count: number, { from = NOW, until = NOW + 1, hasOpenPort = true } = {}) =>

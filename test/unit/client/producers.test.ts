@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Network } from '../../../client/network.ts'
-import type { Producer } from '../../../client/pool-lifecycle.ts'
-import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '../../../client/producers.ts'
-import { IProducers__factory } from '../../../typechain-types/factories/contracts/interfaces/IProducers__factory.ts'
+import type { Network } from '#client/network.ts'
+import type { Producer } from '#client/pool-lifecycle.ts'
+import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '#client/producers.ts'
+import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 
 const here = `0x${'ab'.repeat(20)}`
 const elsewhere = `0x${'cd'.repeat(20)}`

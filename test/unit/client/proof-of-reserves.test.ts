@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hexlify } from 'ethers'
-import type { PackedPool } from '../../../client/pool-lifecycle.ts'
-import { decodeBalances } from '../../../client/proof-of-reserves.ts'
+import type { PackedPool } from '#client/pool-lifecycle.ts'
+import { decodeBalances } from '#client/proof-of-reserves.ts'
 
 const GWEI = 10n ** 9n
 const VALIDATOR_COUNT = 20_000

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { makeError, parseEther } from 'ethers'
-import { getInterface } from '../../../client/contracts.ts'
-import type { Network } from '../../../client/network.ts'
-import { getStalePriceWarning } from '../../../client/notices.ts'
-import type { Overview } from '../../../client/queries.ts'
-import { checkDeposit, checkWithdrawal, explainError } from '../../../client/refusals.ts'
+import { getInterface } from '#client/contracts.ts'
+import type { Network } from '#client/network.ts'
+import { getStalePriceWarning } from '#client/notices.ts'
+import type { Overview } from '#client/queries.ts'
+import { checkDeposit, checkWithdrawal, explainError } from '#client/refusals.ts'
 
 /** A revert as ethers reports it. */
 const createRevert = (data: string): Error =>

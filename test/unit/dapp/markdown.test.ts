@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { renderMarkdown } from '../../../cli/page/markdown.ts'
+import { renderMarkdown } from '#cli/page/markdown.ts'
 
 const render = (markdown: string) => renderMarkdown(markdown, (url, label) => `[${label}→${url}]`)
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { PackedPool } from '../../../client/pool-lifecycle.ts'
-import { searchPools } from '../../../dapp/src/search.ts'
+import type { PackedPool } from '#client/pool-lifecycle.ts'
+import { searchPools } from '#dapp/src/search.ts'
 
 const BASE = { sent: 0n, index: 0, deposited: 1n, closed: 0n, penaltyEpoch: 0 }
 const POOLS: readonly PackedPool[] = [

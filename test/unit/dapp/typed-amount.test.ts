@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { formatExactEth } from '../../../client/amounts.ts'
-import { listAmountReadings } from '../../../dapp/src/typed-amount.ts'
+import { formatExactEth } from '#client/amounts.ts'
+import { listAmountReadings } from '#dapp/src/typed-amount.ts'
 
 const read = (text: string, hasDecimalComma: boolean) =>
   listAmountReadings(text, hasDecimalComma).map(formatExactEth).sort()

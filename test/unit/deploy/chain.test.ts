@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { connectPrivateChain, readChainFacts } from '../../../deploy/chain.ts'
-import type { ChainFacts } from '../../../deploy/plan.ts'
-import { rpcServer } from '../../support/adapters/json-rpc.ts'
-import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '../../support/chain/spec-server.ts'
+import { connectPrivateChain, readChainFacts } from '#deploy/chain.ts'
+import type { ChainFacts } from '#deploy/plan.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
 
 /** Returns what is read from a beacon node with this spec. */
 async function read(spec: object, path = ''): Promise<ChainFacts> {

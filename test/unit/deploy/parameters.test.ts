@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { NETWORKS } from '../../../deploy/networks.ts'
-import { parseParameters, readParameters } from '../../../deploy/parameters.ts'
+import { NETWORKS } from '#deploy/networks.ts'
+import { parseParameters, readParameters } from '#deploy/parameters.ts'
 
 type Content = Record<string, Record<string, unknown>>
 const readContent = (network: string): Content =>

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { dataLength, getCreateAddress, type Provider, Transaction, Wallet } from 'ethers'
-import type { NetworkAddresses } from '../../../deploy/plan.ts'
-import { type CreationsRequest, prepareCreations, sendCreations } from '../../../deploy/send.ts'
+import type { NetworkAddresses } from '#deploy/plan.ts'
+import { type CreationsRequest, prepareCreations, sendCreations } from '#deploy/send.ts'
 
 /** What geth 1.17.11 takes with Amsterdam's rules for a byte of code, and about what it takes besides. */
 const getGas = (data: string): bigint => 1_530n * BigInt(dataLength(data)) + 600_000n

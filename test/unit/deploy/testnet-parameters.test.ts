@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { assertParametersFitChain, readParameters, readParametersFile } from '../../../deploy/parameters.ts'
+import { assertParametersFitChain, readParameters, readParametersFile } from '#deploy/parameters.ts'
 
 it('assertParametersFitChain refuses testnet.json by its path on mainnet and on an unknown chain', () => {
   const testnet = readParametersFile('deploy/parameters/testnet.json')

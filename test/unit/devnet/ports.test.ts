@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { describe, it } from 'node:test'
-import { choosePort, LOCALHOST } from '../../../devnet/ports.ts'
+import { choosePort, LOCALHOST } from '#devnet/ports.ts'
 
 describe('choosePort', () => {
   it('returns the preferred port if it is free', async () => {

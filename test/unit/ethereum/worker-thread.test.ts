@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { openThread } from '../../../ethereum/worker-thread.ts'
+import { openThread } from '#ethereum/worker-thread.ts'
 
 /** Doubles numbers, and takes for ever over the number 0. */
 const DOUBLING = `

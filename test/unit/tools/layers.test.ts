@@ -1,40 +1,51 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findViolation, listImports } from '../../../tools/lint/layers.ts'
+import { findViolation, listImports } from '#tools/lint/layers.ts'
 
 const isRefused = (path: string, text: string): boolean =>
   listImports(path, text).some((name) => findViolation(path, name) !== undefined)
 
 test('no import runs up or sideways, in whatever way it is written', () => {
   for (const [path, text] of [
-    ['client/a.ts', "import { b } from '../ethereum/core/b.ts'"],
-    ['client/a.ts', "import { b } from 'node:fs'"],
-    ['ethereum/a.ts', "import type { B } from '../upkeep/b.ts'"],
-    ['upkeep/a.ts', "export { b } from '../operator/signer/b.ts'"],
-    ['operator/app/a.ts', "await import('../../dapp/server/b.ts')"],
+    ['lib/common/a.ts', "import { b } from '#client/b.ts'"],
+    ['lib/client/a.ts', "import { b } from '#ethereum/spec/b.ts'"],
+    ['lib/client/a.ts', "import { b } from '../ethereum/spec/b.ts'"],
+    ['lib/client/a.ts', "import { b } from '#common/../upkeep/b.ts'"],
+    ['lib/client/a.ts', "import { b } from '#unknown/b.ts'"],
+    ['lib/client/a.ts', "import { b } from 'node:fs'"],
+    ['lib/ethereum/a.ts', "import type { B } from '#upkeep/b.ts'"],
+    ['lib/upkeep/a.ts', "export { b } from '#operator/signer/b.ts'"],
+    ['operator/app/a.ts', "await import('#dapp/server/b.ts')"],
+    ['operator/app/a.ts', "import.meta.resolve('#cli/b.ts')"],
     ['dapp/server/a.ts', "new URL('../../operator/b.ts', import.meta.url)"],
-    ['deploy/a.ts', "import '../cli/b.ts'"],
+    ['deploy/a.ts', "import '#cli/b.ts'"],
     ['bench/a.ts', "import { b } from '../scripts/b.ts'"],
-    ['cli/a.ts', "import { b } from '../test/support/b.ts'"],
-    ['operator/duties/a.ts', "import { b } from '../../ethereum/beacon/b.ts'"],
+    ['cli/a.ts', "import { b } from '#test/support/b.ts'"],
+    ['operator/duties/a.ts', "import { b } from '#ethereum/beacon/b.ts'"],
     ['operator/duties/a.ts', "import { b } from '../signer/b.ts'"],
-    ['devnet/chain/a.ts', "import { b } from '../../upkeep/b.ts'"],
+    ['operator/duties/stages/a.ts', "import { b } from '#operator/signer/b.ts'"],
+    ['operator/signer/a.ts', "import { b } from '#ethereum/execution/b.ts'"],
+    ['operator/signer/chain/a.ts', "import { b } from '#operator/adapters/b.ts'"],
+    ['devnet/chain/a.ts', "import { b } from '#upkeep/b.ts'"],
   ] as const) {
     assert.ok(isRefused(path, text), `${path}: ${text}`)
   }
 })
 
 test('findViolation refuses a higher layer even if the list of the module names it', () => {
-  assert.equal(findViolation('ethereum/core/a.ts', './upkeep/core/b.ts'), 'ethereum/ may import only from lower layers')
-  assert.equal(findViolation('upkeep/core/a.ts', './ethereum/core/b.ts'), undefined)
+  assert.equal(
+    findViolation('lib/ethereum/spec/a.ts', './lib/upkeep/state/b.ts'),
+    'lib/ethereum/ may import only from lower layers',
+  )
+  assert.equal(findViolation('lib/upkeep/state/a.ts', './lib/ethereum/spec/b.ts'), undefined)
 })
 
 test('a source may import from its own module and from lower layers', () => {
   assert.ok(
     !isRefused(
       'cli/a.ts',
-      "import { b } from '../operator/app/b.ts'\nimport { c } from './c.ts'\nimport { d } from 'node:fs'",
+      "import { b } from '#operator/app/b.ts'\nimport { c } from './c.ts'\nimport { d } from 'node:fs'",
     ),
   )
-  assert.ok(!isRefused('operator/duties/a.ts', "import { b } from '../../ethereum/core/b.ts'"))
+  assert.ok(!isRefused('operator/duties/a.ts', "import { b } from '#ethereum/spec/b.ts'"))
 })

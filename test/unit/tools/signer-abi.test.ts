@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { generateSignerAbi, SIGNER_ABI_FILE } from '../../../tools/signer-abi.ts'
+import { generateSignerAbi, SIGNER_ABI_FILE } from '#tools/signer-abi.ts'
 
 describe('generateSignerAbi', () => {
   it('returns the committed file; if not, run `npm run build`', () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { until } from '../../support/adapters/wait.ts'
-import '../../support/steady-time.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import '#test/support/steady-time.ts'
 
 const LIMIT_MS = 800
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { findTests, listSuites } from '../../../tools/support/suites.ts'
+import { findTests, listSuites } from '#tools/support/suites.ts'
 
 const suites = listSuites('quick', 'heavy', 'long')
 

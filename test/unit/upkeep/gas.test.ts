@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { toEpoch, toPoolId } from '../../../ethereum/core/parse.ts'
-import type { ValidatorInfo } from '../../../ethereum/core/ports/beacon.ts'
-import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import { openStore } from '../../../operator/adapters/store/sqlite.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../operator/app/config.ts'
-import { GasBudget } from '../../../upkeep/transactions/gas-budget.ts'
+import { silentLog } from '#common/log.ts'
+import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
+import { toEpoch, toPoolId } from '#ethereum/spec/parse.ts'
+import { openStore } from '#operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
+import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
 import { createTempDir } from '../operator/signer/support.ts'
 import {
   createNetworkState,

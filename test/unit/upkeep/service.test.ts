@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { toSlot } from '../../../ethereum/core/parse.ts'
-import { listIds } from '../../../upkeep/core/network.ts'
-import { listTurnCandidates, TURN_BLOCKS } from '../../../upkeep/core/turns.ts'
-import { pickIdRange } from '../../../upkeep/task.ts'
-import { createLaneTasks, MAX_POOLS_PER_LANE } from '../../../upkeep/tasks/lanes.ts'
+import { toSlot } from '#ethereum/spec/parse.ts'
+import { listIds } from '#upkeep/state/network.ts'
+import { listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'
+import { pickIdRange } from '#upkeep/task.ts'
+import { createLaneTasks, MAX_POOLS_PER_LANE } from '#upkeep/tasks/lanes.ts'
 import { createNetworkState, createProducer, UpkeepWorld } from './support.ts'
 
 const PRODUCERS = 9

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import type { Epoch } from '../../../client/ids.ts'
-import { SNAPSHOT_BLOCKS } from '../../../upkeep/core/snapshots.ts'
-import { completeBalanceProof } from '../../../upkeep/rescue/balance-proof.ts'
+import type { Epoch } from '#common/ids.ts'
+import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
+import { SNAPSHOT_BLOCKS } from '#upkeep/state/snapshots.ts'
 import {
   createNetworkState,
   createPool,

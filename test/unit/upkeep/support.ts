@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
-import type { Epoch, Hex } from '../../../client/ids.ts'
-import { POOL_STAGES } from '../../../client/stages.ts'
-import MAINNET from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
+import { POOL_STAGES } from '#client/stages.ts'
+import type { Epoch, Hex } from '#common/ids.ts'
+import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import {
   toAddress,
   toEpoch,
@@ -10,17 +11,16 @@ import {
   toPublicKey,
   toSlot,
   toValidatorIndex,
-} from '../../../ethereum/core/parse.ts'
-import type { ValidatorInfo } from '../../../ethereum/core/ports/beacon.ts'
-import { Backoff } from '../../../upkeep/backoff.ts'
-import type { NetworkState, Pool, Producer } from '../../../upkeep/core/network.ts'
-import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
-import { type ProofCall, ProofsError } from '../../../upkeep/core/ports/proofs.ts'
-import { SnapshotSelector } from '../../../upkeep/core/snapshots.ts'
-import { startUpkeep } from '../../../upkeep/service.ts'
-import type { TaskContext } from '../../../upkeep/task.ts'
-import { recordingLog } from '../../support/adapters/log.ts'
-import { poolWith, producerWith, turnoutAmong } from '../../support/network-state.ts'
+} from '#ethereum/spec/parse.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { Backoff } from '#upkeep/backoff.ts'
+import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
+import { startUpkeep } from '#upkeep/service.ts'
+import type { NetworkState, Pool, Producer } from '#upkeep/state/network.ts'
+import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
+import type { TaskContext } from '#upkeep/task.ts'
 
 export const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n

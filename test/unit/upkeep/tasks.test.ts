@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import type { Epoch } from '../../../client/ids.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
-import type { Call } from '../../../upkeep/core/ports/chain.ts'
-import { reportChanges } from '../../../upkeep/tasks/pools.ts'
+import type { Epoch } from '#common/ids.ts'
+import type { Call } from '#upkeep/ports/chain.ts'
+import type { Pool } from '#upkeep/state/network.ts'
+import { reportChanges } from '#upkeep/tasks/pools.ts'
 import {
   type Answers,
   createNetworkState,

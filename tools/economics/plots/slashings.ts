@@ -1,4 +1,4 @@
-import type { ModelNetwork } from '../../../client/economics/network.ts'
+import type { ModelNetwork } from '#client/economics/network.ts'
 import { plain } from '../show.ts'
 import { slashingLoss, slashingPenalty } from '../slashing.ts'
 import type { Chart, Line } from './svg.ts'

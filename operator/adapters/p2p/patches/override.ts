@@ -1,6 +1,6 @@
 // This folder has everything that reaches into libp2p's objects, because the library has no option
 // for it. Each patch bounds what a peer can cost (docs/decisions/0021-bounded-work.md).
-import { OpenPoolsError } from '../../../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /**
  * Says that the installed libp2p is not the one that the flood defence was written for.

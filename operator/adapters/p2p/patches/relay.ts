@@ -7,8 +7,8 @@ import {
   RELAY_V2_HOP_CODEC,
   RELAY_V2_STOP_CODEC,
 } from '@libp2p/circuit-relay-v2'
-import { TokenBucket } from '../../../core/token-bucket.ts'
-import { monotonicClock } from '../../clock.ts'
+import { monotonicClock } from '#operator/adapters/clock.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { RELAY_LIMITS } from '../limits.ts'
 import type { Components, Connection, PeerId, Stream } from '../types.ts'
 import { override, withMembers } from './override.ts'

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { rpcServer } from '../../../support/adapters/json-rpc.ts'
-import { MAINNET_SPEC, specServer } from '../../../support/chain/spec-server.ts'
-import { openpoolsShared } from '../../../support/processes/operator-process.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
+import { openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
 const keyFile = join(folder, 'key')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { fuzzTarget } from '../../../fuzz/target.ts'
-import { TARGETS } from '../../../fuzz/targets.ts'
+import { fuzzTarget } from '#test/fuzz/target.ts'
+import { TARGETS } from '#test/fuzz/targets.ts'
 
 /** Inputs that must reach each decoder. */
 const INPUTS = 40

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { loadBeaconSpec } from '../../../../ethereum/beacon/api/spec.ts'
-import { connectProvider } from '../../../../ethereum/execution/provider.ts'
-import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
-import { MAINNET_SPEC, specServer } from '../../../support/chain/spec-server.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
 
 describe('connecting to a wrong URL', () => {
   const execution = new TestServer((request, response, body) => {

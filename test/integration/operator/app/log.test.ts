@@ -3,9 +3,9 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { it } from 'node:test'
-import { formatText, MAX_PENDING_BYTES } from '../../../../operator/app/log.ts'
-import { CAN_MOUNT, onSmallDisk } from '../../../support/processes/small-disk.ts'
-import { createTempDir } from '../../../unit/operator/signer/support.ts'
+import { formatText, MAX_PENDING_BYTES } from '#operator/app/log.ts'
+import { CAN_MOUNT, onSmallDisk } from '#test/support/processes/small-disk.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 /** Returns the arguments of Node that run some code as a service, with its `log`. */
 function service(code: string): readonly string[] {

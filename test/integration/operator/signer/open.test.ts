@@ -16,11 +16,11 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { recoverAddress, TypedDataEncoder } from 'ethers'
-import { toRoot } from '../../../../ethereum/core/parse.ts'
-import { publicKeyToEip2537 } from '../../../../operator/protocol/bls/points.ts'
-import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
-import { createSigner, openSigner, readPublicKeys } from '../../../../operator/signer/open.ts'
-import { DEPLOYMENT } from '../../../support/signer-chain.ts'
+import { toRoot } from '#ethereum/spec/parse.ts'
+import { publicKeyToEip2537 } from '#operator/protocol/bls/points.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { createSigner, openSigner, readPublicKeys } from '#operator/signer/open.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import {
   createTempDir,
   filledRoot,
@@ -28,7 +28,7 @@ import {
   password,
   scryptCost,
   withCode,
-} from '../../../unit/operator/signer/support.ts'
+} from '#test/unit/operator/signer/support.ts'
 
 const signOnceKey = { domain: 'QbftMessage', instance: 'i', round: 1, type: 'commit' } as const
 

@@ -5,17 +5,13 @@ import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Transaction } from 'ethers'
-import type { Hex, Root } from '../../../../client/ids.ts'
-import { toRefusedError } from '../../../../client/rpc/revert.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import type { UnsignedTransaction } from '../../../../ethereum/core/ports/transaction-signer.ts'
-import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
-import { openStore, type SqliteStore } from '../../../../operator/adapters/store/sqlite.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../../operator/app/config.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import { GasBudget } from '../../../../upkeep/transactions/gas-budget.ts'
-import type { TransactionRequest } from '../../../../upkeep/transactions/pending.ts'
-import { TransactionSender } from '../../../../upkeep/transactions/sender.ts'
+import { toRefusedError } from '#client/rpc/revert.ts'
+import type { Hex, Root } from '#common/ids.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import type { UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { openStore, type SqliteStore } from '#operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import {
   deploy,
   EMITTER,
@@ -23,9 +19,13 @@ import {
   ONCE,
   startTestExecution,
   type TestExecution,
-} from '../../../support/adapters/execution.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { until } from '../../../support/adapters/wait.ts'
+} from '#test/support/adapters/execution.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
+import type { TransactionRequest } from '#upkeep/transactions/pending.ts'
+import { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 // Refusals as the contracts make them: the call data of the ONCE contract is what it reverts with.
 const [errorName] = INTERFACES.clusters.fragments

@@ -1,32 +1,20 @@
 import { AbiCoder } from 'ethers'
-import { computeThreshold, decodeMemberBitmap } from '../../../../client/cluster.ts'
-import type {
-  Address,
-  Epoch,
-  Hex,
-  PoolId,
-  ProducerId,
-  PublicKey,
-  Root,
-  Slot,
-  ValidatorIndex,
-} from '../../../../client/ids.ts'
-import { toAddress, toPublicKey } from '../../../../ethereum/core/parse.ts'
-import { publicKeyFromEip2537 } from '../../../../ethereum/keys/eip2537.ts'
-import type { TermEvidence } from '../../../../operator/core/ports/term.ts'
-import type { toG1Struct, toG2Struct } from '../../../../operator/protocol/bls/words.ts'
-import { computeResultDigest } from '../../../../operator/protocol/messages/ceremony.ts'
-import { hashPublicShares } from '../../../../operator/protocol/messages/public-shares.ts'
-import type { SignerBlock, SignerChain } from '../../../../operator/signer/chain/port.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import {
-  getAttemptAt,
-  type NetworkState,
-  type Pool,
-  type Producer,
-  TAKEOVER_DELAY,
-  type Term,
-} from '../../../../upkeep/core/network.ts'
+import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
+import { toAddress, toPublicKey } from '#ethereum/spec/parse.ts'
+import type { TermEvidence } from '#operator/core/ports/term.ts'
+import type { toG1Struct, toG2Struct } from '#operator/protocol/bls/words.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import type { SignerBlock, SignerChain } from '#operator/signer/chain/port.ts'
+import { ChainListeners } from '#test/simulation/listeners.ts'
+import type { Random } from '#test/simulation/random.ts'
+import type { Scheduler } from '#test/simulation/scheduler.ts'
+import { aggregateKeys, verifyWords } from '#test/simulation/signatures.ts'
+import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type {
   Call,
   ChainFacts,
@@ -36,14 +24,16 @@ import type {
   Contracts,
   DeploymentParameters,
   TransactionOutcome,
-} from '../../../../upkeep/core/ports/chain.ts'
-import { CONTRACTS } from '../../../../upkeep/core/ports/chain.ts'
-import { ChainListeners } from '../../../simulation/listeners.ts'
-import type { Random } from '../../../simulation/random.ts'
-import type { Scheduler } from '../../../simulation/scheduler.ts'
-import { aggregateKeys, verifyWords } from '../../../simulation/signatures.ts'
-import { poolWith, producerWith, turnoutAmong } from '../../../support/network-state.ts'
-import { DEPLOYMENT } from '../../../support/signer-chain.ts'
+} from '#upkeep/ports/chain.ts'
+import { CONTRACTS } from '#upkeep/ports/chain.ts'
+import {
+  getAttemptAt,
+  type NetworkState,
+  type Pool,
+  type Producer,
+  TAKEOVER_DELAY,
+  type Term,
+} from '#upkeep/state/network.ts'
 
 export const SLOT_MS = 2_000
 export const GENESIS_MS = 1_000_000

@@ -1,5 +1,5 @@
-import type { SimNetwork } from '../../../simulation/network.ts'
-import type { Scheduler } from '../../../simulation/scheduler.ts'
+import type { SimNetwork } from '#test/simulation/network.ts'
+import type { Scheduler } from '#test/simulation/scheduler.ts'
 import type { CeremonyChain } from './chain.ts'
 
 /** What all members of a simulated ceremony share. */

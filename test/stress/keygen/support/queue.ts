@@ -1,5 +1,5 @@
-import type { Job, JobOutcome, JobQueue } from '../../../../operator/core/ports/queue.ts'
-import type { Scheduler } from '../../../simulation/scheduler.ts'
+import type { Job, JobOutcome, JobQueue } from '#operator/core/ports/queue.ts'
+import type { Scheduler } from '#test/simulation/scheduler.ts'
 
 const RETRY_MS = 1_000
 

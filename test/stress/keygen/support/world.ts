@@ -1,13 +1,13 @@
 import type { TestContext } from 'node:test'
-import type { Hex, ProducerId } from '../../../../client/ids.ts'
-import { hexToBytes } from '../../../../ethereum/core/parse.ts'
-import { createSigner } from '../../../../operator/signer/open.ts'
-import { sha } from '../../../simulation/crypto.ts'
-import { type NetworkConditions, SimNetwork } from '../../../simulation/network.ts'
-import { Random } from '../../../simulation/random.ts'
-import { deriveSecretKey } from '../../../simulation/rotation/crypto.ts'
-import { Scheduler } from '../../../simulation/scheduler.ts'
-import { createTempDir, password, scryptCost } from '../../../unit/operator/signer/support.ts'
+import type { Hex, ProducerId } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { createSigner } from '#operator/signer/open.ts'
+import { sha } from '#test/simulation/crypto.ts'
+import { type NetworkConditions, SimNetwork } from '#test/simulation/network.ts'
+import { Random } from '#test/simulation/random.ts'
+import { deriveSecretKey } from '#test/simulation/rotation/crypto.ts'
+import { Scheduler } from '#test/simulation/scheduler.ts'
+import { createTempDir, password, scryptCost } from '#test/unit/operator/signer/support.ts'
 import {
   CeremonyChain,
   createProducer,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { LogDescription } from 'ethers'
-import { DAY } from '../../ethereum/beacon-rules.ts'
+import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertAtMost, GWEI } from '../checks.ts'
 import { type Network, STAGE } from '../network.ts'
 import { Ledger } from './ledger.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { DAY } from '../../ethereum/beacon-rules.ts'
+import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { decodeRevert } from '../checks.ts'
 import { getEvents, type Network, STAGE } from '../network.ts'
 import type { Invariants } from './invariants.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { at } from '../../at.ts'
-import { randomInt } from '../../randomness.ts'
+import { at } from '#test/support/at.ts'
+import { randomInt } from '#test/support/randomness.ts'
 import { assertAtMost, ETH, GWEI } from '../checks.ts'
 import { getEvents, type Network, REQUEST_FEE, STAGE } from '../network.ts'
 import { Invariants } from './invariants.ts'

@@ -1,5 +1,5 @@
 import type { Signer } from 'ethers'
-import { at } from '../../at.ts'
+import { at } from '#test/support/at.ts'
 import { decodeRevert } from '../checks.ts'
 import { type Deployment, getEvents } from '../deployment.ts'
 import { type poolSteps, REQUEST_FEE } from './pools.ts'

@@ -1,10 +1,10 @@
 import type { SecretKey } from '@chainsafe/blst'
 import { getBytes, ZeroHash } from 'ethers'
-import { at } from '../../at.ts'
-import { compressed } from '../../contracts/deposits.ts'
-import { g1, g2, newKey } from '../../contracts/signatures.ts'
-import type { Validator } from '../../ethereum/beacon-epoch.ts'
-import type { Anchored } from '../../ethereum/ethereum.ts'
+import { at } from '#test/support/at.ts'
+import { compressed } from '#test/support/contracts/deposits.ts'
+import { g1, g2, newKey } from '#test/support/contracts/signatures.ts'
+import type { Validator } from '#test/support/ethereum/beacon-epoch.ts'
+import type { Anchored } from '#test/support/ethereum/ethereum.ts'
 import { type Deployment, getEvents } from '../deployment.ts'
 import {
   boundSecret,

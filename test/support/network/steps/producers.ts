@@ -1,5 +1,5 @@
-import { at } from '../../at.ts'
-import { randomWallet } from '../../randomness.ts'
+import { at } from '#test/support/at.ts'
+import { randomWallet } from '#test/support/randomness.ts'
 import type { Deployment } from '../deployment.ts'
 import { type Member, newProducer, signCheckIn } from '../signing.ts'
 

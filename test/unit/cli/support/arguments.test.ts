@@ -3,8 +3,8 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { InvalidArgumentError } from 'commander'
-import { parseHost, parsePath, shellQuote } from '../../../../cli/support/arguments.ts'
-import { parseBeaconUrl, parseRedisUrl, parseUrl } from '../../../../cli/support/flags.ts'
+import { parseHost, parsePath, shellQuote } from '#cli/support/arguments.ts'
+import { parseBeaconUrl, parseRedisUrl, parseUrl } from '#cli/support/flags.ts'
 
 it('parsePath expands ~ and resolves relative paths', () => {
   assert.equal(parsePath('~'), homedir())

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Command, InvalidArgumentError } from 'commander'
-import { runCommand } from '../../../../cli/producer/run.ts'
-import { createProgram } from '../../../../cli/program.ts'
+import { runCommand } from '#cli/producer/run.ts'
+import { createProgram } from '#cli/program.ts'
 import {
   flag,
   parseAddress,
@@ -14,8 +14,8 @@ import {
   parsePort,
   parseUrl,
   rpcUrl,
-} from '../../../../cli/support/flags.ts'
-import type { OperatorConfig } from '../../../../operator/app/config.ts'
+} from '#cli/support/flags.ts'
+import type { OperatorConfig } from '#operator/app/config.ts'
 
 const refuses = (parse: (text: string) => unknown, texts: readonly string[]): void => {
   for (const text of texts) assert.throws(() => parse(text), InvalidArgumentError, `took ${JSON.stringify(text)}`)

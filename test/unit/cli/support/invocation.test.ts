@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { it } from 'node:test'
-import { rewriteCommandName } from '../../../../cli/support/invocation.ts'
+import { rewriteCommandName } from '#cli/support/invocation.ts'
 
 const getText = (program: string): string =>
   `Usage: ${program} stake [options]\n\nThen "${program} claim --help".\n  ${program} balance\nopenpools: no openpools at all`

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { findServiceWritablePart } from '../../../../cli/support/service-paths.ts'
-import { createTempDir } from '../../operator/signer/support.ts'
+import { findServiceWritablePart } from '#cli/support/service-paths.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 it('findServiceWritablePart finds a writable file or directory on the way, also behind links', (test) => {
   const top = realpathSync(createTempDir(test))

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { toBeHex, zeroPadValue } from 'ethers'
-import { getInterface } from '../../../../client/contracts.ts'
-import { openNetwork } from '../../../../client/network.ts'
-import { explainError } from '../../../../client/refusals.ts'
-import { getLogsPaged } from '../../../../client/rpc/logs.ts'
-import { createWalletTransport, NodeProvider } from '../../../../client/rpc/provider.ts'
+import { getInterface } from '#client/contracts.ts'
+import { openNetwork } from '#client/network.ts'
+import { explainError } from '#client/refusals.ts'
+import { getLogsPaged } from '#client/rpc/logs.ts'
+import { createWalletTransport, NodeProvider } from '#client/rpc/provider.ts'
 
 const to = `0x${'ab'.repeat(20)}`
 const TOO_SMALL = getInterface('stakingPool').encodeErrorResult('DepositTooSmall', [10n ** 16n, 1n])

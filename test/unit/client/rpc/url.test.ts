@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { inspect } from 'node:util'
-import { connectProvider } from '../../../../ethereum/execution/provider.ts'
-import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
 const EXPECTED = `Basic ${Buffer.from('some one:p@ss:word').toString('base64')}`
 const hash = `0x${'ab'.repeat(32)}`

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listNetworksFor, readParameters } from '../../../../deploy/parameters.ts'
-import { findDifferences } from '../../../../deploy/verify/differences.ts'
-import { MAINNET_FACTS as chain } from '../../../support/chain/spec-server.ts'
+import { listNetworksFor, readParameters } from '#deploy/parameters.ts'
+import { findDifferences } from '#deploy/verify/differences.ts'
+import { MAINNET_FACTS as chain } from '#test/support/chain/spec-server.ts'
 
 const mainnet = readParameters('mainnet')
 const sets = new Map([

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { computeSlotSeconds, getMinSlotSeconds, measureVerification } from '../../../../devnet/scenario/slot-time.ts'
+import { computeSlotSeconds, getMinSlotSeconds, measureVerification } from '#devnet/scenario/slot-time.ts'
 
 it('getMinSlotSeconds gives longer slots to more operators on fewer idle cores', () => {
   assert.deepEqual(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { judgeDuties, wasMachineBusy } from '../../../../devnet/scenario/verdict.ts'
+import { judgeDuties, wasMachineBusy } from '#devnet/scenario/verdict.ts'
 
 type Ratio = readonly [included: number, due: number]
 const GOOD = { included: 50, due: 50 }

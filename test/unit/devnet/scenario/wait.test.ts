@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { mapWithProgress } from '../../../../devnet/scenario/wait.ts'
+import { mapWithProgress } from '#devnet/scenario/wait.ts'
 
 it('mapWithProgress limits concurrency, reports progress, and keeps the order of the results', async () => {
   const progress: number[] = []

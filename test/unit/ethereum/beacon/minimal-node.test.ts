@@ -1,19 +1,12 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it } from 'node:test'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import {
-  bytesToHex,
-  toBlsSignature,
-  toEpoch,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import type { HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { type Route, root, ServedNode } from '../../../support/adapters/served-node.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import type { HeadEvent } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { type Route, root, ServedNode } from '#test/support/adapters/served-node.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** Slots of Electra, Fulu and Gloas on the served chain. Blinded, a block of slot 12 begins as contents do. */
@@ -151,7 +144,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
   })
 
   it('publishes a block as JSON after any rejection of SSZ', async () => {
-    const { summarize } = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     const own = { fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(gloasContents()) }
     const block = { ...(await node.readBlock({ ...own, ssz: summarize(own) })), fullSsz: own.ssz }
     for (const status of [400, 500, 415]) {

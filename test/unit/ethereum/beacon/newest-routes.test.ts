@@ -1,18 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { fastify } from 'fastify'
-import { connectBeaconNode } from '../../../../ethereum/beacon/connect.ts'
-import {
-  toBlsSignature,
-  toEpoch,
-  toPublicKey,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { GENESIS, root, SPEC } from '../../../support/adapters/served-node.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { GENESIS, root, SPEC } from '#test/support/adapters/served-node.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const signature = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** The newest routes have mainnet's preset. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import type { Gwei } from '../../../../client/ids.ts'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
+import type { Gwei } from '#common/ids.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import {
   bytesToHex,
   hexToBytes,
@@ -11,13 +12,12 @@ import {
   toRoot,
   toSlot,
   toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
-import { computeSigningRoot } from '../../../../ethereum/core/signing-roots.ts'
-import { getGenesisFork } from '../../../../ethereum/core/validator-messages.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
-import { rootAt } from '../../../support/duty-messages.ts'
+} from '#ethereum/spec/parse.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
+import { rootAt } from '#test/support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
@@ -165,7 +165,7 @@ describe('BeaconNode over the standard REST API', () => {
 
   it('readBlock rejects garbage, truncated bytes, other forks and an impossible slot', async () => {
     const { ssz } = await import('@lodestar/types')
-    const { summarize } = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     const { BlockContents } = ssz.electra
     const good = summarize({
       fork: 'electra',

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it } from 'node:test'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import { toBlsSignature, toEpoch, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
-import { BeaconError, type FinalizedEvent, type HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { GENESIS, type Route, root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError, type FinalizedEvent, type HeadEvent } from '#ethereum/ports/beacon.ts'
+import { toBlsSignature, toEpoch, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { GENESIS, type Route, root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 

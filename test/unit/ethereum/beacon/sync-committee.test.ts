@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { connectBeaconNode } from '../../../../ethereum/beacon/connect.ts'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
+import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import {
   bytesToHex,
   hexToBytes,
@@ -10,14 +11,13 @@ import {
   toRoot,
   toSlot,
   toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
-import { MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/chain/spec-server.ts'
-import { rootAt } from '../../../support/duty-messages.ts'
-import { attestationData } from '../../operator/duties/support.ts'
+} from '#ethereum/spec/parse.ts'
+import { MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '#test/support/chain/spec-server.ts'
+import { rootAt } from '#test/support/duty-messages.ts'
+import { attestationData } from '#test/unit/operator/duties/support.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const HEAD = toRoot(`0x${'77'.repeat(32)}`)
@@ -118,7 +118,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
   })
 
   it('uses the node’s target number of aggregators, and 16 if that is missing or invalid', async () => {
-    const { isAggregator } = await import('../../../../devnet/chain/beacon/pools/aggregators.ts')
+    const { isAggregator } = await import('#devnet/chain/beacon/pools/aggregators.ts')
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     const duty = { ...task, committeeIndex: 7, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 3 }
     for (const told of ['2', '0', 'many', undefined]) {
@@ -177,7 +177,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
       '@lodestar/state-transition'
     )
     const params = await import('@lodestar/params')
-    const { attestationDataToSsz } = await import('../../../../ethereum/beacon/attestations.ts')
+    const { attestationDataToSsz } = await import('#ethereum/beacon/attestations.ts')
     const { Attestation, AggregateAndProof, SignedAggregateAndProof } = ssz.electra
     const domain = (type: Uint8Array): Uint8Array =>
       computeDomain(type, hexToBytes(FULU), hexToBytes(MAINNET_GENESIS.genesis_validators_root as `0x${string}`))

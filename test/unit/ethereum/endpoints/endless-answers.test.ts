@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { readText } from '../../../../client/rpc/read-text.ts'
-import { createParser } from '../../../../ethereum/beacon/api/event-stream.ts'
+import { readText } from '#client/rpc/read-text.ts'
+import { createParser } from '#ethereum/beacon/api/event-stream.ts'
 
 it('readText returns a body unchanged, and rejects an endless one', async () => {
   assert.equal(await readText(new Response('½ an answer')), '½ an answer')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { createServer } from 'node:net'
 import { after, describe, it } from 'node:test'
-import { assertPortFree, reserveFreePorts } from '../../../../ethereum/endpoints/free-ports.ts'
+import { assertPortFree, reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 const host = '127.0.0.1'
 

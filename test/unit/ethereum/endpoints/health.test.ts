@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { EndpointHealth, EndpointState } from '../../../../ethereum/core/ports/health.ts'
-import { createHealthReport } from '../../../../ethereum/endpoints/health.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
+import { createHealthReport } from '#ethereum/endpoints/health.ts'
+import type { EndpointHealth, EndpointState } from '#ethereum/ports/health.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
 
 it('createHealthReport logs an unhealthy server once, and only if that lasts', () => {
   const log = recordingLog()

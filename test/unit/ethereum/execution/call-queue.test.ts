@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it, mock } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { CallQueue } from '../../../../ethereum/execution/call-queue.ts'
+import { CallQueue } from '#ethereum/execution/call-queue.ts'
 
 const TIMEOUT = new Error('no answer in time')
 const isTimeout = (error: unknown): boolean => error === TIMEOUT

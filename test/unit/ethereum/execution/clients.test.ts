@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { ExecutionClients } from '../../../../ethereum/execution/clients.ts'
-import type { TestServer } from '../../../support/adapters/http.ts'
-import { RpcRefusal, rpcServer } from '../../../support/adapters/json-rpc.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import { ExecutionClients } from '#ethereum/execution/clients.ts'
+import type { TestServer } from '#test/support/adapters/http.ts'
+import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const hash = (byte: string): string => `0x${byte.repeat(32)}`
 const TRANSACTION = '0x02'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Root } from '../../../../client/ids.ts'
-import { ChainError } from '../../../../client/rpc/errors.ts'
-import { toRoot } from '../../../../ethereum/core/parse.ts'
-import type { BlockRef } from '../../../../ethereum/execution/blocks.ts'
-import { getFinalizedBlock } from '../../../../ethereum/execution/finality.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { Root } from '#common/ids.ts'
+import type { BlockRef } from '#ethereum/execution/blocks.ts'
+import { getFinalizedBlock } from '#ethereum/execution/finality.ts'
+import { toRoot } from '#ethereum/spec/parse.ts'
 
 const hash = (number: number): Root => toRoot(`0x${number.toString(16).padStart(64, '0')}`)
 

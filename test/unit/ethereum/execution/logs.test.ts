@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
-import { RateLimiter } from '../../../../client/rpc/rate-limiter.ts'
-import { toAddress, toRoot } from '../../../../ethereum/core/parse.ts'
-import { LOGS_PER_SLICE, parseLogs } from '../../../../ethereum/execution/blocks.ts'
-import { LogRangeReader, readBlockLogs } from '../../../../ethereum/execution/logs.ts'
-import { ChainRpc, type Rpc } from '../../../../ethereum/execution/rpc.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+import { RateLimiter } from '#client/rpc/rate-limiter.ts'
+import { LOGS_PER_SLICE, parseLogs } from '#ethereum/execution/blocks.ts'
+import { LogRangeReader, readBlockLogs } from '#ethereum/execution/logs.ts'
+import { ChainRpc, type Rpc } from '#ethereum/execution/rpc.ts'
+import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
 /** Finalized blocks, with one event each. */
 const BLOCKS = 400

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { JsonRpcProvider } from 'ethers'
-import { warnIfSyncing } from '../../../../ethereum/execution/syncing.ts'
+import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
 
 const CASES = [
   ['is synced', false, 0, 0],

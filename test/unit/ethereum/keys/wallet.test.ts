@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { after, it } from 'node:test'
 import { inspect } from 'node:util'
 import { encryptKeystoreJson, Wallet } from 'ethers'
-import { readOperatorPassword } from '../../../../ethereum/keys/password.ts'
-import { type KeyFiles, openWallet } from '../../../../ethereum/keys/wallet.ts'
+import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
 after(() => rmSync(directory, { recursive: true }))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { bumpFees, capFirstFees, computeFees, getReplacementTarget } from '../../../../ethereum/transactions/fees.ts'
+import { bumpFees, capFirstFees, computeFees, getReplacementTarget } from '#ethereum/transactions/fees.ts'
 
 const GWEI = 10n ** 9n
 

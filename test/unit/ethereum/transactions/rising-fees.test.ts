@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, Transaction, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
-import { transact } from '../../../../ethereum/transactions/transact.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import { transact } from '#ethereum/transactions/transact.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const value = parseEther('1')
 const gwei = (amount: string): bigint => parseUnits(amount, 'gwei')

@@ -3,8 +3,8 @@ import { describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BrowserProvider, type Eip1193Provider, parseEther, parseUnits, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
-import { cancel } from '../../../../ethereum/transactions/stuck.ts'
-import { transact } from '../../../../ethereum/transactions/transact.ts'
+import { cancel } from '#ethereum/transactions/stuck.ts'
+import { transact } from '#ethereum/transactions/transact.ts'
 
 const value = parseEther('1')
 const CEILING = parseUnits('200', 'gwei')

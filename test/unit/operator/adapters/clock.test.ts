@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds } from '../../../../client/ids.ts'
-import { systemClock } from '../../../../operator/adapters/clock.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import type { Milliseconds } from '#common/ids.ts'
+import { systemClock } from '#operator/adapters/clock.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 describe('systemClock.at', () => {
   it('never fires early, and fires at once for a past time', async () => {

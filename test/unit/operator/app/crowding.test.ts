@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { PoolId, ProducerId } from '../../../../client/ids.ts'
-import { silentLog } from '../../../../ethereum/core/ports/log.ts'
-import { createCrowdingWarner } from '../../../../operator/app/node/crowding.ts'
+import type { PoolId, ProducerId } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { createCrowdingWarner } from '#operator/app/node/crowding.ts'
 
 const from = (first: number, length = 16) => Array.from({ length }, (_, at) => (first + at) as ProducerId)
 

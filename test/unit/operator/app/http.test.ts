@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import { createServer, get } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { it } from 'node:test'
-import { createPageLoader } from '../../../../cli/page/loader.ts'
-import { createPageHandler, createStatusPageHandler } from '../../../../dapp/server/handler.ts'
-import { reserveFreePorts } from '../../../../ethereum/endpoints/free-ports.ts'
-import { startHttp } from '../../../../operator/app/http.ts'
-import type { NodeMetrics } from '../../../../operator/app/metrics.ts'
-import type { OperatorStatus } from '../../../../operator/app/status.ts'
+import { createPageLoader } from '#cli/page/loader.ts'
+import { createPageHandler, createStatusPageHandler } from '#dapp/server/handler.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { startHttp } from '#operator/app/http.ts'
+import type { NodeMetrics } from '#operator/app/metrics.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
 
 it('startHttp names the flags to change if it cannot listen', async () => {
   const other = createServer().listen(0, '127.0.0.1')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { runCommand } from '../../../../cli/producer/run.ts'
-import { signerCommand } from '../../../../cli/producer/signer.ts'
-import { DEFAULT_PORT } from '../../../../cli/support/flags.ts'
+import { runCommand } from '#cli/producer/run.ts'
+import { signerCommand } from '#cli/producer/signer.ts'
+import { DEFAULT_PORT } from '#cli/support/flags.ts'
 
 /** Default ports of programs that run on a staker's machine. */
 const TAKEN = {
@@ -22,13 +22,13 @@ it('the default ports collide with no common staking software, and the image exp
   assert.equal(new Set(ours).size, 3)
   for (const [who, ports] of Object.entries(TAKEN))
     for (const port of ours) assert.ok(!ports.includes(port), `${who}: ${port}`)
-  assert.ok(readFileSync('packaging/compose.yaml', 'utf8').includes(`:${p2p}:${p2p}/tcp`))
-  assert.ok(readFileSync('packaging/Dockerfile', 'utf8').includes(`EXPOSE ${p2p}`))
+  assert.ok(readFileSync('operator/packaging/compose.yaml', 'utf8').includes(`:${p2p}:${p2p}/tcp`))
+  assert.ok(readFileSync('operator/packaging/Dockerfile', 'utf8').includes(`EXPOSE ${p2p}`))
 })
 
 it('the compose files use only variables that "./ethd update" keeps, and have no default place for backups', () => {
   const text = ['compose.yaml', 'compose.standby.yaml']
-    .map((name) => readFileSync(`packaging/${name}`, 'utf8'))
+    .map((name) => readFileSync(`operator/packaging/${name}`, 'utf8'))
     .join('')
   const variables = new Set([...text.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name))
   assert.deepEqual([...variables].sort(), ['CL_NODE', 'EL_RPC_NODE', 'HOST_IP', 'NETWORK'])

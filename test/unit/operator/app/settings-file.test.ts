@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { formatSetting, parseSettings } from '../../../../operator/app/settings-file.ts'
-import { readSettings } from '../../../../operator/app/signer/settings.ts'
+import { formatSetting, parseSettings } from '#operator/app/settings-file.ts'
+import { readSettings } from '#operator/app/signer/settings.ts'
 import { createTempDir } from '../signer/support.ts'
 
 const readValue = (text: string): string | undefined => parseSettings(text, 'file')[0]?.value

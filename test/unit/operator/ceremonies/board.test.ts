@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { MemberIndex, ProducerId, Root } from '../../../../client/ids.ts'
-import { Board, type Posting, type ReceiveOutcome } from '../../../../operator/ceremonies/board.ts'
-import { EarlyMessages } from '../../../../operator/ceremonies/early-messages.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { sha } from '../../../simulation/crypto.ts'
-import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
-import { deriveFaultyKey } from '../../../stress/keygen/support/world.ts'
+import type { MemberIndex, ProducerId, Root } from '#common/ids.ts'
+import { Board, type Posting, type ReceiveOutcome } from '#operator/ceremonies/board.ts'
+import { EarlyMessages } from '#operator/ceremonies/early-messages.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { sha } from '#test/simulation/crypto.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { deriveFaultyKey } from '#test/stress/keygen/support/world.ts'
 
 const REPEAT_MS = 1_000
 type Kinds = { readonly vote: string; readonly note: string }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Hex, MemberIndex, PoolId } from '../../../../client/ids.ts'
-import { getQbftInstance } from '../../../../operator/ceremonies/agreement.ts'
-import { countServed, rankDealings } from '../../../../operator/ceremonies/dealing-selection.ts'
+import type { Hex, MemberIndex, PoolId } from '#common/ids.ts'
+import { getQbftInstance } from '#operator/ceremonies/agreement.ts'
+import { countServed, rankDealings } from '#operator/ceremonies/dealing-selection.ts'
 
 const ALL = [1, 2, 3, 4]
 const getJoinKey = (member: number): Hex => `0x0${member}`

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { checkDraw } from '../../../../operator/protocol/state/fair-draw.ts'
-import type { Call } from '../../../../upkeep/core/ports/chain.ts'
-import { TURNOUT_PAGE } from '../../../../upkeep/core/turnout.ts'
+import { checkDraw } from '#operator/protocol/state/fair-draw.ts'
+import type { Call } from '#upkeep/ports/chain.ts'
+import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
 
 const REQUEST = 10_000
 

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
-import type { ProducerId } from '../../../../client/ids.ts'
-import { ChainError } from '../../../../client/rpc/errors.ts'
-import mainnet from '../../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import { type CheckInPorts, startCheckIns } from '../../../../operator/check-ins/service.ts'
-import { privateKeyToAddress, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { computeMessageDigest } from '../../../../operator/protocol/messages/operator-messages.ts'
-import type { Producer } from '../../../../upkeep/core/network.ts'
-import type { Call, ChainView } from '../../../../upkeep/core/ports/chain.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { producerWith } from '../../../support/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { ProducerId } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts'
+import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { producerWith } from '#test/support/network-state.ts'
+import type { Call, ChainView } from '#upkeep/ports/chain.ts'
+import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
 
 const HOUR = 3_600

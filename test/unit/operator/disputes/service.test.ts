@@ -1,23 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type {
-  EcdsaSignature,
-  Hex,
-  MemberIndex,
-  Milliseconds,
-  PoolId,
-  ProducerId,
-  Root,
-} from '../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../../../ethereum/core/ports/log.ts'
-import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { buildDisputeCall, startDisputes } from '../../../../operator/disputes/service.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import type { Call, ChainFollower, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
-import { DEADLINE_URGENCY } from '../../../../upkeep/core/ports/chain.ts'
-import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
-import { createJobQueue, type JobDisk } from '../../../stress/keygen/support/queue.ts'
+import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { DealingDispute } from '#operator/core/ports/disputes.ts'
+import { buildDisputeCall, startDisputes } from '#operator/disputes/service.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import type { Call, ChainFollower, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 
 const SLOT_MS = 1_000
 const MEMBERS = [7, 3, 9, 5].map((id) => id as ProducerId)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds, Root, Slot } from '../../../../client/ids.ts'
-import { BeaconError, type BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
-import { SlotClock } from '../../../../operator/duties/time.ts'
+import type { Milliseconds, Root, Slot } from '#common/ids.ts'
+import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
+import { BeaconView } from '#operator/duties/beacon-view.ts'
+import { SlotClock } from '#operator/duties/time.ts'
 import { attestationData, root, settle, slot, TestClock } from './support.ts'
 
 /** Milliseconds into a slot at which attestations are due. */

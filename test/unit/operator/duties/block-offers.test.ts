@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Hex, MemberIndex, Root } from '../../../../client/ids.ts'
-import type { BeaconNode, ProducedBlock } from '../../../../ethereum/core/ports/beacon.ts'
-import { BeaconView } from '../../../../operator/duties/beacon-view.ts'
-import { BlockOffers, type Choice, listTurns } from '../../../../operator/duties/block-offers.ts'
-import { DutyError } from '../../../../operator/duties/reasons.ts'
-import { SlotClock } from '../../../../operator/duties/time.ts'
-import { decodeOffer } from '../../../../operator/protocol/messages/block.ts'
-import { decodeDutyFrame } from '../../../../operator/protocol/messages/duty.ts'
+import type { Hex, MemberIndex, Root } from '#common/ids.ts'
+import type { BeaconNode, ProducedBlock } from '#ethereum/ports/beacon.ts'
+import { BeaconView } from '#operator/duties/beacon-view.ts'
+import { BlockOffers, type Choice, listTurns } from '#operator/duties/block-offers.ts'
+import { DutyError } from '#operator/duties/reasons.ts'
+import { SlotClock } from '#operator/duties/time.ts'
+import { decodeOffer } from '#operator/protocol/messages/block.ts'
+import { decodeDutyFrame } from '#operator/protocol/messages/duty.ts'
 import {
   FEE_RECIPIENT,
   proposalDuty,

@@ -1,23 +1,18 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducerId, Slot } from '../../../../client/ids.ts'
-import type { Network } from '../../../../operator/core/ports/network.ts'
-import type { OperatorKey } from '../../../../operator/core/ports/signer.ts'
-import type { ConsensusRequest } from '../../../../operator/duties/consensus.ts'
-import { Consensus } from '../../../../operator/duties/consensus.ts'
-import { DutyError } from '../../../../operator/duties/reasons.ts'
-import type { AggregateDuty, DutyPool } from '../../../../operator/duties/types.ts'
-import { decodeDutyFrame, encodeQbftFrame } from '../../../../operator/protocol/messages/duty.ts'
-import { computeQbftDigest } from '../../../../operator/protocol/messages/qbft.ts'
-import { createLeaderSchedule } from '../../../../operator/protocol/qbft/identity.ts'
-import {
-  INSTANCE_CODES,
-  type SignedStatement,
-  type Statement,
-  ZERO_ROOT,
-} from '../../../../operator/protocol/qbft/types.ts'
-import { GateError } from '../../../../operator/signer/errors.ts'
-import { createDisk, createGatedKey, createUngatedKey } from '../../../simulation/signer.ts'
+import type { ProducerId, Slot } from '#common/ids.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import type { OperatorKey } from '#operator/core/ports/signer.ts'
+import type { ConsensusRequest } from '#operator/duties/consensus.ts'
+import { Consensus } from '#operator/duties/consensus.ts'
+import { DutyError } from '#operator/duties/reasons.ts'
+import type { AggregateDuty, DutyPool } from '#operator/duties/types.ts'
+import { decodeDutyFrame, encodeQbftFrame } from '#operator/protocol/messages/duty.ts'
+import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'
+import { createLeaderSchedule } from '#operator/protocol/qbft/identity.ts'
+import { INSTANCE_CODES, type SignedStatement, type Statement, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
+import { GateError } from '#operator/signer/errors.ts'
+import { createDisk, createGatedKey, createUngatedKey } from '#test/simulation/signer.ts'
 import { attestationDuty, crypto, member, recordingLog, root, settle, TestClock, testPool } from './support.ts'
 
 const AWAY_MS = 60_000

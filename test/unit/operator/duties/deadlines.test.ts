@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { toSlot } from '../../../../ethereum/core/parse.ts'
-import type { ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
-import { getDueTimes } from '../../../../operator/duties/deadlines.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { toSlot } from '#ethereum/spec/parse.ts'
+import { getDueTimes } from '#operator/duties/deadlines.ts'
 
 const dueWith = (values: ChainSpec['values'], isGloas: boolean) =>
   getDueTimes({ spec: { values } as ChainSpec, hasSeparatePayloads: () => isGloas }, toSlot(0))

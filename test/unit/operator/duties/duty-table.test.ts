@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, Slot } from '../../../../client/ids.ts'
-import type { BeaconNode, HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
-import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
-import { DutyTable } from '../../../../operator/duties/duty-table.ts'
+import type { Epoch, Slot } from '#common/ids.ts'
+import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { DutyTable } from '#operator/duties/duty-table.ts'
 import { attestationDuty, recordingLog, root, slot, testPool } from './support.ts'
 
 const { signal } = new AbortController()

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch } from '../../../../client/ids.ts'
-import { BeaconError, type BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import { buildLateAttestation } from '../../../../operator/duties/late-attestation.ts'
+import type { Epoch } from '#common/ids.ts'
+import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
+import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
 import { root, slot } from './support.ts'
 
 const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: root(`checkpoint ${epoch}`) })

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { PartialSignature } from '../../../../client/ids.ts'
-import { Partials } from '../../../../operator/duties/partials.ts'
-import { DutyError } from '../../../../operator/duties/reasons.ts'
-import { decodeDutyFrame, decodePartialBody } from '../../../../operator/protocol/messages/duty.ts'
+import type { PartialSignature } from '#common/ids.ts'
+import { Partials } from '#operator/duties/partials.ts'
+import { DutyError } from '#operator/duties/reasons.ts'
+import { decodeDutyFrame, decodePartialBody } from '#operator/protocol/messages/duty.ts'
 import {
   attestationDuty,
   crypto,

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import type { Epoch, MemberIndex, PartialSignature, ProducerId } from '../../../../client/ids.ts'
-import type { BlockOffers } from '../../../../operator/duties/block-offers.ts'
-import type { Consensus } from '../../../../operator/duties/consensus.ts'
-import { DroppedMessages } from '../../../../operator/duties/dropped-messages.ts'
-import type { HeadChoice } from '../../../../operator/duties/head-choice.ts'
-import type { Partials } from '../../../../operator/duties/partials.ts'
-import { createDutyRouter } from '../../../../operator/duties/router.ts'
-import { DUTY_CODES } from '../../../../operator/duties/types.ts'
+import type { Epoch, MemberIndex, PartialSignature, ProducerId } from '#common/ids.ts'
+import type { BlockOffers } from '#operator/duties/block-offers.ts'
+import type { Consensus } from '#operator/duties/consensus.ts'
+import { DroppedMessages } from '#operator/duties/dropped-messages.ts'
+import type { HeadChoice } from '#operator/duties/head-choice.ts'
+import type { Partials } from '#operator/duties/partials.ts'
+import { createDutyRouter } from '#operator/duties/router.ts'
+import { DUTY_CODES } from '#operator/duties/types.ts'
 import {
   type DutyAddress,
   encodeOfferFrame,
   encodePartialFrame,
   encodeQbftFrame,
-} from '../../../../operator/protocol/messages/duty.ts'
-import type { QbftMessage } from '../../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/messages/duty.ts'
+import type { QbftMessage } from '#operator/protocol/qbft/types.ts'
 import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 
 const { pool } = testPool()

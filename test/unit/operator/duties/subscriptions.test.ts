@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Slot, ValidatorIndex } from '../../../../client/ids.ts'
-import {
-  type AttesterDuty,
-  BeaconError,
-  type BeaconNode,
-  type SyncPeriod,
-} from '../../../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../../../ethereum/core/ports/log.ts'
+import type { Slot, ValidatorIndex } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { type AttesterDuty, BeaconError, type BeaconNode, type SyncPeriod } from '#ethereum/ports/beacon.ts'
 import {
   prepareProposers,
   subscribeToAttestationSubnets,
   subscribeToSyncSubnets,
-} from '../../../../operator/duties/subscriptions.ts'
-import type { DutyPool } from '../../../../operator/duties/types.ts'
+} from '#operator/duties/subscriptions.ts'
+import type { DutyPool } from '#operator/duties/types.ts'
 
 const { signal } = new AbortController()
 const createPool = (index: number) =>

@@ -1,21 +1,12 @@
-import type {
-  Address,
-  MemberIndex,
-  Milliseconds,
-  PoolId,
-  ProducerId,
-  Root,
-  Slot,
-  ValidatorIndex,
-} from '../../../../client/ids.ts'
-import type { AttestationDataValue } from '../../../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../../../ethereum/core/ports/clock.ts'
-import type { Log, LogData } from '../../../../ethereum/core/ports/log.ts'
-import type { Network } from '../../../../operator/core/ports/network.ts'
-import type { DutyMetrics } from '../../../../operator/duties/metrics.ts'
-import type { AttestationDuty, DutyPool, ProposalDuty } from '../../../../operator/duties/types.ts'
-import type { SimPoolKeys } from '../../../simulation/crypto.ts'
-import { createHashCrypto, sha } from '../../../simulation/crypto.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Address, MemberIndex, Milliseconds, PoolId, ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import type { Log, LogData } from '#common/log.ts'
+import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import type { DutyMetrics } from '#operator/duties/metrics.ts'
+import type { AttestationDuty, DutyPool, ProposalDuty } from '#operator/duties/types.ts'
+import type { SimPoolKeys } from '#test/simulation/crypto.ts'
+import { createHashCrypto, sha } from '#test/simulation/crypto.ts'
 
 export const crypto = createHashCrypto()
 export const FEE_RECIPIENT = `0x${'fe'.repeat(20)}` as Address

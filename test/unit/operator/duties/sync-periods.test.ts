@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, ValidatorIndex } from '../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import { SyncPeriods } from '../../../../operator/duties/sync-periods.ts'
+import type { Epoch, ValidatorIndex } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { SyncPeriods } from '#operator/duties/sync-periods.ts'
 import { recordingLog, slot, testPool } from './support.ts'
 
 const { signal } = new AbortController()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { raceAbort } from '../../../../ethereum/core/time.ts'
+import { raceAbort } from '#common/time.ts'
 
 const late = (): Error => new Error('late')
 

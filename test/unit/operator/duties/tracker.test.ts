@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Root } from '../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import { DutyError } from '../../../../operator/duties/reasons.ts'
-import { DutyTracker } from '../../../../operator/duties/tracker.ts'
-import type { BlockWithPayload, Duty } from '../../../../operator/duties/types.ts'
+import type { Root } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { DutyError } from '#operator/duties/reasons.ts'
+import { DutyTracker } from '#operator/duties/tracker.ts'
+import type { BlockWithPayload, Duty } from '#operator/duties/types.ts'
 import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, slot, testPool } from './support.ts'
 
 const { pool } = testPool()

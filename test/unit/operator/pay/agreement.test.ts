@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { EcdsaSignature, MemberIndex } from '../../../../client/ids.ts'
+import type { EcdsaSignature, MemberIndex } from '#common/ids.ts'
 import {
   Agreement,
   computeAgreedParticipation,
   isValidParticipation,
   type ParticipationSigner,
-} from '../../../../operator/pay/agreement.ts'
-import { FULL_PARTICIPATION, type ParticipationReport, type Vote } from '../../../../operator/protocol/messages/pay.ts'
+} from '#operator/pay/agreement.ts'
+import { FULL_PARTICIPATION, type ParticipationReport, type Vote } from '#operator/protocol/messages/pay.ts'
 
 const toIndex = (at: number): MemberIndex => at as MemberIndex
 const all = [FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION]

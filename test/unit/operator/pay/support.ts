@@ -1,4 +1,4 @@
-import type { Store } from '../../../../ethereum/core/ports/store.ts'
+import type { Store } from '#common/store.ts'
 
 /** A store in memory. */
 export function memoryStore(): Store & { size(): number } {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Gwei, Hex, PoolId, Slot } from '../../../../client/ids.ts'
-import { computeBoundDeposit } from '../../../../operator/protocol/bls/deposit.ts'
-import { verifySignature } from '../../../../operator/protocol/bls/signatures.ts'
-import { openSigner } from '../../../../operator/signer/open.ts'
-import { DOMAIN } from '../../../simulation/deposit/chain.ts'
-import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../../../support/duty-messages.ts'
+import type { Gwei, Hex, PoolId, Slot } from '#common/ids.ts'
+import { computeBoundDeposit } from '#operator/protocol/bls/deposit.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { openSigner } from '#operator/signer/open.ts'
+import { DOMAIN } from '#test/simulation/deposit/chain.ts'
+import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '#test/support/duty-messages.ts'
 import { bound, deposited, filledRoot, newSigner, password, withCode, withShare } from './support.ts'
 
 const POOL = { poolId: 1 as PoolId, drawId: 0 }

@@ -2,21 +2,17 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import type { Address, Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '../../../../client/ids.ts'
-import { bytesToHex, toPublicKey, toRoot } from '../../../../ethereum/core/parse.ts'
-import type { KnownTerms } from '../../../../operator/core/ports/signer.ts'
-import { blst } from '../../../../operator/protocol/bls/backend.ts'
-import { computeBoundPublicShares } from '../../../../operator/protocol/bls/bound-key.ts'
-import { openShareStore } from '../../../../operator/signer/keys/share-store.ts'
-import { createSigner, openSigner, type Signer } from '../../../../operator/signer/open.ts'
-import {
-  createDatabase,
-  openDatabase,
-  type ProtectionDatabase,
-} from '../../../../operator/signer/protection/database.ts'
-import type { Pool } from '../../../../upkeep/core/network.ts'
-import { DOMAIN } from '../../../simulation/deposit/chain.ts'
-import { poolWith } from '../../../support/network-state.ts'
+import type { Address, Epoch, Hex, MemberIndex, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
+import { bytesToHex, toPublicKey, toRoot } from '#ethereum/spec/parse.ts'
+import type { KnownTerms } from '#operator/core/ports/signer.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { computeBoundPublicShares } from '#operator/protocol/bls/bound-key.ts'
+import { openShareStore } from '#operator/signer/keys/share-store.ts'
+import { createSigner, openSigner, type Signer } from '#operator/signer/open.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
+import { DOMAIN } from '#test/simulation/deposit/chain.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import type { Pool } from '#upkeep/state/network.ts'
 
 export const password = 'correct horse battery staple'
 /** Enough for a test: a real key folder takes a third of a second. */

@@ -7,7 +7,7 @@ import {
   computeOdds,
   everCaptured,
   toNumber,
-} from '../../../../tools/economics/capture.ts'
+} from '#tools/economics/capture.ts'
 
 const close = (actual: number, expected: number) =>
   assert.ok(Math.abs(actual / expected - 1) < 1e-9, `${actual}, expected ${expected}`)

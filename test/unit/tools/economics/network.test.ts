@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { repriceForGlamsterdam } from '../../../../client/economics/gas.ts'
-import { toModelNetwork } from '../../../../client/economics/network.ts'
-import { readParameters } from '../../../../deploy/parameters.ts'
-import { computeHarm } from '../../../../tools/economics/blocking.ts'
-import { modelGrowth } from '../../../../tools/economics/growth.ts'
+import { repriceForGlamsterdam } from '#client/economics/gas.ts'
+import { toModelNetwork } from '#client/economics/network.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { computeHarm } from '#tools/economics/blocking.ts'
+import { modelGrowth } from '#tools/economics/growth.ts'
 
 const mainnet = toModelNetwork(readParameters('mainnet'))
 

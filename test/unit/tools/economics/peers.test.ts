@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { PEERS } from '../../../../tools/economics/peers.ts'
+import { PEERS } from '#tools/economics/peers.ts'
 
 const REWARDS = 0.03
 const earned = (name: string, bond: number): number | undefined =>

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { BASELINE, ENTRY_QUEUE_SHARE } from '../../../../client/economics/assumptions.ts'
-import { toModelNetwork } from '../../../../client/economics/network.ts'
+import { BASELINE, ENTRY_QUEUE_SHARE } from '#client/economics/assumptions.ts'
+import { toModelNetwork } from '#client/economics/network.ts'
 import {
   computeExcessReturn,
   computeExitFeeDays,
   computeKeptPay,
   getMaxStakerLeverage,
-} from '../../../../client/economics/producer.ts'
-import { readParameters } from '../../../../deploy/parameters.ts'
-import { PEERS, peerReturn } from '../../../../tools/economics/peers.ts'
-import { fc } from '../../../support/properties.ts'
+} from '#client/economics/producer.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { fc } from '#test/support/properties.ts'
+import { PEERS, peerReturn } from '#tools/economics/peers.ts'
 
 const mainnet = toModelNetwork(readParameters('mainnet'))
 const full = getMaxStakerLeverage(mainnet)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toModelNetwork } from '../../../../client/economics/network.ts'
-import { readParameters } from '../../../../deploy/parameters.ts'
-import { coveredByBonds, lossesOfAll, slashingLoss } from '../../../../tools/economics/slashing.ts'
+import { toModelNetwork } from '#client/economics/network.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { coveredByBonds, lossesOfAll, slashingLoss } from '#tools/economics/slashing.ts'
 
 /** 32 million staked ETH: the reward for each ETH and epoch is 64 × 10^9 / √(32 × 10^15) = 357 gwei. */
 const STAKED = 32_000_000

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeError } from 'ethers'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import { explain } from '../../../../upkeep/contracts/revert.ts'
-import type { ContractName } from '../../../../upkeep/core/ports/chain.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { explain } from '#upkeep/contracts/revert.ts'
+import type { ContractName } from '#upkeep/ports/chain.ts'
 
 const ETH = 10n ** 18n
 const ACCOUNT = `0x${'ab'.repeat(20)}`

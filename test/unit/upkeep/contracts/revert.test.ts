@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { JsonRpcProvider } from 'ethers'
-import type { Hex } from '../../../../client/ids.ts'
-import { isRevert } from '../../../../client/rpc/revert.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import { connectProvider } from '../../../../ethereum/execution/provider.ts'
-import { readDeployment } from '../../../../upkeep/contracts/deployment.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import { explain } from '../../../../upkeep/contracts/revert.ts'
-import { RpcRefusal, rpcServer } from '../../../support/adapters/json-rpc.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import type { Hex } from '#common/ids.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { readDeployment } from '#upkeep/contracts/deployment.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { explain } from '#upkeep/contracts/revert.ts'
 
 const to = toAddress(`0x${'ab'.repeat(20)}`)
 const UNKNOWN = INTERFACES.producers.encodeErrorResult('UnknownProducer', [9])

@@ -1,15 +1,15 @@
 // States of the mainnet preset take ten times as long.
-import '../../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toEpoch, toPoolId, toPublicKey, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
-import type { AnchoredState } from '../../../../ethereum/proofs/anchored-state.ts'
-import { openState } from '../../../../ethereum/proofs/provable-state.ts'
-import { ssz } from '../../../../ethereum/ssz.ts'
-import type { ProofCall } from '../../../../upkeep/core/ports/proofs.ts'
-import type { PoolStatus } from '../../../../upkeep/core/validators.ts'
-import { buildProvenCall } from '../../../../upkeep/proofs/calls.ts'
+import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
+import { openState } from '#ethereum/proofs/provable-state.ts'
+import { toEpoch, toPoolId, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { ssz } from '#ethereum/ssz.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
+import { buildProvenCall } from '#upkeep/proofs/calls.ts'
+import type { PoolStatus } from '#upkeep/state/validators.ts'
 
 const EPOCH = 1_000
 const NEVER = Number.POSITIVE_INFINITY

@@ -1,17 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { applyPreset } from '../../../../ethereum/beacon/api/preset.ts'
-import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
-import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '../../../../ethereum/core/ports/beacon.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import type { ProofCall } from '../../../../upkeep/core/ports/proofs.ts'
-import {
-  createProofs,
-  createProverThread,
-  type ProverRequest,
-  type RequestProof,
-} from '../../../../upkeep/proofs/prover.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+import { applyPreset } from '#ethereum/beacon/api/preset.ts'
+import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
+import { createProofs, createProverThread, type ProverRequest, type RequestProof } from '#upkeep/proofs/prover.ts'
 
 const SLOTS_PER_EPOCH = 8
 const SLOT_SECONDS = 12
@@ -82,7 +77,7 @@ describe('createProverThread', () => {
   })
 
   it('proves a balance and a call from one download of the state', async () => {
-    const { openState } = await import('../../../../ethereum/proofs/provable-state.ts')
+    const { openState } = await import('#ethereum/proofs/provable-state.ts')
     const state = openState({
       fork: 'electra',
       bytes: states.get(knownRoot) ?? assert.fail(),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { needsNewRequest } from '../../../../upkeep/rescue/rescue.ts'
+import { needsNewRequest } from '#upkeep/rescue/rescue.ts'
 
 const ETH = 10n ** 18n
 const network = { minRequest: 10n ** 9n }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ValidatorInfo } from '../../../../ethereum/core/ports/beacon.ts'
-import { describeWait } from '../../../../upkeep/rescue/waiting-reason.ts'
-import type { PoolTaskContext } from '../../../../upkeep/task.ts'
+import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
+import { describeWait } from '#upkeep/rescue/waiting-reason.ts'
+import type { PoolTaskContext } from '#upkeep/task.ts'
 import { createPool, createValidator, ETHER, RULES } from '../support.ts'
 
 const EPOCH = 1_000

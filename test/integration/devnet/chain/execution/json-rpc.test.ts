@@ -16,11 +16,11 @@ import {
   toBeHex,
   toQuantity,
 } from 'ethers'
-import { type ExecutionClient, startExecutionClient } from '../../../../../devnet/chain/execution/client.ts'
-import { CHAIN_ID, MNEMONIC } from '../../../../../devnet/chain/execution/constants.ts'
-import { Engine } from '../../../../../devnet/chain/execution/engine.ts'
-import { jsonRpc } from '../../../../../devnet/chain/execution/json-rpc.ts'
-import { reserveFreePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
+import { type ExecutionClient, startExecutionClient } from '#devnet/chain/execution/client.ts'
+import { CHAIN_ID, MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { Engine } from '#devnet/chain/execution/engine.ts'
+import { jsonRpc } from '#devnet/chain/execution/json-rpc.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 const GWEI = 10n ** 9n
 const root = HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0")

@@ -6,16 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, describe, it } from 'node:test'
-import {
-  enterHomeNamespaces,
-  type Home,
-  readTraffic,
-  startHomes,
-} from '../../../../../devnet/scenario/network/homes.ts'
-import { computeRoundTripMs, getPublicHost, LINK } from '../../../../../devnet/scenario/network/links.ts'
-import { Processes } from '../../../../../devnet/scenario/processes.ts'
-import { createMainnetProfile, hasOpenPort } from '../../../../../devnet/scenario/profile.ts'
-import { until } from '../../../../../devnet/scenario/wait.ts'
+import { enterHomeNamespaces, type Home, readTraffic, startHomes } from '#devnet/scenario/network/homes.ts'
+import { computeRoundTripMs, getPublicHost, LINK } from '#devnet/scenario/network/links.ts'
+import { Processes } from '#devnet/scenario/processes.ts'
+import { createMainnetProfile, hasOpenPort } from '#devnet/scenario/profile.ts'
+import { until } from '#devnet/scenario/wait.ts'
 
 const namespaceError = enterHomeNamespaces()
 const PORT = 8640

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Redis } from 'ioredis'
-import { type Lease, type LeaseDenial, openLease } from '../../../../../operator/adapters/lease/redis-lease.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
+import { type Lease, type LeaseDenial, openLease } from '#operator/adapters/lease/redis-lease.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { startRedis, WITHOUT_REDIS } from '#test/support/processes/redis.ts'
 
 describe('openLease', { skip: WITHOUT_REDIS }, () => {
   const signal = new AbortController().signal

@@ -8,23 +8,23 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p } from 'libp2p'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { encodeEnvelopeHeader, getChannelProtocol } from '../../../../../operator/adapters/p2p/envelopes.ts'
-import { encodeFrameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
-import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { INBOUND_PEER_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
-import { sendHello } from '../../../../../operator/adapters/p2p/pending-peers.ts'
-import type { Connection, Stream } from '../../../../../operator/adapters/p2p/types.ts'
-import { getPeerSeed, registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { stopClock } from '../../../../unit/operator/adapters/p2p/mock-clock.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import { encodeEnvelopeHeader, getChannelProtocol } from '#operator/adapters/p2p/envelopes.ts'
+import { encodeFrameHeader } from '#operator/adapters/p2p/frames.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { INBOUND_PEER_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { sendHello } from '#operator/adapters/p2p/pending-peers.ts'
+import type { Connection, Stream } from '#operator/adapters/p2p/types.ts'
+import { getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { stopClock } from '#test/unit/operator/adapters/p2p/mock-clock.ts'
 import {
   assertDelivers,
   createPeerView,
   startTestNetwork,
   type TestPeer,
-} from '../../../../unit/operator/adapters/p2p/test-network.ts'
-import { answerPings } from '../../../../unit/operator/adapters/p2p/test-nodes.ts'
+} from '#test/unit/operator/adapters/p2p/test-network.ts'
+import { answerPings } from '#test/unit/operator/adapters/p2p/test-nodes.ts'
 
 const SLOW_MS = 60_000
 /** Messages of circuit relay v2, with their lengths: a request for a reservation, and consent. */

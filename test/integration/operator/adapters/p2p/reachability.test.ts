@@ -6,19 +6,19 @@ import { type AddressInfo, createServer } from 'node:net'
 import { describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import { startNetwork } from '#operator/adapters/p2p/network.ts'
 import {
   type AddressScope,
   classifyIp,
   DialFilter,
   listLocalAddresses,
   MAX_TARGETS,
-} from '../../../../../operator/adapters/p2p/reachability.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { derivePeerId, oneCluster, registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import '../../../../support/steady-time.ts'
+} from '#operator/adapters/p2p/reachability.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { derivePeerId, oneCluster, registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import '#test/support/steady-time.ts'
 
 const ID = await derivePeerId(new Uint8Array(32).fill(7))
 const at = (host: string) => multiaddr(`/${host}/tcp/9000/p2p/${ID}`)

@@ -2,21 +2,21 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
-import { reserveFreePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
-import { HEADER_BYTES } from '../../../../../operator/adapters/p2p/envelopes.ts'
-import { CHANNEL_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
-import { CHANNELS } from '../../../../../operator/core/ports/network.ts'
-import { registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { stopClock } from '../../../../unit/operator/adapters/p2p/mock-clock.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { HEADER_BYTES } from '#operator/adapters/p2p/envelopes.ts'
+import { CHANNEL_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { CHANNELS } from '#operator/core/ports/network.ts'
+import { registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { stopClock } from '#test/unit/operator/adapters/p2p/mock-clock.ts'
 import {
   assertDelivers,
   createPeerView,
   getPeerStatus,
   startTestNetwork,
   type TestPeer,
-} from '../../../../unit/operator/adapters/p2p/test-network.ts'
-import { getListenAddress } from '../../../../unit/operator/adapters/p2p/test-nodes.ts'
+} from '#test/unit/operator/adapters/p2p/test-network.ts'
+import { getListenAddress } from '#test/unit/operator/adapters/p2p/test-nodes.ts'
 
 const SLOW_MS = 60_000
 const meet = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> =>

@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import { describe, it, type TestContext } from 'node:test'
 import { Queue } from 'bullmq'
 import { Redis } from 'ioredis'
-import { openRedisQueue } from '../../../../../operator/adapters/queue/redis-queue.ts'
-import type { Job, JobHandler } from '../../../../../operator/core/ports/queue.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { startRedis, WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
+import { openRedisQueue } from '#operator/adapters/queue/redis-queue.ts'
+import type { Job, JobHandler } from '#operator/core/ports/queue.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { startRedis, WITHOUT_REDIS } from '#test/support/processes/redis.ts'
 
 const PACE_MS = 400
 const DONE = { done: true } as const

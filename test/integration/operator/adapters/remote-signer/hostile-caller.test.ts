@@ -3,11 +3,11 @@ import { createInterface } from 'node:readline'
 import { duplexPair } from 'node:stream'
 import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
-import { bytes, list, record, text } from '../../../../../ethereum/core/schema.ts'
-import { CALLS, type Call, type Response } from '../../../../../operator/adapters/remote-signer/calls.ts'
-import { decodeLine, encodeLine } from '../../../../../operator/adapters/remote-signer/codec.ts'
-import { type SignerServerOptions, serveKeys } from '../../../../../operator/adapters/remote-signer/serve.ts'
+import { silentLog } from '#common/log.ts'
+import { bytes, list, record, text } from '#common/schema.ts'
+import { CALLS, type Call, type Response } from '#operator/adapters/remote-signer/calls.ts'
+import { decodeLine, encodeLine } from '#operator/adapters/remote-signer/codec.ts'
+import { type SignerServerOptions, serveKeys } from '#operator/adapters/remote-signer/serve.ts'
 
 const NETWORK = { chainId: '1', registry: `0x${'11'.repeat(20)}` }
 const LISTED = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls]) =>

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { CAN_MOUNT, onSmallDisk } from '../../../../support/processes/small-disk.ts'
-import { createTempDir } from '../../../../unit/operator/signer/support.ts'
+import { CAN_MOUNT, onSmallDisk } from '#test/support/processes/small-disk.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 it('a signer process survives a full disk, and signs again when there is space', {
   skip: !CAN_MOUNT && 'mounting needs Linux with user namespaces',

@@ -20,12 +20,12 @@ import { text } from 'node:stream/consumers'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { createCleanEnv } from '../../../../../devnet/scenario/processes.ts'
-import { listChildPids } from '../../../../../devnet/scenario/watch/machine.ts'
-import { reserveFreePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { createSigner } from '../../../../../operator/signer/open.ts'
-import { password, scryptCost, withShare } from '../../../../unit/operator/signer/support.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { createSigner } from '#operator/signer/open.ts'
+import { password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 
 const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url))
 const HOLDER = join(ROOT, 'test/support/processes/keys-holder.ts')

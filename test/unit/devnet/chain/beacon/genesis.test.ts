@@ -1,14 +1,14 @@
-import '../../../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import { type CachedBeaconStateElectra, processSlots } from '@lodestar/state-transition'
 import { ssz } from '@lodestar/types'
-import { chainConfig } from '../../../../../devnet/chain/beacon/config.ts'
-import { createGenesisState } from '../../../../../devnet/chain/beacon/genesis.ts'
-import { LocalKeys } from '../../../../../devnet/chain/beacon/local-keys.ts'
-import { DEFAULT_OPTIONS, NO_GLOAS } from '../../../../../devnet/chain/options.ts'
+import { chainConfig } from '#devnet/chain/beacon/config.ts'
+import { createGenesisState } from '#devnet/chain/beacon/genesis.ts'
+import { LocalKeys } from '#devnet/chain/beacon/local-keys.ts'
+import { DEFAULT_OPTIONS, NO_GLOAS } from '#devnet/chain/options.ts'
 
 const { pubkeys } = new LocalKeys(8)
 const hash = `0x${'11'.repeat(32)}`

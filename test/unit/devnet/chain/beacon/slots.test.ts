@@ -1,11 +1,11 @@
-import '../../../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Serial } from '../../../../../devnet/chain/beacon/serial.ts'
-import { runSlots } from '../../../../../devnet/chain/beacon/slots.ts'
+import { Serial } from '#devnet/chain/beacon/serial.ts'
+import { runSlots } from '#devnet/chain/beacon/slots.ts'
 
 it('runSlots finishes a payload in the slot before its block, so that the block is not late', async () => {
   const end = new AbortController()

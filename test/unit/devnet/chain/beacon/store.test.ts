@@ -1,9 +1,9 @@
-import '../../../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import type { CachedBeaconStateElectra } from '@lodestar/state-transition'
-import { Store, type StoredBlock } from '../../../../../devnet/chain/beacon/store.ts'
+import { Store, type StoredBlock } from '#devnet/chain/beacon/store.ts'
 
 const block = (slot: number): StoredBlock => ({ slot, rootHex: `root ${slot}` }) as StoredBlock
 const state = (slot: number): CachedBeaconStateElectra => ({ slot }) as CachedBeaconStateElectra

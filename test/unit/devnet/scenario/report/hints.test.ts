@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { LOOPBACK } from '../../../../../devnet/scenario/network/homes.ts'
-import type { Operator } from '../../../../../devnet/scenario/operators.ts'
-import { formatHints } from '../../../../../devnet/scenario/report/hints.ts'
-import { chooseLeaver } from '../../../../../devnet/scenario/stages/departure.ts'
+import { LOOPBACK } from '#devnet/scenario/network/homes.ts'
+import type { Operator } from '#devnet/scenario/operators.ts'
+import { formatHints } from '#devnet/scenario/report/hints.ts'
+import { chooseLeaver } from '#devnet/scenario/stages/departure.ts'
 
 const account = (name: string) => ({
   name,

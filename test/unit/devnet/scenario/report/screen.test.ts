@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import { Screen } from '../../../../../devnet/scenario/report/screen.ts'
-import { describeFinality } from '../../../../../devnet/scenario/report/waits.ts'
+import { Screen } from '#devnet/scenario/report/screen.ts'
+import { describeFinality } from '#devnet/scenario/report/waits.ts'
 
 function beginStory(t: TestContext, terminal: { isTTY: boolean; columns?: number }) {
   t.mock.timers.enable({ apis: ['Date', 'setInterval'] })

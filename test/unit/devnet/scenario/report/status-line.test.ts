@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { formatStatusLine } from '../../../../../devnet/scenario/report/status-line.ts'
+import { formatStatusLine } from '#devnet/scenario/report/status-line.ts'
 
 it('formatStatusLine shows the head, or how long the chain has stalled', () => {
   const formatAt = (now: number, slotSeconds = 1): string =>

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { POOL_STAGES } from '../../../../../client/stages.ts'
-import { BalanceProofWatch } from '../../../../../devnet/scenario/watch/balance-proof-watch.ts'
-import type { Header } from '../../../../../devnet/scenario/watch/beacon-api.ts'
+import { POOL_STAGES } from '#client/stages.ts'
+import { BalanceProofWatch } from '#devnet/scenario/watch/balance-proof-watch.ts'
+import type { Header } from '#devnet/scenario/watch/beacon-api.ts'
 
 const ETH = 10n ** 18n
 const SLOT = 10

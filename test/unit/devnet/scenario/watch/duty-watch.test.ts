@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { AttestationData, BeaconApi } from '../../../../../devnet/scenario/watch/beacon-api.ts'
-import { DutyWatch } from '../../../../../devnet/scenario/watch/duty-watch.ts'
+import type { AttestationData, BeaconApi } from '#devnet/scenario/watch/beacon-api.ts'
+import { DutyWatch } from '#devnet/scenario/watch/duty-watch.ts'
 
 const SLOTS_PER_EPOCH = 4
 const HEAD = 7

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createEventReader } from '../../../../../devnet/scenario/watch/events.ts'
+import { createEventReader } from '#devnet/scenario/watch/events.ts'
 
 test('createEventReader returns each event once, also late and reorganized ones, and does not query old blocks again', async () => {
   let head = 0

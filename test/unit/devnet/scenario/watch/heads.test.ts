@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { BeaconApi } from '../../../../../devnet/scenario/watch/beacon-api.ts'
-import { HeadWatch } from '../../../../../devnet/scenario/watch/heads.ts'
+import type { BeaconApi } from '#devnet/scenario/watch/beacon-api.ts'
+import { HeadWatch } from '#devnet/scenario/watch/heads.ts'
 
 it('HeadWatch records when it first saw the current head', async () => {
   const slots = [7, 7, 8]

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listBlockLeaders } from '../../../../../devnet/scenario/watch/leaders.ts'
-import { listTurns } from '../../../../../operator/duties/block-offers.ts'
+import { listBlockLeaders } from '#devnet/scenario/watch/leaders.ts'
+import { listTurns } from '#operator/duties/block-offers.ts'
 
 describe('listBlockLeaders', () => {
   it('returns the leaders that the operators choose, soonest first, and ignores other validators', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { it } from 'node:test'
-import { MachineWatch, readCpuTicks, readThreadUsage } from '../../../../../devnet/scenario/watch/machine.ts'
+import { MachineWatch, readCpuTicks, readThreadUsage } from '#devnet/scenario/watch/machine.ts'
 
 it('describeOverload reports a paused or busy machine, and nothing for a healthy one', () => {
   let now = 0

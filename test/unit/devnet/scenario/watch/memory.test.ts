@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { MemoryWatch } from '../../../../../devnet/scenario/watch/memory.ts'
+import { MemoryWatch } from '#devnet/scenario/watch/memory.ts'
 
 it('MemoryWatch reports the peak memory of each group', () => {
   const watch = new MemoryWatch()

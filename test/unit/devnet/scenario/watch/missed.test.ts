@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { OperatorStatus } from '../../../../../devnet/scenario/operators.ts'
-import { explainMissed, formatMissed } from '../../../../../devnet/scenario/watch/missed.ts'
+import type { OperatorStatus } from '#devnet/scenario/operators.ts'
+import { explainMissed, formatMissed } from '#devnet/scenario/watch/missed.ts'
 
 const POOLS = [{ poolId: 3, validatorIndex: 18 }]
 const createStatus = (slot: number, detail: string): OperatorStatus =>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { ProcessExits } from '../../../../../devnet/scenario/watch/process-exits.ts'
+import { ProcessExits } from '#devnet/scenario/watch/process-exits.ts'
 
 test('ProcessExits reports an unexpected exit to the current listener, or else to the next one', async () => {
   const exits = new ProcessExits()

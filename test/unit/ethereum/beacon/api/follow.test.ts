@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import { readEvents } from '../../../../../ethereum/beacon/api/event-stream.ts'
-import { follow } from '../../../../../ethereum/beacon/api/follow.ts'
-import { toEpoch, toRoot, toSlot } from '../../../../../ethereum/core/parse.ts'
-import type { ChainSpec, HeadEvent } from '../../../../../ethereum/core/ports/beacon.ts'
-import { TestServer } from '../../../../support/adapters/http.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import '../../../../support/steady-time.ts'
+import { readEvents } from '#ethereum/beacon/api/event-stream.ts'
+import { follow } from '#ethereum/beacon/api/follow.ts'
+import type { ChainSpec, HeadEvent } from '#ethereum/ports/beacon.ts'
+import { toEpoch, toRoot, toSlot } from '#ethereum/spec/parse.ts'
+import { TestServer } from '#test/support/adapters/http.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import '#test/support/steady-time.ts'
 
 const root = (byte: string) => toRoot(`0x${byte.repeat(32)}`)
 const headAt = (slot: number): HeadEvent => ({

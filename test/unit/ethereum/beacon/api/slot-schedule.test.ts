@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { parseSlotSchedule } from '../../../../../ethereum/beacon/api/slot-schedule.ts'
-import { loadBeaconSpec } from '../../../../../ethereum/beacon/api/spec.ts'
-import { MAINNET_SPEC, specServer } from '../../../../support/chain/spec-server.ts'
+import { parseSlotSchedule } from '#ethereum/beacon/api/slot-schedule.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
 
 const NEVER = String(2n ** 64n - 1n)
 const entry = (EPOCH: unknown, SLOT_DURATION_MS: unknown) => ({ EPOCH, SLOT_DURATION_MS })

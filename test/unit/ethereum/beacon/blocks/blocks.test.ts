@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { applyPreset } from '../../../../../ethereum/beacon/api/preset.ts'
-import type { EncodedBlock } from '../../../../../ethereum/beacon/blocks/summarizer.ts'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import { BeaconError, type ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
-import { encodeOffer, MAX_OFFER_BYTES } from '../../../../../operator/protocol/messages/block.ts'
-import { mutate } from '../../../../fuzz/mutations.ts'
-import { SUMMARY_BYTES } from '../../../../simulation/lines/proposing.ts'
-import { Random } from '../../../../simulation/random.ts'
+import { applyPreset } from '#ethereum/beacon/api/preset.ts'
+import type { EncodedBlock } from '#ethereum/beacon/blocks/summarizer.ts'
+import { BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
+import { bytesToHex } from '#ethereum/spec/parse.ts'
+import { encodeOffer, MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
+import { mutate } from '#test/fuzz/mutations.ts'
+import { SUMMARY_BYTES } from '#test/simulation/lines/proposing.ts'
+import { Random } from '#test/simulation/random.ts'
 
 /** Nearly `MAX_PAYLOAD_SIZE` of the consensus specification: no larger block is passed on. */
 const TRANSACTIONS = Array.from({ length: 85 }, () => new Uint8Array(120_000).fill(1))
@@ -17,7 +17,7 @@ type Sample = EncodedBlock & { readonly fork: 'fulu' | 'gloas'; readonly root: U
 
 /** Returns a self-built block of each fork and one with a builder's bid, each as large as possible. */
 async function fullBlocks(): Promise<readonly Sample[]> {
-  const { ssz } = await import('../../../../../ethereum/ssz.ts')
+  const { ssz } = await import('#ethereum/ssz.ts')
   const { fulu, gloas } = ssz
   const own = fulu.BlockContents.defaultValue()
   Object.assign(own.block.body.executionPayload, { transactions: TRANSACTIONS, extraData: new Uint8Array(5).fill(7) })
@@ -50,11 +50,11 @@ async function fullBlocks(): Promise<readonly Sample[]> {
 }
 
 describe('summaries of blocks', () => {
-  let blocks: typeof import('../../../../../ethereum/beacon/blocks/blocks.ts')
+  let blocks: typeof import('#ethereum/beacon/blocks/blocks.ts')
   let summaries: readonly Sample[]
   before(async () => {
     applyPreset({ presetBase: 'mainnet', values: {} } as unknown as ChainSpec)
-    blocks = await import('../../../../../ethereum/beacon/blocks/blocks.ts')
+    blocks = await import('#ethereum/beacon/blocks/blocks.ts')
     summaries = (await fullBlocks()).map((whole) => ({ ...whole, ssz: blocks.summarize(whole) }))
   })
 

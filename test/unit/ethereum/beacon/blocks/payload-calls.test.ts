@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
-import type { BeaconNodeClient } from '../../../../../ethereum/beacon/node.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import {
   bytesToHex,
   hexToBytes,
@@ -10,10 +10,10 @@ import {
   toRoot,
   toSlot,
   toValidatorIndex,
-} from '../../../../../ethereum/core/parse.ts'
-import { sendJson } from '../../../../support/adapters/http.ts'
-import { GENESIS, root, ServedNode, SPEC } from '../../../../support/adapters/served-node.ts'
-import { rootAt } from '../../../../support/duty-messages.ts'
+} from '#ethereum/spec/parse.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { GENESIS, root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
+import { rootAt } from '#test/support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** The first slot of Gloas on the served chain. */
@@ -57,7 +57,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     return contents
   }
   async function readSummary(blinded: boolean, bytes: Uint8Array) {
-    const { summarize } = await import('../../../../../ethereum/beacon/blocks/blocks.ts')
+    const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     return node.readBlock({ fork: 'gloas', blinded, ssz: summarize({ fork: 'gloas', blinded, ssz: bytes }) })
   }
   const read = (contents: ReturnType<typeof createContents>) =>

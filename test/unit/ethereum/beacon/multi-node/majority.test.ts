@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, Root } from '../../../../../client/ids.ts'
-import { joinBeaconNodes } from '../../../../../ethereum/beacon/multi-node/multi-node.ts'
-import { toSlot } from '../../../../../ethereum/core/parse.ts'
-import { type AttestationDataValue, BeaconError, type ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
-import { buildLateAttestation } from '../../../../../operator/duties/late-attestation.ts'
-import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../../../../support/adapters/fake-node.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import '../../../../support/steady-time.ts'
+import type { BlsSignature, Root } from '#common/ids.ts'
+import { joinBeaconNodes } from '#ethereum/beacon/multi-node/multi-node.ts'
+import { type AttestationDataValue, BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
+import { toSlot } from '#ethereum/spec/parse.ts'
+import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
+import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import '#test/support/steady-time.ts'
 
 describe('joinBeaconNodes in a chain split', () => {
   const FORK = 70

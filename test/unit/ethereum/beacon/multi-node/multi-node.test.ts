@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, Root, Slot } from '../../../../../client/ids.ts'
-import { joinBeaconNodes } from '../../../../../ethereum/beacon/multi-node/multi-node.ts'
-import { toEpoch, toSlot } from '../../../../../ethereum/core/parse.ts'
+import type { BlsSignature, Root, Slot } from '#common/ids.ts'
+import { joinBeaconNodes } from '#ethereum/beacon/multi-node/multi-node.ts'
 import {
   type AttestationDataValue,
   BeaconError,
@@ -10,11 +9,12 @@ import {
   type FinalizedEvent,
   type HeadEvent,
   type ProducedBlock,
-} from '../../../../../ethereum/core/ports/beacon.ts'
-import type { EndpointState } from '../../../../../ethereum/core/ports/health.ts'
-import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '../../../../support/adapters/fake-node.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import '../../../../support/steady-time.ts'
+} from '#ethereum/ports/beacon.ts'
+import type { EndpointState } from '#ethereum/ports/health.ts'
+import { toEpoch, toSlot } from '#ethereum/spec/parse.ts'
+import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import '#test/support/steady-time.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 

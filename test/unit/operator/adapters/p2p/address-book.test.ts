@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { AddressBook } from '../../../../../operator/adapters/p2p/address-book.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { derivePeerId, getOperatorAddress, getPeerSeed, registeredAt } from '../../../../support/adapters/peers.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import { AddressBook } from '#operator/adapters/p2p/address-book.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { derivePeerId, getOperatorAddress, getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'
 
 describe('AddressBook', async () => {
   const ownProducerIds = [toProducerId(1)]

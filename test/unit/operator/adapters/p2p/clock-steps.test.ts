@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { monotonicClock } from '../../../../../operator/adapters/clock.ts'
-import { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
-import { FloodError, InboundPeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+import { monotonicClock } from '#operator/adapters/clock.ts'
+import { Peer } from '#operator/adapters/p2p/peer.ts'
+import { FloodError, InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 
 const HOUR_MS = 3_600_000
 

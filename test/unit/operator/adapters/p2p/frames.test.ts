@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { encodeFrameHeader, FrameError, FrameReader } from '../../../../../operator/adapters/p2p/frames.ts'
-import { Inbox } from '../../../../../operator/adapters/p2p/inbox.ts'
-import { CHANNEL_LIMITS, DROPPED_MESSAGE_RATE } from '../../../../../operator/adapters/p2p/limits.ts'
-import type { Stream } from '../../../../../operator/adapters/p2p/types.ts'
-import { TokenBucket } from '../../../../../operator/core/token-bucket.ts'
-import { fc } from '../../../../support/properties.ts'
+import { encodeFrameHeader, FrameError, FrameReader } from '#operator/adapters/p2p/frames.ts'
+import { Inbox } from '#operator/adapters/p2p/inbox.ts'
+import { CHANNEL_LIMITS, DROPPED_MESSAGE_RATE } from '#operator/adapters/p2p/limits.ts'
+import type { Stream } from '#operator/adapters/p2p/types.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
+import { fc } from '#test/support/properties.ts'
 import { stopClock } from './mock-clock.ts'
 
 describe('FrameReader', () => {

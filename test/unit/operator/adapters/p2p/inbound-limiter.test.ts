@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import {
-  HANDSHAKE_MS,
-  InboundLimiter,
-  PEER_HANDSHAKE_RATE,
-} from '../../../../../operator/adapters/p2p/inbound-limiter.ts'
+import { HANDSHAKE_MS, InboundLimiter, PEER_HANDSHAKE_RATE } from '#operator/adapters/p2p/inbound-limiter.ts'
 
 const from = (ip: string) => ({ remoteAddr: multiaddr(`/ip${ip.includes(':') ? '6' : '4'}/${ip}/tcp/1234`) })
 

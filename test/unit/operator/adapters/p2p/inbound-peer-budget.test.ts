@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { INBOUND_PEER_LIMITS, MAX_INBOUND_PEERS } from '../../../../../operator/adapters/p2p/limits.ts'
-import { FloodError, InboundPeerBudget, type Spend } from '../../../../../operator/adapters/p2p/peer-budget.ts'
+import { INBOUND_PEER_LIMITS, MAX_INBOUND_PEERS } from '#operator/adapters/p2p/limits.ts'
+import { FloodError, InboundPeerBudget, type Spend } from '#operator/adapters/p2p/peer-budget.ts'
 import { stopClock } from './mock-clock.ts'
 
 const { each, guaranteed, shared } = INBOUND_PEER_LIMITS

@@ -1,24 +1,20 @@
 // Builds the longest message of each kind that a member can send, with the shipped encoders.
-import { computeThreshold } from '../../../../../client/cluster.ts'
-import type { Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
-import { type ConsensusType, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
-import { getChoiceLength } from '../../../../../operator/protocol/dkg/result.ts'
-import { MAX_OFFER_BYTES } from '../../../../../operator/protocol/messages/block.ts'
-import {
-  type CeremonyMessage,
-  decodeCeremony,
-  encodeCeremony,
-} from '../../../../../operator/protocol/messages/ceremony-codec.ts'
-import { encodeDepositMessage } from '../../../../../operator/protocol/messages/deposit.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
+import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
+import { getChoiceLength } from '#operator/protocol/dkg/result.ts'
+import { MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
+import { type CeremonyMessage, decodeCeremony, encodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
+import { encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import {
   type DutyFrame,
   encodeOfferFrame,
   encodePartialFrame,
   encodeQbftFrame,
-} from '../../../../../operator/protocol/messages/duty.ts'
-import { BLS, ECDSA, G1, HASH, PUBLIC_KEY, SCALAR } from '../../../../../operator/protocol/messages/lengths.ts'
-import { encodePayMessage, FULL_PARTICIPATION, type PayBody } from '../../../../../operator/protocol/messages/pay.ts'
-import type { QbftMessage, SignedStatement, StatementType } from '../../../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/messages/duty.ts'
+import { BLS, ECDSA, G1, HASH, PUBLIC_KEY, SCALAR } from '#operator/protocol/messages/lengths.ts'
+import { encodePayMessage, FULL_PARTICIPATION, type PayBody } from '#operator/protocol/messages/pay.ts'
+import type { QbftMessage, SignedStatement, StatementType } from '#operator/protocol/qbft/types.ts'
 
 const filled = <T extends Hex = never>(bytes: number): T => `0x${'11'.repeat(bytes)}` as T
 const each = <T>(size: number, make: (member: MemberIndex) => T): T[] =>

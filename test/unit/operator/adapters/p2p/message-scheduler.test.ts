@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { MessageScheduler } from '../../../../../operator/adapters/p2p/message-scheduler.ts'
+import { MessageScheduler } from '#operator/adapters/p2p/message-scheduler.ts'
 
 /** Takes longer than a turn is given. */
 function calculate(): void {

@@ -1,5 +1,5 @@
 import type { TestContext } from 'node:test'
-import { monotonicClock } from '../../../../../operator/adapters/clock.ts'
+import { monotonicClock } from '#operator/adapters/clock.ts'
 
 /**
  * Stops the wall clock and the monotonic clock until the test ends. Only `t.mock.timers.tick` advances them. So no

@@ -4,8 +4,8 @@ import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { patchLengthDecoder } from '../../../../../operator/adapters/p2p/patches/noise-lengths.ts'
-import { until } from '../../../../support/adapters/wait.ts'
+import { patchLengthDecoder } from '#operator/adapters/p2p/patches/noise-lengths.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 type MakeNoise = ReturnType<typeof noise>
 type Decoder = { lengthDecoder(bytes: unknown): number }

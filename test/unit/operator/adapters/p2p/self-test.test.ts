@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { multiaddr } from '@multiformats/multiaddr'
-import { createHost } from '../../../../../operator/adapters/p2p/host.ts'
-import { assertPatchesApply } from '../../../../../operator/adapters/p2p/patches/self-test.ts'
-import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
-import '../../../../support/steady-time.ts'
+import { createHost } from '#operator/adapters/p2p/host.ts'
+import { assertPatchesApply } from '#operator/adapters/p2p/patches/self-test.ts'
+import type { Connection } from '#operator/adapters/p2p/types.ts'
+import '#test/support/steady-time.ts'
 
 /** Returns the prototype from which each of the library's muxers has a method. */
 async function findMuxerPrototype(method: string): Promise<object> {

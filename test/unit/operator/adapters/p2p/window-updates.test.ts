@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { holdWindowUpdates } from '../../../../../operator/adapters/p2p/patches/window-updates.ts'
+import { holdWindowUpdates } from '#operator/adapters/p2p/patches/window-updates.ts'
 
 const KIB = 1 << 10
 

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { openStoreQueue } from '../../../../../operator/adapters/queue/store-queue.ts'
-import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
-import type { Job } from '../../../../../operator/core/ports/queue.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { createTempDir } from '../../signer/support.ts'
+import { openStoreQueue } from '#operator/adapters/queue/store-queue.ts'
+import { openStore } from '#operator/adapters/store/sqlite.ts'
+import type { Job } from '#operator/core/ports/queue.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 /** Returns what starts a process on one file, and the jobs that `record` has done. */
 function disk(test: TestContext) {

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, describe, it } from 'node:test'
-import { lockDataDir } from '../../../../../operator/adapters/store/lock.ts'
-import { openDerivedStore, openStore, StoreError } from '../../../../../operator/adapters/store/sqlite.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
+import { lockDataDir } from '#operator/adapters/store/lock.ts'
+import { openDerivedStore, openStore, StoreError } from '#operator/adapters/store/sqlite.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
 
 describe('openStore', () => {
   let folder: string

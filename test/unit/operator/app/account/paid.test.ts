@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ChainError } from '../../../../../client/rpc/errors.ts'
-import { toQuantity } from '../../../../../client/rpc/quantity.ts'
-import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { readPaid } from '../../../../../operator/app/account/paid.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { memoryStore } from '../../pay/support.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { toQuantity } from '#client/rpc/quantity.ts'
+import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
+import { readPaid } from '#operator/app/account/paid.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 
 const SELF = toProducerId(1)
 const PAYROLL = toAddress(`0x${'11'.repeat(20)}`)

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as settle } from 'node:timers/promises'
-import type { BeaconNodeClient } from '../../../../../ethereum/beacon/node.ts'
-import type { FinalizedEvent, HeadEvent } from '../../../../../ethereum/core/ports/beacon.ts'
-import { createBeaconHub } from '../../../../../operator/app/node/beacon-hub.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import type { FinalizedEvent, HeadEvent } from '#ethereum/ports/beacon.ts'
+import { createBeaconHub } from '#operator/app/node/beacon-hub.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
 
 const headAt = (slot: number) => ({ slot }) as HeadEvent
 const finalAt = (epoch: number) => ({ epoch }) as FinalizedEvent

@@ -1,19 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { type HeartbeatReport, Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
-import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import {
-  assertNoDoppelganger,
-  HEARTBEAT_MS,
-  watchDoppelgangers,
-} from '../../../../../operator/app/node/doppelganger.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { getPeerSeed, oneCluster, registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { recordingLog as dutyLog, settle, slot, TestClock } from '../../duties/support.ts'
-import '../../../../support/steady-time.ts'
+import { toProducerId } from '#ethereum/spec/parse.ts'
+import { type HeartbeatReport, Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { startNetwork } from '#operator/adapters/p2p/network.ts'
+import { assertNoDoppelganger, HEARTBEAT_MS, watchDoppelgangers } from '#operator/app/node/doppelganger.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { getPeerSeed, oneCluster, registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { recordingLog as dutyLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
+import '#test/support/steady-time.ts'
 
 const LISTEN = '/ip4/127.0.0.1/tcp/0'
 const createHeartbeats = async (producer: number, since: number) =>

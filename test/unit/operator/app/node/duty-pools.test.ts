@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Address, Epoch, PublicKey, ValidatorIndex } from '../../../../../client/ids.ts'
-import { createDutyPools } from '../../../../../operator/app/node/duty-pools.ts'
-import type { PoolShareInfo } from '../../../../../operator/core/ports/signer.ts'
-import { blst } from '../../../../../operator/protocol/bls/backend.ts'
-import { hashPublicShares } from '../../../../../operator/protocol/messages/public-shares.ts'
-import type { NetworkState, Pool } from '../../../../../upkeep/core/network.ts'
-import type { ChainFollower } from '../../../../../upkeep/core/ports/chain.ts'
-import { poolWith as requested } from '../../../../support/network-state.ts'
-import { TWEAK } from '../../signer/support.ts'
+import type { Address, Epoch, PublicKey, ValidatorIndex } from '#common/ids.ts'
+import { createDutyPools } from '#operator/app/node/duty-pools.ts'
+import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { poolWith as requested } from '#test/support/network-state.ts'
+import { TWEAK } from '#test/unit/operator/signer/support.ts'
+import type { ChainFollower } from '#upkeep/ports/chain.ts'
+import type { NetworkState, Pool } from '#upkeep/state/network.ts'
 
 const EPOCH = 10 as Epoch
 /** Returns the key whose secret is `at`, plus a tweak. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Epoch, Root } from '../../../../../client/ids.ts'
-import { toRoot } from '../../../../../ethereum/core/parse.ts'
-import { createFinalPayload } from '../../../../../operator/app/node/final-payload.ts'
+import type { Epoch, Root } from '#common/ids.ts'
+import { toRoot } from '#ethereum/spec/parse.ts'
+import { createFinalPayload } from '#operator/app/node/final-payload.ts'
 
 const root = (byte: string): Root => toRoot(`0x${byte.repeat(32)}`)
 

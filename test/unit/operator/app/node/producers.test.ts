@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Address, Epoch, PoolId, ProducerId } from '../../../../../client/ids.ts'
-import type { ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
-import { assertSameChain, assertSameClock } from '../../../../../operator/app/node/execution.ts'
-import { findRegistered, requireRegistered, toPeerView } from '../../../../../operator/app/node/producers.ts'
-import { EMPTY_NETWORK, type NetworkState } from '../../../../../upkeep/core/network.ts'
-import type { ChainFacts } from '../../../../../upkeep/core/ports/chain.ts'
-import { poolWith } from '../../../../support/network-state.ts'
+import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
+import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import type { ChainFacts } from '#upkeep/ports/chain.ts'
+import { EMPTY_NETWORK, type NetworkState } from '#upkeep/state/network.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
 const producers = [1, 2, 3, 4].map((id) => [

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { toAddress } from '../../../../../ethereum/core/parse.ts'
-import { connectExecution } from '../../../../../operator/app/node/execution.ts'
-import { waitFor } from '../../../../../operator/app/node/retry.ts'
-import type { StatusBoard } from '../../../../../operator/app/status/board.ts'
-import { rpcServer } from '../../../../support/adapters/json-rpc.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { memoryStore } from '../../pay/support.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { connectExecution } from '#operator/app/node/execution.ts'
+import { waitFor } from '#operator/app/node/retry.ts'
+import type { StatusBoard } from '#operator/app/status/board.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
 
 const genesis = {
   number: '0x0',

@@ -1,16 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds } from '../../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../../ethereum/core/ports/beacon.ts'
-import {
-  assumeSigned,
-  readChainTime,
-  resume,
-  resumeAfterClockJumps,
-} from '../../../../../operator/app/node/sync-status.ts'
-import type { ExpectedRecords } from '../../../../../operator/core/ports/keys.ts'
-import type { SigningScope } from '../../../../../operator/core/ports/signer.ts'
-import { recordingLog, settle, slot, TestClock } from '../../duties/support.ts'
+import type { Milliseconds } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { assumeSigned, readChainTime, resume, resumeAfterClockJumps } from '#operator/app/node/sync-status.ts'
+import type { ExpectedRecords } from '#operator/core/ports/keys.ts'
+import type { SigningScope } from '#operator/core/ports/signer.ts'
+import { recordingLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const SLOT_MS = 12_000
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { PoolId, ProducerId, PublicKey, ValidatorIndex } from '../../../../../client/ids.ts'
-import type { BeaconNode, ValidatorInfo } from '../../../../../ethereum/core/ports/beacon.ts'
-import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
-import { watchValidatorIndices } from '../../../../../operator/app/node/validator-indices.ts'
-import type { Pool } from '../../../../../upkeep/core/network.ts'
-import { ProcessClock, Scheduler } from '../../../../simulation/scheduler.ts'
-import { poolWith } from '../../../../support/network-state.ts'
+import type { PoolId, ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import type { BeaconNode, ValidatorInfo } from '#ethereum/ports/beacon.ts'
+import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import type { Pool } from '#upkeep/state/network.ts'
 
 const self = 1 as ProducerId
 const SLOT_MS = 12_000

@@ -4,8 +4,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { sanitizeVersion, watchVersions } from '../../../../../operator/app/node/versions.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
+import { sanitizeVersion, watchVersions } from '#operator/app/node/versions.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
 
 /** Serves the same answer to all questions, as a beacon node and as an execution client. */
 async function serving(t: { after(end: () => void): void }, body: string, status = 200): Promise<string> {

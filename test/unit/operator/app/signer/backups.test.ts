@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { BACKUP_CHECK_MS, startBackups } from '../../../../../operator/app/signer/backups.ts'
-import type { PoolShareInfo } from '../../../../../operator/core/ports/signer.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { recordingLog } from '../../duties/support.ts'
-import { createTempDir, newSigner, password, scryptCost, withShare } from '../../signer/support.ts'
+import { BACKUP_CHECK_MS, startBackups } from '#operator/app/signer/backups.ts'
+import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { recordingLog } from '#test/unit/operator/duties/support.ts'
+import { createTempDir, newSigner, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 
 it('startBackups copies a new share, reports a failure, and catches up when the disk is back', async (test) => {
   const { dataDir, signer } = await newSigner(test)

@@ -4,9 +4,9 @@ import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { signerCommand } from '../../../../../cli/producer/signer.ts'
-import { readSettings, SIGNER_FLAGS } from '../../../../../operator/app/signer/settings.ts'
-import { createTempDir } from '../../signer/support.ts'
+import { signerCommand } from '#cli/producer/signer.ts'
+import { readSettings, SIGNER_FLAGS } from '#operator/app/signer/settings.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 const REGISTRY = `0x${'Ab'.repeat(20)}`
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PublicKey } from '../../../../../client/ids.ts'
-import { toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { watchAttesting } from '../../../../../operator/app/status/attesting.ts'
-import type { DutyRecord } from '../../../../../operator/duties/tracker.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { settle, slot, TestClock } from '../../duties/support.ts'
+import type { Epoch, PublicKey } from '#common/ids.ts'
+import { toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { watchAttesting } from '#operator/app/status/attesting.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const EPOCH_MS = 32 * 12_000
 const POOL = toPoolId(1)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { PoolId } from '../../../../../client/ids.ts'
-import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
-import { createCeremonyStatistics } from '../../../../../operator/app/status/ceremony-statistics.ts'
+import type { PoolId } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { createCeremonyStatistics } from '#operator/app/status/ceremony-statistics.ts'
 
 const context = (attempt: number) => ({ poolId: 7 as PoolId, drawId: 1, attempt }) as never
 const progress = { stage: 'publish' } as never

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { it, type TestContext } from 'node:test'
-import { toAddress } from '../../../../../ethereum/core/parse.ts'
-import { runDoctor } from '../../../../../operator/app/doctor.ts'
-import { readFreeBytes } from '../../../../../operator/app/status/disk-space.ts'
-import { createTempDir } from '../../signer/support.ts'
+import { runDoctor } from '#cli/producer/doctor/checks.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { readFreeBytes } from '#operator/app/status/disk-space.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 function reportFromStatfs(t: TestContext, figures: object): void {
   const { mock } = t.mock.method(fs, 'statfsSync', () => ({ bsize: 4_096, ...figures }))

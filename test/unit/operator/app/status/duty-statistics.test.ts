@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counter, Histogram, Registry } from 'prom-client'
-import { toPoolId, toProducerId, toSlot } from '../../../../../ethereum/core/parse.ts'
-import { combineDutyMetrics, createMetrics } from '../../../../../operator/app/metrics.ts'
-import { createDutyStatistics } from '../../../../../operator/app/status/duty-statistics.ts'
+import { toPoolId, toProducerId, toSlot } from '#ethereum/spec/parse.ts'
+import { combineDutyMetrics, createMetrics } from '#operator/app/metrics.ts'
+import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
 
 describe('duty statistics and metrics', () => {
   it('count the outcomes of duties, and the reasons for missed ones', () => {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '../../../../../client/ids.ts'
-import { getEpochStartTime, getSlotStartTime } from '../../../../../ethereum/core/slots.ts'
-import { findStall, logStalls } from '../../../../../operator/app/status/stalls.ts'
-import type { CeremonyRecord } from '../../../../../operator/app/status.ts'
-import { UNSIGNED_PARTICIPATION } from '../../../../../operator/ceremonies/types.ts'
-import type { Pool } from '../../../../../upkeep/core/network.ts'
-import type { ChainView } from '../../../../../upkeep/core/ports/chain.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { poolWith } from '../../../../support/network-state.ts'
+import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
+import { getEpochStartTime, getSlotStartTime } from '#ethereum/spec/slots.ts'
+import { findStall, logStalls } from '#operator/app/status/stalls.ts'
+import type { CeremonyRecord } from '#operator/app/status.ts'
+import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import type { ChainView } from '#upkeep/ports/chain.ts'
+import type { Pool } from '#upkeep/state/network.ts'
 
 const DAY = 225
 const spec = { genesisTimeMs: 1_606_824_023_000, slotsPerEpoch: 32, slotDurationMs: 12_000 }

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ssz } from '@lodestar/types'
-import type { Epoch } from '../../../../../client/ids.ts'
-import type { AttestationDataValue } from '../../../../../ethereum/core/ports/beacon.ts'
-import type { ConsensusRequest } from '../../../../../operator/duties/consensus.ts'
+import type { Epoch } from '#common/ids.ts'
+import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
+import type { ConsensusRequest } from '#operator/duties/consensus.ts'
 import {
   createAttestationStages,
   decodeAttestationData,
   encodeAttestationData,
-} from '../../../../../operator/duties/stages/attestation.ts'
-import type { StagePorts } from '../../../../../operator/duties/stages/ports.ts'
-import { SlotClock } from '../../../../../operator/duties/time.ts'
-import { forkAt } from '../../../../support/duty-messages.ts'
+} from '#operator/duties/stages/attestation.ts'
+import type { StagePorts } from '#operator/duties/stages/ports.ts'
+import { SlotClock } from '#operator/duties/time.ts'
+import { forkAt } from '#test/support/duty-messages.ts'
 import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
 
 /** Returns the request that the stage passes to `Consensus`, with a view that supports `own`. */

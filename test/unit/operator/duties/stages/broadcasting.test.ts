@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
-import { DutyError } from '../../../../../operator/duties/reasons.ts'
-import { publishWithRetry } from '../../../../../operator/duties/stages/ports.ts'
-import type { SlotClock } from '../../../../../operator/duties/time.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { DutyError } from '#operator/duties/reasons.ts'
+import { publishWithRetry } from '#operator/duties/stages/ports.ts'
+import type { SlotClock } from '#operator/duties/time.ts'
 import { settle, TestClock } from '../support.ts'
 
 it('publishWithRetry treats "already known" as success', async () => {

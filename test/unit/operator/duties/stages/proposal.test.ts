@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ProducedBlock } from '../../../../../ethereum/core/ports/beacon.ts'
-import { BeaconError } from '../../../../../ethereum/core/ports/beacon.ts'
-import type { ProposedBlock } from '../../../../../operator/duties/metrics.ts'
-import { createProposalStages } from '../../../../../operator/duties/stages/proposal.ts'
-import { SlotClock } from '../../../../../operator/duties/time.ts'
+import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import type { ProposedBlock } from '#operator/duties/metrics.ts'
+import { createProposalStages } from '#operator/duties/stages/proposal.ts'
+import { SlotClock } from '#operator/duties/time.ts'
 import { member, proposalDuty, recordingLog, root, settle, TestClock, testPool } from '../support.ts'
 
 const { pool } = testPool()

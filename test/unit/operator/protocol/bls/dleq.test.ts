@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { keccak256 } from 'ethers'
-import { hexToBytes } from '../../../../../ethereum/core/parse.ts'
-import { type DleqStatement, proveDleq, verifyDleq } from '../../../../../operator/protocol/bls/dleq.ts'
-import { G, g1FromCompressed, g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
-import { bigIntToBytes, sampleScalar, scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
-import { fc } from '../../../../support/properties.ts'
-import { recordRandomBytes } from '../../../../support/random-generator.ts'
+import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { type DleqStatement, proveDleq, verifyDleq } from '#operator/protocol/bls/dleq.ts'
+import { G, g1FromCompressed, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { bigIntToBytes, sampleScalar, scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
+import { fc } from '#test/support/properties.ts'
+import { recordRandomBytes } from '#test/support/random-generator.ts'
 import { NobleG1, order, scalars } from './support.ts'
 
 /** Another base. */

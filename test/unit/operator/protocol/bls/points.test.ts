@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import { bytesToHex, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
-import { publicKeyFromEip2537 } from '../../../../../ethereum/keys/eip2537.ts'
-import { assertNativeBls, GROUP_ORDER } from '../../../../../operator/protocol/bls/backend.ts'
-import { BlsError } from '../../../../../operator/protocol/bls/errors.ts'
+import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
+import { bytesToHex, toBlsSignature } from '#ethereum/spec/parse.ts'
+import { assertNativeBls, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
+import { BlsError } from '#operator/protocol/bls/errors.ts'
 import {
   G,
   g1FromCompressed,
@@ -14,9 +14,9 @@ import {
   multiply,
   publicKeyToEip2537,
   signatureToEip2537,
-} from '../../../../../operator/protocol/bls/points.ts'
-import { scalarFromBigInt, scalarFromBytes } from '../../../../../operator/protocol/bls/scalars.ts'
-import { fc } from '../../../../support/properties.ts'
+} from '#operator/protocol/bls/points.ts'
+import { scalarFromBigInt, scalarFromBytes } from '#operator/protocol/bls/scalars.ts'
+import { fc } from '#test/support/properties.ts'
 import { derivePublicKey, NobleG1, order, outsideSubgroup, scalars, secretBytes } from './support.ts'
 
 const isBadPoint = (error: unknown) => error instanceof BlsError && error.code === 'BAD_POINT'

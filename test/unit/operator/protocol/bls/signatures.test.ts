@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, Root } from '../../../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
-import { blst } from '../../../../../operator/protocol/bls/backend.ts'
-import { verifyDutySignature } from '../../../../../operator/protocol/bls/duty-signatures.ts'
+import type { BlsSignature, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toBlsSignature } from '#ethereum/spec/parse.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { verifyDutySignature } from '#operator/protocol/bls/duty-signatures.ts'
 import {
   aggregateSignatures,
   fastAggregateVerify,
   type SignedBy,
   verifyEach,
   verifySignature,
-} from '../../../../../operator/protocol/bls/signatures.ts'
-import { fc } from '../../../../support/properties.ts'
+} from '#operator/protocol/bls/signatures.ts'
+import { fc } from '#test/support/properties.ts'
 import { createMessage, derivePublicKey, NobleG2, secretBytes, signatureOutsideSubgroup } from './support.ts'
 
 const message = createMessage(7)

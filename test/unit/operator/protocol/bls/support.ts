@@ -1,8 +1,8 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import type { BlsSignature, PublicKey, Root } from '../../../../../client/ids.ts'
-import { bytesToHex, toBlsSignature, toPublicKey, toRoot } from '../../../../../ethereum/core/parse.ts'
-import { bigIntToBytes } from '../../../../../operator/protocol/bls/scalars.ts'
-import { fc } from '../../../../support/properties.ts'
+import type { BlsSignature, PublicKey, Root } from '#common/ids.ts'
+import { bytesToHex, toBlsSignature, toPublicKey, toRoot } from '#ethereum/spec/parse.ts'
+import { bigIntToBytes } from '#operator/protocol/bls/scalars.ts'
+import { fc } from '#test/support/properties.ts'
 
 /** The oracle: an independent implementation on bigints. */
 export const NobleG1 = bls12_381.G1.Point

@@ -1,19 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
-import { computeThreshold } from '../../../../../client/cluster.ts'
-import type { PartialSignature } from '../../../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toBlsSignature } from '../../../../../ethereum/core/parse.ts'
-import { blst } from '../../../../../operator/protocol/bls/backend.ts'
-import { BlsError } from '../../../../../operator/protocol/bls/errors.ts'
-import { computeLagrangeCoefficients } from '../../../../../operator/protocol/bls/polynomials.ts'
-import {
-  aggregateSignatures,
-  fastAggregateVerify,
-  verifySignature,
-} from '../../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials, type IndexedPartial } from '../../../../../operator/protocol/bls/threshold.ts'
-import { fc } from '../../../../support/properties.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { PartialSignature } from '#common/ids.ts'
+import { bytesToHex, hexToBytes, toBlsSignature } from '#ethereum/spec/parse.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { BlsError } from '#operator/protocol/bls/errors.ts'
+import { computeLagrangeCoefficients } from '#operator/protocol/bls/polynomials.ts'
+import { aggregateSignatures, fastAggregateVerify, verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials, type IndexedPartial } from '#operator/protocol/bls/threshold.ts'
+import { fc } from '#test/support/properties.ts'
 import {
   createMessage,
   derivePublicKey,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { herumi } from '../../../../../operator/protocol/bls/backend.ts'
+import { herumi } from '#operator/protocol/bls/backend.ts'
 import { createCeremony } from './support.ts'
 
 const { deal, open, complain } = createCeremony(7n, 4)

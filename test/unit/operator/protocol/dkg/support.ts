@@ -1,34 +1,21 @@
 import assert from 'node:assert/strict'
-import { computeThreshold } from '../../../../../client/cluster.ts'
-import type { EcdsaSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
-import { hexToBytes, toAddress, toPoolId } from '../../../../../ethereum/core/parse.ts'
-import type { CeremonyContext, Dealing } from '../../../../../operator/core/ports/ceremony.ts'
-import type { Scalar } from '../../../../../operator/protocol/bls/backend.ts'
-import { proveDleq } from '../../../../../operator/protocol/bls/dleq.ts'
-import { G, g1ToCompressed, g1ToEip2537, multiply } from '../../../../../operator/protocol/bls/points.ts'
-import { evaluatePolynomial, scalarFromBigInt } from '../../../../../operator/protocol/bls/scalars.ts'
-import { makeComplaint } from '../../../../../operator/protocol/dkg/complaint.ts'
-import {
-  listDealers,
-  makeDealing,
-  openShare,
-  type PublicContext,
-} from '../../../../../operator/protocol/dkg/dealing.ts'
-import { createPossessionStatement } from '../../../../../operator/protocol/dkg/join.ts'
-import { combineShares } from '../../../../../operator/protocol/dkg/result.ts'
-import {
-  computeCeremonyDigest,
-  computeComplaintDigest,
-  getDealingHash,
-} from '../../../../../operator/protocol/messages/ceremony.ts'
-import type {
-  ComplaintMessage,
-  DealingMessage,
-  JoinMessage,
-} from '../../../../../operator/protocol/messages/ceremony-codec.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { hashPublicShares } from '../../../../../operator/protocol/messages/public-shares.ts'
-import { sha } from '../../../../simulation/crypto.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { EcdsaSignature, Hex, MemberIndex, Root } from '#common/ids.ts'
+import { hexToBytes, toAddress, toPoolId } from '#ethereum/spec/parse.ts'
+import type { CeremonyContext, Dealing } from '#operator/core/ports/ceremony.ts'
+import type { Scalar } from '#operator/protocol/bls/backend.ts'
+import { proveDleq } from '#operator/protocol/bls/dleq.ts'
+import { G, g1ToCompressed, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { evaluatePolynomial, scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
+import { makeComplaint } from '#operator/protocol/dkg/complaint.ts'
+import { listDealers, makeDealing, openShare, type PublicContext } from '#operator/protocol/dkg/dealing.ts'
+import { createPossessionStatement } from '#operator/protocol/dkg/join.ts'
+import { combineShares } from '#operator/protocol/dkg/result.ts'
+import { computeCeremonyDigest, computeComplaintDigest, getDealingHash } from '#operator/protocol/messages/ceremony.ts'
+import type { ComplaintMessage, DealingMessage, JoinMessage } from '#operator/protocol/messages/ceremony-codec.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { sha } from '#test/simulation/crypto.ts'
 
 export const noSignature = `0x${'00'.repeat(65)}` as EcdsaSignature
 export const noProof = { challenge: `0x${'00'.repeat(32)}` as Hex, response: `0x${'00'.repeat(32)}` as Hex }

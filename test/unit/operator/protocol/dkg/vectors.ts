@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
-import type { Hex, MemberIndex, PublicKey, Root } from '../../../../../client/ids.ts'
-import type { Complaint, Dealing, Dleq } from '../../../../../operator/core/ports/ceremony.ts'
-import { judgeComplaint } from '../../../../../operator/protocol/dkg/complaint.ts'
-import { checkDealing } from '../../../../../operator/protocol/dkg/dealing.ts'
-import { verifyPossession } from '../../../../../operator/protocol/dkg/join.ts'
-import { computeResult } from '../../../../../operator/protocol/dkg/result.ts'
-import { toHex } from '../../../../../operator/signer/ceremonies/secret-scalars.ts'
+import type { Hex, MemberIndex, PublicKey, Root } from '#common/ids.ts'
+import type { Complaint, Dealing, Dleq } from '#operator/core/ports/ceremony.ts'
+import { judgeComplaint } from '#operator/protocol/dkg/complaint.ts'
+import { checkDealing } from '#operator/protocol/dkg/dealing.ts'
+import { verifyPossession } from '#operator/protocol/dkg/join.ts'
+import { computeResult } from '#operator/protocol/dkg/result.ts'
+import { toHex } from '#operator/signer/ceremonies/secret-scalars.ts'
 import { createCeremony, listMembers } from './support.ts'
 
 /** A whole key generation with its secrets, as in test/vectors/dkg-*.json. Member i is at index i − 1 of every list. */

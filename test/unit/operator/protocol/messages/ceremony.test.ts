@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { concat, keccak256, TypedDataEncoder } from 'ethers'
-import type { BlsSignature, Hex, MemberIndex, Root } from '../../../../../client/ids.ts'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import type { CeremonyStatement } from '../../../../../operator/core/ports/operator-messages.ts'
-import { computeResult } from '../../../../../operator/protocol/dkg/result.ts'
-import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
+import type { BlsSignature, Hex, MemberIndex, Root } from '#common/ids.ts'
+import { bytesToHex } from '#ethereum/spec/parse.ts'
+import type { CeremonyStatement } from '#operator/core/ports/operator-messages.ts'
+import { computeResult } from '#operator/protocol/dkg/result.ts'
+import { CodecError } from '#operator/protocol/messages/bytes.ts'
 import {
   COMPLAINT_TYPE,
   computeCeremonyDigest,
@@ -14,19 +14,15 @@ import {
   DEALING_TYPE,
   JOIN_TYPE,
   RESULT_TYPE,
-} from '../../../../../operator/protocol/messages/ceremony.ts'
+} from '#operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
   decodeCeremony,
   decodeCeremonyHeader,
   encodeCeremony,
-} from '../../../../../operator/protocol/messages/ceremony-codec.ts'
-import {
-  computeTypedDigest,
-  createStructHasher,
-  getDomainSeparator,
-} from '../../../../../operator/protocol/messages/eip712.ts'
-import { fc } from '../../../../support/properties.ts'
+} from '#operator/protocol/messages/ceremony-codec.ts'
+import { computeTypedDigest, createStructHasher, getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { fc } from '#test/support/properties.ts'
 import { createCeremony, noSignature } from '../dkg/support.ts'
 
 const ceremony = createCeremony(11n, 4)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { N, toBeHex } from 'ethers'
-import type { EcdsaSignature, Root } from '../../../../../client/ids.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
+import type { EcdsaSignature, Root } from '#common/ids.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 
 it('verifyEcdsa refuses the forms of a signature that the contracts refuse', () => {
   const key = new Uint8Array(32).fill(1)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { decodeOffer, encodeOffer, MAX_OFFER_BYTES } from '../../../../../operator/protocol/messages/block.ts'
-import { encode, hex, uint } from '../../../../../operator/protocol/messages/ssz.ts'
+import { decodeOffer, encodeOffer, MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
+import { encode, hex, uint } from '#operator/protocol/messages/ssz.ts'
 
 it('decodeOffer refuses an offer that is too long, or whose fork is no name', () => {
   const offer = { kind: 'block', round: 1, value: 0n, fork: 'gloas', blinded: false, ssz: new Uint8Array(1) } as const

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { DECODERS } from '../../../../fuzz/messages.ts'
-import { fuzz } from '../../../../fuzz/run.ts'
+import { DECODERS } from '#test/fuzz/messages.ts'
+import { fuzz } from '#test/fuzz/run.ts'
 
 describe('corrupted messages of other producers', () => {
   for (const decoder of DECODERS) {

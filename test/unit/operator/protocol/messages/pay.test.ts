@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { Signature, TypedDataEncoder } from 'ethers'
-import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
-import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
-import { signEcdsa, toCompactSignature } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { getDomainSeparator } from '../../../../../operator/protocol/messages/eip712.ts'
-import { computeParticipationDigest } from '../../../../../operator/protocol/messages/participation.ts'
-import { decodePayMessage, encodePayMessage, type PayMessage } from '../../../../../operator/protocol/messages/pay.ts'
+import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
+import { CodecError } from '#operator/protocol/messages/bytes.ts'
+import { signEcdsa, toCompactSignature } from '#operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeParticipationDigest } from '#operator/protocol/messages/participation.ts'
+import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/protocol/messages/pay.ts'
 
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature

@@ -2,19 +2,15 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { TypedDataEncoder, verifyTypedData } from 'ethers'
-import type { Address, EcdsaSignature, MemberIndex, Root } from '../../../../../client/ids.ts'
-import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { computeQbftDigest, QBFT_TYPE } from '../../../../../operator/protocol/messages/qbft.ts'
-import {
-  decodeCertificate,
-  encodeCertificate,
-  qbftMessage,
-} from '../../../../../operator/protocol/messages/qbft-codec.ts'
-import * as ssz from '../../../../../operator/protocol/messages/ssz.ts'
-import type { QbftMessage, SignedStatement, Statement } from '../../../../../operator/protocol/qbft/types.ts'
-import { STATEMENT_CODES, type StatementType, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
-import { fc } from '../../../../support/properties.ts'
+import type { Address, EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
+import { CodecError } from '#operator/protocol/messages/bytes.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { computeQbftDigest, QBFT_TYPE } from '#operator/protocol/messages/qbft.ts'
+import { decodeCertificate, encodeCertificate, qbftMessage } from '#operator/protocol/messages/qbft-codec.ts'
+import * as ssz from '#operator/protocol/messages/ssz.ts'
+import type { QbftMessage, SignedStatement, Statement } from '#operator/protocol/qbft/types.ts'
+import { STATEMENT_CODES, type StatementType, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
+import { fc } from '#test/support/properties.ts'
 
 const hex = (size: number): string => `0x${randomBytes(size).toString('hex')}`
 const root = (): Root => hex(32) as Root

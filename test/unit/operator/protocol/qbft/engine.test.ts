@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
-import { computeValueRoot } from '../../../../../operator/protocol/qbft/session.ts'
-import type { PreparedCertificate, QbftEffect, QbftMessage } from '../../../../../operator/protocol/qbft/types.ts'
-import { MAX_ROUND, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
+import type { PreparedCertificate, QbftEffect, QbftMessage } from '#operator/protocol/qbft/types.ts'
+import { MAX_ROUND, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { bare, bytes, Cluster, member, SigningEngine, settings, signed } from './support.ts'
 
 const isType = (type: string) => (effect: QbftEffect) =>

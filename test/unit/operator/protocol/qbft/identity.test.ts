@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { MemberIndex, Root } from '../../../../../client/ids.ts'
-import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { computeQbftDigest } from '../../../../../operator/protocol/messages/qbft.ts'
-import { createQbftIdentity, type QbftIdentityOptions } from '../../../../../operator/protocol/qbft/identity.ts'
-import { type QbftInstance, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
-import { sha } from '../../../../simulation/crypto.ts'
+import type { MemberIndex, Root } from '#common/ids.ts'
+import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'
+import { createQbftIdentity, type QbftIdentityOptions } from '#operator/protocol/qbft/identity.ts'
+import { type QbftInstance, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
+import { sha } from '#test/simulation/crypto.ts'
 
 it('QbftIdentity.verify rejects a statement with any field changed, also after it has seen the signed one', () => {
   const key = new Uint8Array(32).fill(1)

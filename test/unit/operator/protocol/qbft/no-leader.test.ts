@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
-import { computeValueRoot } from '../../../../../operator/protocol/qbft/session.ts'
-import { type QbftMessage, type QbftSettings, ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+import type { QbftEngine } from '#operator/protocol/qbft/engine.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
+import { type QbftMessage, type QbftSettings, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { bare, bytes, Cluster, member, SigningEngine, settings, signed, text } from './support.ts'
 
 const OPEN = { allPropose: true }

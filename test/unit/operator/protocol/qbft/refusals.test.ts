@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { computeValueRoot } from '../../../../../operator/protocol/qbft/session.ts'
-import { SignatureCache } from '../../../../../operator/protocol/qbft/signature-cache.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
+import { SignatureCache } from '#operator/protocol/qbft/signature-cache.ts'
 import {
   type QbftMessage,
   type SignedStatement,
   type Statement,
   type StatementMessage,
   ZERO_ROOT,
-} from '../../../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/qbft/types.ts'
 import { bare, bytes, member, SigningEngine, settings, signed } from './support.ts'
 
 const SIZE = 16

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { EcdsaSignature, MemberIndex, Milliseconds } from '../../../../../client/ids.ts'
-import { QbftSession } from '../../../../../operator/protocol/qbft/session.ts'
-import { ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+import type { EcdsaSignature, MemberIndex, Milliseconds } from '#common/ids.ts'
+import { QbftSession } from '#operator/protocol/qbft/session.ts'
+import { ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { bare, signed } from './support.ts'
 
 const member = (index: number): MemberIndex => index as MemberIndex

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
-import { computeThreshold } from '../../../../../client/cluster.ts'
-import type { EcdsaSignature, MemberIndex } from '../../../../../client/ids.ts'
-import { QbftEngine } from '../../../../../operator/protocol/qbft/engine.ts'
-import { computeValueRoot } from '../../../../../operator/protocol/qbft/session.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { EcdsaSignature, MemberIndex } from '#common/ids.ts'
+import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
+import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import type {
   Decision,
   PreparedCertificate,
@@ -12,8 +12,8 @@ import type {
   QbftSettings,
   SignedStatement,
   Statement,
-} from '../../../../../operator/protocol/qbft/types.ts'
-import { ZERO_ROOT } from '../../../../../operator/protocol/qbft/types.ts'
+} from '#operator/protocol/qbft/types.ts'
+import { ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 
 export const member = (index: number): MemberIndex => index as MemberIndex
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

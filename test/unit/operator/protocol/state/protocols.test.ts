@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch } from '../../../../../client/ids.ts'
+import type { Epoch } from '#common/ids.ts'
 import {
   getClusterProtocol,
   NOTICE_EPOCHS,
   stripProtocolVersion,
   withProtocolVersion,
-} from '../../../../../operator/protocol/state/protocols.ts'
+} from '#operator/protocol/state/protocols.ts'
 
 const ADDRESS = '/ip4/203.0.113.7/tcp/9000/p2p/12D3Koo#proof'
 const epoch = (value: number): Epoch => value as Epoch

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import type { Epoch, PoolId, ProducerId } from '../../../../../client/ids.ts'
-import type { AttemptId } from '../../../../../operator/core/ports/ceremony.ts'
-import { verifySignature } from '../../../../../operator/protocol/bls/signatures.ts'
-import { combinePartials } from '../../../../../operator/protocol/bls/threshold.ts'
-import { computeResultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
+import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
+import type { AttemptId } from '#operator/core/ports/ceremony.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import { combinePartials } from '#operator/protocol/bls/threshold.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
 import {
   ATTACKER_ID,
   assertRefused,
@@ -15,11 +15,11 @@ import {
   openMember,
   signAsAttacker,
   signDealing,
-} from '../../../../simulation/hostile/members.ts'
-import { at } from '../../../../support/at.ts'
-import { attestationRequest } from '../../../../support/duty-messages.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { DEPLOYMENT, FakeSignerChain } from '../../../../support/signer-chain.ts'
+} from '#test/simulation/hostile/members.ts'
+import { at } from '#test/support/at.ts'
+import { attestationRequest } from '#test/support/duty-messages.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot } from '../support.ts'
 
 const IDS = [1, 2, 3, ATTACKER_ID] as ProducerId[]

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { createDurableStates } from '../../../../../operator/signer/ceremonies/durable-states.ts'
-import { openSealedStates, type SealedStates } from '../../../../../operator/signer/ceremonies/sealed-states.ts'
+import { createDurableStates } from '#operator/signer/ceremonies/durable-states.ts'
+import { openSealedStates, type SealedStates } from '#operator/signer/ceremonies/sealed-states.ts'
 import { createTempDir, openTestDatabase, withCode } from '../support.ts'
 
 type State = { readonly steps: readonly string[] }

@@ -1,22 +1,22 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Address, BlsSignature, Epoch, MemberIndex, ProducerId } from '../../../../../client/ids.ts'
-import { computeResultDigest } from '../../../../../operator/protocol/messages/ceremony.ts'
-import { hashPublicShares } from '../../../../../operator/protocol/messages/public-shares.ts'
-import { createCeremonies, withDurableSteps } from '../../../../../operator/signer/ceremonies/ceremonies.ts'
-import { createCeremonyStates } from '../../../../../operator/signer/ceremonies/ceremony-state.ts'
-import { createChainTracker } from '../../../../../operator/signer/chain/tracker.ts'
-import { signRootWith } from '../../../../../operator/signer/keys/signing-key.ts'
-import { createInitialShares } from '../../../../simulation/rotation/crypto.ts'
+import type { Address, BlsSignature, Epoch, MemberIndex, ProducerId } from '#common/ids.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { createCeremonies, withDurableSteps } from '#operator/signer/ceremonies/ceremonies.ts'
+import { createCeremonyStates } from '#operator/signer/ceremonies/ceremony-state.ts'
+import { createChainTracker } from '#operator/signer/chain/tracker.ts'
+import { signRootWith } from '#operator/signer/keys/signing-key.ts'
+import { createInitialShares } from '#test/simulation/rotation/crypto.ts'
 import {
   createDisk,
   createKnowledgeStore,
   createSealedStates,
   createShareStore,
-} from '../../../../simulation/rotation/disk.ts'
-import { at } from '../../../../support/at.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { DEPLOYMENT, FakeSignerChain } from '../../../../support/signer-chain.ts'
+} from '#test/simulation/rotation/disk.ts'
+import { at } from '#test/support/at.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot } from '../support.ts'
 
 const THRESHOLD = 11

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { copyFileSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { openSealedStates } from '../../../../../operator/signer/ceremonies/sealed-states.ts'
+import { openSealedStates } from '#operator/signer/ceremonies/sealed-states.ts'
 import { createTempDir, openTestDatabase } from '../support.ts'
 
 const VALUE = Buffer.from('secret')

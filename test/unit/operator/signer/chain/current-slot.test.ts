@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { getSlotAt, getSlotStartTime } from '../../../../../ethereum/core/slots.ts'
-import { type Blocks, estimateCurrentSlot } from '../../../../../operator/signer/chain/current-slot.ts'
-import { fc } from '../../../../support/properties.ts'
-import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
+import { type Blocks, estimateCurrentSlot } from '#operator/signer/chain/current-slot.ts'
+import { fc } from '#test/support/properties.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 /** Slots of 12 s, of 10 s from slot 3,200 on, and of 6 s from slot 6,400 on. */
 const SCHEDULE = {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PoolId, Slot, ValidatorIndex } from '../../../../../client/ids.ts'
-import { createChainTracker, toKnownTerms } from '../../../../../operator/signer/chain/tracker.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { FakeSignerChain } from '../../../../support/signer-chain.ts'
+import type { Epoch, PoolId, Slot, ValidatorIndex } from '#common/ids.ts'
+import { createChainTracker, toKnownTerms } from '#operator/signer/chain/tracker.ts'
+import { poolWith } from '#test/support/network-state.ts'
+import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { withCode } from '../support.ts'
 
 const ONE = 1 as PoolId

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Slot } from '../../../../../client/ids.ts'
-import { createMember } from '../../../../simulation/hostile/members.ts'
-import { createPrepare, FakeSignerChain } from '../../../../support/signer-chain.ts'
+import type { Slot } from '#common/ids.ts'
+import { createMember } from '#test/simulation/hostile/members.ts'
+import { createPrepare, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot } from '../support.ts'
 
 it('a signer neither signs a message nor reserves a slot until it has read the chain', async (test) => {

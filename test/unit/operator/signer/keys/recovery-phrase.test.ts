@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { HDNodeWallet } from 'ethers'
-import type { Slot } from '../../../../../client/ids.ts'
-import { parsePhrase } from '../../../../../operator/signer/keys/recovery-phrase.ts'
+import type { Slot } from '#common/ids.ts'
+import { parsePhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { newSigner } from '../support.ts'
 
 const WORDS = `${'abandon '.repeat(23)}art`

@@ -2,24 +2,20 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { Wallet } from 'ethers'
-import type { Address, Hex } from '../../../../../client/ids.ts'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import {
-  MAX_CALL_VALUE,
-  MAX_PRIORITY_FEE,
-  type UnsignedTransaction,
-} from '../../../../../ethereum/core/ports/transaction-signer.ts'
-import { randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import type { Address, Hex } from '#common/ids.ts'
+import { MAX_CALL_VALUE, MAX_PRIORITY_FEE, type UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
+import { bytesToHex } from '#ethereum/spec/parse.ts'
+import { randomOperatorKey } from '#operator/signer/keys/operator-key.ts'
 import {
   createTransactionSigner,
   MAX_PENDING_ADDRESS_NONCES,
   MAX_PENDING_NONCES,
   OPERATOR_CALLS,
-} from '../../../../../operator/signer/keys/transactions.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { CONTRACTS, type ContractName } from '../../../../../upkeep/core/ports/chain.ts'
-import { fc } from '../../../../support/properties.ts'
-import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+} from '#operator/signer/keys/transactions.ts'
+import { fc } from '#test/support/properties.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
+import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { CONTRACTS, type ContractName } from '#upkeep/ports/chain.ts'
 import { withCode } from '../support.ts'
 
 const ROOT = new URL('../../../../../', import.meta.url).pathname
@@ -76,10 +72,10 @@ describe('createTransactionSigner', () => {
   })
 
   it('allows the functions that the operator’s code calls, and no others', () => {
-    const files = globSync(['operator/**/*.ts', 'upkeep/**/*.ts'], {
+    const files = globSync(['operator/**/*.ts', 'lib/upkeep/**/*.ts'], {
       cwd: ROOT,
       // `leave` and the rescue send their calls from a user's wallet, not through the signer.
-      exclude: ['operator/signer', 'operator/app/account/leave.ts', 'upkeep/rescue'],
+      exclude: ['operator/signer', 'cli/account/leave.ts', 'lib/upkeep/rescue'],
     })
     const code = files.map((file) => readFileSync(`${ROOT}${file}`, 'utf8')).join()
     const named = [...code.matchAll(/(?:method: |callTask\('\w+', |\bcall\()'(\w+)'/g)].map(([, name]) => name)

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
-import type { ClusterStage } from '../../../../../client/stages.ts'
-import { createOperatorKey, randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
-import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
-import type { ProtectionDatabase } from '../../../../../operator/signer/protection/database.ts'
-import { openGate } from '../../../../../operator/signer/protection/gate.ts'
-import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
-import { attestationRequest, blockRequest, rootToSign } from '../../../../support/duty-messages.ts'
+import type { ClusterStage } from '#client/stages.ts'
+import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
+import { createOperatorKey, randomOperatorKey } from '#operator/signer/keys/operator-key.ts'
+import { openAnnouncements } from '#operator/signer/protection/announcements.ts'
+import type { ProtectionDatabase } from '#operator/signer/protection/database.ts'
+import { openGate } from '#operator/signer/protection/gate.ts'
+import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
+import { attestationRequest, blockRequest, rootToSign } from '#test/support/duty-messages.ts'
 import {
   bound,
   deposited,

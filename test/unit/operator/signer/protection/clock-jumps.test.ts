@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { watchClockJumps } from '../../../../../operator/signer/protection/clock-jumps.ts'
+import { watchClockJumps } from '#operator/signer/protection/clock-jumps.ts'
 
 it('watchClockJumps detects a jump, also after the clock was ahead for a while', (test) => {
   let ahead = 0

@@ -4,15 +4,15 @@ import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { StatementSync } from 'node:sqlite'
 import { describe, it, type TestContext } from 'node:test'
-import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
-import { openAnnouncements } from '../../../../../operator/signer/protection/announcements.ts'
+import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
+import { openAnnouncements } from '#operator/signer/protection/announcements.ts'
 import {
   COMMITS_PER_CHECKPOINT,
   createDatabase,
   type ProtectionDatabase,
-} from '../../../../../operator/signer/protection/database.ts'
-import { openGate } from '../../../../../operator/signer/protection/gate.ts'
-import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+} from '#operator/signer/protection/database.ts'
+import { openGate } from '#operator/signer/protection/gate.ts'
+import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
 import { createTempDir, filledRoot, openTestDatabase } from '../support.ts'
 
 const signed = { publicKey: `0x${'aa'.repeat(48)}` as PublicKey, signingRoot: filledRoot(1) }

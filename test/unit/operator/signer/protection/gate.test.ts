@@ -3,14 +3,10 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it, type TestContext } from 'node:test'
-import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
-import {
-  createDatabase,
-  openDatabase,
-  type ProtectionDatabase,
-} from '../../../../../operator/signer/protection/database.ts'
-import { openGate } from '../../../../../operator/signer/protection/gate.ts'
-import { createSlashingProtection } from '../../../../../operator/signer/protection/slashing-protection.ts'
+import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
+import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
+import { openGate } from '#operator/signer/protection/gate.ts'
+import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
 import { createTempDir, filledRoot, openTestDatabase, withCode } from '../support.ts'
 
 const DAY = 7_200

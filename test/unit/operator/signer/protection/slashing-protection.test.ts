@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import type { Epoch, PublicKey, Slot } from '../../../../../client/ids.ts'
-import { createInterchange } from '../../../../../operator/signer/protection/interchange.ts'
-import {
-  createSlashingProtection,
-  type SlashingProtection,
-} from '../../../../../operator/signer/protection/slashing-protection.ts'
-import { createValidatorKeys } from '../../../../../operator/signer/protection/validator-keys.ts'
-import { fc } from '../../../../support/properties.ts'
+import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
+import { createInterchange } from '#operator/signer/protection/interchange.ts'
+import { createSlashingProtection, type SlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
+import { createValidatorKeys } from '#operator/signer/protection/validator-keys.ts'
+import { fc } from '#test/support/properties.ts'
 import { filledRoot, openTestDatabase, unannounced, withCode } from '../support.ts'
 
 const key = `0x${'aa'.repeat(48)}` as PublicKey

@@ -1,11 +1,11 @@
-import '../../../../../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
 import { BitArray } from '@chainsafe/ssz'
 import { ssz } from '@lodestar/types'
-import { AttestationPool } from '../../../../../../devnet/chain/beacon/pools/attestation-pool.ts'
+import { AttestationPool } from '#devnet/chain/beacon/pools/attestation-pool.ts'
 
 it('dropReshuffled drops only the attestations of committees that a late block has reshuffled', () => {
   const pool = new AttestationPool()

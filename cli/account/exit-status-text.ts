@@ -1,0 +1,28 @@
+import { formatEth } from '#client/amounts.ts'
+import { formatTime } from '#common/text.ts'
+import type { ExitStatus } from './leave.ts'
+
+/** Why the bond cannot be withdrawn yet, by the name of the contract's error. */
+const REASONS: Readonly<Record<string, (exitStatus: ExitStatus) => string>> = {
+  HasNotLeft: ({ bondUnlocksAt }) =>
+    `It has not asked to leave. If it does now, its bond is free from ${formatTime(bondUnlocksAt)} on.`,
+  BondLocked: ({ bondUnlocksAt }) =>
+    `Its bond is free from ${formatTime(bondUnlocksAt)} on. Keep the operator running while "openpools status" shows a pool.`,
+  SlashingPauseActive: () =>
+    'A slashing pause is active after a large slashing. No bond can be withdrawn until a balance proof ends it.',
+}
+
+/** Formats a producer's exit status for the terminal. */
+export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
+  const { producerId, owner, status, bond, refusal } = exitStatus
+  if (status === 'gone')
+    return [
+      `Producer ${producerId} has left, and its owner ${owner} has the bond. Its operator can be stopped when "openpools status" says so.`,
+    ]
+  return [
+    `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,
+    refusal === null
+      ? `The bond can be taken: "openpools leave --take-bond --producer ${producerId}" does.`
+      : (REASONS[refusal]?.(exitStatus) ?? `The contract does not give the bond yet: ${refusal}.`),
+  ]
+}

@@ -1,0 +1,123 @@
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Address, PublicKey } from '#common/ids.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { assertNotUtf16, readOperatorPassword } from '#ethereum/keys/password.ts'
+import { isInstalledDataDir } from '#operator/app/layout.ts'
+import { getProducerDir, listProducerDirs } from '#operator/app/producer-dirs.ts'
+import { createPrivateDirectory, isPresent, writeDurably } from '#operator/signer/files.ts'
+import { openAccessKey } from '#operator/signer/keys/access-key.ts'
+import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
+import { createSigner, readManifest, readPublicKeys, SIGNER_DIR } from '#operator/signer/open.ts'
+
+export type KeysRequest = {
+  readonly dataDir: string
+  /** Created from the recovery phrase if it does not exist. */
+  readonly passwordFile: string
+  /** How many producers the data directory should have. */
+  readonly count: number
+  /** Undefined if the existing keys were not derived from a phrase. The new keys are then random too. */
+  readonly phrase?: RecoveryPhrase | undefined
+  /**
+   * Returns whether an operator key may have signed before, on another machine whose slashing protection records are
+   * not here. Such a key signs nothing until `openpools restore` has run.
+   */
+  readonly wasUsed?: (operator: Address) => Promise<boolean>
+  readonly lightKdf?: true
+}
+
+/** The cost of scrypt for test keys: a few milliseconds and 1 MiB. */
+const LIGHT_SCRYPT_COST = 2 ** 10
+/** `findLastRegistered` stops after this many unregistered keys in a row: the gap limit of BIP-44. */
+const GAP_LIMIT = 20
+export type OperatorKeys = { readonly operator: Address; readonly signingKey: PublicKey }
+
+/** Returns the producer numbers from 1 to `count` for which the data directory has no keys. */
+export const listMissingProducers = (dataDir: string, count: number): readonly number[] =>
+  Array.from({ length: count }, (_, index) => index + 1).filter((number) => !hasKeys(getProducerDir(dataDir, number)))
+
+export const hasKeys = (dataDir: string): boolean => isPresent(join(dataDir, SIGNER_DIR))
+
+/** Returns the operator address of the data directory's first producer. Undefined if this user sees no keys. */
+export const readFirstOperator = (dataDir: string): Address | undefined =>
+  existsSync(join(dataDir, SIGNER_DIR)) ? readPublicKeys(dataDir).operatorAddress : undefined
+
+/** Returns whether the keys of a data directory come from a recovery phrase. */
+export const hasPhrase = (dataDir: string): boolean => readManifest(join(dataDir, SIGNER_DIR)).fromPhrase === true
+
+/** Returns the highest producer number of a recovery phrase that is registered, or 0 if none is. */
+export async function findLastRegistered(
+  phrase: RecoveryPhrase,
+  isRegistered: (operator: Address) => Promise<boolean>,
+): Promise<number> {
+  let last = 0
+  for (let number = 1; number <= last + GAP_LIMIT; number++)
+    if (await isRegistered(phrase.deriveOperatorAddress(number))) last = number
+  return last
+}
+
+/**
+ * Creates the keys that the data directory lacks, and leaves existing ones alone. Returns the public keys of all its
+ * producers. Throws `KeyFileError` BAD_PHRASE, BAD_PASSWORD or WRONG_PASSWORD.
+ */
+export async function createKeys({
+  dataDir,
+  passwordFile,
+  count,
+  phrase,
+  wasUsed,
+  lightKdf,
+}: KeysRequest): Promise<readonly OperatorKeys[]> {
+  if (phrase !== undefined) assertSamePhrase(dataDir, readFirstOperator(dataDir), phrase)
+  if (phrase !== undefined && !hasKeys(dataDir) && !existsSync(passwordFile)) {
+    createPrivateDirectory(dirname(passwordFile))
+    await writeDurably(passwordFile, `${phrase.password}\n`)
+  }
+  const password = readVerifiedPassword(dataDir, passwordFile)
+  const kdf = lightKdf ? { scryptCost: LIGHT_SCRYPT_COST } : {}
+  for (const number of listMissingProducers(dataDir, count)) {
+    const keyOptions = { dataDir: getProducerDir(dataDir, number), password, ...kdf }
+    const derived = phrase && {
+      secrets: phrase.deriveSecrets(number),
+      wasUsed: (await wasUsed?.(phrase.deriveOperatorAddress(number))) === true,
+    }
+    // Write the peer identity first. If the process dies before the keys exist, the next attempt overwrites it.
+    await createPeerIdentity({ ...keyOptions, ...(phrase && { seed: phrase.derivePeerIdentity(number) }) })
+    await createSigner({ ...keyOptions, ...derived })
+  }
+  // The access key authenticates the operator process to the signer process. Create it now, because Docker
+  // passes it to the operator's user before the signer has ever run.
+  // An installation has it next to its settings.
+  if (!isInstalledDataDir(dataDir)) await openAccessKey(dataDir)
+  return listProducerDirs(dataDir)
+    .map(readPublicKeys)
+    .map(({ operatorAddress: operator, signingKey }) => ({ operator, signingKey }))
+}
+
+/**
+ * Throws `KeyFileError` BAD_PHRASE if the data directory has keys of another phrase, or of none.
+ * @param firstOperator the result of `readFirstOperator`
+ */
+export function assertSamePhrase(dataDir: string, firstOperator: Address | undefined, phrase: RecoveryPhrase): void {
+  if (firstOperator === undefined || firstOperator === phrase.deriveOperatorAddress(1)) return
+  const message = `the keys in ${dataDir} do not come from this recovery phrase: give their phrase, or another --data-dir`
+  throw new KeyFileError('BAD_PHRASE', message, { dataDir })
+}
+
+/**
+ * Reads the password file, and verifies it against the existing keys, which all share one password. Throws
+ * `KeyFileError` BAD_PASSWORD or WRONG_PASSWORD.
+ */
+export function readVerifiedPassword(dataDir: string, passwordFile: string): string {
+  const password = readOperatorPassword(passwordFile)
+  if (!hasKeys(dataDir)) assertNotUtf16(password)
+  try {
+    if (hasKeys(dataDir)) openPeerIdentity({ dataDir, password }).fill(0)
+    return password
+  } catch (error) {
+    if (!(error instanceof KeyFileError) || error.code !== 'WRONG_PASSWORD') throw error
+    const message = `${dataDir} has keys with another password: give the --password-file that they were made with`
+    throw new KeyFileError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
+  }
+}

@@ -1,0 +1,180 @@
+import type { JsonRpcProvider, Wallet } from 'ethers'
+import { formatEth } from '#client/amounts.ts'
+import type { MethodArgs, MethodName } from '#client/typed-calls.ts'
+import type { Address, Hex, ProducerId, Root } from '#common/ids.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
+import { toProducerId, toRoot } from '#ethereum/spec/parse.ts'
+import { describeCeiling, type GasCeiling, quoteGas } from '#ethereum/transactions/quote.ts'
+import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
+import { AppError } from '#operator/app/errors.ts'
+import { listProducerDirs } from '#operator/app/producer-dirs.ts'
+import { readPublicKeys } from '#operator/signer/open.ts'
+import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
+import { encodeCalldata } from '#upkeep/contracts/contracts.ts'
+import { type Deployment, readDeployment } from '#upkeep/contracts/deployment.ts'
+import { callAsKeysOwner } from './signer-user.ts'
+
+/**
+ * Selects a producer by a data directory, by its id, or by both, which must then agree. The id is required if the
+ * directory has several producers.
+ */
+export type ProducerChoice = { readonly dataDir?: string; readonly id?: ProducerId }
+
+/** A deployment, and a producer in it. */
+export type ProducerRequest = GasCeiling & {
+  readonly rpcUrl: string
+  readonly registry: Address
+  readonly producer: ProducerChoice
+}
+
+export type Chain = { readonly provider: JsonRpcProvider; readonly chainId: bigint; readonly deployment: Deployment }
+
+/**
+ * A transaction for an external wallet to sign and send. It includes the chain id, because contracts on two chains can
+ * have the same address.
+ */
+export type UnsentTransaction = {
+  readonly chainId: bigint
+  readonly to: Address
+  readonly data: Hex
+  readonly value: bigint
+}
+
+/** Shows the user what is about to happen. Rejects if the user declines. */
+export type Approve = (summary: readonly string[]) => Promise<void>
+
+/**
+ * Simulates a transaction, asks for approval with its gas cost, and sends it. The user is not asked about a transaction
+ * that would revert. Throws like `transact` and `approve`.
+ */
+export async function sendApproved(
+  wallet: Wallet,
+  transaction: UnsentTransaction,
+  { summary, approve, maxGasPrice }: GasCeiling & { readonly summary: readonly string[]; readonly approve: Approve },
+): Promise<Root> {
+  const provider = wallet.provider as JsonRpcProvider
+  await assertBalance({ provider, address: wallet.address, value: transaction.value })
+  await wallet.call(transaction)
+  const [gas, quote] = await Promise.all([wallet.estimateGas(transaction), quoteGas(provider, { maxGasPrice })])
+  await approve([
+    ...summary,
+    `${wallet.address} pays about ${formatEth(gas * quote.gasPrice)} for gas, on chain ${transaction.chainId}.`,
+    `It pays ${describeCeiling(quote, gas)}.`,
+  ])
+  return toRoot((await transact(wallet, transaction, quote)).hash)
+}
+
+/** Returns a call of the producers' contract. */
+export function buildProducersCall<M extends MethodName<'producers'>>(
+  { chainId, deployment }: Chain,
+  method: M,
+  args: MethodArgs<'producers', M>,
+  value = 0n,
+): UnsentTransaction {
+  return {
+    chainId,
+    to: deployment.addresses.producers,
+    data: encodeCalldata({ contract: 'producers', method, args }),
+    value,
+  }
+}
+
+/**
+ * Connects to the deployment, runs `work`, and disconnects. Throws `WalletError` or `DeploymentError`.
+ * @param check runs before the deployment is read, and may throw
+ */
+export async function withDeployment<T>(
+  { rpcUrl, registry }: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
+  work: (chain: Chain) => Promise<T>,
+  check?: (client: Omit<Chain, 'deployment'>) => Promise<void>,
+): Promise<T> {
+  const provider = await connectProvider(rpcUrl)
+  try {
+    const { chainId } = await provider.getNetwork()
+    await warnIfSyncing(provider)
+    await check?.({ provider, chainId })
+    const deployment = await readDeployment(async (to, data) => (await provider.call({ to, data })) as Hex, registry)
+    return await work({ provider, chainId, deployment })
+  } finally {
+    provider.destroy()
+  }
+}
+
+/** Like `withDeployment`, and resolves the producer first. Also throws `AppError` NOT_REGISTERED or OTHER_PRODUCER. */
+export function withProducer<T>(
+  request: ProducerRequest,
+  work: (chain: Chain, producerId: ProducerId) => Promise<T>,
+): Promise<T> {
+  return withDeployment(request, async (chain) => work(chain, await resolveProducerId(chain, request.producer)))
+}
+
+/** Returns whether an operator key is registered. Throws like `withDeployment`. */
+export const isRegistered = (
+  network: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
+  operator: Address,
+): Promise<boolean> =>
+  withDeployment(network, async ({ provider, deployment }) => {
+    return (await IProducers__factory.connect(deployment.addresses.producers, provider).getProducerId(operator)) !== 0n
+  })
+
+/** An operator key in the data directory. `producer` is undefined until it is registered. */
+export type LocalOperator = {
+  readonly producerDir: string
+  readonly operator: Address
+  readonly producer: ProducerId | undefined
+}
+
+/** The part of `readOperators` that opens the data directory. */
+export const listOperatorKeys = ({
+  dataDir,
+}: {
+  readonly dataDir: string
+}): readonly Omit<LocalOperator, 'producer'>[] =>
+  listProducerDirs(dataDir).map((producerDir) => ({
+    producerDir,
+    operator: readPublicKeys(producerDir).operatorAddress,
+  }))
+
+/** Returns the operator keys in a data directory, each with its producer id on the chain. */
+export async function readOperators(
+  dataDir: string,
+  { provider, deployment }: Chain,
+): Promise<readonly LocalOperator[]> {
+  const producersContract = IProducers__factory.connect(deployment.addresses.producers, provider)
+  const found: LocalOperator[] = []
+  for (const { producerDir, operator } of await callAsKeysOwner(import.meta.url, listOperatorKeys, { dataDir })) {
+    const producer = await producersContract.getProducerId(operator)
+    found.push({ producerDir, operator, producer: producer === 0n ? undefined : toProducerId(producer) })
+  }
+  return found
+}
+
+async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerChoice): Promise<ProducerId> {
+  if (dataDir === undefined) return toProducerId(id)
+  const operators = await readOperators(dataDir, chain)
+  const registered = operators.flatMap(({ producer }) => producer ?? [])
+  const [first] = registered
+  if (first === undefined) {
+    throw new AppError(
+      'NOT_REGISTERED',
+      `operator ${operators[0]?.operator} is not registered with this deployment`,
+      {},
+    )
+  }
+  if (id !== undefined && registered.includes(id)) return id
+  // Never guess the producer: leaving cannot be undone.
+  const noun = registered.length === 1 ? 'producer' : 'producers'
+  const ids = registered.join(', ')
+  if (id === undefined) {
+    if (registered.length === 1) return first
+    throw new AppError(
+      'OTHER_PRODUCER',
+      `the keys in ${dataDir} are of ${noun} ${ids}: name the one that is meant with --producer`,
+      {},
+    )
+  }
+  // Name both flags, because one of them may come from the environment unnoticed.
+  const message = `--producer is ${id}, but the keys in ${dataDir} (--data-dir) are of ${noun} ${ids}: give the one that is meant`
+  throw new AppError('OTHER_PRODUCER', message, { id, registered })
+}

@@ -1,0 +1,335 @@
+import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { describeExpectedCustody, describePresentCustody } from '#cli/account/custody.ts'
+import { formatEth } from '#client/amounts.ts'
+import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
+import { parseQuantity } from '#client/rpc/quantity.ts'
+import { redactUrl } from '#client/rpc/url.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Address } from '#common/ids.ts'
+import { formatTime } from '#common/text.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { withFailover } from '#ethereum/endpoints/failover.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, runCheck } from '#operator/app/checks.ts'
+import { createEthCall, readCheckedDeployment } from '#operator/app/node/execution.ts'
+import { listProducerDirs } from '#operator/app/producer-dirs.ts'
+import { readFreeBytes } from '#operator/app/status/disk-space.ts'
+import type { OperatorStatus, ProducerStatus } from '#operator/app/status.ts'
+import { readPublicKeys } from '#operator/signer/open.ts'
+import { createReader } from '#upkeep/contracts/contracts.ts'
+import { readDeployment } from '#upkeep/contracts/deployment.ts'
+import { describePortStatus, LOW_BALANCE, readStatus } from '../status/table.ts'
+import { checkPort, sampleNodes } from './port.ts'
+
+export type DoctorOptions = {
+  readonly dataDir: string
+  readonly rpcUrls: readonly string[]
+  readonly beaconUrls: readonly string[]
+  readonly registry: Address
+  /** HTTP address of the operator, if it runs. */
+  readonly url: string
+  /** Multiaddr at which others reach the operator. Registered operators are asked to dial it. */
+  readonly address?: string
+}
+
+/** One line of the report: its subject, what was found, and what to do about it. Only problems have `advice`. */
+export type Finding = { readonly what: string; readonly found: string; readonly advice?: string }
+
+const SLOW_FSYNC_MS = 20
+const MIN_DISK_BYTES = 2 ** 30
+/** Enough for an operator, including the 0.7 GB that a balance proof takes. */
+const MIN_MEMORY_BYTES = 1.2 * 2 ** 30
+const FSYNC_SAMPLES = 21
+const FAILOVER_DELAY_MS = 5_000
+const GIB = 2 ** 30
+
+/**
+ * Checks everything that an operator needs, whether or not it is running. Changes nothing. Never rejects: a check that
+ * throws becomes a finding.
+ */
+export async function runDoctor(options: DoctorOptions): Promise<readonly Finding[]> {
+  const { address, registry } = options
+  const own = readOperatorAddress(options.dataDir)
+  const probe = await probeOperator(options.url, own)
+  const status = probe.isRunning ? probe.status : undefined
+  const operator = status?.operator ?? own
+  const { reached = null, producers = [] } = status ?? {}
+  const signal = AbortSignal.timeout(60_000)
+  const beacons = probeAll('beacon node', options.beaconUrls, (url) => loadBeaconSpec(url, signal))
+  const clients = probeAll('execution client', options.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
+  const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) =>
+    checkNode(
+      { what, node: { url, spec: await response }, summary: 'synced, gives events and full states' },
+      BEACON_CHECKS,
+      signal,
+    )
+  const checkExecutionClient = async ({ what, response }: Probe<ChainRpc>) => {
+    const rpc = await response
+    return checkNode(
+      { what, node: { rpc, registry }, summary: `synced, of chain ${rpc.identity.chainId}` },
+      EXECUTION_CHECKS,
+      signal,
+    )
+  }
+  const checkOwnPort = async (): Promise<readonly Finding[]> => {
+    if (reached === null && address)
+      return [await checkDialBack(address, connectReader(registry, clients, signal).then(sampleNodes))]
+    const port = status && describePortStatus(status)
+    return port === undefined ? [] : [{ what: 'port', ...port }]
+  }
+  const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding | readonly Finding[]>])[] = [
+    ...beacons.map((node) => [node.what, () => checkBeaconNode(node)] as const),
+    ...clients.map((node) => [node.what, () => checkExecutionClient(node)] as const),
+    ['network', () => checkNetwork(options.registry, { beacons, clients }, signal)],
+    [
+      'custody',
+      () =>
+        checkCustody(
+          { registry, producers: producers.length || countProducers(options.dataDir) },
+          { beacons, clients },
+          signal,
+        ),
+    ],
+    ['gas', () => checkGas({ operator, registry }, clients, signal)],
+    ['port', checkOwnPort],
+    [
+      'operator',
+      async () =>
+        probe.isRunning
+          ? describeReadiness(probe.status)
+          : describeAbsence(probe.reason, { operator, registry }, clients, signal),
+    ],
+    ...producers
+      .filter(({ bondUnlocksAt }) => bondUnlocksAt === null)
+      .map((producer) => ['check-in', () => describeCheckIn(producer)] as const),
+    ['disk', () => checkDisk(options.dataDir)],
+    ['memory', checkMemory],
+  ]
+  const toFailedFinding =
+    (what: string) =>
+    (error: unknown): Finding => ({ what, found: 'cannot be checked', advice: getErrorMessage(error) })
+  return (
+    await Promise.all(checks.map(([what, check]) => Promise.resolve().then(check).catch(toFailedFinding(what))))
+  ).flat()
+}
+
+/** A beacon node or execution client, with the pending result of the first request to it. */
+type Probe<T> = { readonly what: string; readonly url: string; readonly response: Promise<T> }
+
+/** Sends a first request to each URL. The label includes the URL only if there are several. */
+function probeAll<T>(kind: string, urls: readonly string[], request: (url: string) => Promise<T>): readonly Probe<T>[] {
+  return urls.map((url) => ({
+    what: urls.length === 1 ? kind : `${kind} ${redactUrl(url)}`,
+    url,
+    response: request(url),
+  }))
+}
+
+/** Returns the first successful response, in the order of preference. Throws one of the errors if all fail. */
+const getFirstResponse = <T>(nodes: readonly Probe<T>[]): Promise<T> =>
+  withFailover({ servers: nodes, request: ({ response }) => response, hedgeAfterMs: FAILOVER_DELAY_MS })
+
+/** Returns a finding for each check that a node does not pass, or `summary` if it passes all. */
+async function checkNode<Node>(
+  { what, node, summary }: { readonly what: string; readonly node: Node; readonly summary: string },
+  checks: readonly Check<Node>[],
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const findings: Finding[] = []
+  for (const result of await Promise.all(checks.map((check) => runCheck(check, node, signal)))) {
+    if (result.status === 'passed' && result.warning !== undefined) findings.push({ what, ...result.warning })
+    if (result.status === 'failed') findings.push({ what, ...result.fault })
+    if (result.status === 'unreachable') findings.push({ what, found: 'cannot be checked', advice: result.reason })
+  }
+  return findings.length > 0 ? findings : [{ what, found: summary }]
+}
+
+type Nodes = { readonly beacons: readonly Probe<ChainSpec>[]; readonly clients: readonly Probe<ChainRpc>[] }
+
+/** Checks that all reachable nodes are on the deployment's chain. */
+async function checkNetwork(registry: Address, { beacons, clients }: Nodes, signal: AbortSignal): Promise<Finding> {
+  const what = 'network'
+  const listResponses = async <T>(nodes: readonly Probe<T>[]): Promise<readonly T[]> =>
+    (await Promise.allSettled(nodes.map(({ response }) => response))).flatMap((result) =>
+      result.status === 'fulfilled' ? [result.value] : [],
+    )
+  const specs = await listResponses(beacons)
+  const rpcs = await listResponses(clients)
+  if (specs.length === 0 || rpcs.length === 0)
+    return { what, found: 'cannot be checked', advice: 'fix the nodes first' }
+  for (const spec of specs)
+    for (const rpc of rpcs)
+      await readCheckedDeployment({ rpc, call: createEthCall(rpc, signal), registry, spec }, signal)
+  return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are of its chain` }
+}
+
+/** Reports the blob data that each beacon node keeps, and will keep. If a node is down, other findings say so. */
+async function checkCustody(
+  { registry, producers }: { readonly registry: Address; readonly producers: number },
+  { beacons, clients }: Nodes,
+  signal: AbortSignal,
+): Promise<Finding> {
+  const present = await Promise.all(
+    beacons.map(async ({ what, url }) => `the ${what} ${await describePresentCustody(url, signal)}`),
+  )
+  const deployment = await getFirstResponse(clients)
+    .then((rpc) => readDeployment(createEthCall(rpc, signal), registry))
+    .catch(() => undefined)
+  const expected = deployment === undefined ? '' : `. ${describeExpectedCustody(deployment.parameters, producers)}`
+  return { what: 'custody', found: present.join(', ') + expected }
+}
+
+/** Returns 1 for a user who may not read the data directory. */
+function countProducers(dataDir: string): number {
+  try {
+    return listProducerDirs(dataDir).length
+  } catch {
+    return 1
+  }
+}
+
+/** The operator's address, if it is known, and its network. */
+type Account = { readonly operator: Address | undefined; readonly registry: Address }
+
+/** Returns undefined without keys, and for a user who may not read them. */
+function readOperatorAddress(dataDir: string): Address | undefined {
+  try {
+    return readPublicKeys(dataDir).operatorAddress
+  } catch {
+    return undefined
+  }
+}
+
+async function checkGas(account: Account, clients: Nodes['clients'], signal: AbortSignal): Promise<Finding> {
+  const { operator: operatorAddress } = account
+  const rpc = await getFirstResponse(clients)
+  if (operatorAddress === undefined) {
+    const advice = 'start the operator, or give its --url. If you have no keys yet, call "openpools init"'
+    return { what: 'gas', found: 'cannot be checked: no running operator reports its address', advice }
+  }
+  const balance = parseQuantity('eth_getBalance', await rpc.request('eth_getBalance', [operatorAddress, 'latest']))
+  const finding = { what: 'gas', found: `the operator key holds ${formatEth(balance)}` }
+  if (balance >= LOW_BALANCE) return finding
+  const note = 'It needs none until you register: see "register --fund-operator"'
+  if (await isUnregistered(account, clients, signal)) return { ...finding, found: `${finding.found}. ${note}` }
+  return { ...finding, advice: `send ETH to ${operatorAddress}` }
+}
+
+/**
+ * Reports a producer's last check-in: the on-chain statement that its operator is running. Only producers with a recent
+ * one are drawn into clusters.
+ */
+function describeCheckIn({ producerId, checkedInAt, checkInObstacle }: ProducerStatus): Finding {
+  const last = checkedInAt === null ? 'has never checked in' : `checked in at ${formatTime(checkedInAt)}`
+  const finding = { what: 'check-in', found: `producer ${producerId} ${last}. It is drawn only while it checks in` }
+  if (checkInObstacle !== null) return { ...finding, advice: CHECK_IN_OBSTACLES[checkInObstacle] }
+  return checkedInAt === null
+    ? { ...finding, advice: 'the operator does it within minutes, if it has ETH and fees are not too high' }
+    : finding
+}
+
+type OperatorProbe =
+  | { readonly isRunning: true; readonly status: OperatorStatus }
+  | { readonly isRunning: false; readonly reason: string }
+
+/** Reads the status of the running operator. If `own` is known, an operator with another address does not count. */
+async function probeOperator(url: string, own: Address | undefined): Promise<OperatorProbe> {
+  try {
+    const status = await readStatus(url)
+    if (own === undefined || status.operator === own) return { isRunning: true, status }
+    const reason = `an operator with other keys answers at ${redactUrl(url)}: give the --url of this one`
+    return { isRunning: false, reason }
+  } catch (error) {
+    return { isRunning: false, reason: getErrorMessage(error) }
+  }
+}
+
+function describeReadiness(status: OperatorStatus): readonly Finding[] {
+  const faults = status.notReady.map(({ reason }) => ({ what: 'operator', found: 'is not ready', advice: reason }))
+  return faults.length === 0 ? [{ what: 'operator', found: 'runs with its signer, and is ready' }] : faults
+}
+
+/**
+ * Returns the finding for an operator that does not respond, which is a problem only once it is registered. The cause
+ * may also be its signer: the operator serves no status until it has connected to the signer.
+ */
+async function describeAbsence(
+  reason: string,
+  account: Account,
+  clients: Nodes['clients'],
+  signal: AbortSignal,
+): Promise<Finding> {
+  if (await isUnregistered(account, clients, signal))
+    return { what: 'operator', found: 'is not registered yet, so it need not run' }
+  return { what: 'operator', found: 'does not run, or its signer does not', advice: reason }
+}
+
+/** Returns whether the chain confirms that the operator key is unregistered. False if the chain cannot be read. */
+async function isUnregistered(
+  { operator, registry }: Account,
+  clients: Nodes['clients'],
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (operator === undefined) return false
+  const call = { contract: 'producers', method: 'getProducerId', args: [operator] } as const
+  const producer = await connectReader(registry, clients, signal)
+    .then((reader) => reader.read(call))
+    .catch(() => undefined)
+  return producer === 0n
+}
+
+/** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
+async function checkDialBack(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Finding> {
+  return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
+}
+
+async function connectReader(
+  registry: Address,
+  clients: Nodes['clients'],
+  signal: AbortSignal,
+): Promise<ReturnType<typeof createReader>> {
+  const rpc = await getFirstResponse(clients)
+  return createReader({ rpc, deployment: await readDeployment(createEthCall(rpc, signal), registry) })
+}
+
+function checkDisk(dataDir: string): Finding {
+  let dir = dataDir
+  while (!existsSync(dir)) dir = dirname(dir)
+  const free = readFreeBytes(dir)
+  const ms = measureFsyncMs(join(dir, `.doctor-${process.pid}`))
+  const space = free === null ? 'does not report its free space' : `${(free / GIB).toFixed(1)} GiB free`
+  const finding = { what: 'disk', found: `${space}, a synced write takes ${ms.toFixed(1)} ms` }
+  if (free !== null && free < MIN_DISK_BYTES)
+    return { ...finding, advice: 'free some space: an operator signs nothing that it cannot record' }
+  return ms > SLOW_FSYNC_MS
+    ? { ...finding, advice: 'put the data directory on an SSD: each duty waits for it' }
+    : finding
+}
+
+/** Returns the median duration of a small write with fsync, in milliseconds. */
+function measureFsyncMs(file: string): number {
+  const descriptor = openSync(file, 'wx', 0o600)
+  try {
+    const times = Array.from({ length: FSYNC_SAMPLES }, () => {
+      const start = performance.now()
+      writeSync(descriptor, Buffer.alloc(500))
+      fsyncSync(descriptor)
+      return performance.now() - start
+    })
+    return times.sort((a, b) => a - b)[FSYNC_SAMPLES >> 1] ?? 0
+  } finally {
+    closeSync(descriptor)
+    rmSync(file)
+  }
+}
+
+function checkMemory(): Finding {
+  const free = process.availableMemory()
+  const finding = { what: 'memory', found: `${(free / GIB).toFixed(1)} GiB available` }
+  return free < MIN_MEMORY_BYTES
+    ? { ...finding, advice: 'free some, or add some, unless the operator is running already' }
+    : finding
+}

@@ -1,0 +1,332 @@
+import { formatEth, formatExactEth, formatGwei } from '#client/amounts.ts'
+import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
+import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { redactUrl, toFetchTarget } from '#client/rpc/url.ts'
+import { getFetchErrorMessage } from '#common/errors.ts'
+import { alignColumns, escapeControls, formatDuration, formatTime } from '#common/text.ts'
+import { AppError } from '#operator/app/errors.ts'
+import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '#operator/app/status.ts'
+import type { DialBackCount } from '#operator/core/ports/network.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
+
+const TIMEOUT_MS = 5_000
+const ADVICE =
+  'It may still be starting, or wait for its signer: see its log. Otherwise start it with "openpools run", or give its --url'
+
+/** Reads the status of a running operator. Throws `AppError` NO_ANSWER. */
+export async function readStatus(endpoint: string): Promise<OperatorStatus> {
+  const expected = `expected a running operator at ${redactUrl(endpoint)}`
+  const { url, headers } = toFetchTarget(endpoint)
+  let response: Response
+  try {
+    response = await fetch(new URL('/status', url), { headers, signal: AbortSignal.timeout(TIMEOUT_MS) })
+  } catch (cause) {
+    throw new AppError(
+      'NO_ANSWER',
+      `${expected}, nobody answers: ${getFetchErrorMessage(cause)}. ${ADVICE}`,
+      {},
+      { cause },
+    )
+  }
+  // The operator faces the internet, and may be compromised. Its text must not rewrite the terminal.
+  const escapeText = (_: string, value: unknown) => (typeof value === 'string' ? escapeControls(value) : value)
+  const body: unknown = await response
+    .text()
+    .then((text) => JSON.parse(text, escapeText))
+    .catch(() => undefined)
+  if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) return body as OperatorStatus
+  throw new AppError('NO_ANSWER', `${expected}, something else answers (HTTP ${response.status})`)
+}
+
+const orDash = (value: string | number | null): string => (value === null ? '–' : String(value))
+const shortenKey = (key: string | null): string => (key === null ? '–' : `${key.slice(0, 12)}…${key.slice(-6)}`)
+
+/** Returns the quantile `p` (0 … 1) of durations. Undefined for an empty list. */
+function computeQuantile(values: readonly number[], p: number): number | undefined {
+  return values.toSorted((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * p))]
+}
+
+function formatDurations(values: readonly number[]): string {
+  const median = computeQuantile(values, 0.5)
+  const p95 = computeQuantile(values, 0.95)
+  return median === undefined || p95 === undefined
+    ? '–'
+    : `${Math.round(median)} ms, 95 % within ${Math.round(p95)} ms (${values.length})`
+}
+
+function formatSection(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  return rows.length === 0
+    ? ['', `${title}: none`]
+    : ['', title, ...alignColumns([head, ...rows]).map((line) => `  ${line}`)]
+}
+
+/** A gas balance below this many wei counts as low. At high fees, a few transactions use it up. */
+export const LOW_BALANCE = 5n * 10n ** 16n
+
+/**
+ * Formats the gas balance, with a warning if it is low. Without ETH an operator still does its duties, but its
+ * transactions fail.
+ */
+function formatBalance({ balance, operator }: Pick<OperatorStatus, 'balance' | 'operator'>): string {
+  if (balance === null) return '–'
+  return `${formatEth(BigInt(balance))}${BigInt(balance) < LOW_BALANCE ? `: low, send some to ${operator}` : ''}`
+}
+
+/** Returns the rows for gas spending, and for the calls that wait for lower fees. */
+function formatGasRows(gas: OperatorStatus['gas'], now: number): readonly (readonly [string, string])[] {
+  if (!gas) return []
+  const spent = formatEth(BigInt(gas.spent))
+  const budget = formatEth(BigInt(gas.dailyGasBudget))
+  return [
+    ['gas spent', `${spent} of ${budget} in 24 hours, at up to ${formatGwei(BigInt(gas.maxGasPrice))}`],
+    ...gas.heldBack.map(
+      ({ label, at, reason }) => ['held back', `${label}, ${formatDuration(now - at)} ago: ${reason}`] as const,
+    ),
+  ]
+}
+
+export const LOOPBACK_ADVICE =
+  'the address is of this machine alone: check that --listen names the same, and that no other program has the port'
+
+/** Describes how many peers could dial this operator's port, with advice if most could not. */
+export function describeReachability({ by, of, isLoopback }: DialBackCount): {
+  readonly found: string
+  readonly advice?: string
+} {
+  const found = `reached by ${by} of ${of} other operators`
+  return 2 * by < of
+    ? {
+        found,
+        advice: isLoopback
+          ? LOOPBACK_ADVICE
+          : 'open it in the firewall, forward it in the router, and check the address',
+      }
+    : { found }
+}
+
+/** Describes a running operator's port. Undefined before it has read the chain. */
+export function describePortStatus({
+  hasAddress,
+  reached = null,
+  notReady,
+}: OperatorStatus): ReturnType<typeof describeReachability> | undefined {
+  if (reached !== null && hasAddress !== false) return describeReachability(reached)
+  if (hasAddress === true) return { found: 'no other operator has dialed it yet' }
+  if (hasAddress !== false) return undefined
+  const isRelayed = notReady.every(({ code }) => code !== 'NO_RELAY' && code !== 'STARTING')
+  return {
+    found: isRelayed
+      ? 'none needed: other operators relay for this one'
+      : 'none, and no operator relays for this one yet',
+  }
+}
+
+function formatPeers({ peersConnected, peersKnown, peersRelayed, circuits }: OperatorStatus): string {
+  const relayed = peersRelayed > 0 ? `, ${peersRelayed} through relays` : ''
+  return `${peersConnected} of ${peersKnown} connected${relayed}${circuits > 0 ? `. Circuits for others: ${circuits}` : ''}`
+}
+
+const STATES = { unknown: 'no answer', down: 'down', behind: 'behind', otherChain: 'on another chain' } as const
+
+/** Formats an endpoint's state. Includes the reason unless the readiness rows already show it. */
+function formatEndpoint({ state, since, reason, version }: ServerStatus, isExplained: boolean): string {
+  if (state === 'up') return version ? `up, ${version}` : 'up'
+  const line = `${STATES[state]} since ${new Date(since).toISOString()}`
+  return state === 'unknown' || isExplained ? line : `${line}: ${reason}`
+}
+
+/** Returns a line for each server of a kind. Names them if there are several. */
+function formatEndpointRows(
+  kind: string,
+  servers: readonly ServerStatus[],
+  isExplained: boolean,
+): (readonly [string, string])[] {
+  if (servers.length === 0) return [[kind, '–']]
+  return servers.map((server, index) => {
+    const text = formatEndpoint(server, isExplained)
+    return [index === 0 ? kind : '', servers.length === 1 ? text : `${server.name} ${text}`]
+  })
+}
+
+/** Returns the legend for missed duties. */
+function formatMissedLegend({
+  counts,
+  lastMissed,
+}: {
+  readonly counts: number
+  readonly lastMissed: readonly DutyRecord[]
+}): readonly string[] {
+  if (counts === 0) return []
+  const reasons = [...new Set(lastMissed.flatMap(({ reason }) => reason ?? []))]
+  return [
+    '',
+    'missed: this operator did not complete the duty. Other members of the cluster may have: see "on chain".',
+    ...reasons.map((reason) => `${reason}: ${MISSED_DUTY_REASONS[reason].long}`),
+  ]
+}
+
+const formatInclusion = ({ included }: DutyRecord): string => (included === undefined ? '–' : included ? 'yes' : 'no')
+
+/** Returns a line for each pool whose ceremony is late. The operator is ready all the same, and does its duties. */
+function formatStallRows(pools: readonly PoolStatus[]): readonly (readonly [string, string])[] {
+  const notes = pools.flatMap(({ poolId, phase, stall, rotationDeadlineAt }) => {
+    if (stall === null) return []
+    const ceremony = phase === 'key generation' ? phase : 'rotation'
+    const end =
+      rotationDeadlineAt === null
+        ? ''
+        : `. From ${formatTime(rotationDeadlineAt)} on the pool is made to exit, and its term is not paid`
+    return [`the ${ceremony} of pool ${poolId} is stalled: ${stall.reason}${end}`]
+  })
+  return [...new Set(notes)].map((note) => ['warning', note] as const)
+}
+
+function formatUpdateRows(fork: OperatorStatus['unknownFork']): readonly (readonly [string, string])[] {
+  if (fork === null) return []
+  const day = new Date(fork.at).toISOString().slice(0, 10)
+  return [['update', `install a newer release before ${day}: this one does not know the fork ${fork.name}`]]
+}
+
+function formatBackup({ backedUpAt: at, sharesWithoutBackup: shares }: OperatorStatus, now: number): string {
+  const last = at === 0 ? 'none' : `checked ${formatDuration(now - at)} ago`
+  return shares > 0
+    ? `${last}: ${shares === 1 ? '1 share is' : `${shares} shares are`} in no backup, check the signer’s --backup-dir and its log`
+    : last
+}
+
+/**
+ * Describes whether a producer can be drawn into new clusters, which requires a recent check-in (an on-chain statement
+ * that its operator is running). For a producer that has left, describes when its bond unlocks.
+ */
+function formatEligibility(
+  { producerId, bondUnlocksAt, isBondWithdrawn, drawable, checkInObstacle }: ProducerStatus,
+  now: number,
+): string {
+  if (isBondWithdrawn) return 'has left, and its owner has the bond'
+  if (bondUnlocksAt !== null)
+    return `has left: from ${formatTime(bondUnlocksAt)} on, "openpools leave --take-bond --producer ${producerId}" takes the bond`
+  const checkInNote = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
+  if (drawable === null || drawable.until <= now) return `cannot be drawn until it checks in${checkInNote}`
+  return `can be drawn ${now < drawable.from ? `from ${formatTime(drawable.from)} on` : `until ${formatTime(drawable.until)}`}${checkInNote}`
+}
+
+function formatPhase({ phase, deposit }: PoolStatus): string {
+  if (deposit === null) return phase
+  return deposit.last === null
+    ? `${phase}: waits for its turn`
+    : `${phase}: tries: ${deposit.tries}, the last: ${deposit.last}`
+}
+
+function formatTermEnd({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): string {
+  if (rotationDeadlineAt !== null) return `rotating, until ${formatTime(rotationDeadlineAt)} at most`
+  if (phase === 'ending') return 'with the pool'
+  return termEndsAt === null ? '–' : formatTime(termEndsAt)
+}
+
+/** Formats a status for the terminal. */
+export function formatStatusTable(status: OperatorStatus, now = Date.now()): readonly string[] {
+  const { duties, lastProofAt } = status
+  const issueCodes = new Set(status.notReady.map(({ code }) => code))
+  const summaryRows: (readonly [string, string])[] = [
+    ['state', `${status.state}, ${status.ready ? 'ready' : 'not ready'}`],
+    // During the start, the state says why the operator is not ready.
+    ...status.notReady.flatMap(({ code, reason }) => (code === 'STARTING' ? [] : [['', reason] as const])),
+    ...(status.networkWaitsFor ? [['network', `no validator yet: ${status.networkWaitsFor}`] as const] : []),
+    ...formatStallRows(status.pools),
+    ...formatUpdateRows(status.unknownFork),
+    ['for gas', formatBalance(status)],
+    ...formatGasRows(status.gas, now),
+    ['backup', formatBackup(status, now)],
+    ['peers', formatPeers(status)],
+    ['port', Object.values(describePortStatus(status) ?? ['–']).join(': ')],
+    ...formatEndpointRows('beacon node', status.endpoints.beacon, issueCodes.has('BEACON_NODE')),
+    ...formatEndpointRows('execution', status.endpoints.execution, issueCodes.has('EXECUTION_CLIENT')),
+    ['head', `slot ${orDash(status.head.slot)}, block ${orDash(status.head.block)}`],
+    ['finalized', `epoch ${orDash(status.finalized.epoch)}, block ${orDash(status.finalized.block)}`],
+    ['consensus', formatDurations(status.consensusMs)],
+    ['signature', formatDurations(status.dutyMs)],
+    ['DKG', formatDurations(status.dkgMs)],
+    ['round changes', String(status.roundChanges)],
+    ['balance proof', lastProofAt === null ? '–' : `${formatDuration(now - lastProofAt)} ago`],
+  ]
+  const producers = status.producers.map((producer) => {
+    const { producerId, operator, earned, paid, checkedInAt } = producer
+    return [
+      String(producerId),
+      operator,
+      String(status.pools.filter((pool) => pool.producerId === producerId).length),
+      earned === null || paid === null
+        ? '–'
+        : `${formatPay([earned, paid])} since ${formatTime(paid.since).slice(0, 10)}`,
+      earned === null ? '–' : formatPay([earned]),
+      checkedInAt === null ? 'never' : formatTime(checkedInAt),
+      formatEligibility(producer, now),
+    ]
+  })
+  const pools = status.pools.map((pool) => [
+    String(pool.poolId),
+    String(pool.producerId),
+    formatPhase(pool),
+    pool.members.join(' '),
+    orDash(pool.validatorIndex),
+    pool.share ? 'yes' : 'no',
+    formatTermEnd(pool),
+    shortenKey(pool.publicKey),
+  ])
+  const kinds = [
+    ['attestations', duties.attestations],
+    ['proposals', duties.proposals],
+    ['RANDAO reveals', duties.randaoReveals],
+    ['sync messages', duties.syncMessages],
+    ['sync selection proofs', duties.syncSelections],
+    ['sync contributions', duties.syncContributions],
+    ['selection proofs', duties.selections],
+    ['aggregates', duties.aggregates],
+    ['payloads', duties.payloads],
+    ['payload attestations', duties.payloadAttestations],
+    ['preferences', duties.preferences],
+  ] as const
+  const counts = kinds
+    .filter(([, { due }]) => due > 0)
+    .map(([name, { due, done, missed, included, notIncluded }]) => [
+      name,
+      ...[due, done, missed, included, notIncluded].map(String),
+    ])
+  const ceremonies = status.ceremonies.map(({ poolId, producerId, drawId, stage, waitingFor, blocker, outcome }) => {
+    const progress =
+      outcome ?? blocker ?? (waitingFor.length === 0 ? 'under way' : `waiting for members ${waitingFor.join(', ')}`)
+    return [String(poolId), String(producerId), String(drawId), stage, progress]
+  })
+  const missed = duties.lastMissed.map((record) => {
+    const { type, poolId, producerId, slot, reason, detail } = record
+    return [type, String(poolId), String(producerId), String(slot), formatInclusion(record), reason ?? '', detail ?? '']
+  })
+  const allMissed = kinds.reduce((sum, [, dutyCounts]) => sum + dutyCounts.missed, 0)
+  return [
+    ...alignColumns(summaryRows),
+    ...formatSection(
+      'producers',
+      ['producer', 'operator', 'seats', 'earned in all', 'not sent yet', 'checked in', ''],
+      producers,
+    ),
+    ...formatSection(
+      'pools',
+      ['pool', 'producer', 'phase', 'members', 'validator', 'share', 'term ends', 'public key'],
+      pools,
+    ),
+    ...formatSection('ceremonies', ['pool', 'producer', 'draw', 'stage', ''], ceremonies),
+    ...formatSection('duties', ['', 'due', 'done', 'missed', 'on chain', 'not on chain'], counts),
+    ...formatSection(
+      missed.length < allMissed ? `last ${missed.length} of ${allMissed} missed` : 'missed',
+      ['type', 'pool', 'producer', 'slot', 'on chain', 'reason', 'detail'],
+      missed,
+    ),
+    ...formatMissedLegend({ counts: allMissed, lastMissed: duties.lastMissed }),
+  ]
+}
+
+/** Formats the sum of some amounts of pay. */
+function formatPay(amounts: readonly { readonly pooledEth: string; readonly cdt: string }[]): string {
+  const sum = (name: 'pooledEth' | 'cdt'): bigint => amounts.reduce((total, amount) => total + BigInt(amount[name]), 0n)
+  return `${formatEth(sum('pooledEth'))} as bETH, ${formatExactEth(sum('cdt'))} CDT`
+}

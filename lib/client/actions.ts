@@ -1,0 +1,209 @@
+// Each action builds unsigned transactions, and sends nothing. Amounts are in wei.
+import { dataLength } from 'ethers'
+import type { Hex } from '#common/ids.ts'
+import { cutBatch } from './batch.ts'
+import { type ClientContractName, encodeCall } from './contracts.ts'
+import type { Network } from './network.ts'
+import { computeStakeValue, type Overview, type Position } from './queries.ts'
+import { isRefusal } from './rpc/revert.ts'
+import type { MethodArgs, MethodName } from './typed-calls.ts'
+
+/** An unsigned transaction. `sendTransaction` of ethers and of viem take it as it is, and so does a Safe. */
+export type Call = {
+  readonly to: Hex
+  readonly data: Hex
+  /** Wei. */
+  readonly value: bigint
+}
+
+/** Builds a call that sends no ETH. */
+function buildCall<C extends ClientContractName, M extends MethodName<C>>(
+  { addresses }: Network,
+  contract: C,
+  method: M,
+  args: MethodArgs<C, M>,
+): Call {
+  return { to: addresses[contract], data: encodeCall(contract, method, args), value: 0n }
+}
+
+/**
+ * Builds the transaction that stakes ETH for bETH, whose balance grows with the rewards. Sends nothing.
+ * @param amount Wei. `checkDeposit` tells whether the contract would accept it.
+ * @example
+ * await signer.sendTransaction(deposit(network, parseEther('1')))
+ */
+export function deposit(network: Network, amount: bigint): Call {
+  return { ...buildCall(network, 'stakingPool', 'deposit', []), value: amount }
+}
+
+/**
+ * Builds the transaction that stakes ETH for wbETH, whose balance stays the same while its price grows. Sends nothing.
+ * @param amount Wei.
+ * @param receiver Gets the wbETH.
+ * @example
+ * await signer.sendTransaction(depositWrapped(network, parseEther('1'), account))
+ */
+export function depositWrapped(network: Network, amount: bigint, receiver: string): Call {
+  return { ...buildCall(network, 'wrappedBondEther', 'depositEth', [receiver]), value: amount }
+}
+
+/**
+ * Builds the transaction that requests a withdrawal of the sender's bETH. Sends nothing. A request earns no rewards
+ * and cannot be cancelled. Once it is paid, `claim` gets its ETH.
+ * @param amount Wei of bETH, before the exit fee. More than the balance requests the whole balance.
+ * @example
+ * await signer.sendTransaction(requestWithdrawal(network, parseEther('0.5')))
+ */
+export function requestWithdrawal(network: Network, amount: bigint): Call {
+  return buildCall(network, 'withdrawalQueue', 'requestWithdrawal', [amount])
+}
+
+/**
+ * Builds the transactions that request a withdrawal of `amount` from an account's bETH and wbETH together.
+ * The bETH is used first. If it is not enough, a first transaction unwraps the missing wbETH.
+ */
+export function withdraw(
+  network: Network,
+  overview: Overview,
+  position: Position & { readonly address: string },
+  amount: bigint | 'all',
+): readonly Call[] {
+  // The stake grows until a block includes the request. The contract caps a request at the balance, so requesting
+  // twice the present value leaves no dust.
+  const requested = amount === 'all' ? 2n * computeStakeValue(overview, position) : amount
+  const { totalAssets, totalShares } = overview
+  const missingShares = (requested * totalShares + totalAssets - 1n) / totalAssets - position.shares
+  const sharesToUnwrap = missingShares < position.wrapped ? missingShares : position.wrapped
+  const request = requestWithdrawal(network, requested)
+  return sharesToUnwrap > 0n ? [unwrap(network, sharesToUnwrap, position.address), request] : [request]
+}
+
+/**
+ * Builds the transaction that claims the ETH of the sender's withdrawal requests. Sends nothing.
+ * @param requestIds Requests whose `claimable` is above 0. Any other makes the transaction revert.
+ * @param receiver Gets the ETH.
+ * @example
+ * const requests = await getWithdrawalRequests(view, overview, account)
+ * const requestIds = requests.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
+ * await signer.sendTransaction(claim(network, requestIds, account))
+ */
+export function claim(network: Network, requestIds: readonly bigint[], receiver: string): Call {
+  return buildCall(network, 'withdrawalQueue', 'claimWithdrawals', [requestIds, receiver])
+}
+
+/**
+ * Builds the claims of any number of `owner`'s requests, split so that each fits into one transaction by the
+ * provider's gas estimate. Usually there is only one.
+ */
+export async function claimInBatches(
+  network: Network,
+  requestIds: readonly bigint[],
+  owner: string,
+): Promise<readonly Call[]> {
+  const measure = {
+    bytes: ({ data }: Call) => dataLength(data),
+    gas: (call: Call) =>
+      network.provider.estimateGas({ ...call, from: owner }).catch((error: unknown) => {
+        if (isRefusal(error)) return undefined
+        throw error
+      }),
+  }
+  const calls: Call[] = []
+  const remaining = [...requestIds]
+  while (remaining.length > 0) {
+    const buildClaim = (size: number) => claim(network, remaining.slice(0, size), owner)
+    const batch = await cutBatch({ items: remaining.length, buildCall: buildClaim }, measure)
+    if (batch === undefined) break
+    calls.push(batch.call)
+    remaining.splice(0, batch.size)
+  }
+  return calls
+}
+
+/**
+ * Builds the two transactions that wrap bETH into wbETH: the approval, and then the deposit. Sends nothing.
+ * @param amount Wei of bETH.
+ * @param receiver Gets the wbETH.
+ * @example
+ * for (const call of wrap(network, parseEther('1'), account)) {
+ *   await (await signer.sendTransaction(call)).wait()
+ * }
+ */
+export function wrap(network: Network, amount: bigint, receiver: string): readonly [Call, Call] {
+  return [
+    buildCall(network, 'stakingPool', 'approve', [network.addresses.wrappedBondEther, amount]),
+    buildCall(network, 'wrappedBondEther', 'deposit', [amount, receiver]),
+  ]
+}
+
+/** The signature of an EIP-2612 permit, with its deadline in seconds since 1970. */
+export type Permit = { readonly deadline: bigint; readonly v: number; readonly r: string; readonly s: string }
+
+/** Builds the single transaction that wraps `amount` of bETH, given the sender's permit of it for the wbETH contract. */
+export function wrapWithPermit(network: Network, amount: bigint, receiver: string, permit: Permit): Call {
+  const { deadline, v, r, s } = permit
+  return buildCall(network, 'wrappedBondEther', 'depositWithPermit', [amount, receiver, deadline, v, r, s])
+}
+
+/**
+ * Builds the transaction that unwraps wbETH into bETH. Sends nothing.
+ * @param shares Amount of wbETH, with 18 decimals.
+ * @param owner Holds the wbETH, and gets the bETH.
+ * @example
+ * const { wrapped } = await getPosition(network, view, account)
+ * await signer.sendTransaction(unwrap(network, wrapped, account))
+ */
+export function unwrap(network: Network, shares: bigint, owner: string): Call {
+  return buildCall(network, 'wrappedBondEther', 'redeem', [shares, owner, owner])
+}
+
+/** Builds the approval and the call that lock `amount` of CDT, which then earns a part of the fee. */
+export function lockCdt(network: Network, amount: bigint): readonly [Call, Call] {
+  return [
+    buildCall(network, 'cdt', 'approve', [network.addresses.cdtStaking, amount]),
+    buildCall(network, 'cdtStaking', 'lock', [amount]),
+  ]
+}
+
+/** Builds the call that pays out, in bETH, what a position of locked CDT has earned. */
+export function claimCdt(network: Network, positionId: bigint): Call {
+  return buildCall(network, 'cdtStaking', 'claim', [positionId])
+}
+
+/** Builds the call that pays out what a position has earned, and returns `amount` of its CDT. */
+export function unlockCdt(network: Network, positionId: bigint, amount: bigint): Call {
+  return buildCall(network, 'cdtStaking', 'unlock', [positionId, amount])
+}
+
+/** Builds the call that turns an unpaid withdrawal request back into bETH. It works only after a wind-down. */
+export function reclaimShares(network: Network, requestId: bigint): Call {
+  return buildCall(network, 'withdrawalQueue', 'reclaimShares', [requestId])
+}
+
+/** Builds the call that pays the sender its part of all remaining ETH. It works only after a wind-down. */
+export function redeem(network: Network): Call {
+  return buildCall(network, 'windDown', 'redeem', [])
+}
+
+/**
+ * Builds the call that tops up a producer's bond with `amount`. The contract accepts up to 1 % more than is missing,
+ * because the share price rises until the transaction is included.
+ */
+export function addBond(network: Network, producerId: number, amount: bigint): Call {
+  return { ...buildCall(network, 'producers', 'addBond', [producerId]), value: amount }
+}
+
+/** Builds the call by which a producer leaves for good. It gets no new seats, and serves its current terms to their end. */
+export function leaveNetwork(network: Network, producerId: number): Call {
+  return buildCall(network, 'producers', 'leaveNetwork', [producerId])
+}
+
+/** Builds the call that returns the bond of a producer that has left to its owner, as bETH. */
+export function withdrawBond(network: Network, producerId: number): Call {
+  return buildCall(network, 'producers', 'withdrawBond', [producerId])
+}
+
+/** Builds the call that sends a producer's pay to its owner, in bETH and CDT. */
+export function claimPay(network: Network, producerId: number): Call {
+  return buildCall(network, 'payroll', 'claimPay', [producerId])
+}

@@ -1,0 +1,34 @@
+import type { ErrorData } from '#common/errors.ts'
+
+const CLIENT_ERROR_MESSAGES = {
+  NO_NETWORK: ({ registry, chainId }: ErrorData) =>
+    `There is no Open Pools network at ${String(registry)} on chain ${String(chainId)}.`,
+  NOT_PUBLISHED: ({ chainId }: ErrorData) =>
+    `No Open Pools network is published for chain ${String(chainId)}. To use another, give the address of its registry.`,
+  NO_ANSWER: () => 'The node gave no answer, or one that no deployment can give. Try again, or use another node.',
+  FRESH_FORK: () =>
+    'Hardhat runs no call on this fork until it has a block of its own. Send evm_mine once, or use openTestNetwork.',
+}
+
+export type ClientErrorCode = keyof typeof CLIENT_ERROR_MESSAGES
+
+/**
+ * A network could not be opened or read. `code` is `NO_NETWORK`, `NOT_PUBLISHED`, `NO_ANSWER` or `FRESH_FORK`, and
+ * `data` has the details.
+ * @example
+ * await openNetwork(provider, registry).catch((error: unknown) => {
+ *   if (error instanceof ClientError && error.code === 'NO_NETWORK') console.log('Is the wallet on the right chain?')
+ *   throw error
+ * })
+ */
+export class ClientError extends Error {
+  readonly code: ClientErrorCode
+  readonly data: ErrorData
+
+  constructor(code: ClientErrorCode, data: ErrorData) {
+    super(CLIENT_ERROR_MESSAGES[code](data))
+    this.name = 'ClientError'
+    this.code = code
+    this.data = data
+  }
+}

@@ -1,0 +1,89 @@
+import { formatRoughDuration } from '#common/text.ts'
+import type { Network } from './network.ts'
+import { computeExitFee, type Overview } from './queries.ts'
+import { estimateProofPeriod, type Period, type WaitEstimate } from './wait-times.ts'
+
+// What a staker should read before signing. The web page and the commands show the same texts.
+
+/** How the web page or a command formats amounts (wei) and periods. */
+export type TextStyle = { readonly ether: (wei: bigint) => string; readonly period: (period: Period) => string }
+
+/** A short heading and its text. */
+export type Notice = readonly [name: string, text: string]
+
+export const SLASHING_PAUSE_NOTICE =
+  'A slashing pause is active: slashed pools may lose more ETH than the bonds cover, and Ethereum has not applied their penalties yet. That takes at least 18 days, and can last for months.'
+
+/**
+ * Returns a warning if the validators' balances have not been proven for so long that the price of bETH is stale, and
+ * otherwise undefined. If that goes on, anybody can wind the network down for good. A loss that was never proven then
+ * falls on all holders alike, instead of on the producers' bonds first.
+ */
+export function getStalePriceWarning({
+  isStale,
+  isWoundDown,
+}: Pick<Overview, 'isStale' | 'isWoundDown'>): string | undefined {
+  if (!isStale || isWoundDown) return undefined
+  return 'Nobody has proven the balances for too long. If that goes on, anybody can end the network, and the producers’ bonds no longer bear an unproven loss first. Prove them now: "openpools prove-balances".'
+}
+
+/** Says why deposits are limited. */
+export const explainDepositLimit = ({ maxLeverage }: Pick<Network, 'maxLeverage'>): string =>
+  `All stakes may be at most ${maxLeverage} times the producers’ bonds, which bear losses first.`
+
+/** Returns what to know before a deposit. */
+export function getDepositNotices(network: Network, { maxDeposit }: Overview, { ether }: TextStyle): readonly Notice[] {
+  return [
+    ['Fees', `${network.fee / 100} % of rewards, and ${network.exitFee / 100} % of what you withdraw.`],
+    [
+      'Rewards',
+      'ETH earns nothing in Ethereum’s entry queue, which can take months. All stakers share that as a lower rate.',
+    ],
+    [
+      'Getting it back',
+      `That normally takes up to ${formatRoughDuration(2 * network.balanceProofInterval)} if ETH is free. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
+    ],
+    ['Capacity', `${ether(maxDeposit)} can be staked now. ${explainDepositLimit(network)}`],
+  ]
+}
+
+/** Returns what to know before a request for `amount` (wei) of a stake. */
+export function getWithdrawalNotices(
+  network: Network,
+  overview: Overview,
+  waits: WaitEstimate,
+  amount: bigint,
+  style: TextStyle,
+): readonly Notice[] {
+  const fee = computeExitFee(network, amount)
+  return [
+    ['You receive', `${style.ether(amount - fee)}, or less if stakers bear a loss before it is paid.`],
+    ['Exit fee', `${style.ether(fee)} (${network.exitFee / 100} %). It goes to the stakers who stay.`],
+    ['Wait', describeWait(network, overview, waits, amount - fee, style)],
+    ['Final', 'A request earns nothing, and cannot be cancelled.'],
+  ]
+}
+
+function describeWait(
+  network: Network,
+  overview: Overview,
+  { reachable }: WaitEstimate,
+  payout: bigint,
+  { ether, period }: TextStyle,
+): string {
+  if (overview.isSlashingPaused) return `${SLASHING_PAUSE_NOTICE} No request is paid until then.`
+  if (payout <= overview.freeEther) {
+    const proofPeriod = period(estimateProofPeriod(network, overview, overview.time))
+    return `The ETH is there. A balance proof pays it, at least ${formatRoughDuration(network.minRequestAge)} after the request: expected ${proofPeriod}.`
+  }
+  const free = overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} are free.` : 'No ETH is free.'
+  const allocated =
+    overview.allocatedEther > 0n
+      ? ` No withdrawal takes the ${ether(overview.allocatedEther)} that are allocated to new pools.`
+      : ''
+  const queues =
+    reachable !== undefined && payout > reachable
+      ? 'Some of your ETH has to pass Ethereum’s entry queue first, and then its exit queue. That can take months.'
+      : 'Validators give ETH back through Ethereum’s exit queue. That takes days, or months when many leave.'
+  return `${free}${allocated} ${queues} New deposits can pay you sooner.`
+}

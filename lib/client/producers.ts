@@ -1,0 +1,292 @@
+import type { Hex } from '#common/ids.ts'
+import type { Call } from './actions.ts'
+import { getInterface, splitWords } from './contracts.ts'
+import { type EventQuery, getEventLogs, getEvents } from './events.ts'
+import { type BlockView, getBlockTime, type Network } from './network.ts'
+import type { Producer, ProducerRecord } from './pool-lifecycle.ts'
+import { convertToAssets, type Overview } from './queries.ts'
+import { compareLogs } from './rpc/logs.ts'
+
+/**
+ * What a producer (a bonded node operator) has earned and not claimed: bETH in wei, and the reward token CDT in its
+ * smallest units.
+ */
+export type Pay = { readonly ether: bigint; readonly cdt: bigint }
+
+export async function getClaimablePay({ read }: BlockView, overview: Overview, producerId: number): Promise<Pay> {
+  const { shares, cdt } = await read('payroll', 'claimablePay', producerId)
+  return { ether: convertToAssets(overview, shares), cdt }
+}
+
+/** Why bonds are penalized, in the order of `IProducers.Fault`. */
+const FAULTS = [
+  'sent an invalid dealing in a ceremony',
+  'made a false complaint in a ceremony',
+  'a validator of its cluster was slashed',
+  'a validator of its cluster exited without a request',
+  'its pool lost balance during a term',
+] as const
+
+export type Penalty = {
+  readonly time: number
+  readonly reason: string
+  /** Wei, at the price of today. */
+  readonly amount: bigint
+}
+
+/** Returns what was taken from a producer's bond and why, the latest first. */
+export async function getPenalties(
+  network: Network,
+  view: BlockView,
+  overview: Overview,
+  producerId: number,
+): Promise<readonly Penalty[]> {
+  const events = await getEvents(network, view, {
+    contract: 'producers',
+    event: 'BondPenalized',
+    indexed: [producerId],
+  })
+  const penalties = events.map(async ({ log, values: { fault, shares } }) => ({
+    time: await getBlockTime(network, log.blockNumber),
+    reason: FAULTS[Number(fault)] ?? 'broke a rule that this page does not know',
+    amount: convertToAssets(overview, shares),
+  }))
+  return (await Promise.all(penalties)).reverse()
+}
+
+/** What a producer was paid for a term: the period for which its cluster ran one pool. */
+export type PaidTerm = {
+  readonly poolId: number
+  /** When it was paid, in seconds since 1970. */
+  readonly time: number
+  /** The fraction of the duties in which the producer took part: 0.98 is 98 %. */
+  readonly participation: number
+  /** The pay in wei, valued at today's share price. */
+  readonly ether: bigint
+}
+
+const BASIS_POINTS = 10_000
+/** Limits the terms that are returned, because each needs a request for its block's timestamp. */
+const MAX_TERMS = 12
+
+/** What a member got for a term. */
+export type MemberPay = Pick<PaidTerm, 'participation' | 'ether'> & { readonly producerId: number }
+type Payment = { readonly block: number; readonly poolId: number; readonly members: readonly MemberPay[] }
+
+/**
+ * Returns the term payments of one pool or of all, the oldest first. `TermPaid` lists the participation by member index
+ * and names no producers, so they come from the pool's preceding `TermBegun`.
+ */
+async function getPayments(
+  network: Network,
+  view: BlockView,
+  overview: Overview,
+  query: Pick<EventQuery<'payroll', 'TermPaid'>, 'indexed' | 'lookbackBlocks'>,
+): Promise<Payment[]> {
+  const [termsPaid, termsBegun] = await Promise.all([
+    getEventLogs(network, view, { contract: 'payroll', event: 'TermPaid', ...query }),
+    getEventLogs(network, view, { contract: 'clusters', event: 'TermBegun', ...query }),
+  ])
+  const begun = new Set(termsBegun)
+  const membersByPool = new Map<number, readonly bigint[]>()
+  const payments: Payment[] = []
+  // A large network has thousands of these logs, and the general decoder of ethers would block the page for seconds.
+  for (const log of [...termsPaid, ...termsBegun].sort(compareLogs)) {
+    const poolId = Number(log.topics[1])
+    if (begun.has(log)) {
+      const [_takeover, _offset, _length, ...producerIds] = splitWords(log.data)
+      membersByPool.set(poolId, producerIds)
+      continue
+    }
+    const [_termStart, _offset, shares = 0n, _cdt, _returned, _length, ...participation] = splitWords(log.data)
+    const members = (membersByPool.get(poolId) ?? []).map((producerId, index) => {
+      const basisPoints = participation[index] ?? 0n
+      const ether = convertToAssets(overview, (shares * basisPoints) / BigInt(BASIS_POINTS * participation.length))
+      return { producerId: Number(producerId), participation: Number(basisPoints) / BASIS_POINTS, ether }
+    })
+    payments.push({ block: log.blockNumber, poolId, members })
+  }
+  return payments
+}
+
+/** Returns the last `MAX_TERMS` terms with their timestamps, the latest first. */
+function getLatestWithTimes<T extends { readonly block: number }>(network: Network, terms: readonly T[]) {
+  const last = terms.slice(-MAX_TERMS).reverse()
+  return Promise.all(last.map(async ({ block, ...term }) => ({ ...term, time: await getBlockTime(network, block) })))
+}
+
+/** Returns the last terms for which a producer was paid, the latest first. */
+export async function getPaidTerms(
+  network: Network,
+  view: BlockView,
+  overview: Overview,
+  producerId: number,
+): Promise<readonly PaidTerm[]> {
+  const ownTerms = (await getPayments(network, view, overview, { indexed: [] })).flatMap(({ block, poolId, members }) =>
+    members
+      .filter((member) => member.producerId === producerId)
+      .map(({ participation, ether }) => ({ block, poolId, participation, ether })),
+  )
+  return getLatestWithTimes(network, ownTerms)
+}
+
+/** How many term lengths `getPayByProducer` looks back, so that its cost does not grow with the network's age. */
+const RECENT_TERMS = 3
+
+/**
+ * Returns the paid terms of each producer that began within about `RECENT_TERMS` term lengths, by its id.
+ * @throws ChainError `HISTORY_PRUNED` if the node lacks old logs.
+ */
+export async function getPayByProducer(
+  network: Network,
+  view: BlockView,
+  overview: Overview,
+): Promise<ReadonlyMap<number, readonly MemberPay[]>> {
+  const terms = new Map<number, readonly MemberPay[]>()
+  // A slot has at most one block.
+  const lookbackBlocks = RECENT_TERMS * network.term * network.slotsPerEpoch
+  for (const { members } of await getPayments(network, view, overview, { indexed: [], lookbackBlocks })) {
+    for (const pay of members) terms.set(pay.producerId, [...(terms.get(pay.producerId) ?? []), pay])
+  }
+  return terms
+}
+
+/**
+ * Returns the ids of the producers that an address owns or operates, in ascending order. The contracts have no index of
+ * owners, so they come from the logs.
+ * @throws ChainError `HISTORY_PRUNED` if the node lacks old logs.
+ */
+export async function findProducersOf(network: Network, view: BlockView, address: string): Promise<readonly number[]> {
+  const [operatedId, registrations, transfers] = await Promise.all([
+    view.read('producers', 'getProducerId', address),
+    getEvents(network, view, { contract: 'producers', event: 'ProducerRegistered', indexed: [null, address] }),
+    getEvents(network, view, { contract: 'producers', event: 'OwnerChanged', indexed: [] }),
+  ])
+  const ids = new Set(registrations.map(({ values }) => values.producerId))
+  for (const { values } of transfers) {
+    if (values.newOwner.toLowerCase() === address.toLowerCase()) ids.add(values.producerId)
+    else ids.delete(values.producerId)
+  }
+  if (operatedId !== 0n) ids.add(operatedId)
+  return [...ids].map(Number).sort((a, b) => a - b)
+}
+
+/** What a pool's cluster got for a term. `time` is when it was paid, in seconds since 1970. */
+export type PoolTerm = { readonly time: number; readonly members: readonly MemberPay[] }
+
+/** Returns the last paid terms of a pool, the latest first. */
+export async function getPoolTerms(
+  network: Network,
+  view: BlockView,
+  overview: Overview,
+  poolId: number,
+): Promise<readonly PoolTerm[]> {
+  return getLatestWithTimes(network, await getPayments(network, view, overview, { indexed: [poolId] }))
+}
+
+/**
+ * Returns the top-up in wei that restores a producer's bond: the larger of the gap to the full bond, and the penalties
+ * for its own faults that it has not made up yet.
+ */
+export const computeMissingBond = (
+  network: Pick<Network, 'bond'>,
+  { bond, penalties }: Pick<Producer, 'bond' | 'penalties'>,
+): bigint => (network.bond - bond > penalties ? network.bond - bond : penalties)
+
+/**
+ * Why a producer cannot be selected by a draw, the random selection of a cluster.
+ * - `left`: it has left the network
+ * - `noCheckIn`: it has no recent check-in, a signed statement that its node is running
+ * - `penalties`: it has no recent check-in, and cannot make one while its penalties exceed half of a bond
+ * - `young`: its period of eligibility has not begun, as in the `activationDelay` after its registration
+ */
+export type DrawObstacle = 'left' | 'penalties' | 'noCheckIn' | 'young'
+
+/** Returns why a producer cannot be drawn at `time` (seconds since 1970), or undefined. */
+export function findDrawObstacle(
+  { bond }: Pick<Network, 'bond'>,
+  producer: ProducerRecord,
+  time: number,
+): DrawObstacle | undefined {
+  const { standing, eligible, penalties } = producer
+  if (standing !== 'active') return 'left'
+  if (time >= eligible.until) return 2n * penalties > bond ? 'penalties' : 'noCheckIn'
+  return time < eligible.from ? 'young' : undefined
+}
+
+const CALL_TITLES = {
+  register: 'Register a producer',
+  setPeerAddress: 'Change the address',
+  leaveNetwork: 'Leave the network',
+  withdrawBond: 'Take the bond',
+  addBond: 'Restore the bond',
+}
+
+/**
+ * The limit in wei on plain transfers in a text for `parsePrintedCalls`. Such transfers fund an operator's gas. The
+ * limit bounds the theft if the user pastes a text from an attacker, who has named its own key as the operator.
+ */
+export const MAX_PASTED_GAS = 10n ** 17n
+
+/** A transaction that the command line has printed with `--print`, for another wallet to send. */
+export type PrintedCall = {
+  readonly call: Call
+  /** What it does, for the user. */
+  readonly title: string
+  /** The address that will get the bond back. Set only for a registration. */
+  readonly owner: string | undefined
+  /** The producer and its new peer address. Only `setPeerAddress` has them. */
+  readonly move: { readonly producerId: number; readonly address: string } | undefined
+}
+
+/** Returns the multiaddr that others dial, without the peer id that a registered address ends with. */
+export const stripPeerId = (peerAddress: string): string => peerAddress.split('/p2p/', 1)[0] ?? ''
+
+/**
+ * Parses the transactions that `openpools register`, `leave` or `add-bond` has printed with `--print`. Returns
+ * undefined if one of them is for another network, or transfers ETH to an account that is neither among `operators` nor
+ * registered earlier in the same text, or if the transfers add up to more than `MAX_PASTED_GAS`.
+ * @param operators The operator addresses of the user's producers.
+ */
+export function parsePrintedCalls(
+  { addresses, chainId }: Network,
+  text: string,
+  operators: readonly string[] = [],
+): readonly PrintedCall[] | undefined {
+  const ownOperators = new Set(operators.map((operator) => operator.toLowerCase()))
+  let transferred = 0n
+  const parseCall = (json: string): PrintedCall => {
+    const {
+      chainId: callChainId,
+      to,
+      data,
+      value,
+    } = JSON.parse(json) as { readonly chainId: string; readonly to: Hex; readonly data: Hex; readonly value: string }
+    if (data === '0x' && BigInt(callChainId) === chainId && ownOperators.has(to.toLowerCase())) {
+      transferred += BigInt(value)
+      if (BigInt(value) < 0n || transferred > MAX_PASTED_GAS) throw new TypeError('transfers more than gas needs')
+      return {
+        call: { to, data, value: BigInt(value) },
+        title: 'Send ETH for the operator’s gas',
+        owner: undefined,
+        move: undefined,
+      }
+    }
+    const parsed = getInterface('producers').parseTransaction({ data })
+    const title = CALL_TITLES[parsed?.name as keyof typeof CALL_TITLES]
+    const isOurs = BigInt(callChainId) === chainId && to.toLowerCase() === addresses.producers.toLowerCase()
+    if (parsed === null || title === undefined || !isOurs) throw new TypeError('not a known call of this network')
+    const { owner, operator, producerId, peerAddress } = parsed.args.toObject()
+    if (parsed.name === 'register') ownOperators.add(operator.toLowerCase())
+    const move =
+      parsed.name === 'setPeerAddress'
+        ? { producerId: Number(producerId), address: stripPeerId(peerAddress) }
+        : undefined
+    return { call: { to, data, value: BigInt(value) }, title, owner, move }
+  }
+  try {
+    return text.split(/(?<=})\s*(?={)/).map(parseCall)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,46 @@
+export type ErrorData = Readonly<Record<string, unknown>>
+
+/**
+ * Base class of all errors that this program throws on purpose. `code` is for programs, `data` for
+ * logs. The message says what was expected, and what came instead.
+ */
+export abstract class OpenPoolsError<Code extends string = string> extends Error {
+  readonly code: Code
+  readonly data: ErrorData
+
+  constructor(code: Code, message: string, data: ErrorData = {}, options?: ErrorOptions) {
+    super(message, options)
+    this.name = new.target.name
+    this.code = code
+    this.data = data
+  }
+}
+
+/**
+ * Returns why a `fetch` failed. Its own message is only "fetch failed": the reason is in its cause, which has one error
+ * for each IP address that was tried.
+ */
+export function getFetchErrorMessage(thrown: unknown): string {
+  const cause = thrown instanceof Error && thrown.cause !== undefined ? thrown.cause : thrown
+  const reason = getErrorMessage(cause instanceof AggregateError ? (cause.errors[0] ?? cause) : cause)
+  // The Fetch standard blocks some ports, whatever listens there. "bad port" would not explain
+  // that.
+  return reason === 'bad port'
+    ? 'HTTP is not spoken at this port (it is blocked by the Fetch standard): use another'
+    : reason + getProxyHint()
+}
+
+/** Node ignores the proxy variables by default. So do we, or requests to a node in the LAN would go to the proxy. */
+function getProxyHint(): string {
+  // A browser has no `process`.
+  const env = (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env ?? {}
+  const name = ['HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy'].find((variable) => env[variable])
+  return name === undefined || env.NODE_USE_ENV_PROXY === '1'
+    ? ''
+    : ` (to connect through ${name}, set NODE_USE_ENV_PROXY=1)`
+}
+
+/** Returns the message of anything thrown, for a log line. */
+export function getErrorMessage(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown)
+}

@@ -1,0 +1,139 @@
+import {
+  type ApiClient,
+  type ApiRequestInit,
+  type ApiResponse,
+  type Endpoint,
+  getClient,
+  HttpClient,
+} from '@lodestar/api'
+import type { BeaconConfig } from '@lodestar/config'
+import { ForkName } from '@lodestar/params'
+import { fetch } from '@lodestar/utils'
+import { NOT_READY } from '#ethereum/endpoints/failover.ts'
+import { isJson } from './rest.ts'
+
+export type Route<E extends Endpoint> = Parameters<typeof HttpClient.prototype.request<E>>[0]
+type Json = Readonly<Record<string, unknown>>
+
+const JSON_TYPE = 'application/json'
+const SSZ_TYPE = 'application/octet-stream'
+export const NO_CONTENT = 204
+const NOT_ACCEPTABLE = 406
+/**
+ * A node that cannot parse an SSZ request should respond with 415, which Lodestar's client handles. Some nodes use
+ * these statuses instead.
+ */
+const OTHER_REFUSALS_OF_SSZ: ReadonlySet<number> = new Set([400, 500, 501])
+
+/**
+ * The byte offset of the slot in SSZ responses whose request names no slot. The slot gives the fork if the node omits
+ * it.
+ */
+const SLOT_OFFSETS: Readonly<Record<string, number>> = { getBlockV2: 100, getStateV2: 40 }
+
+/**
+ * Creates a Beacon API client that requires only the data of a response. Lodestar's client rejects a response if any
+ * header or metadata field is missing, even one that we never read.
+ */
+export function createClient(url: string, config: BeaconConfig): ApiClient {
+  const http = new HttpClient({ baseUrl: url, fetch: fetchWithType as typeof globalThis.fetch })
+  const send = http.request.bind(http)
+  http.request = async <E extends Endpoint>(route: Route<E>, args: E['args'], init: ApiRequestInit = {}) => {
+    let meta: unknown
+    const read = () => meta
+    const lenient = {
+      ...route,
+      resp: { ...route.resp, meta: { ...route.resp.meta, fromJson: read, fromHeaders: read } },
+    } as Route<E>
+    let response = await send(lenient, args, init)
+    const isSszRefused = route.init?.requestWireFormat === 'ssz' && OTHER_REFUSALS_OF_SSZ.has(response.status)
+    if (isSszRefused || response.status === NOT_ACCEPTABLE) {
+      response = await send(lenient, args, { ...init, requestWireFormat: 'json', headers: { accept: JSON_TYPE } })
+    }
+    if (response.ok)
+      meta = await createMetadata(response, {
+        route: route.operationId,
+        slot: (args as Json | undefined)?.slot,
+        config,
+      })
+    return response
+  }
+  return getClient({ baseUrl: url }, { config, httpClient: http })
+}
+
+/**
+ * Runs `first`, and `second` if the node rejects that. Any error status leads to the fallback, because nodes use
+ * different ones for a route that they lack. If both fail, returns the response of the route that exists.
+ */
+export async function withFallback<A extends Pick<Response, 'ok' | 'status'>>(
+  first: () => Promise<A>,
+  second: () => Promise<A>,
+) {
+  const response = await first()
+  if (response.status < 400 || response.status === NOT_READY) return response
+  const fallbackResponse = await second()
+  return fallbackResponse.ok || [404, 405, 501].includes(response.status) ? fallbackResponse : response
+}
+
+/**
+ * A `fetch` that works around two quirks. If a response has no content type, its first bytes decide between JSON and
+ * SSZ. A request body is sent with its length, because some proxies reject chunked encoding.
+ */
+async function fetchWithType(url: string, request: Request): Promise<Response> {
+  const { method, headers: requestHeaders, redirect, signal } = request
+  const response = await fetch(url, {
+    method,
+    headers: requestHeaders,
+    redirect,
+    signal,
+    body: request.body && (await request.arrayBuffer()),
+  })
+  // Some nodes send a content type with an empty response, which would make the client parse it.
+  if (response.status === NO_CONTENT) return new Response(null, { status: NO_CONTENT })
+  const type = response.headers.get('content-type') ?? 'text/plain'
+  if (response.status !== 200 || !type.startsWith('text/plain')) return response
+  const body = Buffer.from(await response.arrayBuffer())
+  const headers = new Headers(response.headers)
+  headers.set('content-type', isJson(body) ? JSON_TYPE : SSZ_TYPE)
+  return new Response(body, { headers })
+}
+
+type RequestInfo = { readonly route: string; readonly slot: unknown; readonly config: BeaconConfig }
+
+/**
+ * Returns the metadata of a response, taken from its JSON, from its headers, or else derived from the data. The fields
+ * are getters, so that a missing one fails only a request that reads it.
+ */
+async function createMetadata<E extends Endpoint>(response: ApiResponse<E>, { route, slot, config }: RequestInfo) {
+  const { value } = await response.rawBody()
+  const bytes = value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined
+  const json = ((bytes === undefined && value) || {}) as Json
+  const data = (json.data ?? {}) as Json
+  const readField = (field: string, header: string): string =>
+    String(json[field] ?? response.headers.get(header) ?? '').toLowerCase()
+  // Tells a bare block from block contents. In SSZ a block starts with its slot, whose upper four bytes are zero.
+  // Contents start with two offsets, and the second is never zero.
+  const isBlockAlone = (): boolean => (bytes === undefined ? data.block === undefined : bytes.readUInt32LE(4) === 0)
+  const readSlotFromData = (): unknown =>
+    bytes?.readBigUInt64LE(SLOT_OFFSETS[route]) ?? ((data.message ?? data) as Json).slot
+  return {
+    get version(): string {
+      const reported = readField('version', 'eth-consensus-version')
+      if (reported !== '') return reported
+      if (route === 'getSignedExecutionPayloadEnvelope') return ForkName.gloas
+      return config.getForkName(Number(slot ?? readSlotFromData()))
+    },
+    get executionPayloadBlinded(): boolean {
+      return isBlockAlone()
+    },
+    get executionPayloadIncluded(): boolean {
+      return !isBlockAlone()
+    },
+    get executionPayloadValue(): bigint {
+      const wei = readField('execution_payload_value', 'eth-execution-payload-value')
+      return /^\d{1,78}$/.test(wei) ? BigInt(wei) : 0n
+    },
+    executionOptimistic: readField('execution_optimistic', 'eth-execution-optimistic') === 'true',
+    dependentRoot: readField('dependent_root', 'eth-consensus-dependent-root'),
+  }
+}

@@ -1,0 +1,102 @@
+import { describeRedirect, isPermanentRedirect } from '#client/rpc/http-status.ts'
+import { readText } from '#client/rpc/read-text.ts'
+import { getFetchErrorMessage } from '#common/errors.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+
+export type RestRequest = { readonly url: string; readonly path: string; readonly timeoutMs: number }
+
+/** The beginning of every path of the Beacon API. */
+const API_PATH = /\/eth\/v\d+(\/|$)/
+
+/**
+ * Appends an API path to a node's base URL, which may have a path of its own, such as an access token. Throws
+ * `BeaconError` MALFORMED or WRONG_ENDPOINT.
+ */
+export function buildUrl(url: string, path: string): URL {
+  if (!URL.canParse(url)) throw new BeaconError('MALFORMED', `expected the beacon node's URL, got ${url}`, { url })
+  const joined = new URL(url)
+  const superfluous = API_PATH.exec(joined.pathname)
+  if (superfluous !== null) {
+    const extra = joined.pathname.slice(superfluous.index)
+    throw new BeaconError(
+      'WRONG_ENDPOINT',
+      `leave ${extra} off the beacon node's URL: the operator adds the paths of the API itself`,
+    )
+  }
+  const [pathname = '', query] = path.split('?')
+  joined.pathname = `${joined.pathname.replace(/\/$/, '')}${pathname}`
+  if (query !== undefined) joined.search = query
+  return joined
+}
+
+/**
+ * Sends a GET request, and returns the `data` of its JSON response. Does not use Lodestar, whose preset may not be set
+ * yet. Throws `BeaconError`, or the signal's reason.
+ */
+export async function getData({ url, path, timeoutMs }: RestRequest, signal?: AbortSignal): Promise<unknown> {
+  const timeout = AbortSignal.timeout(timeoutMs)
+  try {
+    const response = await fetch(buildUrl(url, path), {
+      headers: { accept: 'application/json' },
+      redirect: 'manual',
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+    })
+    const text = await readText(response)
+    if (!response.ok) throw toHttpError({ path, response, detail: text })
+    return parseData(path, text)
+  } catch (error) {
+    if (error instanceof BeaconError) throw error
+    signal?.throwIfAborted()
+    if (timeout.aborted)
+      throw new BeaconError(
+        'TIMEOUT',
+        `${path}: no answer within ${timeoutMs} ms`,
+        { path, timeoutMs },
+        { cause: error },
+      )
+    throw toUnreachableError(path, error)
+  }
+}
+
+/** Distinguishes JSON from SSZ by the first bytes, because some nodes omit or misspell the content type. */
+export const isJson = (body: Buffer): boolean => /^\s*\{\s*"/.test(body.toString('latin1', 0, 64))
+
+type FailedResponse = {
+  readonly path: string
+  readonly response: Pick<Response, 'status' | 'headers'>
+  readonly detail: string
+}
+
+/**
+ * Returns the error for an HTTP status. Redirects are not followed, because `fetch` turns a
+ * redirected POST into a GET.
+ */
+export function toHttpError({ path, response: { status, headers }, detail }: FailedResponse): BeaconError {
+  const location = headers.get('location')
+  if (location !== null && status >= 300 && status < 400) {
+    const message = `${path}: ${describeRedirect("the beacon node's URL", status, location)}`
+    return new BeaconError(isPermanentRedirect(status) ? 'WRONG_ENDPOINT' : 'REFUSED', message, { path, status })
+  }
+  const code = status === 404 ? 'NOT_FOUND' : 'REFUSED'
+  return new BeaconError(code, `${path}: the beacon node answered ${status}: ${detail.slice(0, 300)}`, { path, status })
+}
+
+/** Returns the error for a request that failed below HTTP. */
+export function toUnreachableError(path: string, error: unknown): BeaconError {
+  return new BeaconError(
+    'UNREACHABLE',
+    `${path}: the beacon node does not answer: ${getFetchErrorMessage(error)}`,
+    { path },
+    { cause: error },
+  )
+}
+
+function parseData(path: string, text: string): unknown {
+  try {
+    const body: unknown = JSON.parse(text)
+    if (typeof body === 'object' && body !== null && 'data' in body) return body.data
+  } catch {
+    // The answer is not the expected JSON.
+  }
+  throw new BeaconError('MALFORMED', `${path}: expected JSON with a data field, got ${text.slice(0, 120)}`, { path })
+}

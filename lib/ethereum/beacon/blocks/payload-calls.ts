@@ -1,0 +1,160 @@
+import { type ApiClient, type ApiRequestInit, type Endpoints, routes } from '@lodestar/api'
+import type { BeaconConfig } from '@lodestar/config'
+import type { gloas } from '@lodestar/types'
+import type { BlsSignature, Slot } from '#common/ids.ts'
+import type { BeaconNode, PayloadStatus, ProposerPreferences } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { type Route, withFallback } from '../api/client.ts'
+import type { BeaconSession } from '../api/session.ts'
+import { toSignedEnvelope } from './separate-payloads.ts'
+import type { EncodedBlock } from './summarizer.ts'
+
+type PayloadCalls = Pick<
+  BeaconNode,
+  | 'getPayloadCommitteeDuties'
+  | 'getPayloadStatus'
+  | 'publishPayloadAttestation'
+  | 'publishPayload'
+  | 'publishPreferences'
+>
+
+export function payloadStatusToSsz({ beaconBlockRoot, ...status }: PayloadStatus): gloas.PayloadAttestationData {
+  return { ...status, beaconBlockRoot: hexToBytes(beaconBlockRoot) }
+}
+
+export function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }: ProposerPreferences) {
+  const root = hexToBytes(dependentRoot)
+  const address = hexToBytes(feeRecipient)
+  return { dependentRoot: root, proposalSlot: slot, validatorIndex, feeRecipient: address, targetGasLimit: gasLimit }
+}
+
+type Produce = Endpoints['validator']['produceBlockV4']
+
+/**
+ * Requests a block by POST, as the Beacon API specifies. Lodestar 1.46 implements only the draft of that route, which
+ * uses GET (docs/decisions/0035-gloas-and-shorter-slots.md).
+ */
+function postForBlock(
+  { httpClient }: ApiClient,
+  config: BeaconConfig,
+  { builderBoostFactor, ...args }: Produce['args'],
+  init: ApiRequestInit,
+) {
+  // This `BuilderConfig` lists no builders, so the node considers only bids from gossip.
+  const body = { min_bid: '0', builder_boost_factor: String(builderBoostFactor), builders: [] }
+  const draft = routes.validator.getDefinitions(config).produceBlockV4
+  const request = {
+    ...draft.req.writeReq(args),
+    body,
+    headers: { 'Eth-Consensus-Version': config.getForkName(args.slot) },
+  }
+  const route = {
+    ...draft,
+    method: 'POST',
+    operationId: 'produceBlockV4',
+    req: { writeReqJson: () => request, schema: { body: 'object' } },
+    urlFormatter: () => `/eth/v4/validator/blocks/${args.slot}`,
+  }
+  return httpClient.request(route as unknown as Route<Produce>, args, init)
+}
+
+/** Has the node produce a Gloas block, with its own payload or with a builder's bid. Throws `BeaconError`. */
+export function produceGloasBlock(
+  session: BeaconSession,
+  { slot, randaoReveal }: { readonly slot: Slot; readonly randaoReveal: BlsSignature },
+  signal?: AbortSignal,
+): Promise<EncodedBlock & { readonly value: bigint }> {
+  // With a factor of 100 %, the node takes whichever pays more: the best bid or its own payload.
+  const builderBoostFactor = 100n
+  // The other members check the payload's fee recipient, so the payload has to come with the block.
+  const args = {
+    slot,
+    randaoReveal: hexToBytes(randaoReveal),
+    graffiti: 'Open Pools',
+    includePayload: true,
+    builderBoostFactor,
+  }
+  return session.call({
+    name: 'produce block',
+    request: (client, init) =>
+      withFallback(
+        () => postForBlock(client, session.config, args, init),
+        () => client.validator.produceBlockV4(args, init),
+      ),
+    read(answer) {
+      const { version: fork, executionPayloadIncluded: isOwn, executionPayloadValue: value } = answer.meta()
+      return { fork, value, blinded: !isOwn, ssz: answer.ssz() }
+    },
+    signal,
+  })
+}
+
+/** Creates the methods for payloads that are published separately from their blocks (EIP-7732). */
+export function createPayloadCalls(session: BeaconSession): PayloadCalls {
+  return {
+    publishPayload(block, signature, signal) {
+      const signedEnvelopeOrContents = toSignedEnvelope(block, signature)
+      return session.send(
+        'publish payload',
+        (client, init) => client.beacon.publishExecutionPayloadEnvelope({ signedEnvelopeOrContents }, init),
+        signal,
+      )
+    },
+
+    publishPreferences(preferences, signature, signal) {
+      const signedProposerPreferences = [{ message: preferencesToSsz(preferences), signature: hexToBytes(signature) }]
+      return session.send(
+        'publish preferences',
+        (client, init) => client.validator.submitProposerPreferences({ signedProposerPreferences }, init),
+        signal,
+      )
+    },
+
+    getPayloadCommitteeDuties(epoch, indices, signal) {
+      return session.call({
+        name: 'payload duties',
+        request: (client, init) =>
+          client.validator.getPtcDuties({ epoch, indices: [...indices] }, { ...init, responseWireFormat: 'json' }),
+        read: (answer) => ({
+          dependentRoot: toRoot(answer.meta().dependentRoot),
+          duties: answer.value().map(({ validatorIndex, slot }) => ({
+            validatorIndex: toValidatorIndex(validatorIndex),
+            slot: toSlot(slot),
+          })),
+        }),
+        signal,
+      })
+    },
+
+    getPayloadStatus(slot, signal) {
+      // A slot without a block has the status 204, and 404 on older nodes.
+      return session.find({
+        name: 'payload status',
+        request: (client, init) =>
+          client.validator.producePayloadAttestationData({ slot }, { ...init, responseWireFormat: 'json' }),
+        read(answer) {
+          const data = answer.value()
+          if (!data) return undefined
+          const { beaconBlockRoot, slot: dataSlot, payloadPresent, blobDataAvailable } = data
+          return {
+            beaconBlockRoot: toRoot(bytesToHex(beaconBlockRoot)),
+            slot: toSlot(dataSlot),
+            payloadPresent,
+            blobDataAvailable,
+          }
+        },
+        signal,
+      })
+    },
+
+    publishPayloadAttestation({ status, validatorIndex, signature }, signal) {
+      const message = { validatorIndex, data: payloadStatusToSsz(status), signature: hexToBytes(signature) }
+      return session.send(
+        'publish payload status',
+        (client, init) =>
+          client.beacon.submitPayloadAttestationMessages({ payloadAttestationMessages: [message] }, init),
+        signal,
+      )
+    },
+  }
+}

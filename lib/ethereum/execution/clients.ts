@@ -1,0 +1,168 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ChainError } from '#client/rpc/errors.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '../background.ts'
+import { isUnavailable, sendToAll, withFailover } from '../endpoints/failover.ts'
+import { createHealthReport, type Lag, updateLag, withLag } from '../endpoints/health.ts'
+import type { EndpointHealth } from '../ports/health.ts'
+import type { BlockRef } from './blocks.ts'
+import { type ChainIdentity, ChainRpc, type Rpc, readBlock } from './rpc.ts'
+
+/**
+ * If a client has not responded after this time, the next one gets the request too. It can be long, because no duty
+ * waits for these requests.
+ */
+const HEDGE_DELAY_MS = 4_000
+/** How long startup waits for each client's chain check. A slower client is checked on its first request. */
+const CHAIN_CHECK_TIMEOUT_MS = 3_000
+/** Blocks by which a client may be behind. */
+const MAX_LAG_BLOCKS = 1
+
+export type ClientsOptions = {
+  /** The URLs in the order of preference. */
+  readonly urls: readonly string[]
+  /** The chain, if it is known from an earlier run. Then no client needs to answer. */
+  readonly known?: ChainIdentity | undefined
+  readonly log: Log
+}
+
+type ClientStatus = {
+  readonly client: ChainRpc
+  head: number
+  behind: Lag | undefined
+}
+
+/**
+ * Combines one or more execution clients into one. Reads go to the first healthy client, with failover. Transactions go
+ * to all.
+ */
+export class ExecutionClients implements Rpc {
+  readonly identity: ChainIdentity
+  readonly #statuses: readonly ClientStatus[]
+  readonly #log: Log
+
+  private constructor(
+    clients: readonly ChainRpc[],
+    { identity, log }: { readonly identity: ChainIdentity; readonly log: Log },
+  ) {
+    this.identity = identity
+    this.#log = log
+    this.#statuses = clients.map((client) => ({ client, head: -1, behind: undefined }))
+  }
+
+  /**
+   * Connects to all clients. Throws `ChainError` if none answers and the chain is not known, or if
+   * one is of another chain.
+   */
+  static async connect({ urls, known, log }: ClientsOptions, signal: AbortSignal): Promise<ExecutionClients> {
+    const first = await connectFirst({ urls, known }, signal)
+    const identity = first?.client.identity ?? (known as ChainIdentity)
+    if (first === undefined) log.warn('no execution client answers: going on with what is stored')
+    const clients = urls.map((url) => (url === first?.url ? first.client : ChainRpc.create({ url, identity })))
+    const others = first === undefined ? [] : clients.filter((client) => client !== first.client)
+    if (others.length > 0)
+      await Promise.race([
+        Promise.all(others.map(assertSameChain)),
+        sleep(CHAIN_CHECK_TIMEOUT_MS, undefined, { ref: false }),
+      ])
+    return new ExecutionClients(clients, { identity, log })
+  }
+
+  async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+    const request = (client: ChainRpc): Promise<unknown> => client.request(method, params, signal)
+    const servers = this.#getOrder()
+    if (method === 'eth_sendRawTransaction') return this.#send(servers, request)
+    // A call that reverts would revert on every client, so there is no failover for it.
+    return withFailover({ servers, request, hedgeAfterMs: HEDGE_DELAY_MS, isFinal: isRevert })
+  }
+
+  /**
+   * Broadcasts a transaction. If all clients fail, a connection error is thrown in preference to a rejection, because
+   * that client may have accepted the transaction.
+   */
+  #send(servers: readonly ChainRpc[], request: (client: ChainRpc) => Promise<unknown>): Promise<unknown> {
+    const up = servers.filter(({ health }) => health.current.state === 'up')
+    return sendToAll(up.length > 0 ? up : servers, request, (errors) => errors.find(isUnavailable) ?? errors[0])
+  }
+
+  getBlock(id: number | string, signal?: AbortSignal): Promise<BlockRef | undefined> {
+    return readBlock(this, id, signal)
+  }
+
+  /** Returns the state of each client, in the order of preference. */
+  health(): readonly EndpointHealth[] {
+    return this.#statuses.map(({ client, behind }) => withLag(client.health.current, behind))
+  }
+
+  /** Compares the heads of several clients at regular times, until the signal aborts. */
+  watch(intervalMs: number, signal: AbortSignal): void {
+    if (this.#statuses.length === 1) return
+    const report = createHealthReport('an execution client', this.#log)
+    const poll = async (): Promise<void> => {
+      while (!signal.aborted) {
+        await Promise.all(this.#statuses.map((status) => this.#pollHead(status, signal)))
+        this.#updateLags()
+        if (!signal.aborted) report(this.health())
+        await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined)
+      }
+    }
+    poll().catch(logFailure(this.#log, 'comparing the execution clients', signal))
+  }
+
+  #getOrder(): readonly ChainRpc[] {
+    const rank = ({ client, behind }: ClientStatus): number =>
+      client.health.current.state !== 'up' ? 2 : behind === undefined ? 0 : 1
+    return this.#statuses.toSorted((a, b) => rank(a) - rank(b)).map(({ client }) => client)
+  }
+
+  async #pollHead(status: ClientStatus, signal: AbortSignal): Promise<void> {
+    const head = await status.client.getBlock('latest', signal).catch(() => undefined)
+    if (head !== undefined) status.head = head.number
+  }
+
+  #updateLags(): void {
+    const newest = Math.max(
+      ...this.#statuses.map(({ client, head }) => (client.health.current.state === 'up' ? head : -1)),
+    )
+    for (const status of this.#statuses) {
+      const blocks = newest - status.head
+      const reason =
+        blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks older than that of another client` : undefined
+      status.behind = updateLag(reason, status.behind)
+    }
+  }
+}
+
+type First = { readonly url: string; readonly client: ChainRpc }
+
+/**
+ * Returns the first client that answers. Undefined if none does, and the chain is known. Throws
+ * `ChainError`.
+ */
+async function connectFirst(
+  { urls, known }: Omit<ClientsOptions, 'log'>,
+  signal: AbortSignal,
+): Promise<First | undefined> {
+  const connectSignal = known === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(HEDGE_DELAY_MS)])
+  const request = async (url: string): Promise<First> => ({
+    url,
+    client: await ChainRpc.connect({ url }, connectSignal),
+  })
+  try {
+    return await withFailover({ servers: urls, request, hedgeAfterMs: HEDGE_DELAY_MS / 2 })
+  } catch (error) {
+    signal.throwIfAborted()
+    if (known === undefined || (error instanceof ChainError && error.code === 'WRONG_ENDPOINT')) throw error
+    return undefined
+  }
+}
+
+/** Throws only if the client serves another chain. An unreachable client passes. */
+async function assertSameChain(client: ChainRpc): Promise<void> {
+  await client.checkChain().catch((error: unknown) => {
+    if (!(error instanceof ChainError) || error.code !== 'OTHER_CHAIN') return
+    const message = `the execution client ${client.health.current.name} is of another chain than the others: ${error.message}`
+    throw new ChainError('OTHER_CHAIN', message, {}, { cause: error })
+  })
+}

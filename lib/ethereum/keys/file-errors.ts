@@ -1,0 +1,35 @@
+import { readFileSync } from 'node:fs'
+import { getErrorMessage } from '#common/errors.ts'
+
+const MESSAGES: Readonly<Record<string, (path: string, what?: string) => string>> = {
+  ENOENT: (path, what = 'a file or directory') => `expected ${what} at ${path}, there is none`,
+  EEXIST: (path) => `expected nothing at ${path} yet, something is there`,
+  ENOTDIR: (path) => `expected a directory on the way to ${path}, there is a file`,
+  EISDIR: (path, what = 'a file') => `expected ${what} at ${path}, there is a directory`,
+  EACCES: (path) => `no permission for ${path}: check who owns it`,
+  EPERM: (path) => `no permission for ${path}: check who owns it`,
+  EROFS: (path) => `${path} cannot be written: its file system is read-only`,
+  ELOOP: (path) => `the links on the way to ${path} lead in a circle`,
+  ENOSPC: () => 'the disk is full',
+}
+
+/** Returns a message for users about a file system error. Undefined for any other error. */
+export function describeFileError(thrown: unknown, what?: string, knownPath?: string): string | undefined {
+  if (!(thrown instanceof Error) || !('code' in thrown)) return undefined
+  const path = knownPath ?? ('path' in thrown ? String(thrown.path) : 'a path that was given')
+  return MESSAGES[String(thrown.code)]?.(path === '' ? 'an empty path' : path, what)
+}
+
+/** Returns a message for users about a file that could not be read. */
+export const describeUnreadableFile = (what: string, path: string, cause: unknown): string =>
+  describeFileError(cause, what, path) ?? `cannot read ${what} at ${path}: ${getErrorMessage(cause)}`
+
+/** Reads a file. An error always names the path. */
+export function readFileWithPath(path: string): Buffer {
+  try {
+    return readFileSync(path)
+  } catch (error) {
+    // For a directory, `open` succeeds and `read` fails with an error that has no path.
+    throw error instanceof Error && !('path' in error) ? Object.assign(error, { path }) : error
+  }
+}

@@ -1,0 +1,129 @@
+import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt, TransactionRequest } from 'ethers'
+import { computeAddress, Transaction } from 'ethers'
+import { formatEthPair, formatGwei } from '#client/amounts.ts'
+import { isLocalChain, TEST_KEY } from '#client/local-chain.ts'
+import { computeGasLimit } from '#client/rpc/gas-limit.ts'
+import {
+  findReceipt,
+  POLL_MS,
+  ReceiptError,
+  requireSuccess,
+  TIMEOUT_MS,
+  waitUntilIncluded,
+} from '#client/rpc/receipt.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { WalletError } from '../execution/provider.ts'
+import { broadcast, sign } from './broadcast.ts'
+import { bumpFees, getReplacementTarget } from './fees.ts'
+import { chooseFees, type GasCeiling, quoteGas, readMarket } from './quote.ts'
+import { waitForPendingTransactions } from './stuck.ts'
+
+type TransactOptions = GasCeiling & {
+  /** Milliseconds between two checks of whether the fee has to rise. */
+  readonly bumpAfterMs?: number
+  readonly notify?: (message: string) => void
+  /** A user waits at a terminal, and is notified as soon as the transaction is sent. */
+  readonly isInteractive?: boolean
+}
+
+/**
+ * Sends a user's transaction, and waits until a block includes it, however long that takes. It is simulated first, so
+ * that a revert costs nothing and has a reason. If gas prices rise, it is replaced with higher fees, up to
+ * `maxGasPrice`. All versions share one nonce, so at most one is included.
+ *
+ * Throws `WalletError` BALANCE_TOO_LOW or STUCK, `ChainError` HELD_BACK, or the client's error (see `explain`). Once it
+ * is sent, it throws only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
+ */
+export async function transact(
+  wallet: BaseWallet,
+  request: TransactionRequest,
+  options: TransactOptions = {},
+): Promise<TransactionReceipt> {
+  const { bumpAfterMs = TIMEOUT_MS, notify = console.error, isInteractive = process.stderr.isTTY } = options
+  const provider = wallet.provider as JsonRpcProvider
+  const maxGasPrice = options.maxGasPrice ?? (await quoteGas(provider)).maxGasPrice
+  let signed = await prepare(wallet, request, maxGasPrice)
+  let hash = await broadcast(provider, signed)
+  let sentAt = Date.now()
+  if (isInteractive) notify(`transaction ${hash} is sent: waiting for a block`)
+  const hashes = new Set([hash])
+  const { nonce } = Transaction.from(signed)
+  const raiseFee = async (): Promise<void> => {
+    const next = await repriceIfNeeded(wallet, signed, maxGasPrice)
+    hashes.add(String(Transaction.from(next).hash))
+    hash = await broadcast(provider, next)
+    signed = next
+  }
+  const onPending = async (): Promise<void> => {
+    if (Date.now() - sentAt < bumpAfterMs) return
+    // If the client is unreachable or the account cannot pay more, the earlier version stays pending.
+    await raiseFee().catch((error: unknown) =>
+      notify(`cannot raise the fee of transaction ${hash}: ${getErrorMessage(error)}`),
+    )
+    sentAt = Date.now()
+    notify(
+      `transaction ${hash} is in no block yet: waiting on, at no more than ${formatGwei(maxGasPrice)}. ` +
+        `If you stop this command, it may still be included, unless you replace it: "openpools cancel --nonce ${nonce}"`,
+    )
+  }
+  const onError = (error: unknown): void => {
+    if (Date.now() - sentAt < bumpAfterMs) return
+    sentAt = Date.now()
+    notify(
+      `transaction ${hash} was sent, but the execution client does not report its status (${getErrorMessage(error)}): waiting on`,
+    )
+  }
+  const receipt = await waitUntilIncluded({
+    receipt: async () => (await findReceipt([...hashes], (each) => provider.getTransactionReceipt(each)))?.receipt,
+    isNonceUsed: async () => (await wallet.getNonce('latest')) > nonce,
+    maxReceiptPolls: Math.ceil(bumpAfterMs / POLL_MS),
+    onPending,
+    onError,
+  })
+  if (receipt !== undefined) return requireSuccess(receipt)
+  const message = `transaction ${hash} was sent, but another one of this account has used its nonce ${nonce}: look at that one before you try again`
+  throw new ReceiptError('NOT_INCLUDED', message, { hash })
+}
+
+/** Returns the transaction signed again if it needs higher fees and the ceiling allows them, and otherwise unchanged. */
+async function repriceIfNeeded(wallet: BaseWallet, signed: string, maxGasPrice: bigint): Promise<string> {
+  const { to, data, value, nonce, gasLimit, maxFeePerGas, maxPriorityFeePerGas } = Transaction.from(signed)
+  const before = { maxFeePerGas: maxFeePerGas ?? 0n, maxPriorityFeePerGas: maxPriorityFeePerGas ?? 0n }
+  const market = await readMarket(wallet.provider as Provider)
+  const now = getReplacementTarget(before, market, maxGasPrice)
+  const hasRisen = now.maxFeePerGas > before.maxFeePerGas || now.maxPriorityFeePerGas > before.maxPriorityFeePerGas
+  const fees = hasRisen ? bumpFees(before, now, maxGasPrice) : undefined
+  if (fees === undefined || fees.maxFeePerGas > maxGasPrice) return signed
+  return sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
+}
+
+/** Simulates a user's transaction, and returns it signed. Throws like `transact`. */
+async function prepare(wallet: BaseWallet, request: TransactionRequest, maxGasPrice: bigint): Promise<string> {
+  const provider = wallet.provider as JsonRpcProvider
+  await waitForPendingTransactions(wallet)
+  await assertBalance({ provider, address: wallet.address, value: BigInt(request.value ?? 0n) })
+  await wallet.call(request)
+  const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
+  const fees = await chooseFees(provider, { maxGasPrice })
+  return sign(wallet, { ...request, ...fees, gasLimit: computeGasLimit({ estimate, blockGasLimit: head?.gasLimit }) })
+}
+
+type Payment = { readonly provider: Provider; readonly address: string; readonly value: bigint }
+
+/**
+ * Throws `WalletError` BALANCE_TOO_LOW if an account has less than it is to send, or TEST_KEY if it is the test account
+ * on a chain that is not local. A shell may still export that key, and nobody should be told to fund it.
+ */
+export async function assertBalance({ provider, address, value }: Payment): Promise<void> {
+  if (address === computeAddress(TEST_KEY) && !isLocalChain((await provider.getNetwork()).chainId)) {
+    const advice = 'Send nothing to it. Give your own --key-file, or unset OPENPOOLS_KEY_FILE'
+    throw new WalletError('TEST_KEY', `everybody knows the key of the test account ${address}. ${advice}`)
+  }
+  const balance = await provider.getBalance(address)
+  if (value <= balance) return
+  const [held, sent] = formatEthPair(balance, value)
+  throw new WalletError(
+    'BALANCE_TOO_LOW',
+    `${address} holds ${held}, less than the ${sent} to send: send less, or fund it first`,
+  )
+}

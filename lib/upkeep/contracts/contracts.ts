@@ -1,0 +1,122 @@
+import { dataLength } from 'ethers'
+import { decodeResult } from '#client/decode.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { parseHexData, parseQuantity, toQuantity } from '#client/rpc/quantity.ts'
+import { isRefusal } from '#client/rpc/revert.ts'
+import type { ContractName, MethodName } from '#client/typed-calls.ts'
+import type { Hex } from '#common/ids.ts'
+import { requestAtBlock } from '#ethereum/execution/at-block.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import type { Call, CallResult, Contracts, MethodCall } from '../ports/chain.ts'
+import type { TransactionRequest } from '../transactions/pending.ts'
+import type { TransactionSender } from '../transactions/sender.ts'
+import type { Deployment } from './deployment.ts'
+import { INTERFACES } from './interfaces.ts'
+
+/** The system contract for withdrawal requests (EIP-7002). A call without data returns the current fee. */
+const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
+
+type Source = { readonly rpc: Rpc; readonly deployment: Pick<Deployment, 'addresses'> }
+
+type UntypedCall = Pick<Call, 'contract' | 'data'> & { readonly method: string; readonly args: readonly unknown[] }
+
+/** Creates the read-only part of `Contracts`. It needs no key. */
+export function createReader({
+  rpc,
+  deployment,
+}: Source): Pick<Contracts, 'read' | 'getCalldataSize' | 'estimate' | 'getBalance' | 'getRequestFee'> {
+  return {
+    async read(call, block = 'latest') {
+      const request = { to: deployment.addresses[call.contract], data: encodeCalldata(call) }
+      const answer = await requestAtBlock(rpc, block, (at) => rpc.request('eth_call', [request, at]))
+      return parseResult(call, parseHexData('eth_call', answer))
+    },
+    getCalldataSize: (call) => dataLength(toTransactionRequest(deployment, call).data),
+    async estimate(call, from) {
+      const { to, data, value } = toTransactionRequest(deployment, call)
+      try {
+        return parseQuantity(
+          'eth_estimateGas',
+          await rpc.request('eth_estimateGas', [{ from, to, data, value: toQuantity(value) }]),
+        )
+      } catch (error) {
+        // Clients word "out of gas" differently, so any refusal is taken as "no estimate".
+        if (isRefusal(error)) return undefined
+        throw error
+      }
+    },
+    async getBalance(address, block = 'latest') {
+      const answer = await requestAtBlock(rpc, block, (at) => rpc.request('eth_getBalance', [address, at]))
+      return parseQuantity('eth_getBalance', answer)
+    },
+    async getRequestFee() {
+      const fee = parseHexData('eth_call', await rpc.request('eth_call', [{ to: WITHDRAWAL_REQUESTS }, 'latest']))
+      if (dataLength(fee) === 32) return BigInt(fee)
+      throw new ChainError('MALFORMED', `expected the fee of a withdrawal request (EIP-7002), got ${fee.slice(0, 80)}`)
+    },
+  }
+}
+
+/** Creates the `Contracts` of a deployment. Reads go through `rpc`, and transactions through `sender`. */
+export function createContracts({
+  rpc,
+  deployment,
+  sender,
+}: {
+  readonly rpc: Rpc
+  readonly deployment: Deployment
+  readonly sender: Pick<TransactionSender, 'simulate' | 'send'>
+}): Contracts {
+  const { addresses, chain, parameters } = deployment
+  return {
+    ...createReader({ rpc, deployment }),
+    chainId: rpc.identity.chainId,
+    addresses,
+    chain,
+    parameters,
+    async simulate(call) {
+      return (await sender.simulate(toTransactionRequest(deployment, call)))?.error
+    },
+    send: (call, signal) =>
+      sender.send(
+        { ...toTransactionRequest(deployment, call), ...(call.followUp && { followUp: call.followUp }) },
+        signal,
+      ),
+  }
+}
+
+/** Encodes a call, unless it brings its calldata along. A large balance proof takes about 100 ms to encode. */
+export function encodeCalldata(call: Call): Hex
+export function encodeCalldata<C extends ContractName, M extends MethodName<C>>(call: MethodCall<C, M>): Hex
+export function encodeCalldata({ contract, method, args, data }: UntypedCall): Hex {
+  return data ?? (INTERFACES[contract].encodeFunctionData(method, args) as Hex)
+}
+
+/** Encodes a call as a transaction. */
+export function toTransactionRequest({ addresses }: Source['deployment'], call: Call): TransactionRequest {
+  const { contract, method, value = 0n, urgency } = call
+  return {
+    to: addresses[contract],
+    data: encodeCalldata(call),
+    value,
+    label: `${contract}.${method}`,
+    ...(urgency !== undefined && { urgency }),
+  }
+}
+
+/**
+ * Decodes the return data of a call.
+ * @throws ChainError MALFORMED if it does not match the ABI. `data.hasNoCode` is true if it is empty.
+ */
+function parseResult<C extends ContractName, M extends MethodName<C>>(
+  { contract, method }: MethodCall<C, M>,
+  answer: string,
+): CallResult<C, M> {
+  try {
+    // The ABI and the result type are generated from the same source.
+    return decodeResult(INTERFACES[contract], method, answer) as CallResult<C, M>
+  } catch (cause) {
+    const message = `${contract}.${method}: expected its return values, got ${answer.slice(0, 80)}`
+    throw new ChainError('MALFORMED', message, { hasNoCode: answer === '0x' }, { cause })
+  }
+}

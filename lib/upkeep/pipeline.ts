@@ -1,0 +1,131 @@
+import type { ProducerId } from '#common/ids.ts'
+import type { Backoff } from './backoff.ts'
+import { createNetworkReader } from './network-reader.ts'
+import type { Call, ChainView, NetworkReader, TransactionOutcome } from './ports/chain.ts'
+import type { SnapshotSelector } from './state/snapshots.ts'
+import type { StabilityTracker } from './state/stability.ts'
+import { listTurnCandidates, TURN_BLOCKS } from './state/turns.ts'
+import { capRequestFee, getProvableSlot, type Task, type TaskContext, type UpkeepPorts } from './task.ts'
+import { balanceProofTask } from './tasks/balance-proofs.ts'
+import { choreTasks } from './tasks/chores.ts'
+import { clusterTasks } from './tasks/clusters.ts'
+import { createLaneTasks } from './tasks/lanes.ts'
+import { createUpkeepPayTask } from './tasks/upkeep-pay.ts'
+import { windDownTask } from './tasks/wind-down.ts'
+import { withdrawalTasks } from './tasks/withdrawals.ts'
+
+/**
+ * Tasks that open a beacon state get longer turns, because opening the state of a large network takes about a minute.
+ */
+const STATE_TASK_TURNS_PER_EPOCH = 4
+
+/** The current turn of a task: whether it is this operator's, and whether the operator has sent its transaction. */
+export type Turn = { readonly number: number; readonly isOwn: boolean; hasSent: boolean }
+
+export type UpkeepRun = {
+  readonly view: ChainView
+  readonly backoff: Backoff
+  readonly snapshots: SnapshotSelector
+  readonly stability: StabilityTracker
+  /** The current turn of each task, by task id. */
+  readonly turns: Map<string, Turn>
+  /** Runs a task, unless its run for an earlier block has not finished. Never rejects. */
+  readonly run: (task: Task, context: TaskContext) => Promise<void>
+}
+
+/**
+ * Does the upkeep that is due at a new head. Upkeep is the permissionless calls that keep the network running. Each
+ * task is assigned to one operator for a few blocks, a turn, so that operators do not pay for the same call twice.
+ *
+ * The steps: find the newest beacon state that the contracts can verify → list the tasks → keep those whose turn this
+ * operator has → run them. A task reads whether it is due, proves its call and sends it. It sends only one transaction
+ * per turn, or it would still be sending when the next operator starts.
+ */
+export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signal: AbortSignal): Promise<void> {
+  const { view, backoff, snapshots, stability, turns, run } = upkeep
+  const provable = await getProvableSlot(ports.beacon, signal)
+  if (provable === undefined || signal.aborted) return
+  const stableEpochs = stability.recordHead(provable)
+  const networkReader = await createNetworkReader(ports.contracts, view.head)
+  const due: (readonly [Task, Turn])[] = []
+  for (const task of listTasks(networkReader, ports)) {
+    const number = Math.floor(view.headBlock / getTurnBlocks(task, ports))
+    const isNew = (): boolean => (turns.get(task.id)?.number ?? -1) < number
+    if (isNew()) {
+      const isOwn =
+        task.isExemptFromTurns ??
+        (await isOwnTurn(listTurnCandidates(task.id, number, networkReader.lastIds.producerId), ports, networkReader))
+      // Check again after the await: a run for a newer block may have stored this turn meanwhile.
+      if (isNew()) turns.set(task.id, { number, isOwn, hasSent: false })
+    }
+    const turn = turns.get(task.id)
+    if (turn?.isOwn && !turn.hasSent) due.push([task, turn])
+  }
+  const runInTurn = ([task, turn]: (typeof due)[number]): Promise<void> => {
+    const sendInTurn = async (call: Call): Promise<TransactionOutcome> => {
+      const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
+      turn.hasSent ||= outcome.hash !== undefined
+      return outcome
+    }
+    return run(task, {
+      ...ports,
+      ...provable,
+      backoff,
+      snapshots,
+      stableEpochs,
+      networkReader,
+      signal,
+      hasSent: () => turn.hasSent,
+      send: sendInTurn,
+    })
+  }
+  await Promise.all(due.map(runInTurn))
+}
+
+/** Lists all tasks. Each task checks for itself whether it is due. */
+function listTasks({ lastIds }: NetworkReader, { payer }: Pick<UpkeepPorts, 'payer'>): readonly Task[] {
+  return [
+    ...clusterTasks,
+    ...createLaneTasks(lastIds.poolId),
+    balanceProofTask,
+    ...withdrawalTasks,
+    windDownTask,
+    ...choreTasks,
+    createUpkeepPayTask(payer),
+  ]
+}
+
+/** Returns whether the first candidate that still has its bond is a producer of this operator. */
+async function isOwnTurn(
+  candidates: readonly ProducerId[],
+  { ownProducerIds }: UpkeepPorts,
+  networkReader: NetworkReader,
+): Promise<boolean> {
+  // Candidates after this operator's last one cannot change the result. Usually the operator has no candidate, so
+  // `lastOwn` is −1 and nothing is read.
+  const lastOwn = candidates.findLastIndex((candidate) => ownProducerIds.includes(candidate))
+  for (const id of candidates.slice(0, lastOwn + 1)) {
+    const [producer] = await networkReader.getProducers([id])
+    if (producer?.isBondWithdrawn === false) return ownProducerIds.includes(id)
+  }
+  return false
+}
+
+const getTurnBlocks = ({ needsBeaconState }: Task, { beacon }: UpkeepPorts): number =>
+  needsBeaconState ? Math.max(TURN_BLOCKS, beacon.spec.slotsPerEpoch / STATE_TASK_TURNS_PER_EPOCH) : TURN_BLOCKS
+
+async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promise<TransactionOutcome> {
+  const { contracts, log, onSent } = ports
+  // The only ETH that upkeep calls carry is the fee for withdrawal requests to the beacon chain (EIP-7002).
+  const { value = 0n, ...unpaidCall } = call
+  const fundedCall = value === 0n ? unpaidCall : { ...unpaidCall, value: await capRequestFee(ports, value) }
+  const label = `${call.contract}.${call.method}`
+  const outcome = await contracts.send(fundedCall, signal)
+  if (outcome.status === 'refused') {
+    log.debug('upkeep not due', { call: label, error: outcome.error })
+    return outcome
+  }
+  log.info('upkeep done', { call: label, hash: outcome.hash, gasUsed: outcome.gasUsed.toString() })
+  onSent?.(label)
+  return outcome
+}

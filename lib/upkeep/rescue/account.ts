@@ -1,0 +1,55 @@
+import type { TransactionReceipt } from 'ethers'
+import type { Call } from '#client/actions.ts'
+import type { Network } from '#client/network.ts'
+import { explainRevert } from '#client/refusals.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+
+/**
+ * Says why a staker’s command failed.
+ * - REFUSED: a contract refused the transaction
+ * - NO_NETWORK: no network at the address of --registry, or none is published for the chain
+ * - INSUFFICIENT_BALANCE: the account holds less than the command needs
+ * - NOTHING_TO_CLAIM: no request is paid yet
+ * - NO_ACCOUNT: the command needs an address or a key file
+ */
+export class StakerError extends OpenPoolsError<
+  'REFUSED' | 'NO_NETWORK' | 'INSUFFICIENT_BALANCE' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'
+> {}
+
+/** A staker's account in a network. */
+export type Account = {
+  readonly network: Network
+  readonly address: string
+  /** Simulates a call, sends it, and waits for its inclusion. A revert is thrown as ethers does. */
+  readonly send: (call: Call) => Promise<TransactionReceipt>
+}
+
+/** Receives the progress of a rescue or a balance proof. */
+export type Progress = {
+  /**
+   * Called for each included transaction, with its name (such as `accounting.takeSnapshot`) and, if it moved funds, a
+   * description.
+   */
+  readonly onSent: (name: string, receipt: TransactionReceipt, sentence?: string) => void
+  readonly onWaiting: (reason: string) => void
+}
+
+/** Rethrows an error: as `StakerError` REFUSED if it is a revert with a message for stakers, otherwise unchanged. */
+export function rethrowRevert(cause: unknown): never {
+  const refusal = explainRevert(cause)
+  throw refusal === undefined ? cause : new StakerError('REFUSED', refusal, {}, { cause })
+}
+
+/** Returns the first call that `run` would send. Sends nothing. Undefined if there is none. */
+export async function dryRun(account: Account, run: (account: Account) => Promise<unknown>): Promise<Call | undefined> {
+  let first: Call | undefined
+  const send = async (call: Call): Promise<never> => {
+    if (first === undefined) await account.network.provider.call({ ...call, from: account.address })
+    first ??= call
+    throw new Error('a dry run ends at its first call')
+  }
+  await run({ ...account, send }).catch((error: unknown) => {
+    if (first === undefined) throw error
+  })
+  return first
+}

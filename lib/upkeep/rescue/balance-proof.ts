@@ -1,0 +1,51 @@
+import type { Call } from '#client/actions.ts'
+import { describeContractError } from '../contracts/error-messages.ts'
+import { getSlotTimestamp, type TaskContext } from '../task.ts'
+import {
+  getNextProvableCall,
+  MAX_ABANDONED_SNAPSHOTS,
+  type ProofTarget,
+  readLastProofTime,
+} from '../tasks/balance-proofs.ts'
+import { type Account, dryRun, StakerError } from './account.ts'
+import { type ContextRequest, openContext } from './context.ts'
+
+/** Proves the current balances of all pools. Throws like `completeBalanceProof`. */
+export async function proveBalancesNow(account: Account, request: ContextRequest): Promise<void> {
+  const context = await (await openContext(account, request))()
+  await completeBalanceProof(context, { since: getSlotTimestamp(context) })
+}
+
+/**
+ * Returns the next call of a balance proof without sending it, for a wallet that takes hours to sign, such as a
+ * multisig. The snapshot that such a wallet took is hours old by its next call. So, unlike `proveBalancesNow`, this
+ * continues any snapshot that is newer than the last proven one and can still be proven.
+ */
+export const getNextBalanceProofCall = (account: Account, request: ContextRequest): Promise<Call | undefined> =>
+  dryRun(account, async (dry) => {
+    const context = await (await openContext(dry, request))()
+    await completeBalanceProof(context, { since: (await readLastProofTime(context)) + 1 })
+  })
+
+/**
+ * Sends the calls of a balance proof until it is complete. Others may send the same steps, so the next step is read
+ * from the chain each time. Throws `StakerError` REFUSED if the same step reverts twice in a row, or if
+ * `MAX_ABANDONED_SNAPSHOTS` snapshots could not be proven.
+ */
+export async function completeBalanceProof(context: TaskContext, target: ProofTarget): Promise<void> {
+  const abandonedBefore = context.snapshots.abandonedCount
+  for (let lastRefusedStep = ''; ; ) {
+    const call = await getNextProvableCall(context, target)
+    if (call === undefined) return
+    // Identify the step by its method and leading arguments. The others are the proof.
+    const step = [call.method, ...call.args.slice(0, 2).filter((argument) => typeof argument !== 'object')].join('/')
+    const outcome = await context.send(call)
+    if (
+      outcome.status === 'refused' &&
+      (step === lastRefusedStep || context.snapshots.abandonedCount - abandonedBefore >= MAX_ABANDONED_SNAPSHOTS)
+    ) {
+      throw new StakerError('REFUSED', describeContractError({ name: outcome.error, args: outcome.args }))
+    }
+    lastRefusedStep = outcome.status === 'refused' ? step : ''
+  }
+}

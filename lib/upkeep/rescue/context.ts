@@ -1,0 +1,125 @@
+import { parseQuantity } from '#client/rpc/quantity.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import type { PoolId } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { toAddress, toEpoch, toPoolId, toRoot, toSlot } from '#ethereum/spec/parse.ts'
+import { Backoff } from '../backoff.ts'
+import { openClients } from '../clients.ts'
+import { createContracts } from '../contracts/contracts.ts'
+import { decodeRevert } from '../contracts/revert.ts'
+import { createNetworkReader } from '../network-reader.ts'
+import type { Contracts, TransactionOutcome } from '../ports/chain.ts'
+import { EMPTY_NETWORK, listIds, type Pool } from '../state/network.ts'
+import { SnapshotSelector } from '../state/snapshots.ts'
+import { getProvableSlot, type PoolTaskContext } from '../task.ts'
+import type { TransactionSender } from '../transactions/sender.ts'
+import type { Account, Progress } from './account.ts'
+
+export type Nodes = { readonly rpcUrl: string; readonly beaconUrl: string }
+export type ContextRequest = { readonly nodes: Nodes; readonly progress: Progress; readonly signal: AbortSignal }
+
+/** The maximum fee for one withdrawal request, in wei. While the fee is higher, a rescue waits. */
+export const MAX_REQUEST_FEE = 10n ** 16n
+
+/**
+ * Lets a single user run the operators' upkeep tasks, paid from the user's wallet. Returns a function that reads the
+ * task context at the current head. The signal closes all connections.
+ */
+export async function openContext(
+  account: Account,
+  { nodes, progress, signal }: ContextRequest,
+): Promise<() => Promise<PoolTaskContext>> {
+  const clients = {
+    rpcUrls: [nodes.rpcUrl],
+    beaconUrls: [nodes.beaconUrl],
+    registry: toAddress(account.network.addresses.registry),
+  }
+  const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
+  const contracts = createContracts({ rpc, deployment, sender: createWalletSender(account, progress.onSent) })
+  const common = {
+    payer: toAddress(account.address),
+    contracts,
+    beacon,
+    proofs,
+    getGasPrice: async () => parseQuantity('eth_gasPrice', await rpc.request('eth_gasPrice', [])),
+    maxExitFee: MAX_REQUEST_FEE,
+    log: silentLog,
+    backoff: new Backoff(),
+    snapshots: new SnapshotSelector(),
+    // Irreversible steps, such as expelling a producer, wait until the chain has been stable for some epochs
+    // (`isGracePeriodOver`). With 0, a user never takes them.
+    stableEpochs: 0,
+    signal,
+    send: contracts.send,
+  }
+  const readPools = createPoolReader(contracts)
+  return async () => {
+    const pools = await readPools()
+    // Without a provable state, use epoch 0. A later epoch would make calls due that cannot be proven yet, and their
+    // failure would start a backoff.
+    const provable = (await getProvableSlot(beacon, signal)) ?? {
+      slot: toSlot(0),
+      epoch: toEpoch(0),
+      finalizedEpoch: 0,
+    }
+    return { ...common, ...pools, ...provable }
+  }
+}
+
+/**
+ * Creates a function that reads all pools. A pool with a validator index is cached, and read again only if its stage or
+ * its slashing has changed. The cached members of its cluster may be out of date, but a rescue does not use them.
+ */
+export function createPoolReader(
+  contracts: Pick<Contracts, 'read'>,
+): () => Promise<Pick<PoolTaskContext, 'networkReader' | 'pools'>> {
+  const pools = new Map<PoolId, Pool>()
+  return async () => {
+    const networkReader = await createNetworkReader(contracts, { ...EMPTY_NETWORK, pools })
+    for (const { id, stage, penaltyEpoch } of await networkReader.getPackedPools()) {
+      const known = pools.get(toPoolId(id))
+      const isSame = known?.stage === stage && known.isSlashed === (penaltyEpoch !== 0)
+      if (!isSame || stage === 'requested' || stage === 'deposited') pools.delete(toPoolId(id))
+    }
+    const all = await networkReader.getPools(listIds(networkReader.lastIds.poolId))
+    for (const pool of all) pools.set(pool.id, pool)
+    return { networkReader, pools: all }
+  }
+}
+
+/**
+ * Creates a sender that uses the user's wallet. A revert is returned as a refusal and not thrown: it means that
+ * somebody else was faster, or that the call is not due.
+ */
+export function createWalletSender(
+  account: Account,
+  onSent: Progress['onSent'],
+): Pick<TransactionSender, 'simulate' | 'send'> {
+  return {
+    async simulate({ to, data, value }) {
+      return account.network.provider.call({ from: account.address, to, data, value }).then(() => undefined, toRefusal)
+    },
+    async send({ to, data, value, label }) {
+      try {
+        const receipt = await account.send({ to, data, value })
+        onSent(label, receipt)
+        return {
+          status: 'included',
+          hash: toRoot(receipt.hash),
+          blockNumber: receipt.blockNumber,
+          gasUsed: receipt.gasUsed,
+        }
+      } catch (error) {
+        return toRefusal(error)
+      }
+    },
+  }
+}
+
+/** Converts a revert into a refusal. Rethrows any other error. */
+function toRefusal(error: unknown): Extract<TransactionOutcome, { status: 'refused' }> {
+  if (!isRevert(error)) throw error
+  const { data } = error as { readonly data?: string | null }
+  const custom = data ? decodeRevert(data) : undefined
+  return { status: 'refused', error: custom?.name ?? 'Reverted', args: custom?.args ?? {} }
+}

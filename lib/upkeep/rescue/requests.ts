@@ -1,0 +1,85 @@
+import type { TransactionReceipt } from 'ethers'
+import { type Call, claimInBatches, withdraw } from '#client/actions.ts'
+import { formatEth } from '#client/amounts.ts'
+import { getReceiptEvents } from '#client/events.ts'
+import { getLatestView, type Network } from '#client/network.ts'
+import {
+  computeStakeValue,
+  convertToAssets,
+  getOverview,
+  getPosition,
+  getWithdrawalRequests,
+  type Overview,
+  type Position,
+  type WithdrawalRequest,
+} from '#client/queries.ts'
+import { checkWithdrawal } from '#client/refusals.ts'
+import { type Account, type Progress, rethrowRevert, StakerError } from './account.ts'
+
+/** Wei, or all that an account holds. */
+export type Amount = bigint | 'all'
+
+type Holder = Pick<Account, 'network' | 'address'>
+
+/** What an account has at one block. `balance` is its bETH (wei), `wrapped` its wbETH. */
+export type Holdings = Position & {
+  readonly overview: Overview
+  readonly balance: bigint
+  readonly open: readonly WithdrawalRequest[]
+}
+
+/** Returns what an account has at the newest block. */
+export async function readHoldings({ network, address }: Holder): Promise<Holdings> {
+  const moment = await getLatestView(network)
+  const overview = await getOverview(network, moment)
+  const [held, open] = await Promise.all([
+    getPosition(network, moment, address),
+    getWithdrawalRequests(moment, overview, address),
+  ])
+  return { ...held, overview, balance: convertToAssets(overview, held.shares), open }
+}
+
+/**
+ * Builds the calls that request the withdrawal of an amount in ETH, out of the account's bETH and wbETH. The last call
+ * is the request. If bETH alone is too little, a call before it unwraps wbETH. Throws `StakerError`.
+ */
+export function buildRequestCalls({ network, address }: Holder, holdings: Holdings, amount: Amount): readonly Call[] {
+  const { overview } = holdings
+  const stake = computeStakeValue(overview, holdings)
+  if (stake < network.minRequest) {
+    throw new StakerError('INSUFFICIENT_BALANCE', `${address} holds no bETH: stake first, or use the key that holds it`)
+  }
+  const refusal = checkWithdrawal(network, overview, { amount: amount === 'all' ? stake : amount, balance: stake })
+  if (refusal !== undefined) throw new StakerError('REFUSED', refusal)
+  return withdraw(network, overview, { ...holdings, address }, amount)
+}
+
+/** Returns the id and the amount in wei of the withdrawal request that a transaction created. */
+export function parseWithdrawalRequest(network: Network, receipt: TransactionReceipt) {
+  const [event] = getReceiptEvents(network, receipt, 'withdrawalQueue', 'WithdrawalRequested')
+  return { requestId: event?.requestId ?? 0n, amount: event?.value ?? 0n }
+}
+
+/** Returns the wei that a claim has paid. */
+export const parseClaimedAmount = (network: Network, receipt: TransactionReceipt): bigint =>
+  getReceiptEvents(network, receipt, 'withdrawalQueue', 'WithdrawalClaimed').reduce(
+    (sum, { amount }) => sum + amount,
+    0n,
+  )
+
+/** Claims all ETH that is claimable for these requests. Returns the total in wei. */
+export async function claimAll(
+  { network, address, send }: Account,
+  open: readonly WithdrawalRequest[],
+  { onSent }: Progress,
+): Promise<bigint> {
+  const ids = open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
+  let paid = 0n
+  for (const call of await claimInBatches(network, ids, address)) {
+    const receipt = await send(call).catch(rethrowRevert)
+    const amount = parseClaimedAmount(network, receipt)
+    onSent('withdrawalQueue.claimWithdrawals', receipt, `claimed ${formatEth(amount)}`)
+    paid += amount
+  }
+  return paid
+}

@@ -1,0 +1,148 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Call, unwrap } from '#client/actions.ts'
+import { formatEth, formatExactEth } from '#client/amounts.ts'
+import type { Network } from '#client/network.ts'
+import { ReceiptError } from '#client/rpc/receipt.ts'
+import { WalletError } from '#ethereum/execution/provider.ts'
+import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
+import { explain } from '../contracts/revert.ts'
+import { ProofsError } from '../ports/proofs.ts'
+import { isWoundDown, type PoolTaskContext } from '../task.ts'
+import { declareWindDown } from '../tasks/wind-down.ts'
+import { type Account, dryRun, type Progress, rethrowRevert, StakerError } from './account.ts'
+import { type Nodes, openContext } from './context.ts'
+import { Keeper } from './keeper.ts'
+import { type Amount, buildRequestCalls, claimAll, parseWithdrawalRequest, readHoldings } from './requests.ts'
+import { redeemAfterWindDown } from './wind-down.ts'
+
+export type RescueRequest = {
+  readonly amount: Amount
+  readonly nodes: Nodes
+  readonly progress: Progress
+  readonly signal: AbortSignal
+}
+
+/** The result of one round: wei that were paid, and whether anything more will come. */
+type Round = { readonly paid: bigint; readonly isOver: boolean }
+
+/**
+ * Withdraws a staker's ETH without any operator: requests the withdrawal, does the upkeep that the account's requests
+ * need, and claims them. The account must have no pending transaction, because that could be a request for the same
+ * amount.
+ * @returns The wei that were paid.
+ * @throws StakerError, WalletError or ReceiptError. After the request is made, other errors are retried in each slot.
+ */
+export async function rescue(account: Account, request: RescueRequest): Promise<bigint> {
+  const { progress, signal } = request
+  const { round, slotMs } = await startRescue(account, request)
+  let paid = 0n
+  for (let refusal = ''; ; await sleep(slotMs, undefined, { signal })) {
+    try {
+      const done = await round()
+      paid += done.paid
+      if (done.isOver) return paid
+      refusal = ''
+    } catch (error) {
+      if (isFatal(error, refusal)) throw error
+      refusal = explain(error)
+      progress.onWaiting(`${refusal}; trying again`)
+    }
+  }
+}
+
+/** Returns the call that `rescue` would send next. Undefined while it would wait, or has ended. */
+export const getNextRescueCall = (account: Account, request: RescueRequest): Promise<Call | undefined> =>
+  dryRun(account, async (dry) => (await startRescue(dry, request)).round())
+
+/** Requests the withdrawal if necessary. Returns a function that runs one round of the remaining steps. */
+async function startRescue(account: Account, { amount, nodes, progress, signal }: RescueRequest) {
+  const { network, address, send } = account
+  const getContext = await openContext(account, { nodes, progress, signal })
+  const first = await getContext()
+  const { wrapped } = await readHoldings(account)
+  if (amount === 'all' && wrapped > 0n) {
+    const receipt = await send(unwrap(network, wrapped, address)).catch(rethrowRevert)
+    progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
+  }
+  const holdings = await readHoldings(account)
+  const ids = new Set(holdings.open.map(({ id }) => id))
+  if (
+    !holdings.overview.isWoundDown &&
+    needsNewRequest(network, { amount, held: holdings.balance, open: holdings.open.length })
+  ) {
+    for (const call of buildRequestCalls(account, holdings, amount)) {
+      const receipt = await send(call).catch(rethrowRevert)
+      if (call.to === network.addresses.wrappedBondEther) {
+        progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wbETH that the request needs')
+        continue
+      }
+      const created = parseWithdrawalRequest(network, receipt)
+      ids.add(created.requestId)
+      progress.onSent(
+        'withdrawalQueue.requestWithdrawal',
+        receipt,
+        `asked for ${formatEth(created.amount)} with request ${created.requestId}`,
+      )
+    }
+  }
+  const keeper = new Keeper()
+  async function round(): Promise<Round> {
+    const context = await getContext()
+    if (await isWoundDown(context)) return redeemAfterWindDown(account, context, progress)
+    return advance(account, context, { ids, keeper, progress }).catch(async (error: unknown) => {
+      // If proofs keep failing for `windDownAfter`, the contract allows a wind-down, which needs none.
+      if (error instanceof ProofsError) await declareWindDown(context)
+      throw error
+    })
+  }
+  return { round, slotMs: getSlotDurationMs(first.beacon.spec, Date.now()) }
+}
+
+type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: number }
+
+/**
+ * Returns whether a rescue has to create a withdrawal request first. With "all", any remaining balance is requested,
+ * even if there are open requests. A fixed amount is requested only if there are none, so that a restarted rescue does
+ * not request it twice.
+ */
+export const needsNewRequest = (
+  { minRequest }: Pick<Network, 'minRequest'>,
+  { amount, held, open }: RescueState,
+): boolean => open === 0 || (amount === 'all' && held >= minRequest)
+
+/**
+ * Returns whether an error ends a rescue. A rescue runs for days, so an unreachable client does not end it. An error
+ * that would cost gas on every retry does.
+ * @param last The message of the previous round's error. A revert is fatal only if it repeats, because somebody else
+ * may have just done the same step.
+ */
+export const isFatal = (error: unknown, last: string): boolean =>
+  error instanceof WalletError ||
+  error instanceof ReceiptError ||
+  (error instanceof StakerError && explain(error) === last)
+
+type AdvanceOptions = {
+  readonly ids: ReadonlySet<bigint>
+  readonly keeper: Pick<Keeper, 'advance'>
+  readonly progress: Progress
+}
+
+/**
+ * Runs one round for the requests in `ids`, with which the rescue began. Later requests are ignored: anybody can
+ * transfer requests to an account, and each would make it pay for a balance proof of all pools.
+ */
+export async function advance(
+  account: Account,
+  context: PoolTaskContext,
+  { ids, keeper, progress }: AdvanceOptions,
+): Promise<Round> {
+  const readOpenRequests = async () => (await readHoldings(account)).open.filter(({ id }) => ids.has(id))
+  const paid = await claimAll(account, await readOpenRequests(), progress)
+  const open = await readOpenRequests()
+  const unpaid = open.filter(({ stage }) => stage !== 'ready')
+  const first = unpaid[0]?.id
+  const last = unpaid.at(-1)?.id
+  const reason = first === undefined || last === undefined ? undefined : await keeper.advance(context, { first, last })
+  if (reason !== undefined) progress.onWaiting(reason)
+  return { paid, isOver: open.length === 0 }
+}

@@ -1,0 +1,55 @@
+import { reclaimShares, redeem } from '#client/actions.ts'
+import { formatEth } from '#client/amounts.ts'
+import { getLatestView } from '#client/network.ts'
+import { EMPTY_BALANCE } from '../state/network.ts'
+import type { PoolTaskContext } from '../task.ts'
+import { filterLivePools, withValidators } from '../tasks/pools.ts'
+import { exitAll } from '../tasks/wind-down.ts'
+import { type Account, type Progress, rethrowRevert } from './account.ts'
+import { claimAll, readHoldings } from './requests.ts'
+
+/** In wei. While more ETH is expected, a smaller amount is left for a later redemption, to save gas. */
+const MIN_PAYMENT = 10n ** 17n
+
+/**
+ * One round of a rescue after the wind-down, the permanent end of the network. Withdrawal requests are no longer paid
+ * then, and each holder redeems its part of all ETH instead. The round turns the user's unpaid requests back into bETH,
+ * requests the validators' exits, and redeems the user's part of the ETH that has arrived. Returns the wei that were
+ * paid, and whether all ETH has arrived.
+ */
+export async function redeemAfterWindDown(account: Account, context: PoolTaskContext, progress: Progress) {
+  const { network, address, send } = account
+  const { open } = await readHoldings(account)
+  let paid = await claimAll(account, open, progress)
+  for (const { id, stage } of open) {
+    if (stage !== 'ready')
+      progress.onSent(
+        'withdrawalQueue.reclaimShares',
+        await send(reclaimShares(network, id)).catch(rethrowRevert),
+        `took request ${id} back`,
+      )
+  }
+  await exitAll(context)
+  const isComplete = await isEmpty(context)
+  const due = await (await getLatestView(network)).read('windDown', 'redeemable', address)
+  if (due >= MIN_PAYMENT || (isComplete && due > 0n)) {
+    progress.onSent(
+      'windDown.redeem',
+      await send(redeem(network)).catch(rethrowRevert),
+      `took ${formatEth(due)}, your part of what has arrived`,
+    )
+    paid += due
+  }
+  if (!isComplete)
+    progress.onWaiting(
+      "the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months",
+    )
+  return { paid, isOver: isComplete }
+}
+
+/** Returns whether all ETH has come back. A deposit in the entry queue has not. */
+async function isEmpty(context: PoolTaskContext): Promise<boolean> {
+  const live = filterLivePools(context)
+  const staked = await withValidators(context, live)
+  return staked.length === live.length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
+}

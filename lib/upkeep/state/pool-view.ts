@@ -1,0 +1,64 @@
+import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from '#client/stages.ts'
+import type { Epoch, Gwei } from '#common/ids.ts'
+import { toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import type { OpenCeremony, Pool, Term } from './network.ts'
+
+/** The fields of `INetworkViews.PoolView` that are used. The signer decodes only these, without ethers. */
+type RawPool = {
+  readonly pool: Readonly<Record<'validator' | 'sent' | 'deposited' | 'penaltyEpoch' | 'requested' | 'stage', bigint>>
+  readonly keys: { readonly groupKey: string; readonly tweak: bigint; readonly publicKey: string }
+  readonly cluster: Readonly<
+    Record<
+      | 'stage'
+      | 'drawId'
+      | 'takeover'
+      | 'previousDrawId'
+      | 'previousTakeover'
+      | 'termStart'
+      | 'latestDrawId'
+      | 'latestDrawEpoch',
+      bigint
+    >
+  > & { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly publicSharesHash: string }
+}
+
+/** Converts the view of a pool from `NetworkViews`. Throws if a value is out of range. */
+export function parsePool({ pool, keys, cluster }: RawPool, id: number): Pool {
+  const stage = decodeStage(POOL_STAGES, pool.stage)
+  const clusterStage = decodeStage(CLUSTER_STAGES, cluster.stage)
+  // The contracts use 0 for "not yet". `drawId` names the draw of the cluster that holds the key, and `deposited` is
+  // the serial number of the deposit.
+  const hasKey = cluster.drawId !== 0n
+  const hasDeposited = pool.deposited !== 0n
+  return {
+    id: toPoolId(id),
+    stage,
+    clusterStage,
+    requested: toEpoch(pool.requested),
+    amount: pool.sent as Gwei,
+    members: cluster.members.map(toProducerId),
+    groupKey: hasKey ? toPublicKey(keys.groupKey) : undefined,
+    tweak: hasDeposited ? `0x${keys.tweak.toString(16).padStart(64, '0')}` : undefined,
+    publicKey: hasDeposited ? toPublicKey(keys.publicKey) : undefined,
+    publicSharesHash: hasKey ? toRoot(cluster.publicSharesHash) : undefined,
+    terms: hasKey ? parseTerms(cluster) : [],
+    termStart: hasKey ? toEpoch(cluster.termStart) : undefined,
+    ceremony: clusterStage === 'ceremony' ? parseCeremony(cluster) : undefined,
+    validatorIndex: hasDeposited && stage !== 'deposited' ? toValidatorIndex(pool.validator) : undefined,
+    isSlashed: pool.penaltyEpoch !== 0n,
+  }
+}
+
+const parseCeremony = (cluster: RawPool['cluster']): OpenCeremony => ({
+  drawId: Number(cluster.latestDrawId),
+  isRotation: cluster.drawId !== 0n,
+  members: cluster.next.map(toProducerId),
+  since: toEpoch(cluster.latestDrawEpoch),
+})
+
+function parseTerms({ drawId, takeover, previousDrawId, previousTakeover }: RawPool['cluster']): readonly Term[] {
+  const toTerm = (number: bigint, from: bigint): Term => ({ drawId: Number(number), from: Number(from) as Epoch })
+  return previousDrawId === 0n
+    ? [toTerm(drawId, takeover)]
+    : [toTerm(previousDrawId, previousTakeover), toTerm(drawId, takeover)]
+}

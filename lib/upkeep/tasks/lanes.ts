@@ -1,0 +1,44 @@
+import type { PoolId } from '#common/ids.ts'
+import { listIds } from '../state/network.ts'
+import { type Task, type TaskContext, withDeadlineUrgency } from '../task.ts'
+import { returnPay } from './chores.ts'
+import { exitPools, requestDraw } from './clusters.ts'
+import { expirePools, reportChanges } from './pools.ts'
+import { confirmWithdrawals } from './withdrawals.ts'
+
+/** Even a small network has this many lanes, so that several operators can report at the same time. */
+const MIN_LANES = 16
+/** An operator reads all pools of a lane in each block of its turn. */
+export const MAX_POOLS_PER_LANE = 64
+
+/**
+ * Creates the tasks that maintain individual pools. One operator cannot check all pools of a large network in each
+ * block, so the pools are divided round-robin by id into groups, the lanes. Each lane is one task, at which operators
+ * take turns independently of the other lanes.
+ */
+export function createLaneTasks(lastPoolId: number): readonly Task[] {
+  const lanes = Math.max(MIN_LANES, Math.ceil(lastPoolId / MAX_POOLS_PER_LANE))
+  return listIds(Math.min(lanes, lastPoolId)).map((lane) => ({
+    id: `pools/${lane}`,
+    needsBeaconState: true,
+    run: (context) => maintainPools(context, listIds(lastPoolId, lane, lanes)),
+  }))
+}
+
+/**
+ * Runs all steps concurrently, so that one that fails or is held back does not block the others. Rejects only after all
+ * have settled.
+ */
+async function maintainPools(taskContext: TaskContext, ids: readonly PoolId[]): Promise<void> {
+  const context = { ...taskContext, pools: await taskContext.networkReader.getPools(ids) }
+  const steps = [
+    reportChanges(context),
+    confirmWithdrawals(withDeadlineUrgency(context)),
+    expirePools(withDeadlineUrgency(context)),
+    requestDraw(context),
+    exitPools(context),
+    returnPay(context),
+  ]
+  await Promise.allSettled(steps)
+  await Promise.all(steps)
+}

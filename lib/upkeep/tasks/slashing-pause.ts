@@ -1,0 +1,55 @@
+import { WEI_PER_GWEI } from '#client/amounts.ts'
+import { toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { getSlotAt } from '#ethereum/spec/slots.ts'
+import { getPeriodSeconds } from '../state/periods.ts'
+import { getSlotTimestamp, read, type TaskContext } from '../task.ts'
+import { readAllLivePools, readValidators } from './pools.ts'
+
+const WEI_PER_ETHER = 10n ** 18n
+
+/**
+ * Predicts the slashing pause, which stops deposits and withdrawals so that nobody leaves at the old price before a
+ * mass slashing is penalized. It holds while the correlation penalty that slashed pools can expect exceeds the bonds of
+ * the producers that have not left (`Accounting._expectedPenalty`).
+ * @returns The epoch in which a balance proof is expected to end the pause. The bonds and the chain's slashed stake
+ * change, so it can end earlier or later. Undefined if a balance proof made now would not pause.
+ * @throws ProofsError if the prediction needs a beacon state, and none can be opened.
+ */
+export async function predictPauseEnd(context: TaskContext): Promise<number | undefined> {
+  const slashed = (await readAllLivePools(context)).filter(({ penaltyEpoch }) => context.epoch < penaltyEpoch)
+  if (slashed.length === 0) return undefined
+  const indices = slashed.map(({ index }) => toValidatorIndex(index))
+  const balances = new Map(
+    (await readValidators(context, indices)).map(({ index, balance }) => [index, balance * WEI_PER_GWEI]),
+  )
+  const bondShares = await read(context, 'producers', 'activeBondShares')
+  const bonds = await read(context, 'stakingPool', 'getPooledEthByShares', bondShares)
+  // Add up the pools from the latest penalty to the earliest. The pool at which the expected penalty first exceeds the
+  // bonds keeps the pause on until its own penalty: after that, the bonds cover all that are left.
+  let atRisk = 0n
+  let slashedStake: bigint | undefined
+  for (const { index, penaltyEpoch } of slashed.toSorted((a, b) => b.penaltyEpoch - a.penaltyEpoch)) {
+    atRisk += balances.get(toValidatorIndex(index)) ?? 0n
+    if (atRisk <= bonds) continue
+    slashedStake ??= await readSlashedStake(context)
+    if ((atRisk * slashedStake) / context.contracts.parameters.totalLossThreshold > bonds) return penaltyEpoch
+  }
+  return undefined
+}
+
+/**
+ * Returns the wei that were recently slashed on the whole chain, rounded like the contract does. Reading it downloads a
+ * beacon state, so it may be up to `minRequestAge` old. It is not older than the last balance proof, or the prediction
+ * could contradict that proof and cause one useless proof after another.
+ */
+async function readSlashedStake(context: TaskContext): Promise<bigint> {
+  const lastProofTime = Number(await read(context, 'stakingPool', 'lastProofAt'))
+  const minTime = Math.max(lastProofTime, getSlotTimestamp(context) - getPeriodSeconds(context, 'minRequestAge'))
+  const minSlot = getSlotAt(context.beacon.spec, minTime * 1_000)
+  const wei = (await context.proofs.getSlashedStake(minSlot, context.signal)) * WEI_PER_GWEI
+  return (wei / WEI_PER_ETHER + 1n) * WEI_PER_ETHER
+}
+
+/** Returns whether the last balance proof has left the slashing pause on. */
+export const isSlashingPaused = (context: Pick<TaskContext, 'contracts'>): Promise<boolean> =>
+  read(context, 'stakingPool', 'isSlashingPaused')

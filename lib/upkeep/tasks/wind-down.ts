@@ -1,0 +1,97 @@
+import type { Call } from '../ports/chain.ts'
+import { getPeriodSeconds } from '../state/periods.ts'
+import {
+  fitBatch,
+  getSlotTimestamp,
+  isGracePeriodOver,
+  isWoundDown,
+  type PoolTaskContext,
+  pickIdRange,
+  quoteRequestFee,
+  read,
+  type Task,
+  type TaskContext,
+  withDeadlineUrgency,
+} from '../task.ts'
+import { filterLivePools, withValidators } from './pools.ts'
+import { canWithdrawFrom } from './withdrawals.ts'
+
+/** Each exit request raises the fee of later ones (EIP-7002), so they are sent in limited batches. */
+const MAX_EXITS_PER_CALL = 32
+/** Pools that are examined per block after the wind-down. */
+const POOLS_PER_BLOCK = 128
+
+/**
+ * The wind-down ends a deployment for good, after which holders redeem their part of all ETH without any proof. This
+ * task declares it if balances are no longer proven, or withdrawal requests are no longer paid, and then exits all
+ * pools. After an outage it first waits for the grace period, so that proofs and withdrawals can catch up.
+ */
+export const windDownTask: Task = {
+  id: 'windDown',
+  async run(context) {
+    if (await isWoundDown(context)) {
+      const pools = await context.networkReader.getPools(
+        pickIdRange(context, context.networkReader.lastIds.poolId, POOLS_PER_BLOCK),
+      )
+      return exitAll(withDeadlineUrgency({ ...context, pools }))
+    }
+    if (!isGracePeriodOver(context)) return
+    const age = getSlotTimestamp(context) - Number(await read(context, 'stakingPool', 'lastProofAt'))
+    if (age >= getPeriodSeconds(context, 'windDownAfter') || (await hasOverdueRequest(context)))
+      await declareWindDown(context)
+  },
+}
+
+/** Returns whether the oldest withdrawal request is overdue, and no ETH from validators is on its way. */
+export async function hasOverdueRequest(context: TaskContext): Promise<boolean> {
+  const deadline = await readUnpaidDeadline(context)
+  return (
+    deadline !== undefined &&
+    deadline <= getSlotTimestamp(context) &&
+    (await read(context, 'poolWithdrawals', 'pendingEther')) === 0n
+  )
+}
+
+/**
+ * Returns when the oldest open withdrawal request becomes overdue (Unix seconds), or undefined if none is open. The
+ * period `unpaidAfter` starts with the request, and restarts with each balance proof during a slashing pause.
+ */
+export async function readUnpaidDeadline(context: TaskContext): Promise<number | undefined> {
+  const requested = Number(await read(context, 'withdrawalQueue', 'waitingSince'))
+  if (requested === 0) return undefined
+  return (
+    Math.max(requested, Number(await read(context, 'accounting', 'lastPausedAt'))) +
+    getPeriodSeconds(context, 'unpaidAfter')
+  )
+}
+
+/** Declares the wind-down, if the contract allows it. */
+export async function declareWindDown(context: TaskContext): Promise<void> {
+  if ((await read(context, 'windDown', 'declarableFrom')) > getSlotTimestamp(context)) return
+  await context.send({ contract: 'windDown', method: 'declare', args: [] })
+}
+
+/**
+ * After the wind-down, requests exits for the next batch of `context.pools` whose validators can exit. Repeated calls
+ * reach all of them. The contracts need no validator index for that.
+ */
+export async function exitAll(context: PoolTaskContext): Promise<void> {
+  const active = (await withValidators(context, filterLivePools(context))).filter(({ validator }) =>
+    canWithdrawFrom(validator, context),
+  )
+  const ids = active.map(({ pool }) => pool.id)
+  // A request takes a block or two to show in the beacon state. The backoff keeps it from being sent twice.
+  const due = ids.filter((id) => !context.backoff.isDelayed(`exit/${id}`, context.epoch)).slice(0, MAX_EXITS_PER_CALL)
+  if (due.length === 0) return
+  const fee = await quoteRequestFee(context)
+  const buildCall = (size: number): Call => ({
+    contract: 'poolWithdrawals',
+    method: 'exitAll',
+    args: [due.slice(0, size)],
+    value: fee * BigInt(size),
+  })
+  const fitted = await fitBatch(context, { items: due.length, buildCall })
+  if (fitted === undefined) return
+  for (const id of due.slice(0, fitted.size)) context.backoff.begin(`exit/${id}`, context.epoch)
+  await context.send(fitted.call)
+}

@@ -1,0 +1,16 @@
+// The package's main entry. Each function needs an @example: `npm run docs` generates the API reference from them.
+export { type Call, claim, deposit, depositWrapped, requestWithdrawal, unwrap, wrap } from '../lib/client/actions.ts'
+export { ClientError } from '../lib/client/errors.ts'
+export { computeNetRate, getPriceHistory, type PricePoint, type Rate } from '../lib/client/history.ts'
+export { type BlockView, getLatestView, type Network, openNetwork } from '../lib/client/network.ts'
+export {
+  computeExitFee,
+  convertToAssets,
+  getOverview,
+  getPosition,
+  getWithdrawalRequests,
+  type Overview,
+  type Position,
+  type WithdrawalRequest,
+} from '../lib/client/queries.ts'
+export { checkDeposit, checkWithdrawal, explainError } from '../lib/client/refusals.ts'

@@ -1,0 +1,90 @@
+import { type Block, type Eip1193Provider, type TransactionRequest, toBeHex, toQuantity } from 'ethers'
+import { ClientError } from '../../lib/client/errors.ts'
+import { JsonRpc } from '../../lib/client/rpc/json-rpc.ts'
+import { createWalletTransport, NodeProvider } from '../../lib/client/rpc/provider.ts'
+import { waitForReceipt } from '../../lib/client/rpc/receipt.ts'
+import { getErrorMessage } from '../../lib/common/errors.ts'
+import { TestingError } from './errors.ts'
+
+/** Sends all transactions of the helpers, so that they do not change the nonces of a test's own accounts. */
+export const HELPER_ACCOUNT = '0x00000000000000000000000000000000000f04c5'
+/** Wei. */
+const SENDER_BALANCE = 10n ** 27n
+/** The most gas that a transaction may have (EIP-7825). With it no estimate is needed. */
+const MAX_GAS = 2n ** 24n
+/** anvil mines a moment after it has taken a transaction. */
+const POLL_MS = 5
+
+/** Hardhat's network or anvil. Both know the methods that begin with `hardhat_` and `evm_`. */
+export class TestNode {
+  readonly provider: NodeProvider
+
+  private constructor(provider: NodeProvider) {
+    this.provider = provider
+  }
+
+  /**
+   * Connects, and mines a block: Hardhat runs no call at the block at which it forked an unknown
+   * chain.
+   * @throws TestingError NOT_A_TEST_NODE, before anything has changed
+   */
+  static async connect(target: Eip1193Provider | string): Promise<TestNode> {
+    const transport = typeof target === 'string' ? new JsonRpc(target) : createWalletTransport(target)
+    const chainId = BigInt(String(await transport.request('eth_chainId', [])))
+    const node = new TestNode(new NodeProvider(transport, chainId))
+    await node.impersonate(HELPER_ACCOUNT).catch((cause: unknown) => {
+      const message = `expected Hardhat's network or anvil, got a node that says "${getErrorMessage(cause)}": fork it, and give the fork`
+      throw new TestingError('NOT_A_TEST_NODE', message, { chainId }, { cause })
+    })
+    await node.mineAfter(1)
+    return node
+  }
+
+  async getHead(): Promise<Block> {
+    const block = await this.provider.getBlock('latest')
+    if (block === null) throw new ClientError('NO_ANSWER', {})
+    return block
+  }
+
+  /** Mines a block so many seconds after the last one. */
+  async mineAfter(seconds: number): Promise<void> {
+    await this.#setNextTime(await this.getHead(), seconds)
+    await this.provider.send('evm_mine', [])
+  }
+
+  /**
+   * Sends a transaction in a block of its own, a second after the last one.
+   * @throws ReceiptError, or the node's own error
+   */
+  async send(transaction: TransactionRequest | Promise<TransactionRequest>, from = HELPER_ACCOUNT): Promise<void> {
+    const [request, head] = await Promise.all([transaction, this.getHead()])
+    const gasLimit = head.gasLimit < MAX_GAS ? head.gasLimit : MAX_GAS
+    const sent = this.provider.getRpcTransaction({ ...request, from, gasLimit })
+    await this.#setNextTime(head, 1)
+    const hash = String(await this.provider.send('eth_sendTransaction', [sent]))
+    if ((await this.provider.send('hardhat_getAutomine', [])) !== true) await this.provider.send('evm_mine', [])
+    await waitForReceipt(this.provider, hash, { pollMs: POLL_MS })
+  }
+
+  /** Lets `send` send from an account without its key, and funds that account. */
+  async impersonate(address: string): Promise<void> {
+    await this.provider.send('hardhat_impersonateAccount', [address])
+    await this.setBalance(address, SENDER_BALANCE)
+  }
+
+  async setBalance(address: string, wei: bigint): Promise<void> {
+    await this.provider.send('hardhat_setBalance', [address, toQuantity(wei)])
+  }
+
+  async setCode({ address, code }: { readonly address: string; readonly code: string }): Promise<void> {
+    await this.provider.send('hardhat_setCode', [address, code])
+  }
+
+  async setStorage(address: string, slot: number, word: number | string): Promise<void> {
+    await this.provider.send('hardhat_setStorageAt', [address, toQuantity(slot), toBeHex(word, 32)])
+  }
+
+  async #setNextTime(head: Block, seconds: number): Promise<void> {
+    await this.provider.send('evm_setNextBlockTimestamp', [head.timestamp + seconds])
+  }
+}

@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict'
+import { execFile, execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { getLatestView } from '#client/network.ts'
+import { BINDINGS } from '#deploy/plan.ts'
+import { DEVNET_CHAIN_ID, serveTestNetwork } from '#test/support/network/served-test-network.ts'
+import { listPackageApi } from '#tools/docs/package-api.ts'
+import { installPackage, makePackage } from '#tools/support/package.ts'
+
+const API = listPackageApi()
+const listValueNames = (entry: string): readonly string[] =>
+  API.filter((item) => item.entry === entry && item.kind !== 'type').map(({ name }) => name)
+
+/** The programs of the README. This repository does not depend on viem, so that one is left out. */
+const README_PROGRAMS = [...readFileSync('sdk/README.md', 'utf8').matchAll(/^```ts\n([\s\S]*?)^```/gm)]
+  .map(([, code = '']) => code)
+  .filter((code) => !code.includes("from 'viem'"))
+
+/** Declares the names that the examples of the API reference take for granted. */
+const EXAMPLE_PRELUDE = `
+import { formatEther, JsonRpcProvider, parseEther, type Signer } from 'ethers'
+import { ${listValueNames('open-pools-client').join(', ')} } from 'open-pools-client'
+import type { BlockView, Network, Overview } from 'open-pools-client'
+import { ${listValueNames('open-pools-client/testing').join(', ')} } from 'open-pools-client/testing'
+declare const provider: JsonRpcProvider, signer: Signer, account: string, registry: string
+declare const network: Network, view: BlockView, overview: Overview
+`
+
+/** viem takes only \`0x\${string}\` for addresses and calldata. */
+const TYPE_CHECKS = `
+import { type StakingPool, StakingPool__factory } from 'open-pools-client/typechain'
+const { to, data } = deposit(network, 1n)
+const hex: readonly \`0x\${string}\`[] = [to, data, network.addresses.rateAdapter]
+const pool: StakingPool = StakingPool__factory.connect(network.addresses.stakingPool, signer)
+const maxDeposit: bigint = await pool.maxDeposit()
+// @ts-expect-error The types are exact, not any.
+await pool.sharesOf()
+// @ts-expect-error
+await view.read('stakingPool', 'sharesOf')
+`
+
+const LIST_EXPORTS = `
+import * as main from 'open-pools-client'
+import * as abis from 'open-pools-client/abis'
+import * as testing from 'open-pools-client/testing'
+import * as typechain from 'open-pools-client/typechain'
+console.log(JSON.stringify({ main: Object.keys(main), testing: Object.keys(testing), typechain: Object.keys(typechain), abis }))
+`
+
+it('each function of the package has an example', () => {
+  const undocumented = API.filter(({ kind, example }) => kind === 'function' && example === undefined)
+  assert.deepEqual(undocumented, [])
+})
+
+describe('the packed package, installed in another project', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'open-pools-client-'))
+  const project = join(directory, 'project')
+
+  before(() => {
+    mkdirSync(project)
+    const manifest = { type: 'module', dependencies: { ethers: '6', '@types/node': '24' } }
+    writeFileSync(join(project, 'package.json'), JSON.stringify(manifest))
+    installPackage(makePackage(join(directory, 'packed')), project)
+  })
+  after(() => rmSync(directory, { recursive: true }))
+
+  it('exports what the API reference lists, and the ABI and the factory of each contract', () => {
+    writeFileSync(join(project, 'exports.js'), LIST_EXPORTS)
+    const output = execFileSync(process.execPath, ['exports.js'], { cwd: project, encoding: 'utf8' })
+    assert.deepEqual(JSON.parse(output), {
+      main: listValueNames('open-pools-client').toSorted(),
+      testing: listValueNames('open-pools-client/testing').toSorted(),
+      typechain: Object.values(BINDINGS)
+        .map(({ name }) => name)
+        .toSorted(),
+      abis: Object.fromEntries(Object.entries(BINDINGS).map(([name, { abi }]) => [`${name}Abi`, abi])),
+    })
+  })
+
+  it('compiles the examples of the API reference and of the README', () => {
+    const examples = API.flatMap(({ example }) => (example === undefined ? [] : [`{\n${example}\n}`]))
+    const programs = [[EXAMPLE_PRELUDE, TYPE_CHECKS, ...examples].join('\n'), ...README_PROGRAMS]
+    const files = programs.map((_, index) => `example-${index}.ts`)
+    for (const [index, file] of files.entries()) writeFileSync(join(project, file), programs[index] ?? '')
+    const options = '--noEmit --strict --skipLibCheck --module nodenext --types node'.split(' ')
+    const tsc = resolve('node_modules/.bin/tsc')
+    const { status, stdout } = spawnSync(process.execPath, [tsc, ...options, ...files], {
+      cwd: project,
+      encoding: 'utf8',
+    })
+    assert.equal(status, 0, stdout)
+  })
+
+  it('runs the README’s program that stakes, withdraws and claims with ethers', async (t) => {
+    const network = await serveTestNetwork(DEVNET_CHAIN_ID)
+    t.after(() => network.close())
+    writeFileSync(join(project, 'readme.ts'), README_PROGRAMS[0] ?? '')
+    const env = { OPENPOOLS_RPC_URL: network.url, OPENPOOLS_REGISTRY: network.addresses.registry }
+    const running = promisify(execFile)(process.execPath, ['readme.ts'], { cwd: project, env, signal: t.signal })
+    const payWhenRequested = async () => {
+      const isRequested = async () => (await (await getLatestView(network)).read('stakingPool', 'lastRequestId')) > 0n
+      while (!(await isRequested())) await sleep(100, undefined, { signal: t.signal })
+      await network.payRequests()
+    }
+    const [{ stdout }] = await Promise.all([running, payWhenRequested()])
+    assert.equal(stdout, 'Claimed 0.49975 ETH\n')
+  })
+})

@@ -1,0 +1,219 @@
+import assert from 'node:assert/strict'
+import { before, beforeEach, describe, it } from 'node:test'
+import { type BaseContract, parseEther } from 'ethers'
+import { network as hardhat } from 'hardhat'
+import type { NetworkConnection } from 'hardhat/types/network'
+import { getLatestView } from '#client/network.ts'
+import { getPoolStates } from '#client/pool-lifecycle.ts'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { toQuantity } from '#client/rpc/quantity.ts'
+import { deployTestNetwork, openTestNetwork, type TestNetwork } from '#sdk/testing.ts'
+import { at } from '#test/support/at.ts'
+import { slash } from '#test/support/network/fixtures.ts'
+import { type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
+import { DEVNET_CHAIN_ID, serveTestNetwork } from '#test/support/network/served-test-network.ts'
+import { StakingPool__factory, WithdrawalQueue__factory } from '#typechain/index.ts'
+
+const ETH = parseEther('1')
+const DAY = 86_400
+
+/** Returns the wei that the last balance proof has booked. */
+async function readLastProfit(stakingPool: BaseContract): Promise<bigint> {
+  const { data, topics } = at((await stakingPool.queryFilter('ProfitBooked')).slice(-1), 0)
+  return stakingPool.interface.decodeEventLog('ProfitBooked', data, topics).profit
+}
+const readStages = async (network: TestNetwork) =>
+  (await getPoolStates(await getLatestView(network))).map(({ stage }) => stage)
+
+describe('deployTestNetwork on an empty Hardhat network', () => {
+  let connection: NetworkConnection
+  let network: TestNetwork
+  let pool: ReturnType<typeof StakingPool__factory.connect>
+  let queue: ReturnType<typeof WithdrawalQueue__factory.connect>
+  let restore: () => Promise<void>
+  const price = () => pool.getPooledEthByShares(ETH)
+
+  before(async () => {
+    connection = await hardhat.create()
+    network = await deployTestNetwork(connection.provider)
+    const staker = at(await connection.ethers.getSigners(), 0)
+    pool = StakingPool__factory.connect(network.addresses.stakingPool, staker)
+    queue = WithdrawalQueue__factory.connect(network.addresses.withdrawalQueue, staker)
+    await pool.deposit({ value: 10n * ETH })
+    ;({ restore } = await connection.networkHelpers.takeSnapshot())
+  })
+  beforeEach(() => restore())
+
+  it('starts with an active pool, and with bonds that cover a loss', async () => {
+    assert.deepEqual([await readStages(network), await network.cover(), await price()], [['indexed'], 128n * ETH, ETH])
+  })
+
+  it('gain books the exact amount, and the price follows as time passes', async () => {
+    await network.gain(ETH / 10n + 7n)
+    assert.equal(await readLastProfit(pool), ETH / 10n + 7n)
+    const totalAssets = await pool.totalSupply()
+    const reserve = await pool.reserve()
+    await network.passTime(2 * DAY)
+    assert.deepEqual(
+      [await readLastProfit(pool), await pool.totalSupply(), await pool.reserve()],
+      [0n, totalAssets + reserve, 0n],
+    )
+    assert.ok((await price()) > ETH)
+  })
+
+  it('lose lowers the price only by the part beyond the cover', async () => {
+    await network.lose(ETH + 1n)
+    assert.deepEqual([await readLastProfit(pool), await price()], [-ETH - 1n, ETH])
+    const cover = await network.cover()
+    await network.lose(cover + ((await pool.totalSupply()) - cover) / 2n)
+    assert.equal(await price(), ETH / 2n)
+  })
+
+  it('restoreBonds lets deposits in again after a loss has wiped out the bonds', async () => {
+    await network.lose((await network.cover()) + 10n * ETH)
+    assert.equal(await pool.maxDeposit(), 0n)
+    await network.restoreBonds()
+    const missing = 128n * ETH - (await network.cover())
+    assert.ok(missing >= 0n && missing < 100n, `${missing} wei are missing`)
+    await pool.deposit({ value: ETH })
+  })
+
+  it('restoreBonds adds nothing to bonds that are whole', async () => {
+    await network.restoreBonds()
+    assert.equal(await network.cover(), 128n * ETH)
+  })
+
+  it('passTime without a balance proof makes the price stale', async () => {
+    await network.passTime(8 * DAY, { proveBalances: false })
+    assert.equal(await pool.maxDeposit(), 0n)
+    await network.passTime(1)
+    assert.ok((await pool.maxDeposit()) > 0n)
+  })
+
+  it('payRequests pays more requests than one balance proof does, also without automining', async () => {
+    await queue.requestWithdrawals(Array(40).fill(ETH / 10n), at(await connection.ethers.getSigners(), 1))
+    await connection.provider.request({ method: 'evm_setAutomine', params: [false] })
+    await network
+      .payRequests()
+      .finally(() => connection.provider.request({ method: 'evm_setAutomine', params: [true] }))
+    assert.equal((await queue.request(40)).claimable, parseEther('0.09995'))
+  })
+
+  it('throws BAD_ARGUMENT for impossible amounts and times', async () => {
+    await assert.rejects(network.lose(481n * ETH), { code: 'BAD_ARGUMENT', message: /at most 480\.0 ETH/ })
+    await assert.rejects(network.gain(-1n), { code: 'BAD_ARGUMENT' })
+    await assert.rejects(network.passTime(0.5), { code: 'BAD_ARGUMENT' })
+  })
+})
+
+describe('openTestNetwork on a network with a history', () => {
+  let net: Network
+  let restore: () => Promise<void>
+  const open = () => openTestNetwork(net.connection.provider, net.addresses.registry)
+
+  before(async () => {
+    net = await startNetwork(await hardhat.create(), {
+      parameters: { ...SMALL, maxPoolSize: 96n * ETH },
+      rules: NO_QUEUE,
+    })
+    await net.launch({ pools: 2 })
+    await net.stake(192n * ETH)
+    await net.makePools()
+    await net.requestPool()
+    // As on a chain after Glamsterdam. The probe's own code has an opcode that this node lacks.
+    const probe = await net.clock.probe()
+    const code = await net.ethers.provider.getCode(probe)
+    await net.ethereum.tellSlotAt(probe)
+    await net.clock.adoptSlotNumber()
+    await net.networkHelpers.setCode(probe, code)
+    ;({ restore } = await net.networkHelpers.takeSnapshot())
+  })
+  beforeEach(() => restore())
+
+  /** Requests wei for the staker, past the simulated beacon chain. */
+  const request = (amount: bigint) =>
+    net.connection.provider.request({
+      method: 'eth_sendTransaction',
+      params: [
+        {
+          from: net.staker.address,
+          to: net.addresses.withdrawalQueue,
+          data: net.withdrawalQueue.interface.encodeFunctionData('requestWithdrawal', [amount]),
+        },
+      ],
+    })
+
+  it('gain, lose and activatePools work with active, queued and requested pools', async () => {
+    const network = await open()
+    assert.deepEqual(await readStages(network), ['indexed', 'indexed', 'deposited', 'requested'])
+    for (const profit of [ETH + 1n, -3n * ETH]) {
+      await (profit > 0n ? network.gain(profit) : network.lose(-profit))
+      assert.equal(await readLastProfit(net.stakingPool), profit)
+    }
+    await network.activatePools()
+    assert.deepEqual([await readStages(network), await readLastProfit(net.stakingPool)], [Array(4).fill('indexed'), 0n])
+  })
+
+  it('payRequests takes ETH from validators and from the entry queue, and books no gain', async () => {
+    const network = await open()
+    await request(250n * ETH)
+    await network.payRequests()
+    const { isPaid, claimable } = await net.withdrawalQueue.request(1)
+    assert.deepEqual(
+      [isPaid, claimable / 10n ** 9n, await readLastProfit(net.stakingPool)],
+      [true, 249_875_000_000n, 0n],
+    )
+  })
+
+  it('payRequests expires a late pool to free its ETH', async () => {
+    const network = await open()
+    await network.passTime(8 * DAY)
+    await request(1_000n * ETH)
+    await network.payRequests()
+    assert.deepEqual(
+      [(await net.withdrawalQueue.request(1)).isPaid, at(await readStages(network), 3)],
+      [true, 'expired'],
+    )
+  })
+})
+
+for (const isPaused of [false, true]) {
+  it(`gain works on a network with a slashed pool, which stays ${isPaused ? 'paused' : 'open'}`, async () => {
+    const net = await startNetwork(await hardhat.create(), { parameters: SMALL, rules: NO_QUEUE })
+    await net.launch({ pools: 1 })
+    if (isPaused) net.beacon.slashStrangers(0.1)
+    await slash(net, [1])
+    await net.reportAll()
+    await net.proveBalances()
+    await (await openTestNetwork(net.connection.provider, net.addresses.registry)).gain(ETH)
+    assert.deepEqual([await readLastProfit(net.stakingPool), await net.stakingPool.isSlashingPaused()], [ETH, isPaused])
+  })
+}
+
+it('gain refuses on a fork without a block number, which starts before the first pool is active', async (t) => {
+  const source = await serveTestNetwork(DEVNET_CHAIN_ID)
+  t.after(() => source.close())
+  // Hardhat forks 128 blocks before the head. Five blocks before the end of the launch, the pool has not deposited.
+  await new JsonRpc(source.url).request('hardhat_mine', [toQuantity(128 - 5)])
+  const fork = await hardhat.create({ network: 'fork', override: { forking: { url: source.url } } })
+  t.after(() => fork.close())
+  const network = await openTestNetwork(fork.provider, source.addresses.registry)
+  await assert.rejects(network.gain(ETH / 10n), { code: 'NO_ACTIVE_POOL', message: /activatePools.*blockNumber/ })
+
+  await network.activatePools()
+  await network.gain(ETH / 10n)
+  await network.passTime(DAY)
+  const pool = StakingPool__factory.connect(network.addresses.stakingPool, network.provider)
+  assert.ok((await pool.getPooledEthByShares(ETH)) > ETH)
+})
+
+it('deployTestNetwork sends nothing to a node that is not a test node', async () => {
+  const methods: string[] = []
+  const request = async ({ method }: { readonly method: string }) => {
+    methods.push(method)
+    if (method === 'eth_chainId') return '0x1'
+    throw Object.assign(new Error(`the method ${method} does not exist/is not available`), { code: -32_601 })
+  }
+  await assert.rejects(deployTestNetwork({ request }), { code: 'NOT_A_TEST_NODE' })
+  assert.deepEqual(methods, ['eth_chainId', 'hardhat_impersonateAccount'])
+})

@@ -1,0 +1,28 @@
+import { rmSync } from 'node:fs'
+import type { TestContext } from 'node:test'
+import { bindKeysToNetwork } from '#operator/signer/network.ts'
+import { createSigner } from '#operator/signer/open.ts'
+import { MAINNET_NETWORK, presentMainnet } from '#test/support/chain/spec-server.ts'
+import { folderWithPassword } from '#test/support/passwords.ts'
+
+/** Starts a beacon node of mainnet, and makes a folder with a password. Both are gone after the test. */
+export async function startMainnet(
+  t: TestContext,
+  network = MAINNET_NETWORK,
+): Promise<ReturnType<typeof folderWithPassword> & { readonly beaconUrl: string }> {
+  const made = folderWithPassword()
+  const beacon = presentMainnet(network)
+  await beacon.start()
+  t.after(async () => {
+    await beacon.stop()
+    rmSync(made.folder, { recursive: true })
+  })
+  return { ...made, beaconUrl: beacon.url }
+}
+
+/** Like `createSigner`, for keys that have been used in a network. */
+export async function createUsedSigner(options: Parameters<typeof createSigner>[0], network = MAINNET_NETWORK) {
+  const keys = await createSigner(options)
+  await bindKeysToNetwork([options.dataDir], network)
+  return keys
+}

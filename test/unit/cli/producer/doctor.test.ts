@@ -1,0 +1,211 @@
+import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { type DoctorOptions, runDoctor } from '#cli/producer/doctor/checks.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { toAddress } from '#ethereum/spec/parse.ts'
+import { readPublicKeys } from '#operator/signer/open.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '#test/support/chain/spec-server.ts'
+import { createTempDir, newSigner } from '#test/unit/operator/signer/support.ts'
+
+const NOWHERE = 'http://127.0.0.1:9'
+const slotNow = (): number => Math.floor((Date.now() / 1_000 - Number(MAINNET_GENESIS.genesis_time)) / 12)
+
+/** Returns the findings by what they are of, with a beacon node of mainnet that says this of itself. */
+async function findingsWith(t: TestContext, syncing: object, more: Partial<DoctorOptions> = {}) {
+  const answers: Readonly<Record<string, object>> = {
+    '/eth/v1/config/spec': MAINNET_SPEC,
+    '/eth/v1/beacon/genesis': MAINNET_GENESIS,
+    '/eth/v2/debug/beacon/states/head': {},
+    '/eth/v1/node/identity': { metadata: { custody_group_count: '45' } },
+    '/eth/v1/node/syncing': {
+      is_syncing: false,
+      is_optimistic: false,
+      el_offline: false,
+      sync_distance: '0',
+      ...syncing,
+    },
+  }
+  const beacon = new TestServer(({ url = '' }, response) => {
+    if (url.startsWith('/eth/v1/events')) response.write('event: head\ndata: {}\n\n')
+    else sendJson(response, { data: answers[url] }, url in answers ? 200 : 404)
+  })
+  await beacon.start()
+  t.after(() => beacon.stop())
+  const dataDir = createTempDir(t)
+  const checkup = {
+    dataDir: join(dataDir, 'not', 'yet'),
+    rpcUrls: [NOWHERE],
+    url: NOWHERE,
+    beaconUrls: [beacon.url],
+    registry: toAddress(`0x${'11'.repeat(20)}`),
+  }
+  const findings = await runDoctor({ ...checkup, ...more })
+  assert.deepEqual(readdirSync(dataDir), [], 'it leaves something behind')
+  return new Map(findings.map((finding) => [finding.what, finding]))
+}
+
+describe('runDoctor', () => {
+  it('reports a fault of the beacon node or the clock, with advice', async (t) => {
+    const cases: readonly (readonly [syncing: object, found: RegExp, advice: RegExp | undefined])[] = [
+      [{ head_slot: slotNow() }, /^synced, gives events/, undefined],
+      [{ head_slot: slotNow() - 2, sync_distance: '2' }, /^synced/, undefined],
+      [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait until/],
+      [{ head_slot: slotNow(), el_offline: true }, /^follows the chain, but/, /^check the connection/],
+      [
+        { head_slot: slotNow() - 9, sync_distance: '9', el_offline: true },
+        /^has no execution client$/,
+        /^start the execution client/,
+      ],
+      [{ head_slot: slotNow(), is_optimistic: true }, /^waits for its execution client$/, /^wait until/],
+      [{ head_slot: slotNow() + 50 }, /this clock is \d+ slots behind$/, /NTP/],
+      [{ head_slot: slotNow() - 50 }, /this clock is \d+ slots ahead$/, /NTP/],
+    ]
+    for (const [syncing, found, advice] of cases) {
+      const finding = (await findingsWith(t, syncing)).get('beacon node')
+      assert.match(finding?.found ?? '', found)
+      if (advice === undefined) assert.equal(finding?.advice, undefined)
+      else assert.match(finding?.advice ?? '', advice)
+    }
+  })
+
+  it('runs the other checks when one cannot be run', async (t) => {
+    const findings = await findingsWith(t, { head_slot: slotNow() })
+    assert.deepEqual(
+      [...findings.keys()],
+      ['beacon node', 'execution client', 'network', 'custody', 'gas', 'operator', 'disk', 'memory'],
+    )
+    for (const what of ['execution client', 'gas'])
+      assert.match(findings.get(what)?.advice ?? '', /no execution client answers/)
+    assert.equal(findings.get('network')?.advice, 'fix the nodes first')
+  })
+
+  it('reports the data columns that the beacon node keeps', async (t) => {
+    const findings = await findingsWith(t, { head_slot: slotNow() })
+    assert.deepEqual(findings.get('custody'), { what: 'custody', found: 'the beacon node keeps 45 data columns' })
+  })
+
+  it('reports each node by its URL, with API keys redacted', async (t) => {
+    const rpcUrls = ['http://127.0.0.1:9/secret', 'http://127.0.0.2:9/secret']
+    const findings = await findingsWith(t, { head_slot: slotNow() }, { rpcUrls })
+    for (const host of ['127.0.0.1', '127.0.0.2']) {
+      assert.match(
+        findings.get(`execution client http://${host}:9`)?.advice ?? '',
+        new RegExp(`no execution client answers at http://${host}:9`),
+      )
+    }
+    assert.doesNotMatch(JSON.stringify([...findings]), /secret/)
+  })
+
+  it('reports whether the execution client serves logs', async (t) => {
+    const block = {
+      number: '0x1',
+      hash: `0x${'aa'.repeat(32)}`,
+      parentHash: `0x${'00'.repeat(32)}`,
+      timestamp: '0x64',
+      gasLimit: '0x1c9c380',
+    }
+    const found = async (more: object): Promise<string> => {
+      const client = rpcServer({
+        eth_chainId: () => '0x1',
+        eth_getBlockByNumber: () => block,
+        eth_syncing: () => false,
+        ...more,
+      })
+      await client.start()
+      t.after(() => client.stop())
+      const finding = (await findingsWith(t, { head_slot: slotNow() }, { rpcUrls: [client.url] })).get(
+        'execution client',
+      )
+      return `${finding?.found}; ${finding?.advice}`
+    }
+    assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
+    assert.match(await found({}), /^does not serve logs: .*; let it serve eth_getLogs/)
+  })
+
+  it('tells an open port from a closed one, whether or not a program listens there already', async (t) => {
+    const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
+    const portAt = async (host: string) =>
+      (await findingsWith(t, { head_slot: slotNow() }, { address: `/ip4/${host}/tcp/${port}` })).get('port')
+    assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
+    const operator = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
+    t.after(() => operator.close())
+    assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
+    assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^the address is of this machine alone/)
+  })
+
+  it('reports why the running operator is not ready or does not check in', async (t) => {
+    const { dataDir } = await newSigner(t)
+    const status = {
+      operator: readPublicKeys(dataDir).operatorAddress,
+      producers: [{ producerId: 3, checkedInAt: 0, checkInObstacle: 'PENALTIES', bondUnlocksAt: null }],
+      notReady: [{ code: 'NOT_SERVED', reason: 'restart it' }],
+    }
+    const running = new TestServer((_, response) => sendJson(response, status))
+    await running.start()
+    t.after(() => running.stop())
+    const findings = await findingsWith(t, { head_slot: slotNow() }, { dataDir, url: running.url })
+    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is not ready', advice: 'restart it' })
+    assert.match(
+      Object.values(findings.get('check-in') ?? {}).join(),
+      /producer 3 .* drawn only while it checks in,.*add-bond/,
+    )
+  })
+
+  it('reports whether the operator of these keys is running', async (t) => {
+    const { dataDir } = await newSigner(t)
+    let operator: string = readPublicKeys(dataDir).operatorAddress
+    const running = new TestServer((_, response) => sendJson(response, { operator, producers: [], notReady: [] }))
+    await running.start()
+    t.after(() => running.stop())
+    const found = async (url: string): Promise<string> => {
+      const finding = (await findingsWith(t, { head_slot: slotNow() }, { dataDir, url })).get('operator')
+      return `${finding?.found}; ${finding?.advice}`
+    }
+    assert.equal(await found(running.url), 'runs with its signer, and is ready; undefined')
+    assert.match(await found(NOWHERE), /^does not run, or its signer does not; .*nobody answers.*"openpools run"/)
+    operator = `0x${'22'.repeat(20)}`
+    assert.match(await found(running.url), /^does not run.*; an operator with other keys answers/)
+  })
+
+  it('works without access to the keys, using the address from the running operator', async (t) => {
+    const running = new TestServer((_, response) =>
+      sendJson(response, { operator: `0x${'22'.repeat(20)}`, producers: [], notReady: [] }),
+    )
+    await running.start()
+    t.after(() => running.stop())
+    const findings = await findingsWith(t, { head_slot: slotNow() }, { url: running.url })
+    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'runs with its signer, and is ready' })
+  })
+
+  it("prefers the running operator's dial-back results to a local dial", async (t) => {
+    const { dataDir } = await newSigner(t)
+    let status: object = {}
+    const running = new TestServer((_, response) => sendJson(response, { producers: [], notReady: [], ...status }))
+    await running.start()
+    t.after(() => running.stop())
+    const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
+    const more = { dataDir, url: running.url, address: `/ip4/127.0.0.1/tcp/${port}` }
+    const found = async (operator: string, reached: object | null) => {
+      status = { operator, reached }
+      return (await findingsWith(t, { head_slot: slotNow() }, more)).get('port')
+    }
+    const { operatorAddress } = readPublicKeys(dataDir)
+    const unreached = await found(operatorAddress, { by: 0, of: 3 })
+    assert.match(
+      `${unreached?.found}: ${unreached?.advice}`,
+      /^reached by 0 of 3 other operators: open it in the firewall/,
+    )
+    assert.deepEqual(await found(operatorAddress, { by: 3, of: 3 }), {
+      what: 'port',
+      found: 'reached by 3 of 3 other operators',
+    })
+    for (const answer of [await found(operatorAddress, null), await found(`0x${'22'.repeat(20)}`, { by: 0, of: 3 })]) {
+      assert.match(answer?.found ?? '', /dialed from here alone$/)
+    }
+  })
+})

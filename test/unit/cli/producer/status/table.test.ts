@@ -1,0 +1,268 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { formatStatusTable, readStatus } from '#cli/producer/status/table.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+
+const counts = { due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 }
+const KEY = `0x${'8a'.repeat(24)}${'01'.repeat(24)}`
+
+const NOW = Date.UTC(2026, 0, 2)
+const PRODUCER = {
+  producerId: 3,
+  operator: `0x${'cd'.repeat(20)}`,
+  checkedInAt: Date.UTC(2026, 0, 1),
+  drawable: { from: 0, until: Date.UTC(2026, 0, 29) },
+  checkInObstacle: null,
+  bondUnlocksAt: null,
+  isBondWithdrawn: false,
+  earned: { pooledEth: '1500000000000000000', cdt: '20000000000000000000' },
+  paid: { pooledEth: '2000000000000000000', cdt: '5000000000000000000', since: Date.UTC(2025, 5, 1) },
+}
+
+/** A status as it comes over the wire. */
+function statusWith(change: object): OperatorStatus {
+  return {
+    state: 'running',
+    ready: true,
+    notReady: [],
+    producers: [PRODUCER],
+    operator: `0x${'ab'.repeat(20)}`,
+    balance: '500000000000000000',
+    peersConnected: 5,
+    peersKnown: 6,
+    reached: { by: 3, of: 3 },
+    head: { slot: 120, block: 118 },
+    finalized: { epoch: 27, block: 107 },
+    endpoints: { beacon: [{ state: 'up', since: 0, reason: '' }], execution: [{ state: 'up', since: 0, reason: '' }] },
+    pools: [],
+    ceremonies: [],
+    duties: {
+      attestations: counts,
+      proposals: counts,
+      randaoReveals: counts,
+      syncMessages: counts,
+      syncSelections: counts,
+      syncContributions: counts,
+      selections: counts,
+      aggregates: counts,
+      payloads: counts,
+      payloadAttestations: counts,
+      preferences: counts,
+      missedBecause: {},
+      lastMissed: [],
+    },
+    unknownFork: null,
+    dkgMs: [],
+    consensusMs: [],
+    dutyMs: [],
+    roundChanges: 0,
+    lastProofAt: NOW - 80_000,
+    ...change,
+  } as unknown as OperatorStatus
+}
+
+describe('formatStatusTable', () => {
+  it('shows a healthy operator in a few lines', () => {
+    const consensusMs = Array.from({ length: 100 }, (_, at) => at + 1)
+    const pool = {
+      poolId: 1,
+      producerId: 3,
+      phase: 'active',
+      members: [3, 1, 7, 5],
+      deposit: null,
+      publicKey: KEY,
+      validatorIndex: 17,
+      share: true,
+      termEndsAt: Date.UTC(2026, 1, 3, 4, 5),
+      rotationDeadlineAt: null,
+      stall: null,
+    }
+    const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
+    const missed = {
+      type: 'attestation',
+      poolId: 1,
+      producerId: 3,
+      slot: 99,
+      state: 'missed',
+      reason: 'NO_CONSENSUS',
+      detail: 'no quorum',
+      included: true,
+    }
+    const duties = { ...statusWith({}).duties, attestations, lastMissed: [missed] }
+    const waiting = { ...pool, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
+    const stalled = { ...pool, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
+    assert.match(
+      formatStatusTable(statusWith({ pools: [stalled] }), NOW)[1] ?? '',
+      /^warning +the rotation of pool \d+ is stalled: no proof .* made to exit/,
+    )
+    const lines = formatStatusTable(statusWith({ consensusMs, pools: [pool, waiting], duties }), NOW)
+    const text = lines.join('\n')
+    assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
+    assert.match(text, /^state +running, ready$/m)
+    assert.match(text, /^for gas +0\.5 ETH$/m)
+    assert.match(text, /^peers +5 of 6 connected$/m)
+    assert.match(text, /^port +reached by 3 of 3 other operators$/m)
+    assert.match(text, /^head +slot 120, block 118$/m)
+    assert.match(
+      text,
+      /^ +3 +0x(cd){20} +2 +3\.5 ETH as bETH, 25 CDT since 2025-06-01 +1\.5 ETH as bETH, 20 CDT +2026-01-01 00:00 UTC +can be drawn until 2026-01-29 00:00 UTC$/m,
+    )
+    assert.match(text, /^balance proof +1 min 20 s ago$/m)
+    assert.match(text, /^consensus +51 ms, 95 % within 96 ms \(100\)$/m)
+    assert.match(text, /^signature +–$/m)
+    assert.match(text, /^ +1 +3 +active +3 1 7 5 +17 +yes +2026-02-03 04:05 UTC +0x8a8a8a8a8a…010101$/m)
+    assert.match(text, /^ +attestations +40 +39 +1 +38 +0$/m)
+    assert.doesNotMatch(text, /proposals/)
+    assert.match(text, /^ +attestation +1 +3 +99 +yes +NO_CONSENSUS +no quorum$/m)
+    assert.match(text, /^missed: this operator did not .*Other members of the cluster may have/m)
+    assert.match(text, /^NO_CONSENSUS: The cluster did not decide/m)
+    assert.ok(lines.every((line) => line === line.trimEnd()))
+  })
+
+  it('names the date of a fork that this release does not know', () => {
+    const text = formatStatusTable(
+      statusWith({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
+    ).join('\n')
+    assert.match(text, /^update +install a newer release before 2027-01-31: this one does not know the fork heze$/m)
+  })
+
+  it('says when the operator has little left for gas, before its transactions fail', () => {
+    const formatGas = (balance: string | null) =>
+      formatStatusTable(statusWith({ balance })).find((line) => line.startsWith('for gas'))
+    assert.match(formatGas('49000000000000000') ?? '', /^for gas +0\.049 ETH: low, send some to 0x(ab){20}$/)
+    assert.match(formatGas('0') ?? '', /^for gas +0 ETH: low/)
+    assert.match(formatGas(null) ?? '', /^for gas +–$/)
+  })
+
+  it('says what to do when most others do not reach the port', () => {
+    const getPort = (reached: object | null) =>
+      formatStatusTable(statusWith({ reached })).find((line) => line.startsWith('port'))
+    assert.doesNotMatch(getPort({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
+    assert.match(getPort({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
+    assert.match(getPort({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
+  })
+
+  it('claims no relay that it does not have, and says if nobody has tried its port', () => {
+    const getPort = (status: object) =>
+      formatStatusTable(statusWith({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
+    assert.match(getPort({ hasAddress: null }), /^port +–$/)
+    assert.match(getPort({ hasAddress: true }), /no other operator has dialed it yet$/)
+    assert.match(getPort({ hasAddress: false, notReady: [] }), /other operators relay for this one$/)
+    assert.match(
+      getPort({ hasAddress: false, notReady: [{ code: 'NO_RELAY', reason: '' }] }),
+      /no operator relays for this one yet$/,
+    )
+  })
+
+  it('says whether a producer can be drawn, why it does not check in, and when its bond is free', () => {
+    const getLine = (change: object) =>
+      formatStatusTable(statusWith({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) =>
+        line.includes('0xcdcd'),
+      ) ?? ''
+    assert.match(getLine({ checkedInAt: null, drawable: null }), /never +cannot be drawn until it checks in$/)
+    assert.match(
+      getLine({ drawable: { from: Date.UTC(2026, 0, 15), until: Date.UTC(2026, 0, 29) } }),
+      /from 2026-01-15 00:00 UTC on$/,
+    )
+    assert.match(
+      getLine({ drawable: { from: 0, until: NOW }, checkInObstacle: 'PENALTIES' }),
+      /cannot be drawn .*"openpools add-bond"$/,
+    )
+    assert.match(
+      getLine({ bondUnlocksAt: Date.UTC(2026, 2, 20) }),
+      /from 2026-03-20 00:00 UTC on, "openpools leave --take-bond --producer 3"/,
+    )
+    assert.match(getLine({ bondUnlocksAt: Date.UTC(2026, 2, 20), isBondWithdrawn: true }), /its owner has the bond/)
+  })
+
+  it('says why an operator is not ready, and what is not known yet', () => {
+    const endpoints = {
+      beacon: [{ state: 'down', since: Date.UTC(2026, 0, 2), reason: 'connect ECONNREFUSED' }],
+      execution: [{ state: 'otherChain', since: 0, reason: 'it is of chain 1' }],
+    }
+    const notReady = [{ code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' }]
+    const status = statusWith({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
+    const text = formatStatusTable(status).join('\n')
+    assert.match(text, /^state +running, not ready\n +the beacon node is down: connect ECONNREFUSED$/m)
+    assert.match(text, /^producers: none$/m)
+    assert.match(text, /^beacon node +down since 2026-01-02T00:00:00\.000Z$/m)
+    assert.match(text, /^execution +on another chain since .*: it is of chain 1$/m)
+    assert.match(text, /^head +slot –, block –$/m)
+    assert.match(text, /^pools: none$/m)
+  })
+
+  it('names several servers of a kind', () => {
+    const beacon = [
+      { name: 'http://one:5052', state: 'behind', since: Date.UTC(2026, 0, 2), reason: 'its head is 9 slots older' },
+      { name: 'http://two:5052', state: 'up', since: 0, reason: '', version: 'Lodestar/v1.46.0' },
+    ]
+    const text = formatStatusTable(statusWith({ endpoints: { beacon, execution: [] } })).join('\n')
+    assert.match(
+      text,
+      /^beacon node +http:\/\/one:5052 behind since 2026-01-02T00:00:00\.000Z: its head is 9 slots older\n +http:\/\/two:5052 up, Lodestar\/v1\.46\.0$/m,
+    )
+  })
+
+  it('says once what an operator waits for, and shows no date in 1970', () => {
+    const state = 'waiting for the beacon node: connect ECONNREFUSED 127.0.0.1:5052'
+    const endpoints = { beacon: [], execution: [] }
+    const notReady = [{ code: 'STARTING', reason: `the operator is ${state}` }]
+    const text = formatStatusTable(statusWith({ state, ready: false, notReady, endpoints })).join('\n')
+    assert.equal(text.match(/ECONNREFUSED/g)?.length, 1)
+    assert.match(text, /^beacon node +–$/m)
+    assert.doesNotMatch(text, /1970/)
+  })
+})
+
+describe('readStatus', () => {
+  let answer: () => readonly [status: number, body: unknown] = () => [200, statusWith({})]
+  const server = new TestServer((request, response) => {
+    const [status, body] = answer()
+    if (request.url === '/status') sendJson(response, body, status)
+    else sendJson(response, {}, 404)
+  })
+  before(() => server.start())
+  after(() => server.stop())
+
+  it('returns the status that an operator serves', async () => {
+    assert.equal((await readStatus(server.url)).producers[0]?.producerId, 3)
+    assert.equal((await readStatus(`${server.url}/`)).producers[0]?.producerId, 3)
+  })
+
+  it('throws if another program responds', async () => {
+    for (const other of [
+      [404, {}],
+      [200, []],
+      [200, 'hello'],
+      [200, null],
+      [500, statusWith({})],
+    ] as const) {
+      answer = () => other
+      await assert.rejects(readStatus(server.url), {
+        code: 'NO_ANSWER',
+        message: /something else answers \(HTTP \d+\)/,
+      })
+    }
+  })
+})
+
+it('says when shares are in no backup', () => {
+  const getLine = (change: object) =>
+    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('backup')) ?? ''
+  assert.match(
+    getLine({ backedUpAt: 0, sharesWithoutBackup: 2 }),
+    /none: 2 shares are in no backup, check the signer’s --backup-dir and its log$/,
+  )
+  assert.match(getLine({ backedUpAt: NOW - 7_200_000, sharesWithoutBackup: 0 }), / ago$/)
+})
+
+it('formatStatusTable says what the network waits for, and nothing of it once there is a validator', () => {
+  const findRow = (change: object) =>
+    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('network'))
+  assert.match(
+    findRow({ networkWaitsFor: 'nobody has an open port' }) ?? '',
+    /no validator yet: nobody has an open port$/,
+  )
+  assert.equal(findRow({ networkWaitsFor: null }), undefined)
+})
