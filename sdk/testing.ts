@@ -2,7 +2,7 @@
 import { type Eip1193Provider, parseEther } from 'ethers'
 import { addBond } from '../lib/client/actions.ts'
 import { getLatestView, type Network } from '../lib/client/network.ts'
-import { getPoolsAndProducers } from '../lib/client/pool-lifecycle.ts'
+import { getProducers } from '../lib/client/pool-lifecycle.ts'
 import { computeMissingBond } from '../lib/client/producers.ts'
 import { computeLossCover, getOverview } from '../lib/client/queries.ts'
 import {
@@ -133,8 +133,8 @@ async function restoreBonds(fork: Fork): Promise<void> {
   // The contracts accept a bond only while the price is not stale.
   await proveBalances(fork, 0n)
   const view = await getLatestView(network)
-  const { producers } = await getPoolsAndProducers(network, view, await getOverview(network, view))
-  for (const producer of producers.filter(({ standing }) => standing === 'active')) {
+  const producers = await getProducers(view, await getOverview(network, view))
+  for (const producer of producers.filter(({ left }) => left === undefined)) {
     const missing = computeMissingBond(network, producer)
     if (missing >= MIN_BOND_TOP_UP) await node.send(addBond(network, producer.id, missing))
   }

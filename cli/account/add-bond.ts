@@ -75,20 +75,17 @@ export function buildAddBondTransaction(request: BondRequest): Promise<UnsentTra
 const buildAddBond = (chain: Chain, producerId: ProducerId, missing: bigint): UnsentTransaction =>
   buildProducersCall(chain, 'addBond', [producerId], missing)
 
-async function assertOwner({ provider, deployment }: Chain, producerId: ProducerId, expected: string): Promise<void> {
-  const { owner } = await IProducers__factory.connect(deployment.addresses.producers, provider).producer(producerId)
+async function assertOwner({ read }: Chain, producerId: ProducerId, expected: string): Promise<void> {
+  const { owner } = await read('producers', 'producer', producerId)
   if (owner.toLowerCase() === expected.toLowerCase()) return
   const message = `the bond of producer ${producerId} belongs to ${owner}, not to ${expected}: to pay into it anyway, name it with --producer`
   throw new AppError('OTHER_PRODUCER', message, { producerId, owner })
 }
 
-async function readShortfall({ provider, deployment }: Chain, producerId: ProducerId): Promise<bigint> {
-  const { addresses, parameters } = deployment
-  const producer = await IProducers__factory.connect(addresses.producers, provider).producer(producerId)
+async function readShortfall({ read, deployment }: Chain, producerId: ProducerId): Promise<bigint> {
+  const producer = await read('producers', 'producer', producerId)
   if (producer.leftAt !== 0n)
     throw new AppError('REFUSED', `producer ${producerId} has left: nothing can be added to its bond`)
-  const held = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(
-    producer.shares,
-  )
-  return computeBondShortfall(producer, { held, full: parameters.bond })
+  const held = await read('stakingPool', 'getPooledEthByShares', producer.shares)
+  return computeBondShortfall(producer, { held, full: deployment.parameters.bond })
 }

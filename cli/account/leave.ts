@@ -11,7 +11,9 @@ import { toAddress } from '#ethereum/spec/parse.ts'
 import { type GasCeiling, quoteGas } from '#ethereum/transactions/quote.ts'
 import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '#typechain/factories/contracts/interfaces/IStakingPool__factory.ts'
-import { encodeCalldata } from '#upkeep/contracts/contracts.ts'
+import { getStanding } from '#client/network-state.ts'
+import { parseProducer } from '#client/views.ts'
+import type { RevertName } from '#upkeep/ports/chain.ts'
 import { decodeRevert, explain } from '#upkeep/contracts/revert.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import {
@@ -47,7 +49,7 @@ export type ExitStatus = {
   /** When the bond unlocks. For an active producer: when it would unlock if the producer left now. */
   readonly bondUnlocksAt: Milliseconds
   /** The name of the error with which `withdrawBond` would revert now. Null if it would succeed, or already has. */
-  readonly refusal: string | null
+  readonly refusal: RevertName | null
 }
 
 export type LeaveOutcome = ExitStatus & {
@@ -150,25 +152,22 @@ const buildTransaction = (chain: Chain, producerId: ProducerId, { withdrawBond }
     ? buildProducersCall(chain, 'withdrawBond', [producerId])
     : buildProducersCall(chain, 'leaveNetwork', [producerId])
 
-async function readExitStatus({ provider, deployment }: Chain, producerId: ProducerId): Promise<ExitStatus> {
-  const { addresses, chain, parameters } = deployment
-  const producers = IProducers__factory.connect(addresses.producers, provider)
-  const [{ owner, leftAt, bondUnlocksAt, isBondWithdrawn, shares }, refusal] = await Promise.all([
-    producers.producer(producerId),
-    simulateWithdrawBond({ provider, deployment }, producerId),
+async function readExitStatus({ provider, deployment, read }: Chain, producerId: ProducerId): Promise<ExitStatus> {
+  const [record, refusal] = await Promise.all([
+    read('producers', 'producer', producerId),
+    simulateWithdrawBond(read, producerId),
   ])
-  const bond = await IStakingPool__factory.connect(addresses.stakingPool, provider).getPooledEthByShares(shares)
-  const hasLeft = leftAt !== 0n
-  const unlocksAt = hasLeft
-    ? Number(bondUnlocksAt)
-    : (await readHeadTime(provider)) + getPeriodSeconds({ contracts: { chain, parameters } }, 'unbondingPeriod')
+  const producer = parseProducer(record, producerId)
+  const unlocksAt =
+    producer.left?.bondUnlocksAt ??
+    (await readHeadTime(provider)) + getPeriodSeconds({ contracts: deployment }, 'unbondingPeriod')
   return {
     producerId,
-    owner: toAddress(owner),
-    status: isBondWithdrawn ? 'gone' : hasLeft ? 'leaving' : 'active',
-    bond,
+    owner: producer.owner,
+    status: getStanding(producer),
+    bond: await read('stakingPool', 'getPooledEthByShares', record.shares),
     bondUnlocksAt: (unlocksAt * 1_000) as Milliseconds,
-    refusal: isBondWithdrawn ? null : refusal,
+    refusal: producer.isBondWithdrawn ? null : refusal,
   }
 }
 
@@ -176,16 +175,12 @@ const readHeadTime = async (provider: Chain['provider']): Promise<number> =>
   (await provider.getBlock('latest'))?.timestamp ?? Date.now() / 1_000
 
 /** Simulates `withdrawBond`. Returns the name of its error, or null if it would succeed. */
-async function simulateWithdrawBond(
-  { provider, deployment }: Omit<Chain, 'chainId'>,
-  producerId: ProducerId,
-): Promise<string | null> {
-  const data = encodeCalldata({ contract: 'producers', method: 'withdrawBond', args: [producerId] })
+async function simulateWithdrawBond(read: Chain['read'], producerId: ProducerId): Promise<ExitStatus['refusal']> {
   try {
-    await provider.call({ to: deployment.addresses.producers, data })
+    await read('producers', 'withdrawBond', producerId)
     return null
   } catch (error) {
     if (!isError(error, 'CALL_EXCEPTION') || !isRevert(error)) throw error
-    return (error.data && decodeRevert(error.data)?.name) || 'unknown'
+    return (error.data && decodeRevert(error.data)?.name) || 'Reverted'
   }
 }

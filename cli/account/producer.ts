@@ -1,6 +1,6 @@
 import type { JsonRpcProvider, Wallet } from 'ethers'
 import { formatEth } from '#client/amounts.ts'
-import type { MethodArgs, MethodName } from '#client/typed-calls.ts'
+import type { MethodArgs, MethodName, ReadContract } from '#client/typed-calls.ts'
 import type { Address, Hex, ProducerId, Root } from '#common/ids.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
@@ -11,7 +11,7 @@ import { AppError } from '#operator/app/errors.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
 import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
-import { encodeCalldata } from '#upkeep/contracts/contracts.ts'
+import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
 import { type Deployment, readDeployment } from '#upkeep/contracts/deployment.ts'
 import { callAsKeysOwner } from './signer-user.ts'
 
@@ -28,7 +28,7 @@ export type ProducerRequest = GasCeiling & {
   readonly producer: ProducerChoice
 }
 
-export type Chain = { readonly provider: JsonRpcProvider; readonly chainId: bigint; readonly deployment: Deployment }
+export type Chain = { readonly provider: JsonRpcProvider; readonly chainId: bigint; readonly deployment: Deployment; readonly read: ReadContract }
 
 /**
  * A transaction for an external wallet to sign and send. It includes the chain id, because contracts on two chains can
@@ -75,7 +75,7 @@ export function buildProducersCall<M extends MethodName<'producers'>>(
   return {
     chainId,
     to: deployment.addresses.producers,
-    data: encodeCalldata({ contract: 'producers', method, args }),
+    data: encodeCall('producers', method, args),
     value,
   }
 }
@@ -87,15 +87,16 @@ export function buildProducersCall<M extends MethodName<'producers'>>(
 export async function withDeployment<T>(
   { rpcUrl, registry }: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
   work: (chain: Chain) => Promise<T>,
-  check?: (client: Omit<Chain, 'deployment'>) => Promise<void>,
+  check?: (client: Pick<Chain, 'provider' | 'chainId'>) => Promise<void>,
 ): Promise<T> {
   const provider = await connectProvider(rpcUrl)
   try {
     const { chainId } = await provider.getNetwork()
     await warnIfSyncing(provider)
     await check?.({ provider, chainId })
-    const deployment = await readDeployment(async (to, data) => (await provider.call({ to, data })) as Hex, registry)
-    return await work({ provider, chainId, deployment })
+    const call = createProviderCall(provider)
+    const deployment = await readDeployment(call, registry)
+    return await work({ provider, chainId, deployment, read: createContractReader(deployment.addresses, call) })
   } finally {
     provider.destroy()
   }
@@ -114,9 +115,7 @@ export const isRegistered = (
   network: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
   operator: Address,
 ): Promise<boolean> =>
-  withDeployment(network, async ({ provider, deployment }) => {
-    return (await IProducers__factory.connect(deployment.addresses.producers, provider).getProducerId(operator)) !== 0n
-  })
+  withDeployment(network, async ({ read }) => (await read('producers', 'getProducerId', operator)) !== 0n)
 
 /** An operator key in the data directory. `producer` is undefined until it is registered. */
 export type LocalOperator = {
@@ -139,12 +138,11 @@ export const listOperatorKeys = ({
 /** Returns the operator keys in a data directory, each with its producer id on the chain. */
 export async function readOperators(
   dataDir: string,
-  { provider, deployment }: Chain,
+  { read }: Chain,
 ): Promise<readonly LocalOperator[]> {
-  const producersContract = IProducers__factory.connect(deployment.addresses.producers, provider)
   const found: LocalOperator[] = []
   for (const { producerDir, operator } of await callAsKeysOwner(import.meta.url, listOperatorKeys, { dataDir })) {
-    const producer = await producersContract.getProducerId(operator)
+    const producer = await read('producers', 'getProducerId', operator)
     found.push({ producerDir, operator, producer: producer === 0n ? undefined : toProducerId(producer) })
   }
   return found

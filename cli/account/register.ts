@@ -265,11 +265,10 @@ function assertAnyUnregistered({ operators, missing }: RegistrationContext): voi
 
 /** Returns a `setPeerAddress` transaction for each producer that is registered with another address. */
 async function buildAddressChanges(context: RegistrationContext): Promise<readonly UnsentTransaction[]> {
-  const read = createContractReader(context.deployment.addresses, context.provider, 'latest')
   const addressChanges: UnsentTransaction[] = []
   for (const { operator, producer } of context.operators) {
     if (producer === undefined) continue
-    const { peerAddress, isBondWithdrawn } = await read('producers', 'producer', producer)
+    const { peerAddress, isBondWithdrawn } = await context.read('producers', 'producer', producer)
     const wanted = replaceAddress(context.getPeerAddress(operator), peerAddress)
     if (!isBondWithdrawn && wanted !== peerAddress)
       addressChanges.push(buildProducersCall(context, 'setPeerAddress', [producer, wanted]))

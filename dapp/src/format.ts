@@ -1,6 +1,5 @@
 import { formatEther } from 'ethers'
 import { ROUNDING_TOLERANCE } from '#client/amounts.ts'
-import { isPoolOpen, type Pool } from '#client/pool-lifecycle.ts'
 import type { MemberPay } from '#client/producers.ts'
 import type { Period } from '#client/wait-times.ts'
 
@@ -54,20 +53,6 @@ export function formatPeriod({ from, to }: Period): string {
   if (to === undefined) return `from ${SHORT_DAYS.format(from * 1_000)}`
   if (formatDate(from) === formatDate(to)) return TIMES.formatRange(from * 1_000, to * 1_000)
   return SHORT_DAYS.formatRange(from * 1_000, to * 1_000).replaceAll(/\s/g, '\u00a0')
-}
-
-/** Says when the term of a pool's members ends. `time` is the chain's, in seconds since 1970. */
-export function describeTerm({ termEnd }: Pick<Pool, 'termEnd'>, time: number): string {
-  if (termEnd === undefined) return 'lasts until the pool ends'
-  return termEnd > time ? `ends ${formatDateTime(termEnd)}` : 'ends when the next cluster has the key'
-}
-
-/** Like `describeTerm`, but short enough for a table. */
-export function formatTermEnd(pool: Pool, time: number): string {
-  const { members, termEnd } = pool
-  if (members.length === 0 || !isPoolOpen(pool)) return '–'
-  if (termEnd === undefined) return 'with the pool'
-  return termEnd > time ? formatDate(termEnd) : 'any time now'
 }
 
 /** "1 pool", "1,000 pools" */

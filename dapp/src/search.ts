@@ -1,4 +1,4 @@
-import { isPoolOpen, type PackedPool } from '#client/pool-lifecycle.ts'
+import { isClosed, type PackedPool } from '#client/pool-lifecycle.ts'
 import { parseId } from './format.ts'
 import { getStageName } from './stages.ts'
 
@@ -17,5 +17,5 @@ export function searchPools(pools: readonly PackedPool[], query: string): readon
     if (number !== undefined) return id === number || (hasValidator && index === number)
     return `${getStageName(stage)}${penaltyEpoch === 0 ? '' : ' slashed'}`.toLowerCase().includes(text)
   })
-  return [...matches.filter(isPoolOpen), ...matches.filter((pool) => !isPoolOpen(pool))].map(({ id }) => id)
+  return [...matches.filter((pool) => !isClosed(pool)), ...matches.filter(isClosed)].map(({ id }) => id)
 }

@@ -1,3 +1,5 @@
+import { createProviderCall } from '#client/contracts.ts'
+import { DeploymentError, readRegistry } from '#client/deployment.ts'
 import type { Result } from 'ethers'
 import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
 import { findCreations } from '#client/creations.ts'
@@ -33,7 +35,7 @@ export type Verification = {
  * `faults`.
  */
 export async function verifyDeployment(provider: JsonRpcProvider, registry: string): Promise<Verification> {
-  const { plan, deploymentBlock } = await readRegistry(provider, registry)
+  const { plan, deploymentBlock } = await readPlan(provider, registry)
   const { addresses, chain, parameters } = plan
   const transactions = await findCreations(provider, {
     addresses: Object.values(addresses),
@@ -78,26 +80,17 @@ function findFaults({ code, creation, transaction }: OnChainContract): string[] 
  * Reads the plan of a deployment from its registry. Throws `DeployError` NOT_VERIFIED if there is no registry at the
  * address.
  */
-export async function readRegistry(
+export async function readPlan(
   provider: JsonRpcProvider,
   registry: string,
 ): Promise<{ readonly plan: NetworkPlan; readonly deploymentBlock: bigint }> {
-  const contract = Registry__factory.connect(registry, provider)
   try {
-    const [deployment, deploymentBlock] = await Promise.all([contract.deployment(), contract.deploymentBlock()])
-    const [addresses, chain, parameters] = deployment
-    const plan = {
-      addresses: toPlainObject(addresses),
-      chain: toPlainObject(chain),
-      parameters: toPlainObject(parameters),
-    }
+    const { deploymentBlock, ...plan } = await readRegistry(createProviderCall(provider), registry)
     return { plan, deploymentBlock }
   } catch (cause) {
-    if (!isRevert(cause) && !isError(cause, 'BAD_DATA')) throw cause
+    if (!(cause instanceof DeploymentError)) throw cause
     const message = `expected the registry of a deployment of this source at ${registry}, found none`
     throw new DeployError('NOT_VERIFIED', message, { registry }, { cause })
   }
 }
 
-/** Copies the named fields of a struct, which ethers returns as a `Result`. */
-const toPlainObject = <Struct extends object>(struct: Struct): Struct => (struct as Result).toObject() as Struct

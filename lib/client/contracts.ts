@@ -1,8 +1,11 @@
 import type { Interface, Provider } from 'ethers'
-import type { Hex } from '#common/ids.ts'
+import type { Address, Hex } from '#common/ids.ts'
 import { IAccounting__factory } from '#typechain/factories/contracts/interfaces/IAccounting__factory.ts'
 import { ICdt__factory } from '#typechain/factories/contracts/interfaces/ICdt__factory.ts'
 import { ICdtStaking__factory } from '#typechain/factories/contracts/interfaces/ICdtStaking__factory.ts'
+import { ICeremonies__factory } from '#typechain/factories/contracts/interfaces/ICeremonies__factory.ts'
+import { IDkgDisputes__factory } from '#typechain/factories/contracts/interfaces/IDkgDisputes__factory.ts'
+import { IFeeRecipient__factory } from '#typechain/factories/contracts/interfaces/IFeeRecipient__factory.ts'
 import { IClock__factory } from '#typechain/factories/contracts/interfaces/IClock__factory.ts'
 import { IClusters__factory } from '#typechain/factories/contracts/interfaces/IClusters__factory.ts'
 import { INetworkViews__factory } from '#typechain/factories/contracts/interfaces/INetworkViews__factory.ts'
@@ -17,19 +20,26 @@ import { IWindDown__factory } from '#typechain/factories/contracts/interfaces/IW
 import { IWithdrawalQueue__factory } from '#typechain/factories/contracts/interfaces/IWithdrawalQueue__factory.ts'
 import { IWrappedBondEther__factory } from '#typechain/factories/contracts/interfaces/IWrappedBondEther__factory.ts'
 import { decodeResult } from './decode.ts'
-import type { ContractName, Contracts, MethodArgs, MethodName, ReadContract } from './typed-calls.ts'
+import { ChainError } from './rpc/errors.ts'
+import type { ContractName, MethodArgs, MethodName, ReadContract } from './typed-calls.ts'
 
-/** The generated ABIs of the contracts that the client calls. The others are left out, to keep the web page small. */
+/**
+ * The generated ABIs, named and ordered as in contracts/types/Parameters.sol. They are imported one by one, because
+ * TypeChain's index would load all bytecode.
+ */
 const FACTORIES = {
   registry: IRegistry__factory,
   clock: IClock__factory,
   stakingPool: IStakingPool__factory,
+  feeRecipient: IFeeRecipient__factory,
   withdrawalQueue: IWithdrawalQueue__factory,
   pools: IPools__factory,
   accounting: IAccounting__factory,
   poolWithdrawals: IPoolWithdrawals__factory,
   producers: IProducers__factory,
   clusters: IClusters__factory,
+  ceremonies: ICeremonies__factory,
+  dkgDisputes: IDkgDisputes__factory,
   payroll: IPayroll__factory,
   cdt: ICdt__factory,
   cdtStaking: ICdtStaking__factory,
@@ -37,29 +47,33 @@ const FACTORIES = {
   windDown: IWindDown__factory,
   rateAdapter: IRateAdapter__factory,
   views: INetworkViews__factory,
-} satisfies Partial<Record<ContractName, unknown>>
+} satisfies Record<ContractName, unknown>
 
-export type ClientContractName = keyof typeof FACTORIES
+/** The contracts of a deployment. */
+export const CONTRACTS = Object.keys(FACTORIES) as readonly ContractName[]
+
+/** The ABI of any custom error of these contracts. */
+export type ErrorFragment = Extract<(typeof FACTORIES)[ContractName]['abi'][number], { type: 'error' }>
 
 /** The address of each contract of a deployment, with its checksum (EIP-55). */
 export type Addresses = Readonly<Record<ContractName, Hex>>
 
-const interfaces = new Map<ClientContractName, unknown>()
+const interfaces = new Map<ContractName, Interface>()
 
 /** Returns the ethers `Interface` of a contract. Its ABI is parsed at the first use. */
-export function getInterface<C extends ClientContractName>(contract: C): Contracts[C]['interface'] {
-  if (!interfaces.has(contract)) interfaces.set(contract, FACTORIES[contract].createInterface())
-  return interfaces.get(contract) as Contracts[C]['interface']
+export function getInterface(contract: ContractName): Interface {
+  const abi = interfaces.get(contract) ?? FACTORIES[contract].createInterface()
+  interfaces.set(contract, abi)
+  return abi
 }
 
 /** Returns the calldata of a call. */
-export function encodeCall<C extends ClientContractName, M extends MethodName<C>>(
+export function encodeCall<C extends ContractName, M extends MethodName<C>>(
   contract: C,
   method: M,
   args: MethodArgs<C, M>,
 ): Hex {
-  const abi: Interface = getInterface(contract)
-  return abi.encodeFunctionData(method, args) as Hex
+  return getInterface(contract).encodeFunctionData(method, args) as Hex
 }
 
 /** Returns the named fields of a decoded struct, without the positions that TypeChain's types also give it. */
@@ -69,16 +83,33 @@ export function toPlainObject<Struct extends readonly unknown[]>(
   return Object.fromEntries(Object.entries(struct)) as unknown as Struct
 }
 
-/** Returns a function that calls the contracts at `addresses`, always at the same block. */
-export function createContractReader<Name extends ClientContractName>(
+/** Runs `eth_call` at some block, and returns the raw return data. */
+export type EthCall = (to: Address, data: Hex) => Promise<Hex>
+
+/** Returns an `EthCall` that goes through a provider of ethers, always at the same block. */
+export const createProviderCall =
+  (provider: Pick<Provider, 'call'>, blockTag: number | 'latest' = 'latest'): EthCall =>
+  (to, data) =>
+    provider.call({ to, data, blockTag }) as Promise<Hex>
+
+/**
+ * Returns a function that reads the contracts at `addresses`. The page, the commands and the operator all read
+ * through it, each with its own `call`. The function throws what `call` throws, or `ChainError` MALFORMED if a result
+ * does not match the ABI. `data.hasNoCode` is then true if the result is empty.
+ */
+export function createContractReader<Name extends ContractName>(
   addresses: Readonly<Record<Name, string>>,
-  runner: Pick<Provider, 'call'>,
-  blockTag: number | 'latest',
+  call: EthCall,
 ): ReadContract<Name> {
   return async (contract, method, ...args) => {
-    const result = await runner.call({ to: addresses[contract], data: encodeCall(contract, method, args), blockTag })
-    // The ABI and the result type are generated from the same source.
-    return decodeResult(getInterface(contract), method, result) as never
+    const result = await call(addresses[contract] as Address, encodeCall(contract, method, args))
+    try {
+      // The ABI and the result type are generated from the same source.
+      return decodeResult(getInterface(contract), method, result) as never
+    } catch (cause) {
+      const message = `${contract}.${method}: expected its return values, got ${result.slice(0, 80)}`
+      throw new ChainError('MALFORMED', message, { hasNoCode: result === '0x' }, { cause })
+    }
   }
 }
 
@@ -86,7 +117,7 @@ export function createContractReader<Name extends ClientContractName>(
  * Calls a view whose only result is an array of numbers, or of structs of numbers, and returns the array's 32-byte
  * words. For long arrays this is about a hundred times faster than the general decoder of ethers.
  */
-export type ReadWords = <C extends ClientContractName, M extends MethodName<C>>(
+export type ReadWords = <C extends ContractName, M extends MethodName<C>>(
   contract: C,
   method: M,
   ...args: MethodArgs<C, M>
@@ -104,14 +135,8 @@ export function splitWords(data: string): readonly bigint[] {
   )
 }
 
-/** Returns a `ReadWords` for the contracts at `addresses`, always at the same block. */
-export function createWordReader(
-  addresses: Addresses,
-  provider: Pick<Provider, 'call'>,
-  blockTag: number | 'latest',
-): ReadWords {
-  return async (contract, method, ...args) => {
-    const result = await provider.call({ to: addresses[contract], data: encodeCall(contract, method, args), blockTag })
-    return splitWords(result).slice(HEADER_WORDS)
-  }
+/** Returns a `ReadWords` for the contracts at `addresses`. */
+export function createWordReader(addresses: Addresses, call: EthCall): ReadWords {
+  return async (contract, method, ...args) =>
+    splitWords(await call(addresses[contract] as Address, encodeCall(contract, method, args))).slice(HEADER_WORDS)
 }

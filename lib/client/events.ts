@@ -1,35 +1,59 @@
 import { type Interface, type Log, ZeroAddress } from 'ethers'
-import { type ClientContractName, getInterface } from './contracts.ts'
+import { getInterface } from './contracts.ts'
 import { MAX_DEPLOYMENT_BLOCKS } from './creations.ts'
 import { decodeLog } from './decode.ts'
 import type { BlockView, Network } from './network.ts'
 import { ChainError } from './rpc/errors.ts'
 import { getLogsPaged } from './rpc/logs.ts'
-import type { EventName, EventValues } from './typed-calls.ts'
+import type { ContractName, Contracts, EventName, EventValues } from './typed-calls.ts'
 
 /** `DEAD` in BondEther.sol. */
 const DEAD_ADDRESS = '0x000000000000000000000000000000000000dEaD'
 
 type RawLog = Pick<Log, 'address' | 'topics' | 'data'>
 
-/** Decodes a log that is known to be this event of this contract. */
-export function decodeEvent<C extends ClientContractName, E extends EventName<C>>(
+/**
+ * Decodes a log of this event.
+ * @throws The error of ethers if the log is of another event, or is malformed.
+ */
+export function decodeEvent<C extends ContractName, E extends EventName<C>>(
   contract: C,
   event: E,
-  log: RawLog,
+  log: Omit<RawLog, 'address'>,
 ): EventValues<C, E> {
   return decodeLog(getInterface(contract), event, log) as EventValues<C, E>
 }
 
+/** Returns the first topic of an event's logs: the hash of its signature. */
+export function getEventTopic<C extends ContractName>(contract: C, event: EventName<C>): string {
+  const fragment = getInterface(contract).getEvent(event)
+  if (fragment === null) throw new Error(`${contract} has no event ${event}: run "npm run build"`)
+  return fragment.topicHash
+}
+
+/** The type of an event's first parameter, as the bindings accept it in a filter. */
+type FirstInput<C extends ContractName, E extends EventName<C>> = Contracts[C]['filters'][E] extends (
+  first: infer Input,
+  ...rest: never
+) => unknown
+  ? NonNullable<Input>
+  : never
+
+/** Returns the `topics` of `eth_getLogs` that match an event whose first, indexed parameter is any of `values`. */
+export const encodeEventFilter = <C extends ContractName, E extends EventName<C>>(
+  contract: C,
+  event: E,
+  values: readonly FirstInput<C, E>[],
+) => getInterface(contract).encodeFilterTopics(event, [values])
+
 /** Returns the values of each such event in a receipt. Logs of other addresses are ignored, even if they look alike. */
-export function getReceiptEvents<C extends ClientContractName, E extends EventName<C>>(
+export function getReceiptEvents<C extends ContractName, E extends EventName<C>>(
   { addresses }: Network,
   receipt: { readonly logs: readonly RawLog[] },
   contract: C,
   event: E,
 ): readonly EventValues<C, E>[] {
-  const abi: Interface = getInterface(contract)
-  const [topic] = abi.encodeFilterTopics(event, [])
+  const topic = getEventTopic(contract, event)
   return receipt.logs
     .filter(({ address, topics }) => address.toLowerCase() === addresses[contract].toLowerCase() && topics[0] === topic)
     .map((log) => decodeEvent(contract, event, log))
@@ -47,7 +71,7 @@ export async function assertServesOldLogs(
   { provider, addresses, deploymentBlock }: Network,
   { block }: BlockView,
 ): Promise<void> {
-  const abi: Interface = getInterface('stakingPool')
+  const abi = getInterface('stakingPool')
   const filter = {
     address: addresses.stakingPool,
     topics: abi.encodeFilterTopics('Transfer', [ZeroAddress, DEAD_ADDRESS]),
@@ -82,7 +106,7 @@ async function syncLogs(
   return { blockNumber: block.number, blockHash: block.hash, logs: [...base.logs, ...newLogs] }
 }
 
-export type EventQuery<C extends ClientContractName, E extends EventName<C>> = {
+export type EventQuery<C extends ContractName, E extends EventName<C>> = {
   readonly contract: C
   readonly event: E
   /** Values that the event's first indexed parameters must have. `null` matches any. */
@@ -95,12 +119,12 @@ export type EventQuery<C extends ClientContractName, E extends EventName<C>> = {
  * Returns the logs of an event from the deployment up to the view's block, the oldest first. They are cached, so a
  * later call reads only the new blocks. Throws like `assertServesOldLogs`.
  */
-export async function getEventLogs<C extends ClientContractName, E extends EventName<C>>(
+export async function getEventLogs<C extends ContractName, E extends EventName<C>>(
   network: Network,
   view: BlockView,
   { contract, event, indexed, lookbackBlocks = Number.POSITIVE_INFINITY }: EventQuery<C, E>,
 ): Promise<readonly Log[]> {
-  const abi: Interface = getInterface(contract)
+  const abi = getInterface(contract)
   const filter = { address: network.addresses[contract], topics: abi.encodeFilterTopics(event, indexed) }
   const cache = caches.get(network) ?? new Map<string, Promise<CachedLogs | undefined>>()
   caches.set(network, cache)
@@ -116,7 +140,7 @@ export async function getEventLogs<C extends ClientContractName, E extends Event
 }
 
 /** Like `getEventLogs`, with the values of each event. */
-export async function getEvents<C extends ClientContractName, E extends EventName<C>>(
+export async function getEvents<C extends ContractName, E extends EventName<C>>(
   network: Network,
   view: BlockView,
   query: EventQuery<C, E>,

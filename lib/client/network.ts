@@ -1,17 +1,17 @@
 import { type AbstractProvider, type Block, isError } from 'ethers'
 import {
   type Addresses,
-  type ClientContractName,
+  createProviderCall,
   createContractReader,
   createWordReader,
   type ReadWords,
-  toPlainObject,
 } from './contracts.ts'
+import { DeploymentError, readRegistry } from './deployment.ts'
 import type { ModelParameters } from './economics/network.ts'
 import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { PUBLISHED_REGISTRIES } from './registries.ts'
-import { findRpcError, isRevert } from './rpc/revert.ts'
+import { findRpcError } from './rpc/revert.ts'
 import type { ReadContract } from './typed-calls.ts'
 
 /** Hardhat's error for a call at the very block at which it has forked a chain that it does not know. */
@@ -57,7 +57,7 @@ export type Network = Genesis & {
 export type BlockView = {
   readonly block: Block
   /** Calls a view, with its arguments and its result typed: `await view.read('stakingPool', 'balanceOf', account)`. */
-  readonly read: ReadContract<ClientContractName>
+  readonly read: ReadContract
   /** Returns a long array of numbers as raw 32-byte words, which is much faster to decode. */
   readonly readWords: ReadWords
 }
@@ -76,24 +76,18 @@ export async function openNetwork(provider: AbstractProvider, registryAddress?: 
   const { chainId } = await provider.getNetwork()
   const registry = registryAddress ?? PUBLISHED_REGISTRIES[String(chainId)]
   if (registry === undefined) throw new ClientError('NOT_PUBLISHED', { chainId })
-  const read = createContractReader({ registry }, provider, 'latest')
-  const reading = Promise.all([read('registry', 'deployment'), read('registry', 'deploymentBlock')])
-  const [{ addresses, chain, parameters }, deploymentBlock] = await reading.catch((error: unknown) => {
+  const reading = readRegistry(createProviderCall(provider), registry)
+  const { addresses, chain, parameters, deploymentBlock } = await reading.catch((error: unknown) => {
     if (FRESH_FORK_MESSAGE.test(String(findRpcError(error)?.message))) throw new ClientError('FRESH_FORK', {})
-    if (isRevert(error) || isError(error, 'BAD_DATA')) throw new ClientError('NO_NETWORK', { registry, chainId })
+    if (error instanceof DeploymentError) throw new ClientError('NO_NETWORK', { registry, chainId })
     throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
   })
-  // An attacker's contract could list the genuine registry next to its own staking pool. Whoever then verified
-  // `addresses.registry` would check the genuine deployment, and send ETH to the attacker's.
-  if (addresses.registry.toLowerCase() !== registry.toLowerCase()) {
-    throw new ClientError('NO_NETWORK', { registry, chainId })
-  }
   // The contracts convert these periods with the epoch length at genesis, so they stay the same if slots get shorter.
   const secondsPerEpoch = Number(chain.secondsPerSlot) * Number(chain.slotsPerEpoch)
   return {
     provider,
     chainId,
-    addresses: toPlainObject(addresses) as Addresses,
+    addresses: addresses as Addresses,
     deploymentBlock: Number(deploymentBlock),
     genesisTime: Number(chain.genesisTime),
     secondsPerEpoch,
@@ -110,7 +104,7 @@ export async function openNetwork(provider: AbstractProvider, registryAddress?: 
     fee: Number(parameters.fee),
     exitFee: Number(parameters.exitFee),
     maxLeverage: Number(parameters.maxLeverage),
-    parameters: toPlainObject(parameters),
+    parameters,
   }
 }
 
@@ -125,11 +119,8 @@ export async function getLatestView(network: Network): Promise<BlockView> {
   const { provider, addresses } = network
   const block = await provider.getBlock('latest')
   if (block === null) throw new ClientError('NO_ANSWER', {})
-  return {
-    block,
-    read: createContractReader(addresses, provider, block.number),
-    readWords: createWordReader(addresses, provider, block.number),
-  }
+  const call = createProviderCall(provider, block.number)
+  return { block, read: createContractReader(addresses, call), readWords: createWordReader(addresses, call) }
 }
 
 /**

@@ -8,8 +8,9 @@ import { getEpochStartTime } from './epochs.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas } from './gas.ts'
 import { type BlockView, type Network, toBoundedCount } from './network.ts'
 import { convertToAssets, type Overview } from './queries.ts'
-import { CLUSTER_STAGES, type ClusterStage, decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
-import type { MethodResult } from './typed-calls.ts'
+import { decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
+import { parsePool, parseProducer } from './views.ts'
+import { isClosed, listIds, MAX_IDS, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
 
 /** A pool's stage in its life cycle, and its size. */
 export type PoolState = {
@@ -22,82 +23,19 @@ export type PoolState = {
   readonly sent: bigint
 }
 
-/** Times are in seconds since 1970. */
-export type Pool = PoolState & {
-  /** The validator's index. Undefined until a beacon state proof has shown it to the contracts. */
-  readonly validator: number | undefined
-  readonly clusterStage: ClusterStage
-  /** The ids of the producers that hold shares of the key, or held them last. Empty before there is a key. */
-  readonly members: readonly number[]
-  /** The ids of the newly drawn members, while they generate the key or receive it by resharing. Otherwise empty. */
-  readonly next: readonly number[]
-  /**
-   * When the members' term ends, and the next cluster can be drawn. Undefined before there is a key, and for a pool
-   * that gets no further cluster.
-   */
-  readonly termEnd: number | undefined
-  readonly isSlashed: boolean
-}
-
-/** Times are in seconds since 1970. */
-export type Producer = {
-  readonly id: number
-  /** The address that controls the producer, and gets its bond back. */
-  readonly owner: string
-  /** The address of the hot key with which the producer's node signs its messages to other cluster members. */
-  readonly operator: string
-  /** `leaving` once the producer has left, and `gone` once its bond has been withdrawn too. */
-  readonly standing: 'active' | 'leaving' | 'gone'
-  /** The open pools in whose current or next cluster the producer is a member. */
-  readonly seats: readonly Pool[]
-  /** The current value of the producer's collateral, in wei. */
-  readonly bond: bigint
-  /** The penalties for the producer's own faults, less its later top-ups of the bond, in wei. */
-  readonly penalties: bigint
-  /** The network address at which other cluster members reach the producer's node. */
-  readonly peerAddress: string
-  /**
-   * The time of the last check-in, a signed statement that the producer's node is running. Undefined before the first.
-   */
-  readonly checkedIn: number | undefined
-  /**
-   * The producer can be selected for a cluster only if the random selection (the draw) is requested at or after `from`,
-   * and before `until`. Each check-in extends `until`.
-   */
-  readonly eligible: { readonly from: number; readonly until: number }
-  /**
-   * When the bond can be withdrawn. Undefined until the producer has left. The bond stays locked for longer while
-   * payments are paused after a mass slashing.
-   */
-  readonly bondUnlocksAt: number | undefined
-}
-
-type PoolView = MethodResult<'views', 'pools'>[number]
-type ProducerView = MethodResult<'views', 'producers'>[number]
-
 /** One pool costs about 100,000 gas in `NetworkViews`, and nodes limit an `eth_call` to 50 million. */
 export const IDS_PER_CALL = 100
 /** A packed pool costs only one storage read. */
 const PACKED_POOLS_PER_CALL = 2_000
-/** More pools or producers than any real network has. */
-const MAX_IDS = 1_000_000
 
 /**
  * Returns the ids from 1 to `lastId`.
  * @throws ClientError `NO_ANSWER` if no real network has that many.
  */
-export const listIds = (lastId: bigint): readonly number[] =>
-  Array.from({ length: toBoundedCount(lastId, MAX_IDS) }, (_, index) => index + 1)
-
-function paginate(ids: readonly number[], size: number): readonly (readonly number[])[] {
-  return Array.from({ length: Math.ceil(ids.length / size) }, (_, page) => ids.slice(page * size, (page + 1) * size))
-}
+export const listAllIds = (lastId: bigint): readonly number[] => listIds(toBoundedCount(lastId, MAX_IDS))
 
 /** Returns the ids from 1 to `lastId`, in pages of `size`. */
-export const paginateIds = (lastId: bigint, size: number) => paginate(listIds(lastId), size)
-
-/** Returns whether a pool holds ETH, or has some allocated to it. */
-export const isPoolOpen = ({ stage }: PoolState): boolean => stage !== 'closed' && stage !== 'expired'
+export const paginateIds = (lastId: bigint, size: number) => splitIntoPages(listAllIds(lastId), size)
 
 /**
  * A pool as the `Pools` contract stores it, in one storage word.
@@ -135,7 +73,7 @@ export async function getPackedPools({ read, readWords }: BlockView): Promise<re
   return words.flat().map((word, index) => unpackPool(word, index + 1))
 }
 
-/** Reads the stage and the deposit of every pool. That is much cheaper than `getPoolsAndProducers`. */
+/** Reads the stage and the deposit of every pool. That is much cheaper than `getPools`. */
 export async function getPoolStates(view: BlockView): Promise<readonly PoolState[]> {
   return (await getPackedPools(view)).map(({ id, stage, sent }) => ({ id, stage, sent }))
 }
@@ -150,97 +88,52 @@ export async function estimateCurrentProofGas(view: BlockView): Promise<bigint> 
 export const sumSentInStage = (pools: readonly PoolState[], stage: PoolStage): bigint =>
   pools.reduce((sum, pool) => sum + (pool.stage === stage ? pool.sent : 0n), 0n)
 
-function toPool({ term }: Network, { anchor }: Overview, { poolId, pool, cluster }: PoolView): Pool {
-  const stage = decodeStage(POOL_STAGES, pool.stage)
-  const clusterStage = decodeStage(CLUSTER_STAGES, cluster.stage)
-  const hasTerm = cluster.members.length > 0 && clusterStage !== 'retired'
-  return {
-    id: Number(poolId),
-    stage,
-    sent: pool.sent * WEI_PER_GWEI,
-    validator: pool.deposited !== 0n && stage !== 'deposited' ? Number(pool.validator) : undefined,
-    clusterStage,
-    members: [...cluster.members].map(Number),
-    next: clusterStage === 'ceremony' ? [...cluster.next].map(Number) : [],
-    termEnd: hasTerm ? getEpochStartTime(anchor, Number(cluster.termStart) + term) : undefined,
-    isSlashed: pool.penaltyEpoch !== 0n,
-  }
+/**
+ * Returns when the term of a pool's members ends and the next cluster can be drawn, in seconds since 1970. Undefined
+ * before there is a key, and for a pool that gets no further cluster.
+ */
+export function getTermEnd({ term }: Network, { anchor }: Overview, pool: Pool): number | undefined {
+  const { termStart, clusterStage } = pool
+  return termStart === undefined || clusterStage === 'retired' ? undefined : getEpochStartTime(anchor, termStart + term)
 }
 
 /** Reads pools, in the order of `poolIds`. Each of them has to exist. */
-export async function getPools(
-  network: Network,
-  { read }: BlockView,
-  overview: Overview,
-  poolIds: readonly number[],
-): Promise<readonly Pool[]> {
-  const pages = await Promise.all(paginate(poolIds, IDS_PER_CALL).map((ids) => read('views', 'pools', ids)))
-  return pages.flat().map((poolView) => toPool(network, overview, poolView))
+export async function getPools({ read }: BlockView, poolIds: readonly number[]): Promise<readonly Pool[]> {
+  const pages = await Promise.all(splitIntoPages(poolIds, IDS_PER_CALL).map((ids) => read('views', 'pools', ids)))
+  return pages.flat().map((view) => parsePool(view, Number(view.poolId)))
 }
 
 /** The open pools that each producer serves or has been drawn for, by its id. */
 export type Seats = ReadonlyMap<number, readonly Pool[]>
 
-function groupSeatsByProducer(pools: readonly Pool[]): Seats {
-  const seats = new Map<number, Pool[]>()
-  for (const pool of pools.filter(isPoolOpen)) {
-    for (const id of new Set([...pool.members, ...pool.next])) seats.set(id, [...(seats.get(id) ?? []), pool])
+/** Reads the seats of all producers. The contracts have no index of them, so this reads every open pool. */
+export async function getSeats(view: BlockView): Promise<Seats> {
+  const openPoolIds = (await getPackedPools(view)).filter((pool) => !isClosed(pool)).map(({ id }) => id)
+  const seats = new Map<number, readonly Pool[]>()
+  // One call at a time. Each is slow, and together they would hold up every other request of the web page.
+  for (const ids of splitIntoPages(openPoolIds, IDS_PER_CALL)) {
+    for (const pool of await getPools(view, ids)) {
+      for (const id of new Set([...pool.members, ...(pool.ceremony?.members ?? [])]))
+        seats.set(id, [...(seats.get(id) ?? []), pool])
+    }
   }
   return seats
 }
 
-/** Reads the seats of all producers. The contracts have no index of them, so this reads every open pool. */
-export async function getSeats(network: Network, view: BlockView, overview: Overview): Promise<Seats> {
-  const openPoolIds = (await getPackedPools(view)).filter(isPoolOpen).map(({ id }) => id)
-  const pools: Pool[] = []
-  // One call at a time. Each is slow, and together they would hold up every other request of the web page.
-  for (const ids of paginate(openPoolIds, IDS_PER_CALL)) pools.push(...(await getPools(network, view, overview, ids)))
-  return groupSeatsByProducer(pools)
-}
+/** A producer's record, and the current value of its bond in wei. */
+export type BondedProducer = ProducerRecord & { readonly bond: bigint }
 
-/** What can be read of a producer without reading all pools. */
-export type ProducerRecord = Omit<Producer, 'seats'>
-
-function toProducerRecord(overview: Overview, id: number, record: ProducerView): ProducerRecord {
-  // The contract returns 0 for a time that is not set.
-  const hasLeft = record.bondUnlocksAt !== 0n
-  return {
-    id,
-    owner: record.owner,
-    operator: record.operator,
-    standing: record.isBondWithdrawn ? 'gone' : hasLeft ? 'leaving' : 'active',
-    bond: convertToAssets(overview, record.shares),
-    penalties: record.penalties,
-    peerAddress: record.peerAddress,
-    checkedIn: record.checkedIn === 0n ? undefined : Number(record.checkedIn),
-    eligible: { from: Number(record.eligibleFrom), until: Number(record.eligibleUntil) },
-    bondUnlocksAt: hasLeft ? Number(record.bondUnlocksAt) : undefined,
-  }
-}
-
-/** Reads producers, in the order of `producerIds`. Each of them has to exist. */
-export async function getProducerRecords(
+/** Reads producers, in the order of `producerIds`. Each of them has to exist. Without ids, it reads all. */
+export async function getProducers(
   { read }: BlockView,
   overview: Overview,
-  producerIds: readonly number[],
-): Promise<readonly ProducerRecord[]> {
-  const pages = await Promise.all(paginate(producerIds, IDS_PER_CALL).map((ids) => read('views', 'producers', ids)))
-  const records = pages.flat()
-  return producerIds.flatMap((id, index) => (records[index] ? [toProducerRecord(overview, id, records[index])] : []))
-}
-
-/** Reads all pools and all producers, in the order of their ids. */
-export async function getPoolsAndProducers(
-  network: Network,
-  view: BlockView,
-  overview: Overview,
-): Promise<{ readonly pools: readonly Pool[]; readonly producers: readonly Producer[] }> {
-  const [lastProducerId, lastPoolId] = await view.read('views', 'lastIds')
-  const [poolIds, producerIds] = [listIds(lastPoolId), listIds(lastProducerId)]
-  const [pools, records] = await Promise.all([
-    getPools(network, view, overview, poolIds),
-    getProducerRecords(view, overview, producerIds),
-  ])
-  const seats = groupSeatsByProducer(pools)
-  return { pools, producers: records.map((record) => ({ ...record, seats: seats.get(record.id) ?? [] })) }
+  producerIds?: readonly number[],
+): Promise<readonly BondedProducer[]> {
+  const ids = producerIds ?? listAllIds(await read('producers', 'lastProducerId'))
+  const pages = await Promise.all(splitIntoPages(ids, IDS_PER_CALL).map((page) => read('views', 'producers', page)))
+  const views = pages.flat()
+  return ids.flatMap((id, index) => {
+    const view = views[index]
+    return view ? [{ ...parseProducer(view, id), bond: convertToAssets(overview, view.shares) }] : []
+  })
 }

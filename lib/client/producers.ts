@@ -3,7 +3,8 @@ import type { Call } from './actions.ts'
 import { getInterface, splitWords } from './contracts.ts'
 import { type EventQuery, getEventLogs, getEvents } from './events.ts'
 import { type BlockView, getBlockTime, type Network } from './network.ts'
-import type { Producer, ProducerRecord } from './pool-lifecycle.ts'
+import type { BondedProducer } from './pool-lifecycle.ts'
+import type { ProducerRecord } from './network-state.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 import { compareLogs } from './rpc/logs.ts'
 
@@ -190,7 +191,7 @@ export async function getPoolTerms(
  */
 export const computeMissingBond = (
   network: Pick<Network, 'bond'>,
-  { bond, penalties }: Pick<Producer, 'bond' | 'penalties'>,
+  { bond, penalties }: Pick<BondedProducer, 'bond' | 'penalties'>,
 ): bigint => (network.bond - bond > penalties ? network.bond - bond : penalties)
 
 /**
@@ -205,11 +206,10 @@ export type DrawObstacle = 'left' | 'penalties' | 'noCheckIn' | 'young'
 /** Returns why a producer cannot be drawn at `time` (seconds since 1970), or undefined. */
 export function findDrawObstacle(
   { bond }: Pick<Network, 'bond'>,
-  producer: ProducerRecord,
+  { left, eligible, penalties }: Pick<ProducerRecord, 'left' | 'eligible' | 'penalties'>,
   time: number,
 ): DrawObstacle | undefined {
-  const { standing, eligible, penalties } = producer
-  if (standing !== 'active') return 'left'
+  if (left !== undefined) return 'left'
   if (time >= eligible.until) return 2n * penalties > bond ? 'penalties' : 'noCheckIn'
   return time < eligible.from ? 'young' : undefined
 }

@@ -1,4 +1,4 @@
-import { createContractReader } from './contracts.ts'
+import { createContractReader, createProviderCall } from './contracts.ts'
 import { computeEpochAnchor, type EpochAnchor } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { type BlockView, getBlockTime, type Network, toBoundedCount } from './network.ts'
@@ -111,7 +111,7 @@ export async function getOverview(network: Network, view: BlockView): Promise<Ov
 async function readEpochAnchor(network: Network, { block, read }: BlockView): Promise<EpochAnchor> {
   const current = { time: block.timestamp, slot: Number(await read('clock', 'slot')) }
   return computeEpochAnchor(network, current, async () => {
-    const readAtParent = createContractReader(network.addresses, network.provider, block.number - 1)
+    const readAtParent = createContractReader(network.addresses, createProviderCall(network.provider, block.number - 1))
     const [time, slot] = await Promise.all([getBlockTime(network, block.number - 1), readAtParent('clock', 'slot')])
     return { time, slot: Number(slot) }
   })

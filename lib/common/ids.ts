@@ -1,4 +1,4 @@
-// Branded types, so that the compiler tells a slot from an epoch. `lib/ethereum/spec/parse.ts` creates them from input.
+// Branded types, so that the compiler tells a slot from an epoch. `parse.ts` creates them from input.
 declare const brand: unique symbol
 type Brand<Base, Name extends string> = Base & { readonly [brand]: Name }
 

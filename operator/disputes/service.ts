@@ -1,3 +1,4 @@
+import type { RevertName } from '#upkeep/ports/chain.ts'
 import type { Clock } from '#common/clock.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
@@ -28,7 +29,7 @@ const CONCURRENCY = 4
  * Revert reasons after which a retry is useless: another member was quicker, a producer accuses itself, or the pool has
  * had its next draw.
  */
-const FINAL_ERRORS = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
+const FINAL_ERRORS: readonly RevertName[] = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
 /**
  * After this many runs of its job a dispute is given up, whatever the revert reason. By then no reorg can change the
  * outcome.

@@ -1,13 +1,13 @@
-import { isPoolOpen, type Pool } from '#client/pool-lifecycle.ts'
+import { WEI_PER_GWEI } from '#client/amounts.ts'
+import { isClosed, type Pool } from '#client/pool-lifecycle.ts'
 import { describeTerm, formatAmount } from '../format.ts'
-import { store } from '../state.ts'
 import { ClusterDiagram } from './cluster-diagram.tsx'
 import { Fact } from './fact.tsx'
 import { Members, ValidatorLink } from './links.tsx'
 
-function describeDeposit({ stage, sent }: Pool): string {
+function describeDeposit({ stage, amount }: Pool): string {
   if (stage === 'expired') return 'received no ETH'
-  return `${stage === 'requested' ? 'will receive' : 'received'} ${formatAmount(sent)} ETH`
+  return `${stage === 'requested' ? 'will receive' : 'received'} ${formatAmount(amount * WEI_PER_GWEI)} ETH`
 }
 
 /** Shows a pool's cluster, its deposit and its validator. */
@@ -18,18 +18,18 @@ export function PoolFacts({ pool }: { readonly pool: Pool }) {
       {hasCluster && <ClusterDiagram members={pool.members} />}
       <dl class="facts" aria-live="polite">
         <Fact name="This pool">{describeDeposit(pool)}</Fact>
-        {pool.validator !== undefined && (
+        {pool.validatorIndex !== undefined && (
           <Fact name="Validator">
-            <ValidatorLink index={pool.validator} />
+            <ValidatorLink index={pool.validatorIndex} />
           </Fact>
         )}
-        {hasCluster && isPoolOpen(pool) && (
-          <Fact name="Term">{describeTerm(pool, store.overview.value?.time ?? 0)}</Fact>
+        {hasCluster && !isClosed(pool) && (
+          <Fact name="Term">{describeTerm(pool)}</Fact>
         )}
         {pool.clusterStage === 'drawing' && <Fact name="Next cluster">is being drawn</Fact>}
-        {pool.next.length > 0 && (
+        {pool.ceremony !== undefined && (
           <Fact name={hasCluster ? 'Next cluster' : 'First cluster'}>
-            <Members ids={pool.next} />
+            <Members ids={pool.ceremony.members} />
           </Fact>
         )}
         {pool.isSlashed && <Fact name="Slashed">yes</Fact>}

@@ -25,8 +25,8 @@ function formatGrowth(growth: TermGrowth): string {
 
 function PoolRow({ id, details }: { readonly id: number; readonly details: Details | undefined }) {
   const { pool, proven, growth } = details ?? {}
-  const validator = pool && (pool.validator === undefined ? '–' : <ValidatorLink index={pool.validator} />)
-  const termEnd = pool && formatTermEnd(pool, store.overview.value?.time ?? 0)
+  const validator = pool && (pool.validatorIndex === undefined ? '–' : <ValidatorLink index={pool.validatorIndex} />)
+  const termEnd = pool && formatTermEnd(pool)
   return (
     <tr>
       <td>
@@ -50,7 +50,7 @@ function PoolRow({ id, details }: { readonly id: number; readonly details: Detai
 function PoolRows({ ids }: { readonly ids: readonly number[] }) {
   const rows = useChainRead(async (network, view, overview) => {
     const [pools, proof] = await Promise.all([
-      getPools(network, view, overview, ids),
+      getPools(view, ids),
       // `ProofNote` tells the user about a failure.
       readLastBalanceProof(network, view, overview).catch(() => undefined),
     ])

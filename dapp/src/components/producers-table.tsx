@@ -1,4 +1,4 @@
-import { getProducerRecords, getSeats, type ProducerRecord, type Seats } from '#client/pool-lifecycle.ts'
+import { getProducers, getSeats, type BondedProducer, type Seats } from '#client/pool-lifecycle.ts'
 import {
   type DrawObstacle,
   findDrawObstacle,
@@ -34,7 +34,7 @@ type RowsProps = {
   readonly terms: ReadonlyMap<number, readonly MemberPay[]> | null | undefined
 }
 
-function describeProducer(producer: ProducerRecord | undefined) {
+function describeProducer(producer: BondedProducer | undefined) {
   const network = store.network.value
   const time = store.overview.value?.time
   if (producer === undefined || network === undefined || time === undefined) return { status: '…' }
@@ -48,7 +48,7 @@ function describeProducer(producer: ProducerRecord | undefined) {
 }
 
 function ProducerRows({ ids, seats, terms }: RowsProps) {
-  const producers = useChainRead((_, view, overview) => getProducerRecords(view, overview, ids))
+  const producers = useChainRead((_, view, overview) => getProducers(view, overview, ids))
   return ids.map((id, index) => {
     const { status, checkIn, bond } = describeProducer(producers?.[index])
     const paid = terms?.get(id)
@@ -92,7 +92,7 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
 
 /** Lists the producers with these ids. It reads only those that it shows. */
 export function ProducersTable({ ids }: { readonly ids: readonly number[] }) {
-  const seats = useChainRead(getSeats, READ_INTERVAL)
+  const seats = useChainRead((_, view) => getSeats(view), READ_INTERVAL)
   const terms = useChainRead((...args) => getPayByProducer(...args).catch(() => null), READ_INTERVAL)
   const seated = seats === undefined ? '' : ` · ${seats.size.toLocaleString('en')} with a seat`
   return (

@@ -1,5 +1,6 @@
-import type { Pool, Producer } from '#client/pool-lifecycle.ts'
+import type { Pool, ProducerRecord } from '#client/pool-lifecycle.ts'
 import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
+import type { ProducerId } from '#common/ids.ts'
 import { describeTerm, formatDate, formatDateTime, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
 import { store } from '../state.ts'
 import { Fact } from './fact.tsx'
@@ -14,7 +15,7 @@ const ADVICE: Readonly<Record<DrawObstacle, string>> = {
 }
 
 /** Shows when a producer last checked in, and whether draws can take it. Its owner gets advice. */
-export function DrawStatus({ producer, isOwn }: { readonly producer: Producer; readonly isOwn: boolean }) {
+export function DrawStatus({ producer, isOwn }: { readonly producer: ProducerRecord; readonly isOwn: boolean }) {
   const network = store.network.value
   const overview = store.overview.value
   if (network === undefined || overview === undefined) return null
@@ -40,15 +41,15 @@ export function DrawStatus({ producer, isOwn }: { readonly producer: Producer; r
   )
 }
 
-const describeSeat = (pool: Pool, id: number, time: number): string =>
-  pool.members.includes(id) ? describeTerm(pool, time) : 'is drawn, and waits for its share'
+const describeSeat = (pool: Pool, id: ProducerId): string =>
+  pool.members.includes(id) ? describeTerm(pool) : 'is drawn, and waits for its share'
 
 /** Shows the pools that a producer serves, and when each term ends. */
-export function Seats({ producer: { id, seats, standing } }: { readonly producer: Producer }) {
+export function Seats({ producer, seats }: { readonly producer: ProducerRecord; readonly seats: readonly Pool[] }) {
   if (seats.length === 0) {
     return (
       <p class="note">
-        It has no seat{standing === 'active' && ' now. It can be drawn when a pool is created or a term ends'}.
+        It has no seat{producer.left === undefined && ' now. It can be drawn when a pool is created or a term ends'}.
       </p>
     )
   }
@@ -62,7 +63,7 @@ export function Seats({ producer: { id, seats, standing } }: { readonly producer
             <td>
               <PoolLink id={pool.id} />
             </td>
-            <td>{describeSeat(pool, id, store.overview.value?.time ?? 0)}</td>
+            <td>{describeSeat(pool, producer.id)}</td>
           </tr>
         ))}
       </tbody>

@@ -1,4 +1,6 @@
-import { getProducerRecords, getSeats } from '#client/pool-lifecycle.ts'
+import { getAddress } from 'ethers'
+import { getStanding } from '#client/network-state.ts'
+import { getProducers, getSeats } from '#client/pool-lifecycle.ts'
 import { getClaimablePay, getPaidTerms, getPenalties } from '#client/producers.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero, Tiles } from '../components/hero.tsx'
@@ -18,14 +20,14 @@ const READ_INTERVAL = 300
 /** Shows one producer to everybody. `subject` is its number. */
 export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   const id = parseId(subject) ?? 0
-  const current = useChainRead(async (network, view, overview) => {
+  const current = useChainRead(async (_, view, overview) => {
     if (id === 0 || id > (await view.read('producers', 'lastProducerId'))) return null
-    const [[record], seats, pay] = await Promise.all([
-      getProducerRecords(view, overview, [id]),
-      getSeats(network, view, overview),
+    const [[producer], seats, pay] = await Promise.all([
+      getProducers(view, overview, [id]),
+      getSeats(view),
       getClaimablePay(view, overview, id),
     ])
-    return record === undefined ? null : { producer: { ...record, seats: seats.get(id) ?? [] }, pay }
+    return producer === undefined ? null : { producer, seats: seats.get(id) ?? [], pay }
   }, READ_INTERVAL)
   // Logs are read separately: they take longer, and many wallets' nodes have no old ones.
   const history = useChainRead(async (network, view, overview) => {
@@ -37,13 +39,14 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   }, READ_INTERVAL)
   if (current === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
   if (current === null) return <Hero title="There is no such producer" />
-  const { producer, pay } = current
+  const { producer, seats, pay } = current
+  const owner = getAddress(producer.owner)
   const terms = history?.terms ?? []
   const periodNote = terms.length === 1 ? 'in its last paid term' : `in its last ${terms.length} paid terms`
   const emptyNote = history?.terms === undefined ? 'not known' : 'no term was paid yet'
   return (
     <>
-      <Hero title={`Producer ${id}`}>{STANDINGS[producer.standing]}</Hero>
+      <Hero title={`Producer ${id}`}>{STANDINGS[getStanding(producer)]}</Hero>
       <Tiles
         tiles={[
           terms.length === 0
@@ -57,14 +60,14 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
         <section class="card">
           <dl class="facts">
             <Fact name="Owner">
-              <code title={producer.owner}>{shortenAddress(producer.owner)}</code>
+              <code title={owner}>{shortenAddress(owner)}</code>
             </Fact>
             <Fact name="Unclaimed pay">
               {formatAmount(pay.ether, 6)} ETH, {formatAmount(pay.cdt, 2)} CDT
             </Fact>
           </dl>
           <DrawStatus producer={producer} isOwn={false} />
-          <Seats producer={producer} />
+          <Seats producer={producer} seats={seats} />
         </section>
         <section class="card">
           {history === undefined ? <p class="note">Reading the logs …</p> : <PaidTerms terms={history.terms} />}

@@ -1,5 +1,5 @@
 import { explainDepositLimit } from '#client/notices.ts'
-import { getPackedPools, listIds, sumSentInStage } from '#client/pool-lifecycle.ts'
+import { getPackedPools, listAllIds, sumSentInStage } from '#client/pool-lifecycle.ts'
 import { computeLossCover } from '#client/queries.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
@@ -15,7 +15,7 @@ const RECENT_PROOFS = 5
 export function NetworkScreen() {
   const lists = useChainRead(async (_, view) => {
     const [pools, lastProducerId] = await Promise.all([getPackedPools(view), view.read('producers', 'lastProducerId')])
-    return { pools, producerIds: listIds(lastProducerId) }
+    return { pools, producerIds: listAllIds(lastProducerId) }
   })
   const network = store.network.value
   const overview = store.overview.value

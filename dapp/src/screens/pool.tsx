@@ -98,7 +98,7 @@ function Terms({ id }: { readonly id: number }) {
 export function PoolScreen({ subject }: { readonly subject: string }) {
   const id = parseId(subject)
   const result = useChainRead(async (network, view, overview) =>
-    id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(network, view, overview, [id]),
+    id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(view, [id]),
   )
   if (result === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>
   const [pool] = result

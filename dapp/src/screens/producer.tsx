@@ -1,6 +1,8 @@
 import { useSignal } from '@preact/signals'
 import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
-import { getPoolsAndProducers, type Producer } from '#client/pool-lifecycle.ts'
+import { getAddress } from 'ethers'
+import { getStanding, type Pool } from '#client/network-state.ts'
+import { type BondedProducer, getProducers, getSeats } from '#client/pool-lifecycle.ts'
 import {
   computeMissingBond,
   getClaimablePay,
@@ -27,7 +29,8 @@ import { getChainTime, store, useChainRead } from '../state.ts'
 import { connection } from '../wallet.ts'
 
 type OwnedProducer = {
-  readonly producer: Producer
+  readonly producer: BondedProducer
+  readonly seats: readonly Pool[]
   readonly pay: Pay
   /** Undefined if the node has no old logs. */
   readonly penalties: readonly Penalty[] | undefined
@@ -44,12 +47,11 @@ function describeBondLock(unlocksAt: number): string | undefined {
 }
 
 /** Shows how to leave, and how to get the bond back. */
-function Leaving({ producer }: { readonly producer: Producer }) {
+function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'producer' | 'seats'>) {
   const network = store.network.value
   const isSure = useSignal(false)
   if (network === undefined) return null
-  const { id, standing, seats, bondUnlocksAt } = producer
-  if (standing === 'active' && store.overview.value?.isWoundDown !== true) {
+  if (left === undefined && store.overview.value?.isWoundDown !== true) {
     return (
       <details>
         <summary>Leave the network</summary>
@@ -79,7 +81,7 @@ function Leaving({ producer }: { readonly producer: Producer }) {
       </details>
     )
   }
-  const lockMessage = store.overview.value?.isWoundDown === true ? undefined : describeBondLock(bondUnlocksAt ?? 0)
+  const lockMessage = store.overview.value?.isWoundDown === true ? undefined : describeBondLock(left?.bondUnlocksAt ?? 0)
   return (
     <>
       {seats.length > 0 && <p class="note">Keep its operator running until its terms have ended.</p>}
@@ -95,10 +97,12 @@ function Leaving({ producer }: { readonly producer: Producer }) {
   )
 }
 
-function MyProducer({ producer, pay, penalties, terms }: OwnedProducer) {
+function MyProducer({ producer, seats, pay, penalties, terms }: OwnedProducer) {
   const network = store.network.value
   if (network === undefined) return null
-  const { id, bond, standing, operator, peerAddress } = producer
+  const { id, bond, peerAddress } = producer
+  const standing = getStanding(producer)
+  const operator = getAddress(producer.operator)
   const missing = computeMissingBond(network, producer)
   const hasPay = pay.ether > 0n || pay.cdt > 0n
   return (
@@ -119,7 +123,7 @@ function MyProducer({ producer, pay, penalties, terms }: OwnedProducer) {
           {hasPay ? 'Claim the pay' : 'No pay to claim yet'}
         </Action>
         <DrawStatus producer={producer} isOwn={true} />
-        <Seats producer={producer} />
+        <Seats producer={producer} seats={seats} />
         <PaidTerms terms={terms} />
       </section>
       <section class="card">
@@ -140,7 +144,7 @@ function MyProducer({ producer, pay, penalties, terms }: OwnedProducer) {
         >
           Top up with {formatAmount(missing)} ETH
         </Action>
-        <Leaving producer={producer} />
+        <Leaving producer={producer} seats={seats} />
         <dl class="facts">
           <Fact name="Operator">
             <code title={operator}>{`${operator.slice(0, 8)}…${operator.slice(-4)}`}</code>
@@ -252,8 +256,9 @@ export function ProducerScreen() {
   const owned = useChainRead(async (network, view, overview): Promise<readonly OwnedProducer[] | undefined> => {
     const owner = connection.value?.account
     if (owner === undefined) return undefined
-    const { producers } = await getPoolsAndProducers(network, view, overview)
-    const active = producers.filter((producer) => producer.owner === owner && producer.standing !== 'gone')
+    const producers = await getProducers(view, overview)
+    const active = producers.filter((producer) => producer.owner === owner.toLowerCase() && !producer.isBondWithdrawn)
+    const seats = active.length === 0 ? undefined : await getSeats(view)
     return Promise.all(
       active.map(async (producer) => {
         const [pay, penalties, terms] = await Promise.all([
@@ -262,7 +267,7 @@ export function ProducerScreen() {
           getPenalties(network, view, overview, producer.id).catch(() => undefined),
           getPaidTerms(network, view, overview, producer.id).catch(() => undefined),
         ])
-        return { producer, pay, penalties, terms }
+        return { producer, seats: seats?.get(producer.id) ?? [], pay, penalties, terms }
       }),
     )
   })

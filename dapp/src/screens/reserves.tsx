@@ -143,11 +143,11 @@ function PoolRow({ row: [{ kind, amount }, pool] }: { readonly row: Row }) {
       <td>
         <PoolLink id={pool.id} /> <small>{pool.isSlashed ? 'Slashed' : getStageName(pool.stage)}</small>
       </td>
-      <td>{pool.validator === undefined ? '–' : <ValidatorLink index={pool.validator} />}</td>
+      <td>{pool.validatorIndex === undefined ? '–' : <ValidatorLink index={pool.validatorIndex} />}</td>
       <td class="wide-only">
         <Members ids={pool.members} />
       </td>
-      <td class="wide-only">{formatTermEnd(pool, store.overview.value?.time ?? 0)}</td>
+      <td class="wide-only">{formatTermEnd(pool)}</td>
       <td>
         {amount === undefined ? 'in the sum' : formatFixed(amount)} {kind === 'deposit' && <small>its deposit</small>}
       </td>
@@ -213,7 +213,7 @@ export function ReservesScreen({ subject }: { readonly subject: string }) {
     const pagePools = proof.pools.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)
     const ids = pagePools.map(({ id }) => id)
     const [pools, { netDeposits }] = await Promise.all([
-      getPools(network, view, overview, ids),
+      getPools(view, ids),
       view.read('stakingPool', 'cashPosition'),
     ])
     const rows = pagePools.flatMap((proven, index): Row[] =>

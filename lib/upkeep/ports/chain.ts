@@ -1,92 +1,10 @@
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
+import type { ErrorName } from '#client/reverts.ts'
 import type { PackedPool } from '#client/pool-lifecycle.ts'
 import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/typed-calls.ts'
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
 import type { LastIds, NetworkState, Pool, Producer } from '../state/network.ts'
-
-/** The contracts of a deployment, named as in contracts/types/Parameters.sol. */
-export const CONTRACTS = [
-  'registry',
-  'clock',
-  'stakingPool',
-  'feeRecipient',
-  'withdrawalQueue',
-  'pools',
-  'accounting',
-  'poolWithdrawals',
-  'producers',
-  'clusters',
-  'ceremonies',
-  'dkgDisputes',
-  'payroll',
-  'cdt',
-  'cdtStaking',
-  'wrappedBondEther',
-  'windDown',
-  'rateAdapter',
-  'views',
-] as const satisfies readonly ContractName[]
-export type { ContractName }
-export type ContractAddresses = Readonly<Record<ContractName, Address>>
-
-/**
- * Facts of the beacon chain, as the contracts have them: `Chain` in contracts/types/Parameters.sol.
- */
-export type ChainFacts = {
-  /** Seconds since 1970. */
-  readonly genesisTime: number
-  readonly secondsPerSlot: number
-  readonly slotsPerEpoch: number
-  readonly epochsPerHistoricalVector: number
-  readonly epochsPerSlashingsVector: number
-  readonly shardCommitteePeriod: number
-  readonly pendingPartialWithdrawalsLimit: number
-  readonly genesisForkVersion: Hex
-  readonly genesisValidatorsRoot: Root
-  readonly depositContract: Address
-}
-
-/**
- * The parameters of a deployment. contracts/types/Parameters.sol explains them. Amounts are in
- * wei. Durations are in epochs, and the contracts keep some of them as seconds (`toSeconds`).
- */
-export type DeploymentParameters = {
-  readonly maxPoolSize: bigint
-  readonly bond: bigint
-  readonly dkgPenalty: bigint
-  readonly poolPenalty: bigint
-  readonly totalLossThreshold: bigint
-  readonly minDeposit: bigint
-  readonly minRequest: bigint
-  readonly deadShares: bigint
-  readonly cdtEmission: bigint
-  readonly term: number
-  readonly deadline: number
-  readonly ceremonyDeadline: number
-  readonly seedDelay: number
-  readonly confirmationWindow: number
-  readonly maxProofAge: number
-  readonly sweepTime: number
-  readonly activationDelay: number
-  readonly checkInValidity: number
-  readonly unbondingPeriod: number
-  readonly balanceProofInterval: number
-  readonly releaseTime: number
-  readonly minRequestAge: number
-  readonly staleAfter: number
-  readonly windDownAfter: number
-  readonly unpaidAfter: number
-  readonly cdtMinLock: number
-  readonly fee: number
-  readonly commission: number
-  readonly maxUpkeep: number
-  readonly exitFee: number
-  readonly maxGrowth: number
-  readonly clusterSize: number
-  readonly minProducers: number
-  readonly maxLeverage: number
-  readonly nominalPools: number
-}
 
 /** Reads producers and pools on demand. Results are in the order of the given ids. Throws `ChainError`. */
 export type NetworkReader = {
@@ -123,15 +41,18 @@ export type ChainFollower = {
   onChange(listener: (view: ChainView) => void): () => void
 }
 
+/** The name of a contract's custom error, or `Reverted` for any other revert. */
+export type RevertName = ErrorName | 'Reverted'
+
 /**
  * How a transaction ended. `refused` without a `hash` means that the simulation reverted, so nothing was sent or paid.
- * With a `hash`, the transaction reverted in a block. `error` is the name of the contract's custom error.
+ * With a `hash`, the transaction reverted in a block.
  */
 export type TransactionOutcome =
   | { readonly status: 'included'; readonly hash: Root; readonly blockNumber: number; readonly gasUsed: bigint }
   | {
       readonly status: 'refused'
-      readonly error: string
+      readonly error: RevertName
       readonly args: Readonly<Record<string, unknown>>
       readonly hash?: Root
     }
@@ -229,7 +150,7 @@ export type Contracts = {
    * Simulates a call. Returns the name of the contract's error, or undefined if the call would
    * succeed.
    */
-  simulate(call: Call): Promise<string | undefined>
+  simulate(call: Call): Promise<RevertName | undefined>
   /**
    * Simulates and sends a call, and waits until a block includes it. Raises the fee if that takes
    * long. Throws `ChainError`, with HELD_BACK if gas costs too much now.

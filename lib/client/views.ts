@@ -1,7 +1,9 @@
-import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from '#client/stages.ts'
+// Converts what `NetworkViews` returns. The signer loads this file, so it must not load ethers.
+import type { MethodResult } from './typed-calls.ts'
+import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from './stages.ts'
 import type { Epoch, Gwei } from '#common/ids.ts'
-import { toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#ethereum/spec/parse.ts'
-import type { OpenCeremony, Pool, Term } from './network.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import type { OpenCeremony, Pool, ProducerRecord, Term } from './network-state.ts'
 
 /** The fields of `INetworkViews.PoolView` that are used. The signer decodes only these, without ethers. */
 type RawPool = {
@@ -62,3 +64,19 @@ function parseTerms({ drawId, takeover, previousDrawId, previousTakeover }: RawP
     ? [toTerm(drawId, takeover)]
     : [toTerm(previousDrawId, previousTakeover), toTerm(drawId, takeover)]
 }
+
+type RawProducer = Omit<MethodResult<'producers', 'producer'>, keyof unknown[] | `${number}` | 'signingKey'>
+
+/** Converts the record of a producer. The contract returns 0 for a time that is not set. */
+export const parseProducer = (raw: RawProducer, id: number): ProducerRecord => ({
+  id: toProducerId(id),
+  owner: toAddress(raw.owner),
+  operator: toAddress(raw.operator),
+  peerAddress: raw.peerAddress,
+  registered: Number(raw.registered),
+  checkedIn: raw.checkedIn === 0n ? undefined : Number(raw.checkedIn),
+  eligible: { from: Number(raw.eligibleFrom), until: Number(raw.eligibleUntil) },
+  left: raw.leftAt === 0n ? undefined : { at: Number(raw.leftAt), bondUnlocksAt: Number(raw.bondUnlocksAt) },
+  penalties: raw.penalties,
+  isBondWithdrawn: raw.isBondWithdrawn,
+})

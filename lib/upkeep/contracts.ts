@@ -1,24 +1,24 @@
-import { dataLength } from 'ethers'
-import { decodeResult } from '#client/decode.ts'
+import { dataLength, keccak256 } from 'ethers'
+import { createContractReader, getInterface } from '#client/contracts.ts'
+import { keccakBytes } from '#ethereum/spec/keccak.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { parseHexData, parseQuantity, toQuantity } from '#client/rpc/quantity.ts'
 import { isRefusal } from '#client/rpc/revert.ts'
-import type { ContractName, MethodName } from '#client/typed-calls.ts'
 import type { Hex } from '#common/ids.ts'
 import { requestAtBlock } from '#ethereum/execution/at-block.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
-import type { Call, CallResult, Contracts, MethodCall } from '../ports/chain.ts'
-import type { TransactionRequest } from '../transactions/pending.ts'
-import type { TransactionSender } from '../transactions/sender.ts'
-import type { Deployment } from './deployment.ts'
-import { INTERFACES } from './interfaces.ts'
+import type { Call, Contracts } from './ports/chain.ts'
+import type { TransactionRequest } from './transactions/pending.ts'
+import type { TransactionSender } from './transactions/sender.ts'
+import type { Deployment } from '#client/deployment.ts'
+
+// ethers hashes a signature for every call and event, so give it the faster WebAssembly hasher.
+keccak256.register(keccakBytes)
 
 /** The system contract for withdrawal requests (EIP-7002). A call without data returns the current fee. */
 const WITHDRAWAL_REQUESTS = '0x00000961Ef480Eb55e80D19ad83579A64c007002'
 
 type Source = { readonly rpc: Rpc; readonly deployment: Pick<Deployment, 'addresses'> }
-
-type UntypedCall = Pick<Call, 'contract' | 'data'> & { readonly method: string; readonly args: readonly unknown[] }
 
 /** Creates the read-only part of `Contracts`. It needs no key. */
 export function createReader({
@@ -26,10 +26,13 @@ export function createReader({
   deployment,
 }: Source): Pick<Contracts, 'read' | 'getCalldataSize' | 'estimate' | 'getBalance' | 'getRequestFee'> {
   return {
-    async read(call, block = 'latest') {
-      const request = { to: deployment.addresses[call.contract], data: encodeCalldata(call) }
-      const answer = await requestAtBlock(rpc, block, (at) => rpc.request('eth_call', [request, at]))
-      return parseResult(call, parseHexData('eth_call', answer))
+    read({ contract, method, args }, block = 'latest') {
+      const read = createContractReader(deployment.addresses, async (to, data) => {
+        const answer = await requestAtBlock(rpc, block, (at) => rpc.request('eth_call', [{ to, data }, at]))
+        return parseHexData('eth_call', answer)
+      })
+      // The port's type leaves out the positions of a struct's fields.
+      return read(contract, method, ...args) as never
     },
     getCalldataSize: (call) => dataLength(toTransactionRequest(deployment, call).data),
     async estimate(call, from) {
@@ -86,11 +89,8 @@ export function createContracts({
 }
 
 /** Encodes a call, unless it brings its calldata along. A large balance proof takes about 100 ms to encode. */
-export function encodeCalldata(call: Call): Hex
-export function encodeCalldata<C extends ContractName, M extends MethodName<C>>(call: MethodCall<C, M>): Hex
-export function encodeCalldata({ contract, method, args, data }: UntypedCall): Hex {
-  return data ?? (INTERFACES[contract].encodeFunctionData(method, args) as Hex)
-}
+export const encodeCalldata = ({ contract, method, args, data }: Call): Hex =>
+  data ?? (getInterface(contract).encodeFunctionData(method, args) as Hex)
 
 /** Encodes a call as a transaction. */
 export function toTransactionRequest({ addresses }: Source['deployment'], call: Call): TransactionRequest {
@@ -101,22 +101,5 @@ export function toTransactionRequest({ addresses }: Source['deployment'], call: 
     value,
     label: `${contract}.${method}`,
     ...(urgency !== undefined && { urgency }),
-  }
-}
-
-/**
- * Decodes the return data of a call.
- * @throws ChainError MALFORMED if it does not match the ABI. `data.hasNoCode` is true if it is empty.
- */
-function parseResult<C extends ContractName, M extends MethodName<C>>(
-  { contract, method }: MethodCall<C, M>,
-  answer: string,
-): CallResult<C, M> {
-  try {
-    // The ABI and the result type are generated from the same source.
-    return decodeResult(INTERFACES[contract], method, answer) as CallResult<C, M>
-  } catch (cause) {
-    const message = `${contract}.${method}: expected its return values, got ${answer.slice(0, 80)}`
-    throw new ChainError('MALFORMED', message, { hasNoCode: answer === '0x' }, { cause })
   }
 }

@@ -1,4 +1,4 @@
-import type { ClusterStage, PoolStage } from '#client/stages.ts'
+import type { ClusterStage, PoolStage } from './stages.ts'
 import type { Address, Epoch, Gwei, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '#common/ids.ts'
 
 /**
@@ -17,12 +17,13 @@ export const EMPTY_BALANCE = 1_000_000_000n as Gwei
  * into clusters, each of which shares the key of one pool. This is the record in the `Producers` contract. Times are
  * Unix times in seconds.
  */
-export type Producer = {
+export type ProducerRecord = {
   readonly id: ProducerId
+  /** The address that controls the producer, and gets its bond back. */
   readonly owner: Address
   /** The address whose key signs messages between members. */
   readonly operator: Address
-  readonly signingKey: PublicKey
+  /** The network address at which other cluster members reach the producer's node. */
   readonly peerAddress: string
   readonly registered: number
   /** The last check-in, a signed statement that the producer's operator is running. Undefined before the first. */
@@ -34,6 +35,15 @@ export type Producer = {
   /** The producer's own penalties in wei, less what it has added to its bond since. */
   readonly penalties: bigint
   readonly isBondWithdrawn: boolean
+}
+
+/** A producer with its BLS key. The page reads only the record, because checking a key needs native code. */
+export type Producer = ProducerRecord & { readonly signingKey: PublicKey }
+
+/** Returns `leaving` once a producer has left, and `gone` once its bond has been withdrawn too. */
+export function getStanding({ left, isBondWithdrawn }: Pick<ProducerRecord, 'left' | 'isBondWithdrawn'>) {
+  if (isBondWithdrawn) return 'gone'
+  return left === undefined ? 'active' : 'leaving'
 }
 
 /**
@@ -113,7 +123,7 @@ export const isClosed = ({ stage }: Pick<Pool, 'stage'>): boolean => stage === '
  * An upper bound for producer and pool ids, far above any real network. It limits the memory that a faulty execution
  * client can make this process allocate.
  */
-export const MAX_IDS = 10_000_000
+export const MAX_IDS = 1_000_000
 
 /** The highest ids. Ids start at 1 and have no gaps. */
 export type LastIds = { readonly producerId: number; readonly poolId: number }

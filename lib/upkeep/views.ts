@@ -1,18 +1,21 @@
+import { type PackedPool, unpackPool } from '#client/pool-lifecycle.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { MethodName } from '#client/typed-calls.ts'
 import type { Hex, PoolId, ProducerId } from '#common/ids.ts'
 import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
-import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
-import type { CallResult, Contracts } from '../ports/chain.ts'
-import { type LastIds, MAX_IDS, type NetworkState, type Pool, type Producer, splitIntoPages } from '../state/network.ts'
-import { parsePool } from '../state/pool-view.ts'
+import type { CallResult, Contracts } from './ports/chain.ts'
+import { type LastIds, MAX_IDS, type NetworkState, type Pool, type Producer, splitIntoPages } from './state/network.ts'
+import { parsePool, parseProducer } from './state/pool-view.ts'
 
 /**
  * Producers or pools per `eth_call`. ethers copies the whole result for each word that it decodes, so ten small results
  * decode in a sixth of the time of one large result.
  */
 const IDS_PER_CALL = 10
+
+/** ethers needs a few milliseconds to decode this many. */
+const PACKED_POOLS_PER_CALL = 500
 
 /** Pools that one call of `poolsFor` examines. Each costs the execution client up to 70,000 gas. */
 export const POOLS_PER_FILTER_CALL = 250
@@ -30,6 +33,20 @@ export async function readLastIds({ read }: Reader, block: BlockId): Promise<Las
     'MALFORMED',
     `views.lastIds: expected at most ${MAX_IDS}, got ${last.producerId} and ${last.poolId}`,
   )
+}
+
+/**
+ * Reads the pools with ids from 1 to `last` at the latest block.
+ * @throws ChainError
+ */
+export async function readPackedPools({ read }: Reader, last: number): Promise<readonly PackedPool[]> {
+  const found: PackedPool[] = []
+  for (let first = 1; first <= last; first += PACKED_POOLS_PER_CALL) {
+    const size = Math.min(PACKED_POOLS_PER_CALL, last + 1 - first)
+    const words = await read({ contract: 'pools', method: 'pools', args: [first, size] })
+    for (const word of words) found.push(unpackPool(word, found.length + 1))
+  }
+  return found
 }
 
 /**
@@ -59,7 +76,7 @@ export async function readNetwork({ read }: Reader, ids: Ids, block: BlockId): P
   const producers: Producer[] = []
   for (const page of splitIntoPages(ids.producers, IDS_PER_CALL)) {
     const views = await read({ contract: 'views', method: 'producers', args: [page] }, block)
-    producers.push(...parseViews('producers', page, views, parseProducer))
+    producers.push(...parseViews('producers', page, views, parseProducerWithKey))
   }
   const pools: Pool[] = []
   for (const page of splitIntoPages(ids.pools, IDS_PER_CALL)) {
@@ -91,20 +108,8 @@ function parseViews<View, T>(
   }
 }
 
-function parseProducer(raw: CallResult<'views', 'producers'>[number], id: number): Producer {
+function parseProducerWithKey(raw: CallResult<'views', 'producers'>[number], id: number): Producer {
   const { xHi, xLo, yHi, yLo } = raw.signingKey
   const point: Hex = `0x${[xHi, xLo, yHi, yLo].map((word) => word.slice(2)).join('')}`
-  return {
-    id: toProducerId(id),
-    owner: toAddress(raw.owner),
-    operator: toAddress(raw.operator),
-    signingKey: publicKeyFromEip2537(point),
-    peerAddress: raw.peerAddress,
-    registered: Number(raw.registered),
-    checkedIn: raw.checkedIn === 0n ? undefined : Number(raw.checkedIn),
-    eligible: { from: Number(raw.eligibleFrom), until: Number(raw.eligibleUntil) },
-    left: raw.leftAt === 0n ? undefined : { at: Number(raw.leftAt), bondUnlocksAt: Number(raw.bondUnlocksAt) },
-    penalties: raw.penalties,
-    isBondWithdrawn: raw.isBondWithdrawn,
-  }
+  return { ...parseProducer(raw, id), signingKey: publicKeyFromEip2537(point) }
 }

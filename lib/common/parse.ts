@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '#common/errors.ts'
+import { OpenPoolsError } from './errors.ts'
 import type {
   Address,
   BlsSignature,
@@ -11,7 +11,7 @@ import type {
   Root,
   Slot,
   ValidatorIndex,
-} from '#common/ids.ts'
+} from './ids.ts'
 
 /**
  * Says why a value is none of the expected kind.
@@ -58,28 +58,3 @@ export const toRoot = (value: unknown): Root => parseHex('32-byte root', 32, val
 export const toAddress = (value: unknown): Address => parseHex('address', 20, value) as Address
 export const toPublicKey = (value: unknown): PublicKey => parseHex('BLS public key', 48, value) as PublicKey
 export const toBlsSignature = (value: unknown): BlsSignature => parseHex('BLS signature', 96, value) as BlsSignature
-
-/**
- * V8 stores typed arrays of up to this size inline. For those, copying is faster than accessing `.buffer`, which moves
- * the bytes off the heap.
- */
-const MAX_INLINE_BYTES = 64
-
-/** Returns bytes as lower-case hex with 0x. */
-export function bytesToHex(bytes: Uint8Array): Hex {
-  const view =
-    bytes.length <= MAX_INLINE_BYTES
-      ? Buffer.from(bytes)
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  return `0x${view.toString('hex')}`
-}
-
-/** Returns the bytes of 0x-prefixed hex. Throws `ParseError`. */
-export function hexToBytes(hex: string): Uint8Array {
-  // Node stops decoding at the first character that is no hex digit.
-  const bytes = Buffer.from(hex.slice(2), 'hex')
-  if (!hex.startsWith('0x') || bytes.length * 2 !== hex.length - 2) {
-    throw new ParseError('NOT_HEX', `expected 0x and an even number of hex digits, got ${hex.slice(0, 80)}`)
-  }
-  return new Uint8Array(bytes)
-}

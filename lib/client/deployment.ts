@@ -1,0 +1,137 @@
+import { OpenPoolsError } from '#common/errors.ts'
+import type { Address, Hex, Root } from '#common/ids.ts'
+import { createContractReader, type EthCall, getInterface, toPlainObject } from './contracts.ts'
+import { ChainError } from './rpc/errors.ts'
+import { isRevert } from './rpc/revert.ts'
+import type { ContractName } from './typed-calls.ts'
+
+/** The address of each contract, in lower case. */
+export type ContractAddresses = Readonly<Record<ContractName, Address>>
+
+/**
+ * Facts of the beacon chain, as the contracts have them: `Chain` in contracts/types/Parameters.sol.
+ */
+export type ChainFacts = {
+  /** Seconds since 1970. */
+  readonly genesisTime: number
+  readonly secondsPerSlot: number
+  readonly slotsPerEpoch: number
+  readonly epochsPerHistoricalVector: number
+  readonly epochsPerSlashingsVector: number
+  readonly shardCommitteePeriod: number
+  readonly pendingPartialWithdrawalsLimit: number
+  readonly genesisForkVersion: Hex
+  readonly genesisValidatorsRoot: Root
+  readonly depositContract: Address
+}
+
+/**
+ * The parameters of a deployment. contracts/types/Parameters.sol explains them. Amounts are in
+ * wei. Durations are in epochs, and the contracts keep some of them as seconds (`toSeconds`).
+ */
+export type DeploymentParameters = {
+  readonly maxPoolSize: bigint
+  readonly bond: bigint
+  readonly dkgPenalty: bigint
+  readonly poolPenalty: bigint
+  readonly totalLossThreshold: bigint
+  readonly minDeposit: bigint
+  readonly minRequest: bigint
+  readonly deadShares: bigint
+  readonly cdtEmission: bigint
+  readonly term: number
+  readonly deadline: number
+  readonly ceremonyDeadline: number
+  readonly seedDelay: number
+  readonly confirmationWindow: number
+  readonly maxProofAge: number
+  readonly sweepTime: number
+  readonly activationDelay: number
+  readonly checkInValidity: number
+  readonly unbondingPeriod: number
+  readonly balanceProofInterval: number
+  readonly releaseTime: number
+  readonly minRequestAge: number
+  readonly staleAfter: number
+  readonly windDownAfter: number
+  readonly unpaidAfter: number
+  readonly cdtMinLock: number
+  readonly fee: number
+  readonly commission: number
+  readonly maxUpkeep: number
+  readonly exitFee: number
+  readonly maxGrowth: number
+  readonly clusterSize: number
+  readonly minProducers: number
+  readonly maxLeverage: number
+  readonly nominalPools: number
+}
+
+/**
+ * Says why no deployment can be read.
+ * - NOT_A_REGISTRY: the address of --registry holds no registry contract
+ */
+export class DeploymentError extends OpenPoolsError<'NOT_A_REGISTRY'> {}
+
+/** A deployment, as its registry contract describes it. */
+export type Deployment = {
+  readonly addresses: ContractAddresses
+  readonly chain: ChainFacts
+  readonly parameters: DeploymentParameters
+  /** The block in which the registry was created. No event of the deployment is older. */
+  readonly deploymentBlock: number
+}
+
+/**
+ * Reads what a registry lists, with all numbers as bigint and all addresses with their checksum.
+ * @throws DeploymentError if there is no registry at the address, or what `call` throws if the node fails.
+ */
+export async function readRegistry(call: EthCall, registry: string) {
+  const read = createContractReader({ registry }, call)
+  const createError = (cause?: unknown): DeploymentError => {
+    const message = `expected the registry of an Open Pools deployment at ${registry}, found none`
+    return new DeploymentError('NOT_A_REGISTRY', message, { registry }, { cause })
+  }
+  const reading = Promise.all([read('registry', 'deployment'), read('registry', 'deploymentBlock')])
+  const [{ addresses, chain, parameters }, deploymentBlock] = await reading.catch((error: unknown) => {
+    // Another contract reverts or returns something else, and an address without code returns nothing.
+    const isOtherResult = error instanceof ChainError && 'hasNoCode' in error.data
+    throw isRevert(error) || isOtherResult ? createError(error) : error
+  })
+  // An attacker's contract could list the genuine registry next to its own staking pool. Whoever then verified
+  // `addresses.registry` would check the genuine deployment, and send ETH to the attacker's.
+  if (addresses.registry.toLowerCase() !== registry.toLowerCase()) throw createError()
+  return {
+    addresses: toPlainObject(addresses),
+    chain: toPlainObject(chain),
+    parameters: toPlainObject(parameters),
+    deploymentBlock,
+  }
+}
+
+/**
+ * Reads a deployment from its registry contract.
+ * @throws Like `readRegistry`.
+ */
+export async function readDeployment(call: EthCall, registry: Address): Promise<Deployment> {
+  const { addresses, chain, parameters, deploymentBlock } = await readRegistry(call, registry)
+  return {
+    addresses: convertStruct('addresses', addresses) as ContractAddresses,
+    chain: convertStruct('chain', chain) as ChainFacts,
+    parameters: convertStruct('parameters', parameters) as DeploymentParameters,
+    deploymentBlock: Number(deploymentBlock),
+  }
+}
+
+/** Amounts (uint128) stay bigint, other integers become numbers, and hex strings become lower case. */
+function convertStruct(output: string, struct: Readonly<Record<string, string | bigint>>): object {
+  const outputs = getInterface('registry').getFunction('deployment')?.outputs
+  const fields = outputs?.find(({ name }) => name === output)?.components ?? []
+  return Object.fromEntries(
+    fields.map(({ name, type }) => {
+      const value = struct[name]
+      if (typeof value === 'string') return [name, value.toLowerCase()]
+      return [name, type === 'uint128' ? value : Number(value)]
+    }),
+  )
+}

@@ -1,0 +1,136 @@
+// Decodes the custom errors of the contracts, and words them for the page, the commands and the package.
+import { Interface, isError } from 'ethers'
+import { formatTime } from '#common/text.ts'
+import { formatEth, formatEthPair, formatExactEth } from './amounts.ts'
+import { CONTRACTS, type ErrorFragment, getInterface } from './contracts.ts'
+import { SLASHING_PAUSE_NOTICE } from './notices.ts'
+
+/** Errors that the tokens inherit (ERC-6093), so that their interfaces do not declare them. */
+const INHERITED_ERRORS = [
+  { type: 'error', name: 'ERC721NonexistentToken', inputs: [{ name: 'tokenId', type: 'uint256' }] },
+] as const
+
+type KnownError = ErrorFragment | (typeof INHERITED_ERRORS)[number]
+
+/** The name of a custom error that a contract of a deployment declares. */
+export type ErrorName = KnownError['name']
+
+/** The arguments of a custom error, by name. */
+type ErrorArgs<Name extends ErrorName> = {
+  readonly [Input in Extract<KnownError, { name: Name }>['inputs'][number] as Input['name']]: Input['type'] extends `${'u' | ''}int${string}`
+    ? bigint
+    : string
+}
+
+/** A decoded custom error of a contract. */
+export type CustomError = { readonly name: ErrorName; readonly args: Readonly<Record<string, unknown>> }
+
+const CAPACITY_MESSAGE =
+  'Stakes are limited by the producers’ bonds, which bear losses first. Come back when producers have joined, or stakers have left.'
+const REGISTER_AGAIN = 'Run "openpools register" again, with the data directory that "openpools init" made.'
+const KEY_TAKEN = 'Each key serves one producer, once. For another, run "openpools init" with a new data directory.'
+
+/** The remaining capacity is shown in steps of 0.01 ETH, rounded down. */
+const CAPACITY_STEP = 10n ** 16n
+/** The last time that a `Date` can hold, in seconds since 1970. */
+const MAX_TIME = 8_640_000_000_000n
+
+const formatSeconds = (seconds: bigint): string => formatTime(Number(seconds < MAX_TIME ? seconds : MAX_TIME) * 1_000)
+
+/** The message for each custom error that a user can meet. It says what to do next. */
+export const REVERT_MESSAGES = {
+  DepositTooSmall: ({ minimum }) => `The smallest deposit is ${formatEth(minimum)}.`,
+  MaxDepositExceeded: ({ maxDeposit }) =>
+    `${maxDeposit < CAPACITY_STEP ? 'The network is full for now.' : `Only ${formatEth(maxDeposit - (maxDeposit % CAPACITY_STEP))} can be staked now.`} ${CAPACITY_MESSAGE}`,
+  SlashingPauseActive: () =>
+    `${SLASHING_PAUSE_NOTICE} Meanwhile nobody can stake or register, no request is paid, and no bond leaves.`,
+  StalePrice: () =>
+    'The price is stale, because the balances have not been proven for too long. Staking opens again after the next balance proof. Anybody can send it: "openpools prove-balances".',
+  SharesWorthless: () => 'This network has lost nearly all its ETH. It takes no deposits.',
+  NotEnoughShares: () => 'You do not have that much.',
+  ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much. Approve it first.`,
+  RequestTooSmall: ({ minimum }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
+  WoundDown: () => 'This network has ended. It takes no deposits and no requests any more.',
+  NotWoundDown: () => 'This is possible only after the network has ended.',
+
+  DepositNotProven: ({ poolId }) =>
+    `Pool ${poolId} has a validator that nobody has reported. Prove the balances again, which reports it.`,
+  SnapshotVoided: ({ snapshotId }) =>
+    `A slashing was reported after snapshot ${snapshotId}. Prove the balances again, which takes a new snapshot.`,
+  SlashingsProofNeeded: () =>
+    'Slashed pools hold more ETH than the bonds. Prove the balances again, which first proves the slashed stake of the chain.',
+
+  NotRequestOwner: ({ requestId, expected }) => `Request ${requestId} belongs to another account, ${expected}.`,
+  ERC721NonexistentToken: ({ tokenId }) =>
+    `There is no open request ${tokenId}. Check its number: it may have been claimed already.`,
+  NothingToClaim: ({ requestId }) =>
+    `The ETH of request ${requestId} is not here yet. Try again after the next balance proof.`,
+  AlreadyPaid: ({ requestId }) => `Request ${requestId} is paid. Claim it.`,
+  PartlyClaimed: ({ requestId }) =>
+    `A part of request ${requestId} was claimed, so it cannot be transferred. Claim the rest when it is paid.`,
+  PaymentRefused: ({ receiver }) =>
+    `${receiver} does not take ETH. Name another receiver, or transfer the request to an account that does.`,
+
+  LockTooSmall: ({ minimum }) => `The smallest amount to lock is ${formatExactEth(minimum)} CDT.`,
+  NotPositionOwner: ({ positionId, owner }) =>
+    BigInt(owner) === 0n
+      ? `There is no position ${positionId}. Check its number.`
+      : `Position ${positionId} belongs to another account, ${owner}.`,
+  StillLocked: ({ until }) => `This CDT is locked until ${formatSeconds(until)}.`,
+  AmountTooLarge: ({ locked }) => `Only ${formatExactEth(locked)} CDT are locked in this position.`,
+
+  WrongBond({ expected, actual }) {
+    const [bond, sent] = formatEthPair(expected, actual)
+    return `The bond is ${bond} for everybody, and not ${sent}.`
+  },
+  BondTooLarge: ({ missing }) =>
+    missing > 0n ? `Only ${formatEth(missing)} are missing in this bond.` : 'This bond is whole.',
+  OperatorTaken: ({ by }) => `This operator is registered already, as producer ${by}. ${KEY_TAKEN}`,
+  SigningKeyTaken: () => `This signing key is registered already. ${KEY_TAKEN}`,
+  InvalidProofOfPossession: () => `The signing key did not sign this registration. ${REGISTER_AGAIN}`,
+  InvalidOperatorSignature: () => `The operator key did not sign this registration. ${REGISTER_AGAIN}`,
+  PeerAddressTooLong: ({ maximum, actual }) =>
+    `A registered address has at most ${maximum} bytes, and this one has ${actual}. Give a shorter --address.`,
+  UnknownProducer: ({ producerId }) => `There is no producer ${producerId}.`,
+  UnknownOperator: ({ signer }) => `Operator ${signer} is not registered. Run "openpools register".`,
+  NotOwner: ({ expected }) => `This producer belongs to another account, ${expected}.`,
+  HasLeft: ({ producerId, timestamp }) =>
+    `Producer ${producerId} left on ${formatSeconds(timestamp)}, and that is final. "openpools leave --status --producer ${producerId}" shows what is next.`,
+  HasNotLeft: ({ producerId }) => `Producer ${producerId} has to leave before it can take its bond.`,
+  BondLocked: ({ unlocksAt }) => `This bond is locked until ${formatSeconds(unlocksAt)}.`,
+  PenaltiesTooHigh: ({ producerId, penalties }) =>
+    `Producer ${producerId} has penalties of ${formatEth(penalties)}, more than half of a bond. Add to its bond, and it can check in again.`,
+} satisfies { readonly [Name in ErrorName]?: (args: ErrorArgs<Name>) => string }
+
+/** Decodes the custom error in revert data. Returns undefined if no contract of a deployment declares it. */
+export function decodeRevert(data: string): CustomError | undefined {
+  const selector = data.slice(0, '0x'.length + 8)
+  for (const abi of [...CONTRACTS.map(getInterface), new Interface(INHERITED_ERRORS)] as readonly Interface[]) {
+    try {
+      const fragment = abi.getError(selector)
+      // ethers also finds Solidity's `Error(string)` and `Panic(uint256)`. Any contract can choose that string.
+      if (fragment === null || !abi.fragments.includes(fragment)) continue
+      return { name: fragment.name as ErrorName, args: abi.decodeErrorResult(fragment, data).toObject() }
+    } catch {
+      // The data is too short for a selector, or for the arguments.
+    }
+  }
+  return undefined
+}
+
+/** Returns a sentence for users about a custom error. One without a message is shown by its name and arguments. */
+export function describeRevert({ name, args }: { readonly name: string } & Pick<CustomError, 'args'>): string {
+  const messages: Readonly<Record<string, (args: never) => string>> = REVERT_MESSAGES
+  const values = Object.entries(args).map(([key, value]) => `${key.replace(/_$/, '')} ${String(value)}`)
+  // The arguments were decoded with the ABI from which their type is derived.
+  return (
+    messages[name]?.(args as never) ??
+    `The contract refused with ${name}${values.length > 0 ? ` (${values.join(', ')})` : ''}.`
+  )
+}
+
+/** Returns the sentence for an error of ethers that carries a custom error, and otherwise undefined. */
+export function explainRevert(thrown: unknown): string | undefined {
+  const error = isError(thrown, 'CALL_EXCEPTION') && thrown.data ? decodeRevert(thrown.data) : undefined
+  return error && describeRevert(error)
+}
