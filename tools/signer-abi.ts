@@ -1,5 +1,6 @@
 import type { FunctionFragment, Interface, ParamType } from 'ethers'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import type { ContractName } from '#client/typed-calls.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
 
 // The signer loads neither ethers nor the bindings, so `npm run build` writes the little that it needs of the ABIs
 // into a source file: function selectors, and the positions of fields in the results of its view calls.
@@ -45,8 +46,8 @@ function computeWords(fields: readonly ParamType[]): Tree {
   return visit(fields)
 }
 
-function getOutputs(contract: keyof typeof INTERFACES, method: string): readonly ParamType[] {
-  const fragment = INTERFACES[contract].getFunction(method)
+function getOutputs(contract: ContractName, method: string): readonly ParamType[] {
+  const fragment = getInterface(contract).getFunction(method)
   if (fragment === null) throw new Error(`the signer calls ${contract}.${method}, which is not in the ABI`)
   return fragment.outputs
 }
@@ -71,7 +72,7 @@ export function generateSignerAbi(): string {
   const poolView = getFields(getOutputs('views', 'pools'))
   const constants = {
     SELECTORS: Object.fromEntries(
-      Object.entries(INTERFACES).map(([contract, abi]) => [contract, listSelectors(abi, VIEWS[contract])]),
+      CONTRACTS.map((contract) => [contract, listSelectors(getInterface(contract), VIEWS[contract])]),
     ),
     DEPLOYMENT_WORDS: computeWords(getOutputs('registry', 'deployment')),
     POOL_VIEW_WORDS: computeWords(poolView),

@@ -7,7 +7,7 @@ import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
 import { computeExitFee, convertToAssets, getOverview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
 import type { Account, Progress } from '#upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { MAX_REQUEST_FEE } from '#upkeep/rescue/context.ts'
@@ -60,7 +60,7 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
 async function printStep(account: Payer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
-  const [name] = Object.values(INTERFACES).flatMap((contract) => contract.parseTransaction(call)?.name ?? [])
+  const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
   const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
   await account.approve({ summary, transactions: [call] })
 }

@@ -71,9 +71,9 @@ export async function runProgram(program: Command, args: readonly string[] = pro
     await program.parseAsync(args, { from: 'user' })
   } catch (error) {
     // Loaded only when needed, because it is large.
-    const { explain } = await import('#upkeep/contracts/revert.ts')
+    const { formatError } = await import('#ethereum/execution/format-error.ts')
     const isLocked = error instanceof OpenPoolsError && error.code === 'DATA_DIR_IN_USE'
-    const message = `${describeFileError(error) ?? explain(error)}${isLocked ? formatStopHint() : ''}`
+    const message = `${describeFileError(error) ?? formatError(error)}${isLocked ? formatStopHint() : ''}`
     process.stderr.write(rewriteCommandName(`${program.name()}: ${message}\n`))
     // An error may come with the log lines of another process.
     const log = error instanceof OpenPoolsError ? error.data.log : undefined

@@ -35,7 +35,7 @@ export async function verify(network: Network): Promise<Verdict> {
   const addresses: Values = toPlainObject(deployment.addresses)
   const chain: Values = toPlainObject(deployment.chain)
   const parameters: Values = toPlainObject(deployment.parameters)
-  const types = getInterface('registry').getFunction('deployment').outputs
+  const types = getInterface('registry').getFunction('deployment')?.outputs ?? []
   const creations = await findCreations(network.provider, {
     addresses: Object.values(addresses).map(String),
     fromBlock: network.deploymentBlock,

@@ -123,7 +123,7 @@ export const isClosed = ({ stage }: Pick<Pool, 'stage'>): boolean => stage === '
  * An upper bound for producer and pool ids, far above any real network. It limits the memory that a faulty execution
  * client can make this process allocate.
  */
-export const MAX_IDS = 1_000_000
+export const MAX_IDS = 10_000_000
 
 /** The highest ids. Ids start at 1 and have no gaps. */
 export type LastIds = { readonly producerId: number; readonly poolId: number }

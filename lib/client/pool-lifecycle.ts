@@ -10,7 +10,7 @@ import { type BlockView, type Network, toBoundedCount } from './network.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 import { decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
 import { parsePool, parseProducer } from './views.ts'
-import { isClosed, listIds, MAX_IDS, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
+import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
 
 /** A pool's stage in its life cycle, and its size. */
 export type PoolState = {
@@ -27,12 +27,14 @@ export type PoolState = {
 export const IDS_PER_CALL = 100
 /** A packed pool costs only one storage read. */
 const PACKED_POOLS_PER_CALL = 2_000
+/** More pools or producers than any real network has. It bounds the requests that a faulty node can cause. */
+const MAX_LISTED_IDS = 1_000_000
 
 /**
  * Returns the ids from 1 to `lastId`.
  * @throws ClientError `NO_ANSWER` if no real network has that many.
  */
-export const listAllIds = (lastId: bigint): readonly number[] => listIds(toBoundedCount(lastId, MAX_IDS))
+export const listAllIds = (lastId: bigint): readonly number[] => listIds(toBoundedCount(lastId, MAX_LISTED_IDS))
 
 /** Returns the ids from 1 to `lastId`, in pages of `size`. */
 export const paginateIds = (lastId: bigint, size: number) => splitIntoPages(listAllIds(lastId), size)

@@ -2,7 +2,7 @@ import { type BytesLike, getBytes, type Log, toBeHex } from 'ethers'
 import { WEI_PER_GWEI } from './amounts.ts'
 import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
-import { decodeEvent } from './events.ts'
+import { decodeEvent, getEventTopic } from './events.ts'
 import type { BlockView, Network } from './network.ts'
 import { getPackedPools, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
@@ -130,8 +130,8 @@ export async function getLastBalanceProof(
     getPackedPools(view),
   ])
   const { balance, netDeposits, timestamp, blockNumber } = snapshot
-  const provenTopic = getInterface('accounting').getEvent('PoolsProven').topicHash
-  const completedTopic = getInterface('accounting').getEvent('BalanceProofCompleted').topicHash
+  const provenTopic = getEventTopic('accounting', 'PoolsProven')
+  const completedTopic = getEventTopic('accounting', 'BalanceProofCompleted')
   const filter = {
     address: network.addresses.accounting,
     topics: [[provenTopic, completedTopic], toBeHex(lastProvenSnapshotId, 32)],

@@ -8,6 +8,16 @@ import { SLASHING_PAUSE_NOTICE } from './notices.ts'
 /** Errors that the tokens inherit (ERC-6093), so that their interfaces do not declare them. */
 const INHERITED_ERRORS = [
   { type: 'error', name: 'ERC721NonexistentToken', inputs: [{ name: 'tokenId', type: 'uint256' }] },
+  {
+    type: 'error',
+    name: 'ERC20InsufficientAllowance',
+    inputs: [{ name: 'spender', type: 'address' }, { name: 'allowance', type: 'uint256' }, { name: 'needed', type: 'uint256' }],
+  },
+  {
+    type: 'error',
+    name: 'ERC20InsufficientBalance',
+    inputs: [{ name: 'sender', type: 'address' }, { name: 'balance', type: 'uint256' }, { name: 'needed', type: 'uint256' }],
+  },
 ] as const
 
 type KnownError = ErrorFragment | (typeof INHERITED_ERRORS)[number]
@@ -48,6 +58,7 @@ export const REVERT_MESSAGES = {
     'The price is stale, because the balances have not been proven for too long. Staking opens again after the next balance proof. Anybody can send it: "openpools prove-balances".',
   SharesWorthless: () => 'This network has lost nearly all its ETH. It takes no deposits.',
   NotEnoughShares: () => 'You do not have that much.',
+  ERC20InsufficientBalance: () => 'You do not have that much.',
   ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much. Approve it first.`,
   RequestTooSmall: ({ minimum }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
   WoundDown: () => 'This network has ended. It takes no deposits and no requests any more.',
@@ -105,7 +116,7 @@ export const REVERT_MESSAGES = {
 /** Decodes the custom error in revert data. Returns undefined if no contract of a deployment declares it. */
 export function decodeRevert(data: string): CustomError | undefined {
   const selector = data.slice(0, '0x'.length + 8)
-  for (const abi of [...CONTRACTS.map(getInterface), new Interface(INHERITED_ERRORS)] as readonly Interface[]) {
+  for (const abi of [...CONTRACTS.map(getInterface), new Interface(INHERITED_ERRORS)]) {
     try {
       const fragment = abi.getError(selector)
       // ethers also finds Solidity's `Error(string)` and `Panic(uint256)`. Any contract can choose that string.

@@ -3,7 +3,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { ProducerId } from '#common/ids.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
 import { DEPOSIT_OUTCOMES, type DepositOutcome } from '../deposit/pipeline.ts'
 import { DROP_REASONS, type DutyMetrics, type ProposedBlock } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
@@ -84,8 +84,8 @@ function createFactories(registry: Registry) {
 }
 
 function createUpkeepMetrics(registry: Registry): Pick<NodeMetrics, 'upkeepSent'> {
-  const task = Object.entries(INTERFACES).flatMap(([contract, { fragments }]) =>
-    fragments.flatMap((fragment) =>
+  const task = CONTRACTS.flatMap((contract) =>
+    getInterface(contract).fragments.flatMap((fragment) =>
       FunctionFragment.isFragment(fragment) && !fragment.constant ? [`${contract}.${fragment.name}`] : [],
     ),
   )

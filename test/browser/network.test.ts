@@ -219,7 +219,7 @@ describe('the page of a network with pools', {
       await field.fill(await printed(1))
       const asked = visit.wallet.transactionRequests
       await visit.button('Change the address').click()
-      await visit.waitForText('This producer belongs to another account.')
+      await visit.waitForText('This producer belongs to another account')
       assert.equal(visit.wallet.transactionRequests, asked)
       await field.fill(await printed(10))
       await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')

@@ -344,7 +344,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(early.status, 1)
     assert.match(
       early.stderr,
-      /^openpools: the contract refused: producer [12] has not asked to leave: "openpools leave" does/,
+      /^openpools: Producer [12] has to leave before it can take its bond/,
     )
     const asked = await leave(...(await ownerFlags(2)))
     assert.equal(asked.status, 0, asked.stderr)

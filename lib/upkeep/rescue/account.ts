@@ -34,7 +34,7 @@ export type Progress = {
   readonly onWaiting: (reason: string) => void
 }
 
-/** Rethrows an error: as `StakerError` REFUSED if it is a revert with a message for stakers, otherwise unchanged. */
+/** Rethrows an error: as `StakerError` REFUSED if it is a contract's custom error, otherwise unchanged. */
 export function rethrowRevert(cause: unknown): never {
   const refusal = explainRevert(cause)
   throw refusal === undefined ? cause : new StakerError('REFUSED', refusal, {}, { cause })

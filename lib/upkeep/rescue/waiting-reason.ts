@@ -1,6 +1,6 @@
 import { formatEth } from '#client/amounts.ts'
-import { formatRoughDuration } from '#common/text.ts'
-import { describeContractError, formatUtcTime } from '../contracts/error-messages.ts'
+import { formatRoughDuration, formatTime } from '#common/text.ts'
+import { describeContractError } from '../contracts/error-messages.ts'
 import type { TransactionOutcome } from '../ports/chain.ts'
 import { EMPTY_BALANCE } from '../state/network.ts'
 import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'
@@ -32,7 +32,7 @@ export async function describeWait(
   }
   if (free >= 0n) {
     if (payableFrom <= getSlotTimestamp(context)) return undefined
-    return `the ETH is there, but a request is not paid at once, so that nobody outruns a slashing: ${formatTime(context, payableFrom)}`
+    return `the ETH is there, but a request is not paid at once, so that nobody outruns a slashing: ${formatWait(context, payableFrom)}`
   }
   const pendingEther = await read(context, 'poolWithdrawals', 'pendingEther')
   return pendingEther > 0n ? describePendingEther(context, pendingEther) : describeMissingEther(context, refusal)
@@ -94,13 +94,13 @@ function describeEarliestEther(context: PoolTaskContext, staked: readonly Staked
 async function describeWindDownDeadline(context: PoolTaskContext): Promise<string> {
   const from = await readUnpaidDeadline(context)
   if (from === undefined) return ''
-  return `; if no ETH is on its way by ${formatUtcTime(from)}, this command ends the network, and takes your part of all that arrives`
+  return `; if no ETH is on its way by ${formatTime(from * 1_000)}, this command ends the network, and takes your part of all that arrives`
 }
 
-const formatTime = (context: PoolTaskContext, time: number): string =>
-  `in about ${formatRoughDuration(time - getSlotTimestamp(context))}, on ${formatUtcTime(time)}`
+const formatWait = (context: PoolTaskContext, time: number): string =>
+  `in about ${formatRoughDuration(time - getSlotTimestamp(context))}, on ${formatTime(time * 1_000)}`
 const formatEpoch = (context: PoolTaskContext, epoch: number): string =>
-  formatTime(context, getSlotTimestamp(context, epoch * context.beacon.spec.slotsPerEpoch))
+  formatWait(context, getSlotTimestamp(context, epoch * context.beacon.spec.slotsPerEpoch))
 
 function formatExpectedEpoch(context: PoolTaskContext, epoch: number): string {
   if (epoch > context.epoch) return formatEpoch(context, epoch)

@@ -6,8 +6,12 @@ import { hexToBytes, toRoot } from '#ethereum/spec/parse.ts'
 import type { DepositChain, ParentBlock } from '#operator/core/ports/deposit.ts'
 import { toTransactionRequest } from '#upkeep/contracts/contracts.ts'
 import type { Deployment } from '#upkeep/contracts/deployment.ts'
-import { DEPOSIT_CONTRACT as ABI, type IDepositContract } from '#upkeep/contracts/interfaces.ts'
+import type { IDepositContract } from '#typechain/contracts/interfaces/IDepositContract.ts'
+import { IDepositContract__factory } from '#typechain/factories/contracts/interfaces/IDepositContract__factory.ts'
+import type { Interface } from 'ethers'
 import type { TransactionSender } from '#upkeep/transactions/sender.ts'
+
+const ABI: Interface = IDepositContract__factory.createInterface()
 
 type Dependencies = {
   readonly rpc: Rpc

@@ -7,9 +7,8 @@ import { buildAddBondTransaction } from '#cli/account/add-bond.ts'
 import { createKeys } from '#cli/account/keys.ts'
 import { buildRegistrationTransactions, register } from '#cli/account/register.ts'
 import { sampleNodesByUrl } from '#cli/producer/doctor/port.ts'
-import { decodeEvent as decodeClientEvent } from '#client/events.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
-import { getPoolsAndProducers } from '#client/pool-lifecycle.ts'
+import { getProducers } from '#client/pool-lifecycle.ts'
 import { getOverview } from '#client/queries.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
@@ -48,31 +47,30 @@ describe('a peer address', () => {
     rmSync(folder, { recursive: true })
   })
 
-  /** Sets the address, and returns it as each reader and each event decoder sees it. */
+  /** Sets the address, and returns it as the page, the operator and the event decoder see it. */
   async function setAndRead(bytes: Uint8Array): Promise<readonly (string | undefined)[]> {
     const [log = assert.fail('no event')] = await setRawPeerAddress(owner, chain.addresses.producers, id, bytes)
     const network = await openNetwork(chain.provider, chain.addresses.registry)
     const view = await getLatestView(network)
-    const { producers } = await getPoolsAndProducers(network, view, await getOverview(network, view))
+    const producers = await getProducers(view, await getOverview(network, view))
     const rpc = await ChainRpc.connect({ url: chain.rpcUrl })
     const { read } = createReader({ rpc, deployment: { addresses: chain.addresses as ContractAddresses } })
     return [
       producers.find((producer) => producer.id === id),
       await read({ contract: 'producers', method: 'producer', args: [id] }),
       decodeEvent('producers', 'PeerAddressChanged', log),
-      decodeClientEvent('producers', 'PeerAddressChanged', log),
     ].map((record) => record?.peerAddress)
   }
 
   it('is read as it is if it is printable ASCII, up to the longest that the contract takes', async () => {
     const text = '<b> ~'.padEnd(256, 'x')
-    assert.deepEqual(await setAndRead(toUtf8Bytes(text)), [text, text, text, text])
+    assert.deepEqual(await setAndRead(toUtf8Bytes(text)), [text, text, text])
     await assert.rejects(setAndRead(toUtf8Bytes(`${text}x`)), { code: 'CALL_EXCEPTION' })
   })
 
   for (const [title, bytes] of Object.entries(HOSTILE_TEXTS)) {
     it(`with ${title} is read as empty, and its owner can replace it`, async () => {
-      assert.deepEqual(await setAndRead(bytes), ['', '', '', ''])
+      assert.deepEqual(await setAndRead(bytes), ['', '', ''])
       const { rpcUrl, registry } = getSettings()
       await sampleNodesByUrl(rpcUrl, registry)
       await buildAddBondTransaction({ rpcUrl, registry, producer: { id } })

@@ -4,7 +4,7 @@ import { type Filter, parseEther } from 'ethers'
 import { getEpochStartTime } from '#client/epochs.ts'
 import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
-import { getPoolStates, getPoolsAndProducers } from '#client/pool-lifecycle.ts'
+import { getPoolStates, getPools, getTermEnd } from '#client/pool-lifecycle.ts'
 import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '#client/producers.ts'
 import { computeReserves, getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '#client/queries.ts'
@@ -46,7 +46,7 @@ describe('the client against the real contracts', () => {
     return [checkDeposit(network, overview, amount), await sent.then(() => undefined, explainError)] as const
   }
 
-  it('getPoolStates and getPoolsAndProducers return the same stages and amounts', async () => {
+  it('getPoolStates and getPools return the same stages and amounts', async () => {
     await chain.stake(192n * ETH)
     await chain.makePools()
     await chain.requestPool()
@@ -58,7 +58,7 @@ describe('the client against the real contracts', () => {
       stages.map((stage, index) => ({ id: index + 1, stage, sent: 96n * ETH })),
     )
     assert.deepEqual(
-      (await getPoolsAndProducers(network, view, overview)).pools.map(({ id, stage, sent }) => ({ id, stage, sent })),
+      (await getPools(view, [1, 2, 3, 4, 5])).map(({ id, stage, amount }) => ({ id, stage, sent: amount * 10n ** 9n })),
       states,
     )
     assert.equal(overview.allocatedEther, 96n * ETH)
@@ -135,9 +135,11 @@ describe('the client against the real contracts', () => {
     assert.ok((await lose(cover + ETH / 100n)) > 0n)
   })
 
-  it('termEnd is when a draw becomes possible, and getPaidTerms returns each member’s pay', async () => {
+  it('getTermEnd is when a draw becomes possible, and getPaidTerms returns each member’s pay', async () => {
     const first = await readState()
-    const { termEnd = 0, members } = at((await getPoolsAndProducers(network, first.view, first.seen)).pools, 0)
+    const pool = at(await getPools(first.view, [1]), 0)
+    const { members } = pool
+    const termEnd = getTermEnd(network, first.seen, pool) ?? assert.fail('no term')
     await chain.advance({ seconds: termEnd - chain.ethereum.now - 600 })
     await assert.rejects(chain.clusters.requestDraw(1), /TooEarly/)
     await chain.wait({ seconds: termEnd - chain.ethereum.now })

@@ -226,7 +226,7 @@ describe('key generations', () => {
     const world = await createWorld(test, {
       size: 4,
       sendFailure: (by, tries) =>
-        by === 1 ? (tries === 1 ? 'unreachable' : 'SomethingElse') : tries < 2 ? 'unreachable' : undefined,
+        by === 1 ? (tries === 1 ? 'unreachable' : 'Reverted') : tries < 2 ? 'unreachable' : undefined,
     })
     world.chain.draw(0)
     await world.until('all to end', ended(world))

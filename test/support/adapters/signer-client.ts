@@ -6,7 +6,8 @@ import { DEPLOYMENT } from '../signer-chain.ts'
 import type { TestServer } from './http.ts'
 import { rpcServer } from './json-rpc.ts'
 
-const { registry, views } = INTERFACES
+const registry = INTERFACES.registry
+const views = INTERFACES.views
 
 /** Returns a struct of this type with zeros in all fields. */
 function createZeroStruct(type: ParamType | null | undefined): object {

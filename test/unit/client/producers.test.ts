@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Network } from '#client/network.ts'
-import type { Producer } from '#client/pool-lifecycle.ts'
+import type { ProducerRecord } from '#client/network-state.ts'
 import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '#client/producers.ts'
 import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 
@@ -38,17 +38,17 @@ it('parsePrintedCalls returns undefined for another network, and for calls that 
 })
 
 it('findDrawObstacle tells why a producer cannot be drawn', () => {
-  const obstacle = (time: number, changes: Partial<Producer> = {}) =>
+  const obstacle = (time: number, changes: Partial<ProducerRecord> = {}) =>
     findDrawObstacle(
       { bond: 400n },
-      { standing: 'active', eligible: { from: 10, until: 20 }, penalties: 0n, ...changes } as Producer,
+      { left: undefined, eligible: { from: 10, until: 20 }, penalties: 0n, ...changes },
       time,
     )
   assert.deepEqual(
     [9, 10, 19, 20].map((time) => obstacle(time)),
     ['young', undefined, undefined, 'noCheckIn'],
   )
-  assert.equal(obstacle(15, { standing: 'leaving' }), 'left')
+  assert.equal(obstacle(15, { left: { at: 12, bondUnlocksAt: 99 } }), 'left')
   // Penalties block the next check-in, but do not cancel the last one.
   assert.deepEqual(
     [obstacle(15, { penalties: 201n }), obstacle(20, { penalties: 201n }), obstacle(20, { penalties: 200n })],

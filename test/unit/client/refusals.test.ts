@@ -1,68 +1,10 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { makeError, parseEther } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
 import type { Network } from '#client/network.ts'
 import { getStalePriceWarning } from '#client/notices.ts'
 import type { Overview } from '#client/queries.ts'
 import { checkDeposit, checkWithdrawal, explainError } from '#client/refusals.ts'
-
-/** A revert as ethers reports it. */
-const createRevert = (data: string): Error =>
-  makeError('reverted', 'CALL_EXCEPTION', {
-    action: 'call',
-    data,
-    reason: null,
-    transaction: { to: null, data: '' },
-    invocation: null,
-    revert: null,
-  })
-
-/** The custom errors that a staker or a producer's owner can meet. */
-const USER_ERRORS = {
-  stakingPool: [
-    'DepositTooSmall',
-    'MaxDepositExceeded',
-    'SlashingPauseActive',
-    'StalePrice',
-    'SharesWorthless',
-    'NotEnoughShares',
-    'RequestTooSmall',
-    'WoundDown',
-  ],
-  withdrawalQueue: ['NotRequestOwner', 'NothingToClaim', 'PaymentRefused'],
-  cdtStaking: ['LockTooSmall', 'NotPositionOwner', 'StillLocked', 'AmountTooLarge'],
-  producers: [
-    'NotOwner',
-    'WrongBond',
-    'BondTooLarge',
-    'OperatorTaken',
-    'SigningKeyTaken',
-    'InvalidProofOfPossession',
-    'InvalidOperatorSignature',
-    'HasLeft',
-    'HasNotLeft',
-    'BondLocked',
-  ],
-} as const
-
-it('explainError has a sentence with the error’s arguments for each custom error that a user can meet', () => {
-  const fallback = explainError(createRevert('0x12345678'))
-  for (const contract of Object.keys(USER_ERRORS) as (keyof typeof USER_ERRORS)[]) {
-    const abi = getInterface(contract)
-    for (const name of USER_ERRORS[contract]) {
-      const error = abi.getError(name) ?? assert.fail(`${contract} has no error ${name}`)
-      const values = error.inputs.map(({ type }) =>
-        type === 'address' ? `0x${'ab'.repeat(20)}` : type === 'bytes32' ? `0x${'cd'.repeat(32)}` : 7n,
-      )
-      const sentence = explainError(createRevert(abi.encodeErrorResult(error, values)))
-      assert.notEqual(sentence, fallback, name)
-      assert.match(sentence, /^[A-Z].*\.$/, name)
-      // An argument that is read under a wrong name shows as zero.
-      assert.doesNotMatch(sentence, / 0 (ETH|CDT)|00:00:00/, name)
-    }
-  }
-})
 
 it('checkDeposit tells why a deposit would revert', () => {
   const network = { minDeposit: parseEther('0.01') } as Network

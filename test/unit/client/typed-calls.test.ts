@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { AbiCoder, type Provider } from 'ethers'
-import { createContractReader, encodeCall } from '#client/contracts.ts'
+import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
 
 // Each `@ts-expect-error` is a planted fault. If the compiler ever accepts one, `npm run lint` fails.
 
@@ -10,7 +10,7 @@ const ADDRESSES = { stakingPool: `0x${'11'.repeat(20)}`, windDown: `0x${'22'.rep
 
 /** A node at which every call returns 1. */
 const node: Pick<Provider, 'call'> = { call: async () => AbiCoder.defaultAbiCoder().encode(['uint256'], [1]) }
-const read = createContractReader(ADDRESSES, node, 'latest')
+const read = createContractReader(ADDRESSES, createProviderCall(node))
 
 describe('createContractReader', () => {
   it('types a result as the contract declares it', async () => {

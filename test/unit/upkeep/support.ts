@@ -107,7 +107,7 @@ const QUIET: Answers = {
   'withdrawalQueue.request': { shares: 0n, value: 0n },
 }
 
-const REFUSED: TransactionOutcome = { status: 'refused', error: 'NotDue', args: {} }
+const REFUSED: TransactionOutcome = { status: 'refused', error: 'NoDrawDue', args: {} }
 const INCLUDED: TransactionOutcome = {
   status: 'included',
   hash: `0x${'00'.repeat(32)}` as never,
@@ -249,7 +249,7 @@ export class UpkeepWorld {
         if (answer === undefined) throw new Error(`no answer for ${contract}.${method}`)
         return typeof answer === 'function' ? answer(...args) : answer
       },
-      simulate: async (call: Call) => (this.due.has(`${call.contract}.${call.method}`) ? undefined : 'NotDue'),
+      simulate: async (call: Call) => (this.due.has(`${call.contract}.${call.method}`) ? undefined : 'NoDrawDue'),
       send: async (call: Call) => {
         const label = `${call.contract}.${call.method}`
         const happen = this.due.get(label)

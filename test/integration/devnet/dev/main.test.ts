@@ -7,7 +7,7 @@ import { computeAddress, parseEther } from 'ethers'
 import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
 import { TEST_KEY } from '#client/local-chain.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
-import { getPoolsAndProducers } from '#client/pool-lifecycle.ts'
+import { getPools, listAllIds } from '#client/pool-lifecycle.ts'
 import { getOverview } from '#client/queries.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { NodeProvider } from '#client/rpc/provider.ts'
@@ -60,9 +60,9 @@ describe('npm run dev', () => {
     const network = await openNetwork(provider, variables.OPENPOOLS_REGISTRY)
     const view = await getLatestView(network)
     const overview = await getOverview(network, view)
-    const { pools } = await getPoolsAndProducers(network, view, overview)
+    const pools = await getPools(view, listAllIds(await view.read('pools', 'lastPoolId')))
     assert.deepEqual(
-      pools.map(({ validator, members }) => [validator, members.length]),
+      pools.map(({ validatorIndex, members }) => [validatorIndex, members.length]),
       [2_200_000, 2_200_001, 2_200_002, 2_200_003].map((validator) => [validator, 16]),
     )
     const movements = await getMovements(network, view, computeAddress(TEST_KEY))

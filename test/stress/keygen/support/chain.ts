@@ -1,3 +1,4 @@
+import type { RevertName } from '#upkeep/ports/chain.ts'
 import { AbiCoder } from 'ethers'
 import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
 import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '#common/ids.ts'
@@ -322,7 +323,7 @@ export class CeremonyChain {
   }
 
   /** As `Ceremonies.completeDkg` and `Ceremonies.endTerm`. Returns the error of a refusal. */
-  #complete(by: ProducerId, { method, args }: Call): string | undefined {
+  #complete(by: ProducerId, { method, args }: Call): RevertName | undefined {
     const { pool, terms } = this.head
     const { ceremony } = pool
     const isRotation = method === 'endTerm'

@@ -19,7 +19,7 @@ it('formatExitStatus names the producer in the next command, because a data dire
 })
 
 it('formatExitStatus shows when the bond unlocks, before and after leaving', () => {
-  for (const refusal of ['HasNotLeft', 'BondLocked'])
+  for (const refusal of ['HasNotLeft', 'BondLocked'] as const)
     assert.match(formatExitStatus({ ...LEAVING, refusal }).join(' '), /free from 2027-03-13 09:30 UTC on/)
   assert.match(
     formatExitStatus({ ...LEAVING, refusal: 'SlashingPauseActive' }).join(' '),

@@ -1,3 +1,4 @@
+import type { RevertName } from '#upkeep/ports/chain.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
@@ -53,7 +54,7 @@ const included: TransactionOutcome = {
   blockNumber: 1,
   gasUsed: 1n,
 }
-const refused = (error: string): TransactionOutcome => ({ status: 'refused', error, args: {} })
+const refused = (error: RevertName): TransactionOutcome => ({ status: 'refused', error, args: {} })
 
 type Send = (by: ProducerId, call: Call) => TransactionOutcome
 

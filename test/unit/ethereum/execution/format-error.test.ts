@@ -13,7 +13,7 @@ import { explain } from '#upkeep/contracts/revert.ts'
 const to = toAddress(`0x${'ab'.repeat(20)}`)
 const UNKNOWN = INTERFACES.producers.encodeErrorResult('UnknownProducer', [9])
 
-describe('isRevert and explain', () => {
+describe('isRevert and formatError', () => {
   let refusal: RpcRefusal
   const client = rpcServer({ eth_chainId: () => '0x1', eth_call: () => refusal })
   let provider: JsonRpcProvider
@@ -35,12 +35,12 @@ describe('isRevert and explain', () => {
 
   it('recognize a revert in each client’s format', async () => {
     const reverts: readonly (readonly [refusal: RpcRefusal, said: string])[] = [
-      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'the contract refused: there is no producer 9'],
+      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
       [new RpcRefusal(3, 'execution failed'), 'the contract refused, without a reason'],
       [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],
       [
         new RpcRefusal(-32015, 'VM execution error.', `Reverted ${UNKNOWN}`),
-        'the contract refused: there is no producer 9',
+        'There is no producer 9.',
       ],
     ]
     for (const [by, message] of reverts) {
@@ -60,6 +60,10 @@ describe('isRevert and explain', () => {
       const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
       await assert.rejects(readDeployment(call, to), { code: 'REFUSED' })
     }
+  })
+
+  it('print only the first line of any other error', () => {
+    assert.equal(formatError(new Error('first\nsecond')), 'first')
   })
 
   it('report the first failed address if a host name has several', () => {
