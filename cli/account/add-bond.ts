@@ -31,7 +31,7 @@ export type RestoredBond = {
 
 /**
  * Tops up a producer's bond by what penalties and losses have taken. Any wallet may pay. Throws `AppError`
- * NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the execution client's error (see `explain`).
+ * NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the execution client's error (see `formatError`).
  * @param request.onlyOwnBond refuses a bond that is not the wallet's. A compromised signer could put a thief's operator
  * key into the data directory that names the producer.
  */

@@ -70,7 +70,7 @@ export type LeaveListener = {
  * clusters, but serves its current ones to the end. After the unbonding period its bond, the collateral, can be
  * withdrawn.
  * Without a wallet this only reads the status. A step that is done already is skipped. Throws `AppError` NOT_REGISTERED
- * or OTHER_PRODUCER, or the execution client's error (see `explain`).
+ * or OTHER_PRODUCER, or the execution client's error (see `formatError`).
  * @param options.wait also waits until the bond can be withdrawn
  */
 export async function leave(

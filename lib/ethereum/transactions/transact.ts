@@ -31,7 +31,7 @@ type TransactOptions = GasCeiling & {
  * that a revert costs nothing and has a reason. If gas prices rise, it is replaced with higher fees, up to
  * `maxGasPrice`. All versions share one nonce, so at most one is included.
  *
- * Throws `WalletError` BALANCE_TOO_LOW or STUCK, `ChainError` HELD_BACK, or the client's error (see `explain`). Once it
+ * Throws `WalletError` BALANCE_TOO_LOW or STUCK, `ChainError` HELD_BACK, or the client's error (see `formatError`). Once it
  * is sent, it throws only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
  */
 export async function transact(

@@ -87,7 +87,7 @@ export type FullTerm = Term & { readonly members: readonly ProducerId[]; readonl
 /** The pool from a time on, and all the terms that it ever had. */
 export type PoolSnapshot = { readonly time: number; readonly pool: Pool; readonly terms: readonly FullTerm[] }
 /** What becomes of a member's nth try to send. Undefined: it reaches the contract. */
-export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'SomethingElse' | undefined
+export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'Reverted' | undefined
 
 type Options = {
   readonly scheduler: Scheduler
