@@ -1,15 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { createKeys } from '#cli/account/keys.ts'
 import type { ProducerId, PublicKey } from '#common/ids.ts'
-import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { systemClock } from '#operator/adapters/clock.ts'
-import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
-import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { oneCluster } from '#test/support/adapters/peers.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { plantProducers } from '#test/support/network/planted.ts'
@@ -25,15 +21,14 @@ import { type BenchChain, benchBeaconServer, benchChain, SLOT_MS, SLOTS_PER_EPOC
 import { createBenchPool, storeShares } from './seats/pools.ts'
 import { openOtherNodes } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
+import { HOST, OperatorFiles } from './support/operator.ts'
 
-const HOST = '127.0.0.1'
 const WATCHED = fileURLToPath(new URL('./crowd/watched.ts', import.meta.url))
 /** Slots from the choice of the operator's ids to its turns at upkeep, and the slots of a turn. */
 const UNTIL_TURN = 24
 const TURN = 8
 /** Slots that are measured. An epoch becomes final in them. */
 const SLOTS = SLOTS_PER_EPOCH + 1
-const PASSWORD = 'a password of the bench'
 
 /**
  * Returns two producers that soon have the most expensive turns: the balance proof, and a lane of pools. Otherwise
@@ -55,11 +50,8 @@ function selvesAt(chain: BenchChain): readonly ProducerId[] {
 
 /** Measures one operator among 10,000 producers. It is the shipped program, with its signer. */
 export async function benchCrowd(): Promise<BenchResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-crowd-'))
-  const dataDir = join(folder, 'operator')
-  const passwordFile = join(folder, 'password')
-  mkdirSync(dataDir)
-  writeFileSync(passwordFile, PASSWORD, { mode: 0o600 })
+  const files = new OperatorFiles()
+  const { dataDir, passwordFile } = files
   const chain = benchChain(Math.floor(Date.now() / 1_000) * 1_000 - EPOCHS * SLOTS_PER_EPOCH * SLOT_MS, systemClock)
   const execution = await crowdExecution(chain)
   // All strangers have registered this port. It takes their calls, and answers none.
@@ -78,19 +70,10 @@ export async function benchCrowd(): Promise<BenchResult> {
   )
   const pools = seated.map((id) => createBenchPool(id - 1, drawCluster(id)))
   const members = [...new Set(pools.flatMap((pool) => pool.members))].filter((id) => !ownProducerIds.includes(id))
-  await storeShares(pools, { dataDir, password: PASSWORD }, ownProducerIds)
-  const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
-  const listen = `/ip4/${HOST}/tcp/${port}`
-  const seed = openPeerIdentity({ dataDir, password: PASSWORD })
-  const measured = await Promise.all(
-    keys.map(async ({ operator }, at) => ({
-      producer: ownProducerIds[at] as ProducerId,
-      operator,
-      address: await createPeerAddress({ address: listen, seed, operator }),
-    })),
-  )
+  await storeShares(pools, files, ownProducerIds)
+  const { listen, httpPort, ownCards } = await files.reserveAddress(keys, ownProducerIds)
   const others = await openOtherNodes(members)
-  const cards = [...measured, ...others.map(({ card }) => card)]
+  const cards = [...ownCards, ...others.map(({ card }) => card)]
   await plantProducers(
     execution,
     cards.map(({ producer: id, operator, address }) => ({ id, operator, peerAddress: address })),
@@ -105,7 +88,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   for (const { id, publicKey } of pools) publicKeys[id - 1] = publicKey
   const beacon = benchBeaconServer(chain, publicKeys, () => undefined, CHAIN_ID)
   await Promise.all([beacon.start(), execution.server.start()])
-  for (const { node } of others) node.follow(oneCluster(measured))
+  for (const { node } of others) node.follow(oneCluster(ownCards))
   const nodes = ['--registry', execution.addresses.registry, '--rpc-url', execution.server.url]
   const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
   const operator = new OperatorProcess({
@@ -119,7 +102,7 @@ export async function benchCrowd(): Promise<BenchResult> {
       ['status', '--url', operator.url],
       ['doctor', ...flags, '--url', operator.url],
       [
-        ...(await newcomerIn(folder)),
+        ...(await newcomerIn(files.folder)),
         ...nodes,
         '--address',
         listen,
@@ -148,7 +131,7 @@ export async function benchCrowd(): Promise<BenchResult> {
       execution.connection.close(),
       ...others.map(({ node }) => node.close()),
     ])
-    rmSync(folder, { recursive: true, force: true })
+    files.remove()
   }
 }
 

@@ -1,16 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createKeys } from '#cli/account/keys.ts'
 import type { ProducerId, PublicKey } from '#common/ids.ts'
-import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
-import { bindToNetwork } from '#operator/adapters/chain/network-store.ts'
 import { systemClock } from '#operator/adapters/clock.ts'
-import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
-import { openStore } from '#operator/adapters/store/sqlite.ts'
-import { STATE_FILE } from '#operator/app/config.ts'
-import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { OperatorProcess } from '#test/support/processes/operator-process.ts'
 import { listIds } from '#upkeep/state/network.ts'
@@ -21,11 +12,10 @@ import { createMockExecutionClient } from './seats/execution.ts'
 import { ADDRESSES } from './seats/names.ts'
 import { type BenchPool, createBenchPool, storeShares } from './seats/pools.ts'
 import { type BenchResult, figure } from './support/figures.ts'
+import { OperatorFiles } from './support/operator.ts'
 
-const HOST = '127.0.0.1'
 /** On a public chain, the operator would not dial the members at a loopback address. */
 const CHAIN_ID = 31_337
-const PASSWORD = 'a password of the bench'
 /** A full network with mainnet's parameters has 2,000 pools of 16 members for 10,000 producers. */
 const NETWORK_PRODUCERS = 10_000
 const SEATS_PER_PRODUCER = 3.2
@@ -71,31 +61,16 @@ async function measureSlots(operator: OperatorProcess): Promise<readonly number[
 export async function benchPeers({ peers }: { readonly peers: number }): Promise<BenchResult> {
   if (peers < OTHER_MEMBERS || peers >= NETWORK_PRODUCERS)
     throw new Error(`expected ${OTHER_MEMBERS} to ${NETWORK_PRODUCERS - 1} peers, got ${peers}`)
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-peers-'))
-  const dataDir = join(folder, 'operator')
-  const passwordFile = join(folder, 'password')
-  mkdirSync(dataDir)
-  writeFileSync(passwordFile, PASSWORD, { mode: 0o600 })
+  const files = new OperatorFiles()
+  const { dataDir, passwordFile } = files
   const { own, others, pools } = planPools(peers)
   const keys = await createKeys({ dataDir, passwordFile, count: own.length, lightKdf: true })
-  await storeShares(pools, { dataDir, password: PASSWORD }, own)
-  // The simulated client has no code to verify, so the directory is bound as if an operator had run on it before.
-  const store = openStore(join(dataDir, STATE_FILE))
-  bindToNetwork(store, { chainId: String(CHAIN_ID), registry: ADDRESSES.registry })
-  store.close()
+  await storeShares(pools, files, own)
+  files.bind(CHAIN_ID, ADDRESSES.registry)
 
   const members: Member[] = []
   for (const producer of others) members.push(await openMember(producer))
-  const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
-  const listen = `/ip4/${HOST}/tcp/${port}`
-  const seed = openPeerIdentity({ dataDir, password: PASSWORD })
-  const ownCards = await Promise.all(
-    keys.map(async ({ operator }, index) => ({
-      producer: own[index] as ProducerId,
-      operator,
-      address: await createPeerAddress({ address: listen, seed, operator }),
-    })),
-  )
+  const { listen, httpPort, ownCards } = await files.reserveAddress(keys, own)
   const genesisTimeMs = Math.floor(Date.now() / 1_000) * 1_000 - START_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
   const chain = benchChain(genesisTimeMs, systemClock)
   // The beacon node's first validator is in the sync committee, so the pools get the ones after it.
@@ -123,7 +98,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
   } finally {
     await operator.stop('SIGKILL')
     await Promise.all([beacon.stop(), execution.stop(), ...members.map(({ stop }) => stop())])
-    rmSync(folder, { recursive: true, force: true })
+    files.remove()
   }
 }
 

@@ -1,15 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createKeys } from '#cli/account/keys.ts'
-import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
-import { bindToNetwork } from '#operator/adapters/chain/network-store.ts'
 import { systemClock } from '#operator/adapters/clock.ts'
-import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
-import { openStore } from '#operator/adapters/store/sqlite.ts'
-import { STATE_FILE } from '#operator/app/config.ts'
-import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { oneCluster } from '#test/support/adapters/peers.ts'
 import { OperatorProcess } from '#test/support/processes/operator-process.ts'
 import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
@@ -19,8 +10,8 @@ import { makePools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools
 import { RECORDED_FROM_MS, record } from './seats/record.ts'
 import { openOtherNodes, replay } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
+import { OperatorFiles } from './support/operator.ts'
 
-const HOST = '127.0.0.1'
 /** Milliseconds that the bench has to record a slot. It needs less than a third of them. */
 const RECORD_MS = 3_000
 /** Milliseconds that the operator has to start, before the replay begins. */
@@ -61,41 +52,25 @@ async function assertFollowed(
  * disk, connections and nodes. This process simulates both nodes, and replays all other members.
  */
 export async function benchSeats({ epochs }: { readonly epochs: number }): Promise<BenchResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-seats-'))
-  const dataDir = join(folder, 'operator')
-  const passwordFile = join(folder, 'password')
-  const password = 'a password of the bench'
-  mkdirSync(dataDir)
-  writeFileSync(passwordFile, password, { mode: 0o600 })
+  const files = new OperatorFiles()
+  const { dataDir, passwordFile } = files
   const pools = makePools()
   const keys = await createKeys({ dataDir, passwordFile, count: OWN.length, lightKdf: true })
-  await storeShares(pools, { dataDir, password })
-  // The simulated client has no code to verify, so the directory is bound as if an operator had run on it before.
-  const store = openStore(join(dataDir, STATE_FILE))
-  bindToNetwork(store, { chainId: '1', registry: ADDRESSES.registry })
-  store.close()
+  await storeShares(pools, files)
+  files.bind(1, ADDRESSES.registry)
   const slots = epochs * SLOTS_PER_EPOCH
   // The attestations of the last slot are in the next block.
   const untilMs = FIRST_MS + (slots + 1) * SLOT_MS
   const startMs = Math.ceil((Date.now() + ((untilMs - RECORDED_FROM_MS) / SLOT_MS) * RECORD_MS) / 1_000) * 1_000
   const genesisTimeMs = startMs + START_MS - RECORDED_FROM_MS
-  const recording = await record({ genesisTimeMs, pools, keys: operatorKeys({ dataDir, password }) }, untilMs)
+  const recording = await record({ genesisTimeMs, pools, keys: operatorKeys(files) }, untilMs)
   if (Date.now() > startMs)
     throw new Error(`the recording took more than ${RECORD_MS} ms a slot: let nothing else run on this machine`)
   await delay(startMs - Date.now())
 
-  const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
-  const listen = `/ip4/${HOST}/tcp/${port}`
-  const seed = openPeerIdentity({ dataDir, password })
-  const measured = await Promise.all(
-    keys.map(async ({ operator }, at) => ({
-      producer: OWN[at] as (typeof OWN)[number],
-      operator,
-      address: await createPeerAddress({ address: listen, seed, operator }),
-    })),
-  )
+  const { listen, httpPort, ownCards } = await files.reserveAddress(keys, OWN)
   const others = await openOtherNodes()
-  const peers = [...measured, ...others.map(({ card }) => card)]
+  const peers = [...ownCards, ...others.map(({ card }) => card)]
 
   const firstMs = genesisTimeMs + FIRST_MS
   const chain = benchChain(genesisTimeMs, systemClock)
@@ -104,7 +79,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const beacon = benchBeaconServer(chain, publicKeys, (ms) => attestations.push(ms))
   const execution = createMockExecutionClient(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
-  for (const { node } of others) node.follow(oneCluster(measured))
+  for (const { node } of others) node.follow(oneCluster(ownCards))
   const operator = new OperatorProcess({
     args: [
       ...['--data-dir', dataDir, '--password-file', passwordFile, '--registry', ADDRESSES.registry],
@@ -153,6 +128,6 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   } finally {
     await operator.stop('SIGKILL')
     await Promise.all([beacon.stop(), execution.stop(), ...others.map(({ node }) => node.close())])
-    rmSync(folder, { recursive: true, force: true })
+    files.remove()
   }
 }
