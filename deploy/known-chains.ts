@@ -1,6 +1,6 @@
 import type { ChainFacts } from './plan.ts'
 
-const MAINNET: ChainFacts = {
+export const MAINNET: ChainFacts = {
   genesisTime: 1_606_824_023n,
   secondsPerSlot: 12n,
   slotsPerEpoch: 32n,

@@ -1,4 +1,5 @@
 import { computeAddress, concat, id, keccak256, SigningKey, TypedDataEncoder, ZeroHash } from 'ethers'
+import { MAINNET } from '../../deploy/known-chains.ts'
 import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
 import systemContracts from '../../lib/ethereum/execution/system-contracts.json' with { type: 'json' }
@@ -46,14 +47,8 @@ async function deploy(node: TestNode): Promise<string> {
   }
   const addresses = predictAddresses(HELPER_ACCOUNT, await node.provider.getTransactionCount(HELPER_ACCOUNT))
   const chain = {
+    ...MAINNET,
     genesisTime: BigInt((await node.getHead()).timestamp),
-    secondsPerSlot: 12n,
-    slotsPerEpoch: 32n,
-    epochsPerHistoricalVector: 65_536n,
-    epochsPerSlashingsVector: 8_192n,
-    shardCommitteePeriod: 256n,
-    pendingPartialWithdrawalsLimit: 2n ** 27n,
-    genesisForkVersion: '0x00000000',
     genesisValidatorsRoot: id('a made-up beacon chain'),
     depositContract: depositContract.address,
   }

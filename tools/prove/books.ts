@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { AbiCoder, getBytes, id } from 'ethers'
+import { MAINNET } from '#deploy/known-chains.ts'
 import { readParameters } from '#deploy/parameters.ts'
 import {
   BINDINGS,
@@ -28,14 +29,7 @@ const RUNS = process.env.BOOKS_RUNS ?? '48'
 /** Returns mainnet's plan with clusters of four, which make each call cheaper. */
 function mainnetPlan(): NetworkPlan {
   const chain = {
-    genesisTime: 1_606_824_023n,
-    secondsPerSlot: 12n,
-    slotsPerEpoch: 32n,
-    epochsPerHistoricalVector: 65_536n,
-    epochsPerSlashingsVector: 8_192n,
-    shardCommitteePeriod: 256n,
-    pendingPartialWithdrawalsLimit: 2n ** 27n,
-    genesisForkVersion: '0x00000000',
+    ...MAINNET,
     genesisValidatorsRoot: id('genesis'),
     depositContract: systemContracts.depositContract.address,
   }
