@@ -226,10 +226,10 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   board.add({
     assumedSignedEpoch: pollEachMinute({ what: 'the low watermark', read: readAssumedSigned, log }, signal),
   })
+  await waitFor({ what: 'the self-test of libp2p', board, log }, assertPatchesApply, signal)
   board.enter('starting its services')
 
   // Connect to the members of this operator's clusters.
-  await assertPatchesApply()
   const network = await startNetwork({ ...p2pOptions, seed })
   onStop('network', () => network.close())
   let lastPeerView: PeerView | undefined

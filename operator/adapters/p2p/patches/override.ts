@@ -3,10 +3,12 @@
 import { OpenPoolsError } from '#common/errors.ts'
 
 /**
- * Says that the installed libp2p is not the one that the flood defence was written for.
+ * Says that the installed libp2p is not the one that the flood defence was written for, or could not be tested.
  * - LIBP2P_CHANGED: a method that the operator wraps is gone. Install the packages of the lock file
+ * - TIMEOUT: the self-test at the start took too long. The operator tries again
+ * - SELF_TEST_FAILED: the operator could not connect to itself on 127.0.0.1
  */
-export class PatchError extends OpenPoolsError<'LIBP2P_CHANGED'> {}
+export class PatchError extends OpenPoolsError<'LIBP2P_CHANGED' | 'TIMEOUT' | 'SELF_TEST_FAILED'> {}
 
 type Method = (...args: never[]) => unknown
 
