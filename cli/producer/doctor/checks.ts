@@ -76,7 +76,7 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
   }
   const checkOwnPort = async (): Promise<readonly Finding[]> => {
     if (reached === null && address)
-      return [await checkDialBack(address, connectReader(registry, clients, signal).then(sampleNodes))]
+      return [await checkPortFromOutside(address, connectReader(registry, clients, signal).then(sampleNodes))]
     const port = status && describePortStatus(status)
     return port === undefined ? [] : [{ what: 'port', ...port }]
   }
@@ -282,7 +282,7 @@ async function isUnregistered(
 }
 
 /** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
-async function checkDialBack(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Finding> {
+async function checkPortFromOutside(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Finding> {
   return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
 }
 
