@@ -5,10 +5,9 @@ import { UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
 import { isRevert } from '#client/rpc/revert.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import { formatTime } from '#common/text.ts'
-import { isHeldBack } from '#ethereum/background.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
-import { type GasCeiling, quoteGas } from '#ethereum/transactions/quote.ts'
+import { type GasCeiling, quoteGas, retryWhileHeldBack } from '#ethereum/transactions/quote.ts'
 import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 import { IStakingPool__factory } from '#typechain/factories/contracts/interfaces/IStakingPool__factory.ts'
 import { encodeCalldata } from '#upkeep/contracts/contracts.ts'
@@ -121,19 +120,15 @@ export async function leave(
     let transaction: Root | null = null
     if (files !== undefined && status !== 'gone' && (request.withdrawBond || status === 'active')) {
       const wallet = openWallet(files, chain.provider)
-      while (transaction === null) {
-        try {
-          transaction = await sendApproved(wallet, buildTransaction(chain, producerId, request), {
-            summary,
-            maxGasPrice,
-            approve: isDeferred ? async () => {} : approve,
-          })
-        } catch (error) {
-          if (!isDeferred || !isHeldBack(error)) throw error
-          reportError(error)
-          await sleep(POLL_INTERVAL_MS)
-        }
-      }
+      const send = () =>
+        sendApproved(wallet, buildTransaction(chain, producerId, request), {
+          summary,
+          maxGasPrice,
+          approve: isDeferred ? async () => {} : approve,
+        })
+      transaction = isDeferred
+        ? await retryWhileHeldBack(send, { retryMs: POLL_INTERVAL_MS, onHeldBack: reportError })
+        : await send()
     }
     if (wait && !request.withdrawBond) await waitUntilUnlocked()
     return { ...(await read()), transaction }

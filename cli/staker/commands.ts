@@ -172,7 +172,7 @@ export const createAccountCommands = (): readonly Command[] => [
   command('prove-balances', {
     summary: 'prove the balances of all pools now',
     description: [
-      'Proves the balances of all pools now, which updates the price and pays withdrawal requests. With --print it prints the one step that is due.',
+      'Proves the balances of all pools now, which updates the price and pays withdrawal requests. It waits while gas costs more than --max-gas-price. With --print it prints the one step that is due.',
     ],
     flags: [flags.beaconUrl(), ...createSendFlags()],
     example: formatSendExample(`prove-balances ${EXAMPLE_BEACON}`),

@@ -10,7 +10,7 @@ import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Account, Progress } from '#upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
-import { MAX_REQUEST_FEE } from '#upkeep/rescue/context.ts'
+import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
 import { type Amount, readHoldings } from '#upkeep/rescue/requests.ts'
 import * as upkeep from '#upkeep/rescue/rescue.ts'
 import {
@@ -39,17 +39,19 @@ const STEP_MESSAGES: Readonly<Record<string, string>> = {
   'withdrawalQueue.finalize': 'paid requests from ETH that has arrived',
 }
 
-/**
- * Returns the options of an upkeep run. They record its transactions in `steps`, and pass progress to `write` without
- * repeating a line.
- */
-function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void) {
-  const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
+/** Returns a function that passes a sentence on to `write`, unless it is the same as the one before. */
+function skipRepeats(write: (sentence: string) => void): (sentence: string) => void {
   let lastSentence = ''
-  const log = (sentence: string): void => {
+  return (sentence) => {
     if (sentence !== lastSentence) write(sentence)
     lastSentence = sentence
   }
+}
+
+/** Returns the options of an upkeep run. They record its transactions in `steps`, and pass progress to `write`. */
+function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void) {
+  const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
+  const log = skipRepeats(write)
   const onSent: Progress['onSent'] = (call, receipt, sentence = STEP_MESSAGES[call] ?? call) => {
     steps.push({ call, receipt })
     log(`${sentence} ${formatGasFee(receipt.fee)}`)
@@ -122,7 +124,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
     gas: await estimateProofGas(account),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  await proveBalancesNow(account, options)
+  await proveBalancesNow(await openContext(account, options), skipRepeats(console.error))
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)
   const cost = sumGasFees(receipts)

@@ -1,6 +1,8 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Provider } from 'ethers'
 import { formatEth, formatGwei } from '#client/amounts.ts'
 import { ChainError } from '#client/rpc/errors.ts'
+import { isHeldBack } from '../background.ts'
 import { capFirstFees, computeFees, type Fees, max, toOverdueFees } from './fees.ts'
 
 // Applies the fee policy to a user's wallet. A command shows a quote, and passes its ceiling on to whatever signs.
@@ -66,4 +68,20 @@ export async function chooseFees(provider: FeeSource, { maxGasPrice }: GasCeilin
 export function createCeilingError(maxGasPrice: bigint): ChainError {
   const problem = `a transaction was not sent, as it needs a gas price above the limit of ${formatGwei(maxGasPrice)}`
   return new ChainError('HELD_BACK', `${problem}: wait, or run the command again with a higher --max-gas-price`)
+}
+
+/** Runs `attempt` again every `retryMs` while gas costs more than the ceiling. For commands that run unattended. */
+export async function retryWhileHeldBack<T>(
+  attempt: () => Promise<T>,
+  { retryMs, onHeldBack }: { readonly retryMs: number; readonly onHeldBack: (error: unknown) => void },
+): Promise<T> {
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!isHeldBack(error)) throw error
+      onHeldBack(error)
+    }
+    await sleep(retryMs)
+  }
 }

@@ -1,4 +1,7 @@
 import type { Call } from '#client/actions.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
+import { retryWhileHeldBack } from '#ethereum/transactions/quote.ts'
 import { describeContractError } from '../contracts/error-messages.ts'
 import { getSlotTimestamp, type TaskContext } from '../task.ts'
 import {
@@ -7,13 +10,23 @@ import {
   type ProofTarget,
   readLastProofTime,
 } from '../tasks/balance-proofs.ts'
-import { type Account, dryRun, StakerError } from './account.ts'
+import { type Account, dryRun, type Progress, StakerError } from './account.ts'
 import { type ContextRequest, openContext } from './context.ts'
 
-/** Proves the current balances of all pools. Throws like `completeBalanceProof`. */
-export async function proveBalancesNow(account: Account, request: ContextRequest): Promise<void> {
-  const context = await (await openContext(account, request))()
-  await completeBalanceProof(context, { since: getSlotTimestamp(context) })
+/**
+ * Proves the current balances of all pools. It waits while gas costs more than the ceiling, because the steps that are
+ * paid for so far would be wasted otherwise. Throws like `completeBalanceProof`.
+ */
+export async function proveBalancesNow(
+  getContext: () => Promise<TaskContext>,
+  onWaiting: Progress['onWaiting'],
+): Promise<void> {
+  const first = await getContext()
+  const target = { since: getSlotTimestamp(first) }
+  await retryWhileHeldBack(async () => completeBalanceProof(await getContext(), target), {
+    retryMs: getSlotDurationMs(first.beacon.spec, Date.now()),
+    onHeldBack: (error) => onWaiting(`${getErrorMessage(error)}; trying again`),
+  })
 }
 
 /**

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import type { Epoch } from '#common/ids.ts'
-import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
+import { toSlot } from '#ethereum/spec/parse.ts'
+import { createCeilingError } from '#ethereum/transactions/quote.ts'
+import { completeBalanceProof, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { SNAPSHOT_BLOCKS } from '#upkeep/state/snapshots.ts'
+import type { TaskContext } from '#upkeep/task.ts'
 import {
   createNetworkState,
   createPool,
@@ -150,6 +153,25 @@ describe('a balance proof of three calls', () => {
       assertCompleted(accounting)
     })
   }
+
+  it('is continued by prove-balances after gas was above its ceiling in the middle', async () => {
+    const accounting = new MockAccounting()
+    const context = world.createRescueContext()
+    const reasons: string[] = []
+    const send: TaskContext['send'] = async (call) => {
+      if (world.sent.length === 2 && reasons.length < 3) throw createCeilingError(30n * 10n ** 9n)
+      return context.send(call)
+    }
+    // Slots of 1 ms make the waits short.
+    const beacon = { ...context.beacon, spec: { ...context.beacon.spec, slotDurationMs: 1 } }
+    await proveBalancesNow(
+      async () => ({ ...context, beacon, send, slot: toSlot(accounting.now * 1_000) }),
+      (reason) => reasons.push(reason),
+    )
+    assert.ok(accounting.isComplete)
+    assert.equal(world.sent.length, 4, 'no step is paid twice')
+    assert.match(reasons[2] ?? '', /above the limit of 30 gwei.*--max-gas-price; trying again$/)
+  })
 
   it('is finished by one operator when a state is dropped in the middle', async () => {
     const accounting = new MockAccounting()
