@@ -2,7 +2,6 @@ import { Command } from 'commander'
 import { getVersion } from '#operator/app/version.ts'
 import { deployCommand, verifyCommand } from './deployer/commands.ts'
 import { addBondCommand } from './producer/add-bond.ts'
-import { ceremonyCommand } from './producer/ceremony.ts'
 import { doctorCommand } from './producer/doctor.ts'
 import { initCommand } from './producer/init.ts'
 import { installCommand } from './producer/install.ts'
@@ -38,7 +37,6 @@ export function createProgram(): Command {
     runCommand(),
     installCommand(),
     statusCommand(),
-    ceremonyCommand(),
     doctorCommand(),
   ]
   const keyCommands = [restoreCommand(), replacePeerKeyCommand(), slashingProtectionCommand()]

@@ -9,7 +9,10 @@ type Flags = { readonly url: string; readonly dataDir?: string; readonly json?: 
 export function statusCommand(): Command {
   return command('status', {
     summary: 'show the status of a running operator',
-    description: ['Reads /status of a running operator: its endpoints, peers, pools, duties and what it waits for.'],
+    description: [
+      'Reads /status of a running operator: its endpoints, peers, pools, duties and what it waits for. For key',
+      'generations and rotations, it shows the stage, the time left, missing members, faults and the outcome.',
+    ],
     flags: [operatorUrl(), dataDir().makeOptionMandatory(false), json()],
     example: ['openpools status --url http://127.0.0.1:8645'],
   }).action(async (flags: Flags, invoked: Command) => {

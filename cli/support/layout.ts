@@ -13,7 +13,7 @@ import { assertSafeForRoot, LayoutError } from './service-paths.ts'
  * Commands that need nothing of root's, and become the signer's user before they start. `restore` does so a little
  * later. All others stay with root, for the owner's key or the user's files, and reach the keys by `callAsKeysOwner`.
  */
-const SIGNER_USER_COMMANDS = ['status', 'ceremony', 'doctor', 'replace-peer-key']
+const SIGNER_USER_COMMANDS = ['status', 'doctor', 'replace-peer-key']
 /** Commands that are useless without the installation's keys or settings. */
 const SUDO_COMMANDS = ['init', 'register', 'run', 'doctor', 'restore', 'replace-peer-key', 'slashing-protection']
 /** Commands that need them to find the producer, unless --producer names it. */

@@ -327,14 +327,6 @@ it('operator on a real chain', async (t) => {
     },
   )
 
-  await t.test('shows its ceremonies, none yet', async () => {
-    const { status, stdout } = await openpoolsShared(['ceremony', '--once', '--url', first.url])
-    assert.deepEqual(
-      [status, stdout],
-      [0, 'No ceremony is under way.\n\nNone has ended since this operator started.\n'],
-    )
-  })
-
   await t.test('leaves by the owner, and is told what keeps the bond', async () => {
     const leave = async (...more: readonly string[]) =>
       openpoolsShared(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])

@@ -4,8 +4,11 @@ import { alignColumns, formatDuration } from '#common/text.ts'
 import { describeMissingMembers } from '#operator/app/status/stalls.ts'
 import type { CeremonyStatus, OperatorStatus } from '#operator/app/status.ts'
 
-const formatTitle = ({ poolId, drawId, attempt, isRotation }: CeremonyStatus): string =>
-  `pool ${poolId}, ${isRotation ? 'rotation' : 'key generation'}, draw ${drawId}${attempt > 1 ? `, attempt ${attempt}` : ''}`
+/** Names the producer too, because several producers of one operator can take part in the same ceremony. */
+function formatTitle({ poolId, producerId, drawId, attempt, isRotation }: CeremonyStatus): string {
+  const kind = isRotation ? 'rotation' : 'key generation'
+  return `pool ${poolId}, producer ${producerId}, ${kind}, draw ${drawId}${attempt > 1 ? `, attempt ${attempt}` : ''}`
+}
 
 /**
  * Formats a member index, with its producer id if that is known. Indices start at 1. In a rotation, the old cluster's
@@ -60,7 +63,7 @@ function formatRunning(ceremony: CeremonyStatus, now: number): string[] {
       ? []
       : [['time left', deadlineAt > now ? formatDuration(deadlineAt - now) : 'none: its deadline is over']]),
   ]
-  return [formatTitle(ceremony), ...alignColumns(rows).map((line) => `  ${line}`), '']
+  return [formatTitle(ceremony), ...alignColumns(rows).map((line) => `  ${line}`)]
 }
 
 /** Returns how a ceremony ended, and what went wrong. */
@@ -68,11 +71,11 @@ function formatEnded(ceremony: CeremonyStatus): readonly string[] {
   const { outcome = '', stage } = ceremony
   const failed = outcome !== 'registered'
   const violations = listViolations(ceremony).filter(([, text]) => !outcome.includes(text))
-  const rows = violations.map(([kind, text]) => `    ${kind.padEnd('complaint'.length)}  ${text}`)
-  return [`  ${formatTitle(ceremony)}: ${failed ? `failed at "${stage}": ` : ''}${outcome}`, ...rows]
+  const rows = violations.map(([kind, text]) => `  ${kind.padEnd('complaint'.length)}  ${text}`)
+  return [`${formatTitle(ceremony)}: ${failed ? `failed at "${stage}": ` : ''}${outcome}`, ...rows]
 }
 
-/** Formats an operator's ceremonies for the terminal, the running ones first. `now` is in Unix milliseconds. */
+/** Formats the ceremonies that are about to begin, the running ones, and the ended ones from newest to oldest. */
 export function formatCeremonyTable({ ceremonies, pools }: OperatorStatus, now: number): readonly string[] {
   const running = ceremonies.filter(({ outcome }) => outcome === undefined)
   const finished = ceremonies.filter(({ outcome }) => outcome !== undefined)
@@ -84,11 +87,8 @@ export function formatCeremonyTable({ ceremonies, pools }: OperatorStatus, now: 
     (poolId) => `pool ${poolId}, key generation: begins once the draw of its cluster is final`,
   )
   return [
-    ...(waiting.length === 0 ? [] : [...waiting, '']),
-    ...(running.length === 0
-      ? ['No ceremony is under way.', '']
-      : running.flatMap((ceremony) => formatRunning(ceremony, now))),
-    finished.length === 0 ? 'None has ended since this operator started.' : 'Ended, the last one first:',
+    ...waiting,
+    ...running.flatMap((ceremony) => formatRunning(ceremony, now)),
     ...finished.toReversed().flatMap(formatEnded),
   ]
 }

@@ -8,10 +8,21 @@ import { AppError } from '#operator/app/errors.ts'
 import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '#operator/app/status.ts'
 import type { DialBackCount } from '#operator/core/ports/network.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
+import { formatCeremonyTable } from './ceremony-table.ts'
 
 const TIMEOUT_MS = 5_000
 const ADVICE =
   'It may still be starting, or wait for its signer: see its log. Otherwise start it with "openpools run", or give its --url'
+
+/**
+ * Escapes all strings and keys, as a reviver of `JSON.parse`. The operator faces the internet, and may be compromised.
+ * Its text must not rewrite the terminal.
+ */
+function escapeText(_: string, value: unknown): unknown {
+  if (typeof value === 'string') return escapeControls(value)
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [escapeControls(key), field]))
+}
 
 /** Reads the status of a running operator. Throws `AppError` NO_ANSWER. */
 export async function readStatus(endpoint: string): Promise<OperatorStatus> {
@@ -28,8 +39,6 @@ export async function readStatus(endpoint: string): Promise<OperatorStatus> {
       { cause },
     )
   }
-  // The operator faces the internet, and may be compromised. Its text must not rewrite the terminal.
-  const escapeText = (_: string, value: unknown) => (typeof value === 'string' ? escapeControls(value) : value)
   const body: unknown = await response
     .text()
     .then((text) => JSON.parse(text, escapeText))
@@ -54,10 +63,12 @@ function formatDurations(values: readonly number[]): string {
     : `${Math.round(median)} ms, 95 % within ${Math.round(p95)} ms (${values.length})`
 }
 
+function formatLines(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? ['', `${title}: none`] : ['', title, ...lines.map((line) => `  ${line}`)]
+}
+
 function formatSection(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  return rows.length === 0
-    ? ['', `${title}: none`]
-    : ['', title, ...alignColumns([head, ...rows]).map((line) => `  ${line}`)]
+  return formatLines(title, rows.length === 0 ? [] : alignColumns([head, ...rows]))
 }
 
 /** A gas balance below this many wei counts as low. At high fees, a few transactions use it up. */
@@ -292,11 +303,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
       name,
       ...[due, done, missed, included, notIncluded].map(String),
     ])
-  const ceremonies = status.ceremonies.map(({ poolId, producerId, drawId, stage, waitingFor, blocker, outcome }) => {
-    const progress =
-      outcome ?? blocker ?? (waitingFor.length === 0 ? 'under way' : `waiting for members ${waitingFor.join(', ')}`)
-    return [String(poolId), String(producerId), String(drawId), stage, progress]
-  })
+  const ceremonies = formatCeremonyTable(status, now)
   const missed = duties.lastMissed.map((record) => {
     const { type, poolId, producerId, slot, reason, detail } = record
     return [type, String(poolId), String(producerId), String(slot), formatInclusion(record), reason ?? '', detail ?? '']
@@ -314,7 +321,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
       ['pool', 'producer', 'phase', 'members', 'validator', 'share', 'term ends', 'public key'],
       pools,
     ),
-    ...formatSection('ceremonies', ['pool', 'producer', 'draw', 'stage', ''], ceremonies),
+    ...formatLines('ceremonies', ceremonies),
     ...formatSection('duties', ['', 'due', 'done', 'missed', 'on chain', 'not on chain'], counts),
     ...formatSection(
       missed.length < allMissed ? `last ${missed.length} of ${allMissed} missed` : 'missed',

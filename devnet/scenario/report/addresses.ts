@@ -23,8 +23,7 @@ export function getWatchedOperator<T>(operators: readonly T[]): T {
   return last
 }
 
-/** Returns the commands that show an operator's status and its ceremonies, one per line. */
-export function formatWatchCommands({ name, httpPort, home }: Operator): readonly string[] {
-  const url = `http://${home.host}:${httpPort}`
-  return [`${name}  ./openpools status --url ${url}`, `its DKGs    ./openpools ceremony --url ${url}`]
+/** Returns the command that shows an operator's status. */
+export function formatWatchCommand({ name, httpPort, home }: Operator): string {
+  return `${name}  ./openpools status --url http://${home.host}:${httpPort}`
 }

@@ -4,7 +4,7 @@ import { TEST_KEY } from '#client/local-chain.ts'
 import { LOCALHOST } from '#devnet/ports.ts'
 import { type Endpoints, OPERATOR_GAS } from '../operators.ts'
 import type { Deployed } from '../world.ts'
-import { formatAddressLines, formatNetworkExportLine, formatWatchCommands, getWatchedOperator } from './addresses.ts'
+import { formatAddressLines, formatNetworkExportLine, formatWatchCommand, getWatchedOperator } from './addresses.ts'
 
 /** A network that users can try. */
 export type RunningWorld = Pick<Deployed, 'network' | 'stakers' | 'operators' | 'testKeyFile'>
@@ -23,7 +23,7 @@ export function formatHints({ network, stakers, operators, testKeyFile }: Runnin
     'The network stays up until Ctrl-C:',
     ...formatAddressLines(network).map((line) => `  ${line}`),
     'Watch an operator:',
-    ...formatWatchCommands(operator).map((line) => `  ${line}`),
+    `  ${formatWatchCommand(operator)}`,
     'Stake and withdraw, in another terminal:',
     `  ${formatNetworkExportLine(network, testKeyFile ?? staker.keyFile)}`,
     `  ./openpools stake 1 --yes${passwordFlag}`,

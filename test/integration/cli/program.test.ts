@@ -50,18 +50,7 @@ describe('openpools', { concurrency: 2 }, () => {
   it('shows examples in its help', async () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)
-    for (const command of [
-      'init',
-      'register',
-      'run',
-      'status',
-      'ceremony',
-      'doctor',
-      'restore',
-      'add-bond',
-      'leave',
-      'signer',
-    ]) {
+    for (const command of ['init', 'register', 'run', 'status', 'doctor', 'restore', 'add-bond', 'leave', 'signer']) {
       assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
       const own = await openpoolsShared([command, '--help'])
       assert.equal(own.status, 0)

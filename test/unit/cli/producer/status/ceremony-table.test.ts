@@ -35,7 +35,7 @@ describe('formatCeremonyTable', () => {
 
   it('shows a ceremony: its stage, the cluster, who is missing, the time left', () => {
     const text = formatTable([open])
-    assert.match(text, /^pool 7, key generation, draw 2\n {2}stage +agree \(4 of 8\), for 2 s$/m)
+    assert.match(text, /^pool 7, producer 9, key generation, draw 2\n {2}stage +agree \(4 of 8\), for 2 s$/m)
     assert.match(text, /^ {2}cluster +1: producer 5, 2: producer 9 \(this one\), 3: producer 1, 4: producer 2$/m)
     assert.match(
       text,
@@ -70,7 +70,7 @@ describe('formatCeremonyTable', () => {
   it('shows both clusters of a rotation, and what it waits for once all have done their part', () => {
     const rotation = { ...open, attempt: 2, isRotation: true, members: [5, 9], oldMembers: [1, 2], waitingFor: [3] }
     const text = formatTable([rotation])
-    assert.match(text, /^pool 7, rotation, draw 2, attempt 2$/m)
+    assert.match(text, /^pool 7, producer 9, rotation, draw 2, attempt 2$/m)
     assert.match(
       text,
       /^ {2}new cluster +1: producer 5, 2: producer 9 \(this one\)\n {2}old cluster +3: producer 1, 4: producer 2$/m,
@@ -94,15 +94,11 @@ describe('formatCeremonyTable', () => {
     const over = { ...open, members: [], deadlineAt: null }
     const good = { ...over, poolId: 1, stage: 'confirm', faults: [fault], outcome: 'registered' }
     const bad = { ...over, poolId: 2, faults: [fault], outcome: `${fault.reason} (BAD_SHARE); no dealing of member 3` }
-    const text = formatTable([good, bad])
-    assert.match(text, /^No ceremony is under way\.$/m)
-    const lines = text.split('\n').slice(3)
-    assert.deepEqual(lines, [
-      '  pool 2, key generation, draw 2: failed at "agree": member 4 dealt member 2 a bad share (BAD_SHARE); no dealing of member 3',
-      '  pool 1, key generation, draw 2: registered',
-      '    fault      member 4 dealt member 2 a bad share (BAD_SHARE)',
+    assert.deepEqual(formatTable([good, bad]).split('\n'), [
+      'pool 2, producer 9, key generation, draw 2: failed at "agree": member 4 dealt member 2 a bad share (BAD_SHARE); no dealing of member 3',
+      'pool 1, producer 9, key generation, draw 2: registered',
+      '  fault      member 4 dealt member 2 a bad share (BAD_SHARE)',
     ])
-    assert.match(formatTable([]), /None has ended since this operator started\.$/)
   })
 })
 

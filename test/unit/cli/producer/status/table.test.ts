@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { formatStatusTable, readStatus } from '#cli/producer/status/table.ts'
+import { getErrorMessage } from '#common/errors.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
@@ -18,6 +19,49 @@ const PRODUCER = {
   isBondWithdrawn: false,
   earned: { pooledEth: '1500000000000000000', cdt: '20000000000000000000' },
   paid: { pooledEth: '2000000000000000000', cdt: '5000000000000000000', since: Date.UTC(2025, 5, 1) },
+}
+
+const POOL = {
+  poolId: 1,
+  producerId: 3,
+  phase: 'active',
+  members: [3, 1, 7, 5],
+  deposit: null,
+  publicKey: KEY,
+  validatorIndex: 17,
+  share: true,
+  termEndsAt: Date.UTC(2026, 1, 3, 4, 5),
+  rotationDeadlineAt: null,
+  stall: null,
+}
+const MISSED = {
+  type: 'attestation',
+  poolId: 1,
+  producerId: 3,
+  slot: 99,
+  state: 'missed',
+  reason: 'NO_CONSENSUS',
+  detail: 'no quorum',
+  included: true,
+}
+const CEREMONY = {
+  producerId: 3,
+  poolId: 7,
+  drawId: 2,
+  attempt: 2,
+  isRotation: true,
+  stage: 'agree',
+  since: NOW - 2_000,
+  waitingFor: [2],
+  blocker: null,
+  timeoutAt: null,
+  members: [3, 1],
+  oldMembers: [7, 5],
+  isRegistered: false,
+  deadlineAt: NOW + 200_000,
+  qualified: [3],
+  complaints: [{ member: 1, dealer: 4, guilty: 'dealer', fault: 'share' }],
+  faults: [{ member: 4, rule: 'BAD_SHARE', reason: 'a bad share' }],
 }
 
 /** A status as it comes over the wire. */
@@ -65,38 +109,15 @@ function statusWith(change: object): OperatorStatus {
 describe('formatStatusTable', () => {
   it('shows a healthy operator in a few lines', () => {
     const consensusMs = Array.from({ length: 100 }, (_, at) => at + 1)
-    const pool = {
-      poolId: 1,
-      producerId: 3,
-      phase: 'active',
-      members: [3, 1, 7, 5],
-      deposit: null,
-      publicKey: KEY,
-      validatorIndex: 17,
-      share: true,
-      termEndsAt: Date.UTC(2026, 1, 3, 4, 5),
-      rotationDeadlineAt: null,
-      stall: null,
-    }
     const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
-    const missed = {
-      type: 'attestation',
-      poolId: 1,
-      producerId: 3,
-      slot: 99,
-      state: 'missed',
-      reason: 'NO_CONSENSUS',
-      detail: 'no quorum',
-      included: true,
-    }
-    const duties = { ...statusWith({}).duties, attestations, lastMissed: [missed] }
-    const waiting = { ...pool, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
-    const stalled = { ...pool, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
+    const duties = { ...statusWith({}).duties, attestations, lastMissed: [MISSED] }
+    const waiting = { ...POOL, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
+    const stalled = { ...POOL, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
     assert.match(
       formatStatusTable(statusWith({ pools: [stalled] }), NOW)[1] ?? '',
       /^warning +the rotation of pool \d+ is stalled: no proof .* made to exit/,
     )
-    const lines = formatStatusTable(statusWith({ consensusMs, pools: [pool, waiting], duties }), NOW)
+    const lines = formatStatusTable(statusWith({ consensusMs, pools: [POOL, waiting], duties }), NOW)
     const text = lines.join('\n')
     assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
@@ -118,6 +139,15 @@ describe('formatStatusTable', () => {
     assert.match(text, /^missed: this operator did not .*Other members of the cluster may have/m)
     assert.match(text, /^NO_CONSENSUS: The cluster did not decide/m)
     assert.ok(lines.every((line) => line === line.trimEnd()))
+  })
+
+  it('shows the table of a running ceremony, and why an earlier one failed', () => {
+    const ceremonies = [{ ...CEREMONY, attempt: 1, outcome: 'no dealing of member 3' }, CEREMONY]
+    const text = formatStatusTable(statusWith({ ceremonies }), NOW).join('\n')
+    assert.match(text, /^ceremonies\n {2}pool 7, producer 3, rotation, draw 2, attempt 2\n {4}stage +agree /m)
+    assert.match(text, /^ {4}waits for +member 2 \(producer 1\)$/m)
+    assert.match(text, /^ {2}pool 7, .* draw 2: failed at "agree": no dealing of member 3$/m)
+    assert.match(formatStatusTable(statusWith({})).join('\n'), /^ceremonies: none$/m)
   })
 
   it('names the date of a fork that this release does not know', () => {
@@ -215,6 +245,15 @@ describe('formatStatusTable', () => {
   })
 })
 
+/** Yields a copy of a JSON value for each place in it, with `text` in that place: as a value, or as a further key. */
+function* plantEverywhere(value: unknown, text: string): Generator<unknown> {
+  yield text
+  if (typeof value !== 'object' || value === null) return
+  if (!Array.isArray(value)) yield { ...value, [text]: 0 }
+  for (const [key, field] of Object.entries(value))
+    for (const planted of plantEverywhere(field, text)) yield Object.assign(structuredClone(value), { [key]: planted })
+}
+
 describe('readStatus', () => {
   let answer: () => readonly [status: number, body: unknown] = () => [200, statusWith({})]
   const server = new TestServer((request, response) => {
@@ -228,6 +267,38 @@ describe('readStatus', () => {
   it('returns the status that an operator serves', async () => {
     assert.equal((await readStatus(server.url)).producers[0]?.producerId, 3)
     assert.equal((await readStatus(`${server.url}/`)).producers[0]?.producerId, 3)
+  })
+
+  it('lets no field bring a control character to the terminal, in the table, the JSON or an error', async () => {
+    // Clears the screen in two ways, sets the title, rewrites the line, adds a line, and reverses the text.
+    const attack = '\u001b[2J\u009b2J\u001b]0;title\u0007\r\n\u202e'
+    const node = { name: 'one', state: 'down', since: 0, reason: 'refused' }
+    const full = statusWith({
+      notReady: [{ code: 'NO_RELAY', reason: 'no relay' }],
+      networkWaitsFor: 'producers',
+      unknownFork: { name: 'heze', at: NOW },
+      gas: { spent: '1', dailyGasBudget: '2', maxGasPrice: '3', heldBack: [{ label: 'draw', at: 0, reason: 'dear' }] },
+      endpoints: { beacon: [node, { ...node, state: 'up', version: 'v1' }], execution: [node] },
+      pools: [{ ...POOL, deposit: { tries: 1, last: 'missed' }, stall: { code: 'BLOCKED', reason: 'no proof' } }],
+      ceremonies: [CEREMONY, { ...CEREMONY, blocker: 'no finality' }, { ...CEREMONY, outcome: 'no dealing' }],
+      duties: { ...statusWith({}).duties, attestations: { ...counts, due: 1, missed: 1 }, lastMissed: [MISSED] },
+    })
+    let escapedTables = 0
+    for (const hostile of plantEverywhere(full, attack)) {
+      answer = () => [200, hostile]
+      const lines: string[] = []
+      try {
+        const status = await readStatus(server.url)
+        lines.push(JSON.stringify(status))
+        const table = formatStatusTable(status, NOW)
+        lines.push(...table)
+        if (table.some((line) => line.includes('\\u{1b}[2J'))) escapedTables++
+      } catch (error) {
+        lines.push(getErrorMessage(error))
+      }
+      for (const line of lines) assert.doesNotMatch(line, /[\p{Cc}\p{Cf}]/u)
+    }
+    assert.ok(escapedTables > 50, `only ${escapedTables} fields were printed`)
   })
 
   it('throws if another program responds', async () => {

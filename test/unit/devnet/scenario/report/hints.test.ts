@@ -36,10 +36,7 @@ it('formatHints names an operator that chooseLeaver never picks, in its status a
     pageUrl: 'http://page',
   }
   const hints = formatHints({ network, stakers: [account('staker-1')], operators })
-  const commands = hints.flatMap((line) => line.match(/\.\/openpools (?:status|ceremony).*/) ?? [])
-  assert.deepEqual(commands, [
-    './openpools status --url http://127.0.0.1:8002',
-    './openpools ceremony --url http://127.0.0.1:8002',
-  ])
+  const commands = hints.flatMap((line) => line.match(/\.\/openpools status.*/) ?? [])
+  assert.deepEqual(commands, ['./openpools status --url http://127.0.0.1:8002'])
   assert.match(hints.at(-1) ?? '', /\/data\/operator-N, .* owner-N\.json/)
 })
