@@ -43,12 +43,15 @@ function describeLosses(outcomes: readonly ProposalOutcome[], { fork }: Clusters
   return `late or lost of ${outcomes.length}, if attesters need ${losses.join(', ')}`
 }
 
-async function measure(what: string, setting: Clusters): Promise<{ readonly lostPart: number; readonly note: string }> {
+async function measure(
+  what: string,
+  setting: Clusters,
+): Promise<{ readonly lostFraction: number; readonly note: string }> {
   const outcomes = await proposeInClusters(setting)
-  const worth = formatPercent(computeRewardRatio(outcomes, setting.fork))
+  const rewardRatio = formatPercent(computeRewardRatio(outcomes, setting.fork))
   return {
-    lostPart: countLost(outcomes, setting.fork) / outcomes.length,
-    note: `${describeFaulty(setting)}, ${what}: ${describeLosses(outcomes, setting)}; the pool gets ${worth} of the best bids`,
+    lostFraction: countLost(outcomes, setting.fork) / outcomes.length,
+    note: `${describeFaulty(setting)}, ${what}: ${describeLosses(outcomes, setting)}; the pool gets ${rewardRatio} of the best bids`,
   }
 }
 
@@ -83,15 +86,15 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
     steps: SEARCH.steps,
     seed: SEARCH.seed,
     measure: async (strategy) =>
-      (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostPart,
+      (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostFraction,
   })
   if (worst === undefined) throw new Error('the search has tried nothing')
-  const { lostPart, note } = await measure(describeStrategy(worst.strategy), {
+  const { lostFraction, note } = await measure(describeStrategy(worst.strategy), {
     ...setting,
     ...CONFIRMATION,
     strategy: worst.strategy,
   })
-  if (lostPart > maxLost)
+  if (lostFraction > maxLost)
     throw new Error(`expected ${faultyCount} faulty members to cost at most ${100 * maxLost} %, got ${note}`)
   return toResult(`The worst attack found for ${faultyCount} of ${SIZE} members`, [note])
 }

@@ -20,7 +20,7 @@ type Sample = { readonly ms: number; readonly bytes: readonly number[] }
  */
 async function measure(
   size: number,
-  run: (networkOf: NetworkFactory) => Promise<{ readonly violations: readonly string[] }>,
+  run: (createNetwork: NetworkFactory) => Promise<{ readonly violations: readonly string[] }>,
 ): Promise<Sample> {
   let first = Number.POSITIVE_INFINITY
   let last = 0
@@ -35,12 +35,12 @@ async function measure(
     }
     const lines = new Internet({ scheduler, random, links: LINES, size })
     internet = lines
-    const heard = new Set<string>()
+    const received = new Set<string>()
     function note(bytes: Uint8Array): void {
       const content = hash('sha256', bytes)
       first = Math.min(first, scheduler.now)
-      if (!heard.has(content)) last = scheduler.now
-      heard.add(content)
+      if (!received.has(content)) last = scheduler.now
+      received.add(content)
     }
     return {
       port(self, isAlive) {

@@ -19,7 +19,7 @@ import { listIds } from '#upkeep/state/network.ts'
 import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
 import { listTurnCandidates } from '#upkeep/state/turns.ts'
 import { CHAIN_ID, type CrowdExecution, crowdExecution } from './crowd/execution.ts'
-import { drawCluster, EPOCHS, isEnding, makeEvents, POOLS, PRODUCERS, seedKeys, seedNetwork } from './crowd/network.ts'
+import { drawCluster, EPOCHS, emitEvents, isEnding, POOLS, PRODUCERS, seedKeys, seedNetwork } from './crowd/network.ts'
 import { countSockets, readCpuMs, takePeaks } from './crowd/usage.ts'
 import { type BenchChain, benchBeaconServer, benchChain, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { createBenchPool, storeShares } from './seats/pools.ts'
@@ -39,7 +39,7 @@ const PASSWORD = 'a password of the bench'
  * Returns two producers that soon have the most expensive turns: the balance proof, and a lane of pools. Otherwise
  * the bench would wait days for them.
  */
-function selvesAt(chain: BenchChain): readonly ProducerId[] {
+function listOwnProducerIds(chain: BenchChain): readonly ProducerId[] {
   const ending = new Set(
     listIds<number>(POOLS)
       .filter(isEnding)
@@ -72,7 +72,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   await seedNetwork(execution, chain, `/ip4/${HOST}/tcp/${(strangers.address() as AddressInfo).port}`)
 
   const keys = await createKeys({ dataDir, passwordFile, count: 2 })
-  const ownProducerIds = selvesAt(chain)
+  const ownProducerIds = listOwnProducerIds(chain)
   const seated = listIds<number>(POOLS).filter((id) =>
     drawCluster(id).some((member) => ownProducerIds.includes(member)),
   )
@@ -119,7 +119,7 @@ export async function benchCrowd(): Promise<BenchResult> {
       ['status', '--url', operator.url],
       ['doctor', ...flags, '--url', operator.url],
       [
-        ...(await newcomerIn(folder)),
+        ...(await createNewcomer(folder)),
         ...nodes,
         '--address',
         listen,
@@ -168,33 +168,33 @@ async function measure({
   chain,
   members,
 }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
-  const { asked } = execution
+  const { requests } = execution
   // Each request for the status would cost the operator time.
-  await until('the keys', () => operator.said.includes('operator starts'), 600_000)
+  await until('the keys', () => operator.output.includes('operator starts'), 600_000)
   const opening = takePeaks(operator.pid)
-  await until('the start', () => operator.said.includes('operator runs'), 600_000)
+  await until('the start', () => operator.output.includes('operator runs'), 600_000)
   await operator.until('ready', ({ ready }) => ready, 120)
   const readyMs = readCpuMs(operator.pid)
   const readyAt = Date.now()
-  const atStart = asked.length
+  const atStart = requests.length
   const cpu = [readyMs]
   const calls = [atStart]
   const sockets = [] as number[]
   const first = chain.head() + 2
   const strangers = listIds<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))
-  const hasHadTurns = (): boolean => asked.includes('pools.pools') && asked.includes('payroll.claimableUpkeep')
+  const hasHadTurns = (): boolean => requests.includes('pools.pools') && requests.includes('payroll.claimableUpkeep')
   for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
     // Under load the bench may be late. A block that is there stays as it is.
     const slot = Math.max(first + nth, chain.head() + 1)
     await delay(chain.genesisTimeMs + slot * SLOT_MS - 2_000 - Date.now())
     const checkingIn = [members[nth % members.length], strangers[nth]].flatMap((id) => id ?? [])
-    await makeEvents(execution, chain, { slot, nth, checkingIn })
+    await emitEvents(execution, chain, { slot, nth, checkingIn })
     await delay(chain.genesisTimeMs + slot * SLOT_MS + 3_000 - Date.now())
     await Promise.all([operator.status(), operator.metrics()])
     cpu.push(readCpuMs(operator.pid))
     // The stall watcher runs in the first slot and in every second one after it. The others count for the CPU time.
     process.kill(operator.pid, 'SIGWINCH')
-    calls.push(asked.length)
+    calls.push(requests.length)
     sockets.push(countSockets(operator.pid))
   }
   const { peersConnected } = await operator.until(
@@ -204,14 +204,14 @@ async function measure({
   )
   if (!hasHadTurns() || peersConnected < members.length) {
     throw new Error(
-      `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`,
+      `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.output.slice(-4_000)}`,
     )
   }
-  const stalls = [...operator.said.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({
+  const stalls = [...operator.output.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({
     ms: Number(ms),
     at: Number(at),
   }))
-  const lines = [...operator.said.matchAll(/^\{"level".*\}$/gm)].map(([line]) => JSON.parse(line) as Logged)
+  const lines = [...operator.output.matchAll(/^\{"level".*\}$/gm)].map(([line]) => JSON.parse(line) as Logged)
   const listensAt = Date.parse(lines.find(({ msg }) => msg === 'operator starts')?.time ?? '')
   const longest = (from: number, to: number): number =>
     Math.max(0, ...stalls.filter(({ at }) => at > from && at <= to).map(({ ms }) => ms))
@@ -245,7 +245,7 @@ async function measure({
 }
 
 /** Makes keys in another folder. Returns the words that register them. */
-async function newcomerIn(folder: string): Promise<readonly string[]> {
+async function createNewcomer(folder: string): Promise<readonly string[]> {
   const dataDir = join(folder, 'newcomer')
   const passwordFile = join(folder, 'password')
   mkdirSync(dataDir)
@@ -254,13 +254,13 @@ async function newcomerIn(folder: string): Promise<readonly string[]> {
 }
 
 /** Runs commands. Returns how many requests the client got meanwhile, the operator's included. */
-async function runCommands({ asked }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
+async function runCommands({ requests }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
   const counts: string[] = []
   for (const words of commands) {
-    const before = asked.length
+    const before = requests.length
     const { stdout, stderr } = await openpools(words)
     if (stdout === '') throw new Error(`expected an answer of "${words[0]}", got: ${stderr}`)
-    counts.push(`${words[0]} ${asked.length - before}`)
+    counts.push(`${words[0]} ${requests.length - before}`)
   }
   return `requests during a command: ${counts.join(', ')}`
 }

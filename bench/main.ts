@@ -58,9 +58,9 @@ const program = configureOutput(new Command('bench'))
     if (options.json === undefined)
       console.log(`${cores} × ${cpu}, ${memoryGb} GB, Node ${node}; load ${load}, a synced write ${fsyncMs} ms\n`)
     const results: BenchResult[] = []
-    for (const [name, runsOf] of Object.entries(BENCHES)) {
+    for (const [name, listRuns] of Object.entries(BENCHES)) {
       if (names.length > 0 ? !names.includes(name) : ON_REQUEST.includes(name)) continue
-      for (const run of runsOf(options)) {
+      for (const run of listRuns(options)) {
         const result = await run()
         results.push(result)
         if (options.json === undefined) console.log(`${formatTable(result)}\n`)

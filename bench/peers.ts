@@ -45,7 +45,10 @@ function planPools(peers: number) {
   const ids = listIds<ProducerId>(ownCount + peers)
   const [own, others] = [ids.slice(0, ownCount), ids.slice(ownCount)]
   const pools = Array.from({ length: seats }, (_, seat): BenchPool => {
-    const members = Array.from({ length: OTHER_MEMBERS }, (_, place) => others[(seat * OTHER_MEMBERS + place) % peers])
+    const members = Array.from(
+      { length: OTHER_MEMBERS },
+      (_, offset) => others[(seat * OTHER_MEMBERS + offset) % peers],
+    )
     return createBenchPool(seat, [own[seat % ownCount], ...members] as ProducerId[])
   })
   return { own, others, pools }
@@ -133,7 +136,7 @@ async function measure(
   members: readonly Member[],
 ): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   // Each request for the status costs the operator time, so the bench asks only once the sockets are there.
-  await until('the start', () => operator.said.includes('operator runs'), START_TIMEOUT_MS)
+  await until('the start', () => operator.output.includes('operator runs'), START_TIMEOUT_MS)
   const startMs = performance.now()
   await until('the sockets', () => countSockets(operator.pid) >= members.length, START_TIMEOUT_MS)
   await operator.until(

@@ -15,7 +15,7 @@ import { OperatorProcess } from '#test/support/processes/operator-process.ts'
 import { benchBeaconServer, benchChain, FIRST_MS, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { createMockExecutionClient } from './seats/execution.ts'
 import { ADDRESSES } from './seats/names.ts'
-import { makePools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
+import { createPools, OTHERS, OWN, operatorKeys, storeShares } from './seats/pools.ts'
 import { RECORDED_FROM_MS, record } from './seats/record.ts'
 import { openOtherNodes, replay } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
@@ -30,7 +30,7 @@ const START_MS = 48_000
 async function readWarnings(operator: OperatorProcess) {
   const counts = (await operator.metrics()).matchAll(/^openpools_duty_messages_dropped_total\S* (\S+)/gm)
   return {
-    warnings: operator.said.split('\n').filter((line) => /"level":"(warn|error)"/.test(line)),
+    warnings: operator.output.split('\n').filter((line) => /"level":"(warn|error)"/.test(line)),
     dropped: [...counts].reduce((sum, [, count]) => sum + Number(count), 0),
   }
 }
@@ -44,7 +44,7 @@ async function assertFollowed(
   duties: readonly string[],
   before: Awaited<ReturnType<typeof readWarnings>>,
 ) {
-  const done = operator.said.match(/^.*"duty done".*$/gm)?.join() ?? ''
+  const done = operator.output.match(/^.*"duty done".*$/gm)?.join() ?? ''
   const missed = duties.filter((duty) => !done.includes(`"${duty}"`))
   const now = await readWarnings(operator)
   const warnings = now.warnings.slice(before.warnings.length)
@@ -67,7 +67,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const password = 'a password of the bench'
   mkdirSync(dataDir)
   writeFileSync(passwordFile, password, { mode: 0o600 })
-  const pools = makePools()
+  const pools = createPools()
   const keys = await createKeys({ dataDir, passwordFile, count: OWN.length, lightKdf: true })
   await storeShares(pools, { dataDir, password })
   // The simulated client has no code to verify, so the directory is bound as if an operator had run on it before.

@@ -1,6 +1,6 @@
 import { network } from 'hardhat'
 import { readParameters } from '#deploy/parameters.ts'
-import { planCreations, predictAddresses } from '#deploy/plan.ts'
+import { type ChainFacts, planCreations, predictAddresses } from '#deploy/plan.ts'
 import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
@@ -29,21 +29,23 @@ export async function crowdExecution(chain: BenchChain) {
   const connection = await network.create({
     override: { initialDate: new Date(Date.now() - AGE_MS), throwOnCallFailures: true },
   })
-  const ask = (method: string, ...params: unknown[]): Promise<unknown> =>
+  const request = (method: string, ...params: unknown[]): Promise<unknown> =>
     connection.provider.request({ method, params })
   const [deployer] = await connection.ethers.getSigners()
   if (deployer === undefined) throw new Error('expected an account')
   const addresses = predictAddresses(deployer.address, 0)
   const { depositContract, withdrawalRequests } = systemContracts
-  for (const { address, code } of [depositContract, withdrawalRequests]) await ask('hardhat_setCode', address, code)
+  for (const { address, code } of [depositContract, withdrawalRequests]) await request('hardhat_setCode', address, code)
   const facts = {
     ...MAINNET_CONSTANTS,
     genesisTime: chain.genesisTimeMs / 1_000,
     genesisValidatorsRoot: chain.genesisValidatorsRoot,
-  }
+    depositContract: depositContract.address,
+  } satisfies Record<keyof ChainFacts, unknown>
   const plan = {
     addresses,
-    chain: { ...facts, depositContract: depositContract.address } as never,
+    // ethers encodes numbers and bigints alike.
+    chain: facts as unknown as ChainFacts,
     parameters: readParameters('mainnet'),
   }
   for (const creation of Object.values(planCreations(plan))) await deployer.sendTransaction(creation)
@@ -58,7 +60,7 @@ export async function crowdExecution(chain: BenchChain) {
 
   /** Ends a slot. The first slot that is ended has all that was planted. */
   async function endSlot(slot: number): Promise<void> {
-    ends.push({ slot, block: Number(await ask('eth_blockNumber')) })
+    ends.push({ slot, block: Number(await request('eth_blockNumber')) })
   }
 
   async function getLogs({ blockHash, fromBlock, toBlock, ...filter }: Filter): Promise<unknown> {
@@ -67,7 +69,11 @@ export async function crowdExecution(chain: BenchChain) {
         ? [getSlot(fromBlock), getSlot(toBlock)]
         : [chain.decodeRootNumber(blockHash), chain.decodeRootNumber(blockHash)]
     if (getEnd(from - 1) === getEnd(to)) return []
-    const logs = await ask('eth_getLogs', { ...filter, fromBlock: hex(getEnd(from - 1) + 1), toBlock: hex(getEnd(to)) })
+    const logs = await request('eth_getLogs', {
+      ...filter,
+      fromBlock: hex(getEnd(from - 1) + 1),
+      toBlock: hex(getEnd(to)),
+    })
     return (logs as readonly { readonly blockNumber: string }[]).map((log) => {
       const slot = ends.find(({ block }) => block >= Number(log.blockNumber))?.slot ?? 0
       return { ...log, blockNumber: hex(slot), blockHash: encodeRoot('executionBlock', slot) }
@@ -75,20 +81,20 @@ export async function crowdExecution(chain: BenchChain) {
   }
 
   /** What was asked, in order. A call is named by its contract and method. */
-  const asked: string[] = []
+  const requests: string[] = []
   async function answer({ method, params: [first, second = 'latest'] = [] }: Request): Promise<unknown> {
     const { to = '', data = '' } =
       method === 'eth_call' ? (first as { readonly to?: string; readonly data?: string }) : {}
     const name = CONTRACTS.find((contract) => addresses[contract].toLowerCase() === to.toLowerCase())
-    asked.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
+    requests.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
     if (method === 'eth_getBlockByNumber') return createBlock(chain, getSlot(first))
     if (method === 'eth_getBlockByHash') return createBlock(chain, chain.decodeRootNumber(String(first)))
     if (method === 'eth_blockNumber') return hex(chain.head())
     if (method === 'eth_getLogs') return getLogs(first as Filter)
-    if (method === 'eth_getCode') return ask(method, first, 'latest')
+    if (method === 'eth_getCode') return request(method, first, 'latest')
     if (method === 'eth_call')
-      return ask(method, { ...(first as object), gas: hex(CALL_GAS) }, hex(getEnd(getSlot(second))))
-    return first === undefined ? ask(method) : ask(method, first)
+      return request(method, { ...(first as object), gas: hex(CALL_GAS) }, hex(getEnd(getSlot(second))))
+    return first === undefined ? request(method) : request(method, first)
   }
   const server = new TestServer((_, response, body) => {
     const request = JSON.parse(body) as Request
@@ -105,9 +111,9 @@ export async function crowdExecution(chain: BenchChain) {
     from: string,
     [contract, method, ...args]: readonly [ContractName, string, ...unknown[]],
   ): Promise<void> {
-    await ask('hardhat_impersonateAccount', from)
-    await ask('hardhat_setBalance', from, hex(10n ** 20n))
-    await ask('eth_sendTransaction', {
+    await request('hardhat_impersonateAccount', from)
+    await request('hardhat_setBalance', from, hex(10n ** 20n))
+    await request('eth_sendTransaction', {
       from,
       to: addresses[contract],
       data: INTERFACES[contract].encodeFunctionData(method, args),
@@ -117,7 +123,7 @@ export async function crowdExecution(chain: BenchChain) {
   /** Returns the gas of a view. */
   async function measureGas(contract: ContractName, method: string, ...args: readonly unknown[]): Promise<number> {
     return Number(
-      await ask('eth_estimateGas', {
+      await request('eth_estimateGas', {
         to: addresses[contract],
         data: INTERFACES[contract].encodeFunctionData(method, args),
       }),
@@ -125,7 +131,8 @@ export async function crowdExecution(chain: BenchChain) {
   }
 
   /** Gives the next transaction the time of a slot. Each further one takes a second. */
-  const beginSlot = (slot: number) => ask('evm_setNextBlockTimestamp', (chain.genesisTimeMs + slot * SLOT_MS) / 1_000)
+  const beginSlot = (slot: number) =>
+    request('evm_setNextBlockTimestamp', (chain.genesisTimeMs + slot * SLOT_MS) / 1_000)
   const firstSlot = (chain.finalized() - 1) * SLOTS_PER_EPOCH
-  return { connection, addresses, server, asked, firstSlot, send, measureGas, beginSlot, endSlot }
+  return { connection, addresses, server, requests, firstSlot, send, measureGas, beginSlot, endSlot }
 }

@@ -27,8 +27,8 @@ const hashToNumber = (name: string, below: number): number => hash('sha256', nam
 /** Returns a cluster that is drawn at random. */
 export function drawCluster(name: number | string): readonly ProducerId[] {
   const members = new Set<ProducerId>()
-  for (let tries = 0; members.size < clusterSize; tries++)
-    members.add(toProducerId(1 + hashToNumber(`${name}/${tries}`, PRODUCERS)))
+  for (let nonce = 0; members.size < clusterSize; nonce++)
+    members.add(toProducerId(1 + hashToNumber(`${name}/${nonce}`, PRODUCERS)))
   return [...members]
 }
 
@@ -41,7 +41,7 @@ function plantedPool(chain: BenchChain, id: number): PlantedPool {
 /** Returns whether the bench sends events about a pool. */
 export const isEnding = (poolId: number): boolean => poolId <= ENDING
 
-/** Plants all producers and pools. Each producer has a peer id of its own, at this place. */
+/** Plants all producers and pools. Each producer has a peer id of its own, at this address. */
 export async function seedNetwork(execution: CrowdExecution, chain: BenchChain, address: string): Promise<void> {
   const producers: PlantedProducer[] = []
   for (const id of listIds<ProducerId>(PRODUCERS)) {
@@ -69,7 +69,7 @@ export function seedKeys(execution: CrowdExecution, chain: BenchChain, pools: re
 type Events = { readonly slot: number; readonly nth: number; readonly checkingIn: readonly ProducerId[] }
 
 /** Makes the block of a slot: producers check in, and a term ends or a draw is requested. */
-export async function makeEvents(
+export async function emitEvents(
   execution: CrowdExecution,
   chain: BenchChain,
   { slot, nth, checkingIn }: Events,

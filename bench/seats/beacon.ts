@@ -77,7 +77,7 @@ export function benchChain(genesisTimeMs: number, clock: Clock) {
   }
 }
 
-/** Returns the slot and the place of a validator in an epoch, at random. */
+/** Returns the slot and the committee position of a validator in an epoch, at random. */
 function getDuty(index: string, epoch: number) {
   const digest = hash('sha256', `${index}/${epoch}`, 'buffer')
   return {
@@ -124,7 +124,7 @@ function createBlockBuilder(chain: BenchChain) {
 }
 
 /**
- * Returns a synced beacon node. `onAttestation` hears how late in its slot an attestation comes, in
+ * Returns a synced beacon node. `onAttestation` is called with how late in its slot an attestation comes, in
  * ms.
  */
 export function benchBeaconServer(
@@ -170,12 +170,12 @@ export function benchBeaconServer(
       withdrawable_epoch: NEVER,
     },
   })
-  type Asked = { readonly id: string; readonly query: URLSearchParams; readonly body: string }
-  const indices = ({ body }: Asked) => JSON.parse(body) as readonly string[]
-  const getAttestation = ({ query }: Asked) =>
+  type ApiRequest = { readonly id: string; readonly query: URLSearchParams; readonly body: string }
+  const indices = ({ body }: ApiRequest) => JSON.parse(body) as readonly string[]
+  const getAttestation = ({ query }: ApiRequest) =>
     attestationDataToSsz(chain.attestation(Number(query.get('slot')) as Slot))
-  // The first path that fits answers. The id is what stands in the place of the star.
-  const answers: readonly (readonly [path: string, answer: (asked: Asked) => unknown])[] = [
+  // The first matching path answers. The id is the segment that the star matches.
+  const answers: readonly (readonly [path: string, answer: (request: ApiRequest) => unknown])[] = [
     ['/eth/v1/config/spec', () => spec],
     [
       '/eth/v1/beacon/genesis',
@@ -225,19 +225,19 @@ export function benchBeaconServer(
     ],
     [
       '/eth/v1/validator/duties/attester/*',
-      (asked) => {
-        const isActive = Number(asked.id) >= FIRST_EPOCH
+      (request) => {
+        const isActive = Number(request.id) >= FIRST_EPOCH
         return isActive
-          ? indices(asked).map((index) => ({ pubkey: getKey(index), ...getDuty(index, Number(asked.id)) }))
+          ? indices(request).map((index) => ({ pubkey: getKey(index), ...getDuty(index, Number(request.id)) }))
           : []
       },
     ],
     ['/eth/v2/validator/duties/proposer/*', () => []],
-    // One pool is in the sync committee: 200 pools with 480 ETH each have 1.4 of its 512 places.
+    // One pool is in the sync committee: 200 pools with 480 ETH each have 1.4 of its 512 positions.
     [
       '/eth/v1/validator/duties/sync/*',
-      (asked) =>
-        indices(asked)
+      (request) =>
+        indices(request)
           .filter((index) => Number(index) === FIRST_VALIDATOR)
           .map((index) => ({
             pubkey: getKey(index),
@@ -245,15 +245,15 @@ export function benchBeaconServer(
             validator_sync_committee_indices: ['17'],
           })),
     ],
-    ['/eth/v1/validator/attestation_data', (asked) => ssz.phase0.AttestationData.toJson(getAttestation(asked))],
+    ['/eth/v1/validator/attestation_data', (request) => ssz.phase0.AttestationData.toJson(getAttestation(request))],
     [
       '/eth/v2/validator/aggregate_attestation',
-      (asked) => {
-        const committeeBits = BitArray.fromSingleBit(COMMITTEES, Number(asked.query.get('committee_index')))
+      (request) => {
+        const committeeBits = BitArray.fromSingleBit(COMMITTEES, Number(request.query.get('committee_index')))
         const aggregate = {
           aggregationBits: bits(COMMITTEE_SIZE),
           committeeBits,
-          data: getAttestation(asked),
+          data: getAttestation(request),
           signature: new Uint8Array(96),
         }
         return ssz.electra.Attestation.toJson(aggregate)
@@ -270,11 +270,11 @@ export function benchBeaconServer(
       }),
     ],
   ]
-  const tell = (type: string, data: object): void => {
+  const emit = (type: string, data: object): void => {
     for (const listener of listeners) listener.write(`event: ${type}\ndata: ${JSON.stringify(data)}\n\n`)
   }
   chain.follow(({ slot, block, previousDutyDependentRoot, currentDutyDependentRoot }) => {
-    tell('head', {
+    emit('head', {
       slot: String(slot),
       block,
       state: encodeRoot('state', slot),
@@ -284,7 +284,7 @@ export function benchBeaconServer(
     })
     const { epoch, root } = served(chain.checkpoint(chain.finalized()))
     if (slot % SLOTS_PER_EPOCH === 0)
-      tell('finalized_checkpoint', { block: root, state: encodeRoot('state', 0), epoch })
+      emit('finalized_checkpoint', { block: root, state: encodeRoot('state', 0), epoch })
   })
 
   return new TestServer(({ url = '', method }, response, body) => {
@@ -304,8 +304,8 @@ export function benchBeaconServer(
       return
     }
     const found = answers.find(([path]) => {
-      const wanted = path.split('/')
-      return wanted.length === parts.length && wanted.every((part, at) => part === '*' || part === parts[at])
+      const segments = path.split('/')
+      return segments.length === parts.length && segments.every((part, at) => part === '*' || part === parts[at])
     })
     if (found === undefined) {
       if (pathname === '/eth/v2/beacon/pool/attestations') onAttestation((Date.now() - chain.genesisTimeMs) % SLOT_MS)

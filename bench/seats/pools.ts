@@ -24,7 +24,7 @@ export type BenchPool = {
   readonly members: readonly ProducerId[]
   readonly publicKey: PublicKey
   readonly publicShares: readonly PublicKey[]
-  readonly secretAt: (place: number) => InstanceType<typeof blst.SecretKey>
+  readonly secretAt: (position: number) => InstanceType<typeof blst.SecretKey>
   readonly tweak: bigint
   /** The same without the tweak, as members store it. */
   readonly group: Pick<BenchPool, 'publicKey' | 'publicShares' | 'secretAt'>
@@ -36,7 +36,7 @@ const scalar = (name: string): bigint => BigInt(`0x${hash('sha256', name)}`) % G
 function getMembers(at: number): readonly ProducerId[] {
   const others = Array.from(
     { length: CLUSTER_SIZE - 1 },
-    (_, place) => OTHERS[(at * 7 + place) % OTHERS.length] as ProducerId,
+    (_, position) => OTHERS[(at * 7 + position) % OTHERS.length] as ProducerId,
   )
   return others.toSpliced(at % CLUSTER_SIZE, 0, OWN[at % OWN.length] as ProducerId)
 }
@@ -44,19 +44,24 @@ function getMembers(at: number): readonly ProducerId[] {
 /** Makes the keys of the pool with the id `at + 1`. */
 export function createBenchPool(at: number, members = getMembers(at)): BenchPool {
   const coefficients = Array.from({ length: computeThreshold(CLUSTER_SIZE) }, (_, power) => scalar(`${at}/${power}`))
-  const keysWith = (offset: bigint): BenchPool['group'] => {
-    const secretAt: BenchPool['secretAt'] = (place) => {
-      const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(place) + coefficient, 0n) + offset
+  const createKeys = (offset: bigint): BenchPool['group'] => {
+    const secretAt: BenchPool['secretAt'] = (position) => {
+      const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(position) + coefficient, 0n) + offset
       return blst.SecretKey.fromBytes(hexToBytes(`0x${(value % GROUP_ORDER).toString(16).padStart(64, '0')}`))
     }
-    const publicKeyAt = (place: number): PublicKey => toPublicKey(bytesToHex(secretAt(place).toPublicKey().toBytes()))
-    return { secretAt, publicKey: publicKeyAt(0), publicShares: members.map((_, place) => publicKeyAt(place + 1)) }
+    const publicKeyAt = (position: number): PublicKey =>
+      toPublicKey(bytesToHex(secretAt(position).toPublicKey().toBytes()))
+    return {
+      secretAt,
+      publicKey: publicKeyAt(0),
+      publicShares: members.map((_, position) => publicKeyAt(position + 1)),
+    }
   }
   const tweak = scalar(`${at}/tweak`)
-  return { id: toPoolId(at + 1), members, tweak, group: keysWith(0n), ...keysWith(tweak) }
+  return { id: toPoolId(at + 1), members, tweak, group: createKeys(0n), ...createKeys(tweak) }
 }
 
-export const makePools = (): readonly BenchPool[] => Array.from({ length: SEATS }, (_, at) => createBenchPool(at))
+export const createPools = (): readonly BenchPool[] => Array.from({ length: SEATS }, (_, at) => createBenchPool(at))
 
 type DataFolder = { readonly dataDir: string; readonly password: string }
 
@@ -75,18 +80,18 @@ export async function storeShares(
     })
     for (const { id: poolId, members, group } of pools) {
       const { publicKey: groupKey, publicShares, secretAt } = group
-      const place = members.indexOf(own[at] as ProducerId) + 1
-      if (place === 0) continue
+      const position = members.indexOf(own[at] as ProducerId) + 1
+      if (position === 0) continue
       const info = {
         poolId,
         drawId: DRAW_ID,
         attempt: 1,
         members,
-        memberIndex: place as MemberIndex,
+        memberIndex: position as MemberIndex,
         groupKey,
         publicShares,
       }
-      await store.add({ info, origin: 'generated', secret: secretAt(place) })
+      await store.add({ info, origin: 'generated', secret: secretAt(position) })
     }
   }
 }

@@ -36,7 +36,7 @@ export type Recorded = {
   readonly ms: number
 }
 
-const nothing = (): void => {}
+const noop = (): void => {}
 const done = async (): Promise<void> => {}
 
 /** Group signatures by the partial signatures that they were made of. */
@@ -58,7 +58,7 @@ type Setting = {
 
 /**
  * Lets all producers do their duties under a simulated clock, until `untilMs` after genesis.
- * Returns what the measured producers heard, and which duties they did from the first slot on.
+ * Returns what the measured producers received, and which duties they did from the first slot on.
  */
 export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: number) {
   // The scheduler counts from genesis.
@@ -68,7 +68,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   const random = new Random(1)
   const messages: Recorded[] = []
   const duties: string[] = []
-  const noting: Log = {
+  const capturingLog: Log = {
     ...silentLog,
     info(message, data) {
       if (message === 'duty done' && scheduler.now >= FIRST_MS) duties.push(String(data?.duty))
@@ -84,7 +84,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
     },
     onMessage(_, handler) {
       handlers.set(self, handler)
-      return nothing
+      return noop
     },
   })
   const operatorAddresses = new Map([...keys].map(([producer, key]) => [producer, privateKeyToAddress(key)]))
@@ -100,22 +100,22 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
     feeRecipient: ADDRESSES.feeRecipient,
     validatorIndex: chain.validatorAt(at) as ValidatorIndex,
   }))
-  const over = new AbortController()
+  const shutdown = new AbortController()
   const publicKeys = pools.map(({ publicKey }) => publicKey)
-  const server = benchBeaconServer(chain, publicKeys, nothing)
+  const server = benchBeaconServer(chain, publicKeys, noop)
   await server.start()
   try {
     const client = createBeaconNode({ url: server.url, spec: await loadBeaconSpec(server.url), log: silentLog })
     const all = dutyPools.map(({ validatorIndex }) => validatorIndex)
     const beacon = sharedBeacon(client, { chain, scheduler, all })
     for (const [self, key] of keys) {
-      const log = OWN.includes(self) ? noting : silentLog
-      startProducer({ key, clock, beacon, network: createNetwork(self), log, pools, dutyPools }, over.signal)
+      const log = OWN.includes(self) ? capturingLog : silentLog
+      startProducer({ key, clock, beacon, network: createNetwork(self), log, pools, dutyPools }, shutdown.signal)
     }
     await scheduler.run(untilMs, () => false)
     return { messages, duties }
   } finally {
-    over.abort()
+    shutdown.abort()
     await server.stop()
   }
 }
@@ -133,7 +133,7 @@ function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): B
   }
   const unpublished = <Task, Subject>(work: Aggregation<Task, Subject>): Aggregation<Task, Subject> => ({
     ...work,
-    collect: (...asked) => scheduler.hold(work.collect(...asked)),
+    collect: (...args) => scheduler.hold(work.collect(...args)),
     publish: done,
   })
   return {
@@ -172,10 +172,12 @@ type Seats = Pick<DutyServicePorts, 'clock' | 'beacon' | 'network' | 'log'> & {
 /** Starts the shipped duties of a producer. It signs all, verifies nothing and keeps no records. */
 function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: Seats, signal: AbortSignal): void {
   const own = dutyPools.flatMap((pool) => {
-    const place = pool.members.indexOf(network.self) + 1
-    return place === 0 ? [] : [{ ...pool, self: place as MemberIndex }]
+    const memberIndex = pool.members.indexOf(network.self) + 1
+    return memberIndex === 0 ? [] : [{ ...pool, self: memberIndex as MemberIndex }]
   })
-  const secrets = new Map(own.map(({ poolId, self: place }) => [poolId, pools[poolId - 1]?.secretAt(place)]))
+  const secrets = new Map(
+    own.map(({ poolId, self: memberIndex }) => [poolId, pools[poolId - 1]?.secretAt(memberIndex)]),
+  )
   const sign = async (request: DutyToSign) =>
     bytesToHex(
       secrets
@@ -199,20 +201,20 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       sign: async (message) => signEcdsa(computeMessageDigest(message), key),
     },
     scheme: { combine, verify: () => true },
-    witness: { onSigned: nothing, onIncluded: nothing },
+    witness: { onSigned: noop, onIncluded: noop },
     metrics: {
-      due: nothing,
-      stage: nothing,
-      latency: nothing,
-      decided: nothing,
-      missed: nothing,
-      proposed: nothing,
-      included: nothing,
-      notIncluded: nothing,
-      messageDropped: nothing,
-      chainSplit: nothing,
-      doubleVoteSuspected: nothing,
-      completed: nothing,
+      due: noop,
+      stage: noop,
+      latency: noop,
+      decided: noop,
+      missed: noop,
+      proposed: noop,
+      included: noop,
+      notIncluded: noop,
+      messageDropped: noop,
+      chainSplit: noop,
+      doubleVoteSuspected: noop,
+      completed: noop,
     },
     settings: {
       domainSeparator: getDomainSeparator({ chainId: 1n, contract: ADDRESSES.ceremonies }),

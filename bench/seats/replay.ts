@@ -11,18 +11,18 @@ import type { Recorded } from './record.ts'
 
 type Other = { readonly node: P2pNetwork; readonly card: RegisteredPeer }
 
-/** Opens a node for each of the other producers. These nodes ignore what they hear. */
+/** Opens a node for each of the other producers. These nodes ignore what they receive. */
 export function openOtherNodes(producers = OTHERS): Promise<readonly Other[]> {
   return Promise.all(
     producers.map(async (producer) => {
       const seed = hash('sha256', `peer ${producer}`, 'buffer')
       const node = await startNetwork({ ownProducerIds: [producer], seed, listen: ['/ip4/127.0.0.1/tcp/0'], log })
       node.forProducer(producer).onMessage('duty', () => {})
-      const [place = ''] = node.addresses()[0]?.split('/p2p/') ?? []
+      const [multiaddr = ''] = node.addresses()[0]?.split('/p2p/') ?? []
       const operator = privateKeyToAddress(getOtherOperatorKey(producer))
       return {
         node,
-        card: { producer, operator, address: await createPeerAddress({ address: place, seed, operator }) },
+        card: { producer, operator, address: await createPeerAddress({ address: multiaddr, seed, operator }) },
       }
     }),
   )

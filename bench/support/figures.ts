@@ -40,7 +40,7 @@ export function figure(what: string, samples: readonly number[], unit: Unit = 'm
  * The trials have to be independent.
  */
 export function upperBound(failures: number, trials: number): number {
-  const chanceOfSoFew = (rate: number): number => {
+  const binomialCdf = (rate: number): number => {
     // The first terms are too small for a double if failures are frequent.
     let logTerm = trials * Math.log1p(-rate)
     let sum = 0
@@ -54,7 +54,7 @@ export function upperBound(failures: number, trials: number): number {
   let high = 1
   while (high - low > 1e-9) {
     const middle = (low + high) / 2
-    if (chanceOfSoFew(middle) > 0.05) low = middle
+    if (binomialCdf(middle) > 0.05) low = middle
     else high = middle
   }
   return high

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../simulation/random.ts'
 import { getAttackerHost } from './links.ts'
 
-/** Addresses from which strangers come: each has a few places alone. */
+/** Addresses from which strangers come: each has only a few connection slots. */
 const SOURCES = 60
 const PAUSE_MS = 10
 const HOLD_MS = 5_000

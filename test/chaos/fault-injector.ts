@@ -18,7 +18,7 @@ import type { Fault, Kind } from './plan.ts'
 type Seat = {
   readonly operator: Operator
   readonly network: Endpoints
-  readonly circumstances: ProcessOverrides
+  readonly overrides: ProcessOverrides
   readonly beacon: TcpProxy
   readonly execution: TcpProxy
   /** Brings the operator's HTTP port to 127.0.0.1 of this process. */
@@ -61,7 +61,7 @@ export class FaultInjector {
       http,
       clock,
       network: { ...network, beaconUrl: beacon.url, executionUrl: execution.url },
-      circumstances: {
+      overrides: {
         launcher: getLauncher(producerId),
         flags: [
           ...['--data-dir', disk],
@@ -164,8 +164,8 @@ export class FaultInjector {
     return seat
   }
 
-  #start({ operator, network, circumstances }: Seat): void {
-    startOperator(operator, network, this.#setting.watchers, circumstances)
+  #start({ operator, network, overrides }: Seat): void {
+    startOperator(operator, network, this.#setting.watchers, overrides)
   }
 
   /** The wall clock of the process follows a file. Its timers go on as before, as in a real machine. */

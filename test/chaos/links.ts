@@ -63,9 +63,9 @@ export class Links {
         ip route add default via ${HUB}'`)
     const server = createServer({ noDelay: true }, (socket) => {
       const dialer = Number(socket.remoteAddress?.split('.').at(-1))
-      const through = connect({ host: getHost(member), port, localAddress: getOuterHost(dialer), noDelay: true })
-      void this.#pass(socket, through, getLinkId(dialer, member))
-      void this.#pass(through, socket, getLinkId(dialer, member))
+      const upstream = connect({ host: getHost(member), port, localAddress: getOuterHost(dialer), noDelay: true })
+      void this.#pass(socket, upstream, getLinkId(dialer, member))
+      void this.#pass(upstream, socket, getLinkId(dialer, member))
     })
     server.listen(port, getOuterHost(member))
     await once(server, 'listening')

@@ -6,7 +6,7 @@ export const MEMBERS = 4
 const LASTING = 1
 const FIRST_MS = 10_000
 /** The time between the starts of two faults. Most faults that stop a member come alone, and some overlap. */
-const NEXT_MS = { ifItStops: { least: 8_000, most: 60_000 }, otherwise: { least: 2_000, most: 10_000 } } as const
+const NEXT_MS = { afterStop: { min: 8_000, max: 60_000 }, otherwise: { min: 2_000, max: 10_000 } } as const
 
 /** A fault of one member, or of the link between two. Times are in ms since the beginning. */
 export type Fault = {
@@ -22,8 +22,8 @@ export type Kind = keyof typeof KINDS
 type Manner = {
   /** How many members have it together. */
   readonly members: 1 | 2
-  /** Milliseconds, the shortest and the longest. */
-  readonly lasts: readonly [number, number]
+  /** The shortest and the longest duration. */
+  readonly durationMs: readonly [number, number]
   /** Whether the fault may keep a member from its duties. A cluster must ride out all others. */
   readonly stops: boolean
   /** Epochs after its end in which the member may still be busy with it. */
@@ -36,15 +36,36 @@ type Manner = {
 
 /** The kinds of fault. A killed process has to start, and a member whose clock was wrong may have to skip an epoch. */
 const KINDS = {
-  killed: { members: 1, lasts: [2_000, 40_000], stops: true, epochsAfter: 1, msAfter: 20_000, part: 'process' },
-  stopped: { members: 1, lasts: [2_000, 40_000], stops: true, epochsAfter: 1, msAfter: 20_000, part: 'process' },
-  'sent signals': { members: 1, lasts: [2_000, 10_000], stops: false, epochsAfter: 0, msAfter: 0, part: 'process' },
-  'disk full': { members: 1, lasts: [5_000, 40_000], stops: true, epochsAfter: 1, msAfter: 5_000, part: 'process' },
-  paused: { members: 1, lasts: [1_000, 25_000], stops: true, epochsAfter: 1, msAfter: 2_000, part: 'process' },
-  'clock moved': { members: 1, lasts: [5_000, 30_000], stops: true, epochsAfter: 2, msAfter: 2_000, part: 'process' },
+  killed: { members: 1, durationMs: [2_000, 40_000], stops: true, epochsAfter: 1, msAfter: 20_000, part: 'process' },
+  stopped: { members: 1, durationMs: [2_000, 40_000], stops: true, epochsAfter: 1, msAfter: 20_000, part: 'process' },
+  'sent signals': {
+    members: 1,
+    durationMs: [2_000, 10_000],
+    stops: false,
+    epochsAfter: 0,
+    msAfter: 0,
+    part: 'process',
+  },
+  'disk full': {
+    members: 1,
+    durationMs: [5_000, 40_000],
+    stops: true,
+    epochsAfter: 1,
+    msAfter: 5_000,
+    part: 'process',
+  },
+  paused: { members: 1, durationMs: [1_000, 25_000], stops: true, epochsAfter: 1, msAfter: 2_000, part: 'process' },
+  'clock moved': {
+    members: 1,
+    durationMs: [5_000, 30_000],
+    stops: true,
+    epochsAfter: 2,
+    msAfter: 2_000,
+    part: 'process',
+  },
   'beacon node restarted': {
     members: 1,
-    lasts: [2_000, 30_000],
+    durationMs: [2_000, 30_000],
     stops: true,
     epochsAfter: 1,
     msAfter: 5_000,
@@ -52,17 +73,17 @@ const KINDS = {
   },
   'execution client restarted': {
     members: 1,
-    lasts: [2_000, 60_000],
+    durationMs: [2_000, 60_000],
     stops: false,
     epochsAfter: 0,
     msAfter: 0,
     part: 'execution',
   },
-  'link cut': { members: 2, lasts: [2_000, 40_000], stops: true, epochsAfter: 0, msAfter: 15_000, part: 'link' },
-  'link slow': { members: 2, lasts: [10_000, 60_000], stops: false, epochsAfter: 0, msAfter: 0, part: 'link' },
+  'link cut': { members: 2, durationMs: [2_000, 40_000], stops: true, epochsAfter: 0, msAfter: 15_000, part: 'link' },
+  'link slow': { members: 2, durationMs: [10_000, 60_000], stops: false, epochsAfter: 0, msAfter: 0, part: 'link' },
   'flooded by strangers': {
     members: 1,
-    lasts: [10_000, 40_000],
+    durationMs: [10_000, 40_000],
     stops: false,
     epochsAfter: 0,
     msAfter: 0,
@@ -73,14 +94,10 @@ export const ALL_KINDS = Object.keys(KINDS) as readonly Kind[]
 
 /** A clock moves by some seconds, or by more than the minute after which an operator doubts its records. */
 const CLOCK_SECONDS = [-90, -20, -5, -2, 2, 5, 20, 90] as const
-const SLOW_MS = { least: 10, most: 60 } as const
+const SLOW_MS = { min: 10, max: 60 } as const
 
 const getAmount = (kind: Kind, random: Random): number =>
-  kind === 'clock moved'
-    ? random.pick(CLOCK_SECONDS)
-    : kind === 'link slow'
-      ? random.int(SLOW_MS.least, SLOW_MS.most)
-      : 0
+  kind === 'clock moved' ? random.pick(CLOCK_SECONDS) : kind === 'link slow' ? random.int(SLOW_MS.min, SLOW_MS.max) : 0
 
 /** Returns all faults of a run, by their beginning. */
 export function planFaults({
@@ -96,19 +113,19 @@ export function planFaults({
   let from = FIRST_MS
   while (from < lengthMs) {
     const kind = random.pick(kinds)
-    const { members: count, lasts, part, stops } = KINDS[kind]
-    const least = kind === 'killed' || kind === 'stopped' ? LASTING + 1 : 1
-    const all = Array.from({ length: MEMBERS + 1 - least }, (_, at) => at + least)
+    const { members: count, durationMs, part, stops } = KINDS[kind]
+    const min = kind === 'killed' || kind === 'stopped' ? LASTING + 1 : 1
+    const all = Array.from({ length: MEMBERS + 1 - min }, (_, at) => at + min)
     const members = random.shuffle(all).slice(0, count).sort()
-    const until = from + random.int(lasts[0], lasts[1])
+    const until = from + random.int(durationMs[0], durationMs[1])
     const fault = { kind, members, from, until, amount: getAmount(kind, random) }
     const isFree = faults.every(
       (fault) =>
         KINDS[fault.kind].part !== part || String(fault.members) !== String(members) || getEnd(fault, 0) < from,
     )
     if (isFree && until < lengthMs) faults.push(fault)
-    const next = stops ? NEXT_MS.ifItStops : NEXT_MS.otherwise
-    from += random.int(next.least, next.most)
+    const next = stops ? NEXT_MS.afterStop : NEXT_MS.otherwise
+    from += random.int(next.min, next.max)
   }
   return faults
 }

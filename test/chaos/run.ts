@@ -18,7 +18,7 @@ const STARTS_MS = 2_400_000
 /** Stays well below the 5 s that `MachineWatch` takes for a pause. */
 const SAMPLE_MS = 2_000
 const LEAST_DONE = 0.99
-/** Missed duties that are told one by one. */
+/** Missed duties that are reported one by one. */
 const TOLD = 12
 
 type Run = {
@@ -101,23 +101,23 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       watch.sample()
     }, SAMPLE_MS)
     const wait = (until: number) => sleep(Math.max(0, until - elapsed()), undefined, { signal })
-    const suffer = async (fault: Fault): Promise<void> => {
+    const injectFault = async (fault: Fault): Promise<void> => {
       await wait(fault.from)
       console.log(`${formatElapsed(elapsed())}  ${formatFault(fault)}`)
       await maker.begin(fault)
       await wait(fault.until)
       await maker.end(fault)
     }
-    await Promise.all([wait(lengthMs), ...faults.map(suffer)])
+    await Promise.all([wait(lengthMs), ...faults.map(injectFault)])
     clearInterval(sampling)
     const last = cluster.slotNow()
     // An attestation can be included for an epoch.
     await cluster.eventually(async () => cluster.slotNow() >= last + slotsPerEpoch || undefined)
 
-    const around = (slot: number): readonly Fault[] =>
+    const listFaultsNear = (slot: number): readonly Fault[] =>
       findFaultsIn(faults, { from: getStart(slot - 1), until: getStart(slot + 1) }, slotsPerEpoch * slotMs)
     const all = duties.counts(last)
-    const judged = duties.counts(last, (slot) => !hadQuorum(around(slot)), { excludeIncluded: true })
+    const judged = duties.counts(last, (slot) => !hadQuorum(listFaultsNear(slot)), { excludeIncluded: true })
     const slots = Array.from({ length: last - firstEpoch * slotsPerEpoch }, (_, at) => firstEpoch * slotsPerEpoch + at)
     const filled = { included: slots.filter((slot) => blocks.has(slot)).length, due: slots.length }
     const verdict = {
@@ -132,7 +132,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
     }
     isGood = judge(verdict)
     for (const { type, slot } of judged.missed.slice(0, TOLD)) {
-      const why = around(slot).map(formatFault).join('; ') || 'no fault'
+      const why = listFaultsNear(slot).map(formatFault).join('; ') || 'no fault'
       console.log(
         `missed: ${type} of slot ${slot} at ${formatElapsed(getStart(slot))} (${why}). The logs name it ".../${slot}/${type}".`,
       )
@@ -145,8 +145,8 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
     await maker.close()
     tap?.close()
   }
-  const excuse = machine?.describeOverload()
-  if (!isGood && excuse !== undefined) console.log(excuse)
+  const overload = machine?.describeOverload()
+  if (!isGood && overload !== undefined) console.log(overload)
   if (!isGood)
     console.log(
       `Logs: ${cluster.folder}: of each operator in operator-N/operator.log, of the chain in chain/beacon.log`,
@@ -170,12 +170,12 @@ type Verdict = {
 
 /** Prints the table. Returns whether each line of it is good. */
 function judge({ filled, reader, read, unread, all, judged, usage, isSoak }: Verdict): boolean {
-  const ofAll = ({ attestations, proposals }: DutyCounts) => ({
+  const summarize = ({ attestations, proposals }: DutyCounts) => ({
     due: attestations.due + proposals.due,
     included: attestations.included + proposals.included,
   })
-  const done = ofAll(judged)
-  const whole = ofAll(all)
+  const done = summarize(judged)
+  const whole = summarize(all)
   const growthRow = (figure: keyof Usage, name: string, isJudged: boolean) => {
     const { before, after, isFlat } = judgeGrowth(usage, figure)
     return [isJudged ? isFlat : undefined, name, `${before} in the second quarter, ${after} in the last`] as const

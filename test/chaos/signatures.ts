@@ -40,9 +40,9 @@ export class SignatureReader {
   }
 
   block({ validator, slot, content }: SignedBlock): void {
-    const place = `${validator}/${slot}`
-    const earlier = this.#blocks.get(place) ?? content
-    this.#blocks.set(place, earlier)
+    const key = `${validator}/${slot}`
+    const earlier = this.#blocks.get(key) ?? content
+    this.#blocks.set(key, earlier)
     if (earlier !== content) this.violations.push(`validator ${validator} signed two blocks for slot ${slot}`)
   }
 }

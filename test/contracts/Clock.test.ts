@@ -3,12 +3,12 @@ import { network } from 'hardhat'
 import { Clock__factory } from '#typechain/index.ts'
 import { DAY } from '../support/ethereum/beacon-rules.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '../support/network/checks.ts'
-import { finalizeRequests, tenPools, young } from '../support/network/fixtures.ts'
+import { finalizeRequests, noPools, tenPools } from '../support/network/fixtures.ts'
 import { STAGE } from '../support/network/network.ts'
 
 describe('Clock', () => {
   it('computes slot and epoch from the time while the chain has no SLOTNUM', async () => {
-    const net = await young()
+    const net = await noPools()
     const { clock, beacon } = net
     // With a gas limit the call is mined, also where coverage would first estimate it. So both chains get a block.
     await assertReverts(clock.adoptSlotNumber({ gasLimit: 1_000_000 }), 'NoSlotNumber')
@@ -19,10 +19,10 @@ describe('Clock', () => {
   })
 
   it('adopts SLOTNUM once, and only a number that neither goes back nor is above the seconds since genesis', async () => {
-    const net = await young()
+    const net = await noPools()
     const { clock, ethereum, beacon, networkHelpers } = net
     const probe = await clock.probe()
-    await ethereum.tellSlotAt(probe)
+    await ethereum.installSlotProbe(probe)
     const adoptAt = (numberAt: (timestamp: number) => number) =>
       ethereum.inSlot(async (timestamp) => {
         await networkHelpers.setStorageAt(probe, 0, numberAt(timestamp))
@@ -42,7 +42,7 @@ describe('Clock', () => {
   })
 
   it('has a probe that runs the real SLOTNUM of Amsterdam (EIP-7843)', async () => {
-    const { facts, clock: unforked, ethers: before } = await young()
+    const { facts, clock: unforked, ethers: before } = await noPools()
     const { ethers } = await network.create({ override: { hardfork: 'amsterdam' } })
     const clock = await new Clock__factory(await ethers.provider.getSigner()).deploy(facts)
     const probe = { to: await clock.probe() }
@@ -54,7 +54,7 @@ describe('Clock', () => {
   it('A82 takes one deployment through slots of 12, 10 and 8 s: no balance proof, request, pool or term is lost', async () => {
     const net = await tenPools()
     const { clock, beacon, ethereum, stakingPool, withdrawalQueue, windDown, parameters } = net
-    await ethereum.tellSlotAt(await clock.probe())
+    await ethereum.installSlotProbe(await clock.probe())
     await clock.adoptSlotNumber()
     beacon.change({ entryQueueDays: 0 })
     await net.register(14)

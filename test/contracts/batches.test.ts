@@ -117,7 +117,9 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     await net.wait({ epochs: net.parameters.minRequestAge })
     await net.proveBalances()
     for (let i = 0; i < ids.length; i += 32) await withdrawalQueue.finalize()
-    const known = { addresses: net.addresses, provider: net.ethers.provider } as unknown as ClientNetwork
+    const known = { addresses: net.addresses, provider: net.ethers.provider } satisfies Partial<
+      Record<keyof ClientNetwork, unknown>
+    > as unknown as ClientNetwork
     const calls = await claimInBatches(known, ids, staker.address)
     assert.ok(calls.length > 1)
     for (const call of calls) await staker.sendTransaction(call)

@@ -27,8 +27,8 @@ const getDeposit = (name: number, ether: number, owner = OWNER) => ({
   amount: ether * ETH,
 })
 const EPOCHS_A_DAY = 225
-const assertNear = (actual: number, expected: number, most: number) =>
-  assert.ok(Math.abs(actual - expected) <= most, `expected about ${expected}, got ${actual}`)
+const assertNear = (actual: number, expected: number, tolerance: number) =>
+  assert.ok(Math.abs(actual - expected) <= tolerance, `expected about ${expected}, got ${actual}`)
 
 /** Lets epochs pass. Returns the gwei that the owner gets meanwhile. */
 function pass(chain: BeaconChain, epochs: number): number {
@@ -195,13 +195,13 @@ for (const layout of ['fixed', 'progressive'] as const) {
       assert.equal(await states.balance(chain, state.state, index, state.balances([index])), BigInt(sent.amount))
 
       const data = concat([sent.publicKey, toBeHex(5 * ETH, 8)])
-      const asked = await ethereum.send(() =>
+      const requestTx = await ethereum.send(() =>
         owner.sendTransaction({ to: systemContracts.withdrawalRequests.address, data, value: 1n }),
       )
       if (layout === 'progressive') {
         await ethereum.missPayload()
         await ethereum.mine()
-        assert.equal((await open()).state.latestBlockHash().blockHash, asked.blockHash)
+        assert.equal((await open()).state.latestBlockHash().blockHash, requestTx.blockHash)
       }
       const before = await ethers.provider.getBalance(owner)
       await ethereum.wait({ days: 2 })

@@ -25,7 +25,7 @@ async function play(seed: number, net: Network, plot: (run: FuzzRun) => Promise<
     await plot(run)
     return run
   } catch (error) {
-    if (error instanceof Error) error.message += `\nMONEY_SEED=${seed}, after these steps:\n${run.story.join('\n')}`
+    if (error instanceof Error) error.message += `\nMONEY_SEED=${seed}, after these steps:\n${run.history.join('\n')}`
     throw error
   } finally {
     reset()
@@ -43,7 +43,7 @@ describe('Fuzzing of deposits, withdrawals, bonds and penalties', () => {
       const { invariants } = await play(seed, net, async (run) => {
         const rules = { entryQueueDays: pick([0, 10, 51]), exitQueueDays: pick([0, 0, 20]) }
         net.beacon.change(rules)
-        run.story.push(JSON.stringify(rules))
+        run.history.push(JSON.stringify(rules))
         for (let round = 0; round < 14; round++) {
           for (let steps = randomInt(7); steps > 0; steps--) await run.step()
           await run.pass(pick([0.05, 1, 6, 6, 6, 15]))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { MaxUint256, parseEther } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '../support/at.ts'
-import { addPools, HIGH_CAPACITY, lengthenList, placeForDraw } from '../support/clusters/crowds.ts'
+import { addPools, HIGH_CAPACITY, lengthenList, positionForDraw } from '../support/clusters/crowds.ts'
 import { assertGasBelow } from '../support/contracts/gas-bounds.ts'
 import { GasSnapshot } from '../support/contracts/gas-snapshot.ts'
 import { getReceipt, type Member, type Network, NO_QUEUE, SMALL, startNetwork } from '../support/network/network.ts'
@@ -15,8 +15,8 @@ const ETH = parseEther('1')
 const LARGEST = 128 * 1024
 /** The most gas that a balance proof may take for each of 300 pools among a million validators. */
 const MAX_GAS_PER_POOL = 13_000n
-/** The places of t members of 16. */
-const THRESHOLD = Array.from({ length: 11 }, (_, place) => place)
+/** The indices of t members of 16. */
+const THRESHOLD = Array.from({ length: 11 }, (_, index) => index)
 /** The values of `IPayroll.Upkeep`, by the names of their figures. */
 const UPKEEP = ['draw', 'completeDkg', 'deposit of a pool', 'report', 'endTerm', 'withdrawFromPools, 1 pool']
 
@@ -101,7 +101,7 @@ describe('Gas of the contracts', () => {
     await lengthenList(net, 5_000)
     const draw = async (found: readonly Member[]) => {
       await net.toSeed()
-      await placeForDraw(net, found)
+      await positionForDraw(net, found)
       return measureGas(clusters.draw(await net.seedProof(), 1_000))
     }
     /** Returns the gas of a term's three calls. The new cluster has no member of the old one. */
@@ -159,7 +159,7 @@ describe('Gas of the contracts', () => {
       await payroll.connect(caller).rewardUpkeep(upkeep, stranger)
       return (await payroll.connect(stranger).claimUpkeep.staticCall([])) / price
     }
-    const aPart = (figure('proveBalances, 300 pools') - figure('proveBalances, 2 pools')) / 298n
+    const gasPerPool = (figure('proveBalances, 300 pools') - figure('proveBalances, 2 pools')) / 298n
     const work: [string, bigint, bigint][] = [
       ['a balance proof', figure('snapshot') + figure('proveBalances, 2 pools'), parts],
     ]
@@ -170,8 +170,8 @@ describe('Gas of the contracts', () => {
       work.push([name, figure(name) + (name === 'draw' ? figure('requestDraw') : 0n), paid])
     }
     for (const [name, gas, paid] of work) {
-      const percent = (100n * paid * aPart) / gas
-      assert.ok(percent >= 90n && percent <= 110n, `${name}: expected about ${gas / aPart} parts, got ${paid}`)
+      const percent = (100n * paid * gasPerPool) / gas
+      assert.ok(percent >= 90n && percent <= 110n, `${name}: expected about ${gas / gasPerPool} parts, got ${paid}`)
     }
   })
 })

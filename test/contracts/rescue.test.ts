@@ -35,21 +35,21 @@ describe('The rescue of a staker without any operator', function () {
   async function rescue(period?: Period) {
     if (period !== undefined) await net.wait(period)
     const first = upkeep.sent.length
-    let said: string | undefined
+    let message: string | undefined
     for (
       let known = -1;
       known < upkeep.sent.length;
-      said = await keeper.advance(await upkeep.work(), { first: 1n, last: 1n })
+      message = await keeper.advance(await upkeep.work(), { first: 1n, last: 1n })
     ) {
       known = upkeep.sent.length
     }
-    return { methods: upkeep.sent.slice(first).map(({ method }) => method), said: said ?? '' }
+    return { methods: upkeep.sent.slice(first).map(({ method }) => method), message: message ?? '' }
   }
 
-  async function expect(period: Period | undefined, methods: readonly string[], said: RegExp): Promise<void> {
-    const seen = await rescue(period)
-    assert.deepEqual(seen.methods, methods)
-    assert.match(seen.said, said)
+  async function expect(period: Period | undefined, methods: readonly string[], message: RegExp): Promise<void> {
+    const outcome = await rescue(period)
+    assert.deepEqual(outcome.methods, methods)
+    assert.match(outcome.message, message)
   }
 
   async function expectPaid(period: Period, methods: readonly string[]): Promise<void> {

@@ -35,7 +35,7 @@ describe('The unchanged testnet.json, with Hoodi’s constants and the shipped u
           await upkeep.settle()
         }
       }
-      const waitsFor = (text: RegExp) => async () => text.test((await readWait()) ?? '')
+      const isWaitingFor = (text: RegExp) => async () => text.test((await readWait()) ?? '')
 
       await net.register(5)
       await net.checkIn()
@@ -45,8 +45,8 @@ describe('The unchanged testnet.json, with Hoodi’s constants and the shipped u
       await net.checkIn()
       await net.stake(parseEther('36'))
       assert.match((await readWait()) ?? '', /^the first draw is possible in 3\d minutes/)
-      await runUntil({ epochs: 1 }, waitsFor(/being drawn/))
-      await runUntil({ epochs: 1 }, waitsFor(/generating its key/))
+      await runUntil({ epochs: 1 }, isWaitingFor(/being drawn/))
+      await runUntil({ epochs: 1 }, isWaitingFor(/generating its key/))
       assert.ok(net.ethereum.now - registeredAt < 2 * HOUR, 'the first cluster is drawn within two hours')
       await net.completeDkg(POOL_ID)
       assert.match((await readWait()) ?? '', /sending its deposit/)

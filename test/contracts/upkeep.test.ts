@@ -5,7 +5,7 @@ import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
 const ROUTINE = ['takeSnapshot', 'proveBalances', 'claimUpkeep']
-const beyondCounts = (methods: readonly string[]) => methods.filter((method) => !ROUTINE.includes(method))
+const omitRoutine = (methods: readonly string[]) => methods.filter((method) => !ROUTINE.includes(method))
 
 let net: Network
 let upkeep: Upkeep
@@ -22,7 +22,7 @@ async function live(days: number, step = 6): Promise<readonly string[]> {
     await net.checkIn()
     methods.push(...(await later({ days: Math.min(step, left) })))
   }
-  return beyondCounts(methods)
+  return omitRoutine(methods)
 }
 const readStage = async (poolId: number) => (await net.pools.pool(poolId)).stage
 
@@ -54,7 +54,7 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
     assert.deepEqual([await readStage(1), await readStage(2)], [STAGE.indexed, STAGE.indexed])
 
     assert.deepEqual(await live(3), ['requestDraw', 'requestDraw'])
-    assert.deepEqual(beyondCounts(await later({ epochs: 9 })), ['draw'])
+    assert.deepEqual(omitRoutine(await later({ epochs: 9 })), ['draw'])
     await net.endTerm(1)
     assert.deepEqual(await live(6.9), [], 'the next cluster of pool 2 has its deadline')
     assert.deepEqual(await live(0.2), ['exitPool', 'report'])
@@ -64,8 +64,8 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
 
     // The exit gives 480 ETH, and pool 1 the rest.
     const requestId = await net.request(600n * ETH)
-    assert.deepEqual(beyondCounts(await upkeep.settle()), ['withdrawFromPools'])
-    assert.deepEqual(beyondCounts(await later({ epochs: 1 })), ['confirmWithdrawal'])
+    assert.deepEqual(omitRoutine(await upkeep.settle()), ['withdrawFromPools'])
+    assert.deepEqual(omitRoutine(await later({ epochs: 1 })), ['confirmWithdrawal'])
     assert.ok((await live(12)).includes('report'))
     assert.equal(await readStage(2), STAGE.closed)
     assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
@@ -132,11 +132,11 @@ describe('The shipped upkeep', function () {
     await net.advance({ days: 57 }, { proofs: false })
     await net.wait({ days: 28 })
     upkeep.restart()
-    assert.deepEqual(beyondCounts(await upkeep.settle()), [], 'neither a draw, nor the end of the network')
+    assert.deepEqual(omitRoutine(await upkeep.settle()), [], 'neither a draw, nor the end of the network')
     await net.checkIn(net.members.slice(0, 4))
-    assert.deepEqual(beyondCounts(await later({ epochs: 100 })), [], 'the first that are back would get all pools')
+    assert.deepEqual(omitRoutine(await later({ epochs: 100 })), [], 'the first that are back would get all pools')
     await net.checkIn()
-    assert.deepEqual(beyondCounts(await later({ epochs: 1 })), Array(4).fill('requestDraw'))
+    assert.deepEqual(omitRoutine(await later({ epochs: 1 })), Array(4).fill('requestDraw'))
   })
 
   it('lets pools exit in the end if too few producers are left, and expels the absent', async () => {
@@ -148,9 +148,9 @@ describe('The shipped upkeep', function () {
     const methods = await later({ epochs: 9 })
     assert.equal(methods.filter((method) => method === 'exitPool').length, 4)
     await live(0.5)
-    const methodsThen = await live(14, 7)
-    assert.equal(methodsThen.filter((method) => method === 'returnPay').length, 4, 'nobody has signed the last terms')
-    assert.equal(methodsThen.filter((method) => method === 'expel').length, 21)
+    const laterMethods = await live(14, 7)
+    assert.equal(laterMethods.filter((method) => method === 'returnPay').length, 4, 'nobody has signed the last terms')
+    assert.equal(laterMethods.filter((method) => method === 'expel').length, 21)
   })
 
   for (const fault of ['an outage', 'a stall of finality']) {
@@ -161,11 +161,11 @@ describe('The shipped upkeep', function () {
       net.beacon.stallFinality(fault !== 'an outage')
       await net.wait({ days: 8 })
       if (fault === 'an outage') upkeep.restart()
-      assert.deepEqual(beyondCounts(await upkeep.settle()), [])
+      assert.deepEqual(omitRoutine(await upkeep.settle()), [])
       net.beacon.stallFinality(false)
-      assert.deepEqual(beyondCounts(await later({ epochs: 140 })), [])
+      assert.deepEqual(omitRoutine(await later({ epochs: 140 })), [])
       for (const poolId of [1, 2, 3]) await net.endTerm(poolId)
-      assert.deepEqual(beyondCounts(await later({ epochs: 5 })), ['exitPool', 'report'])
+      assert.deepEqual(omitRoutine(await later({ epochs: 5 })), ['exitPool', 'report'])
       assert.equal(await readStage(4), STAGE.exiting)
     })
   }
@@ -205,8 +205,8 @@ describe('The shipped upkeep', function () {
 
   it('makes the clock use SLOTNUM once the chain has it', async () => {
     assert.deepEqual(await upkeep.settle(), [])
-    await net.ethereum.tellSlotAt(await net.clock.probe())
+    await net.ethereum.installSlotProbe(await net.clock.probe())
     assert.deepEqual(await later({ epochs: 1 }), [], 'it looks once a day')
-    assert.deepEqual(beyondCounts(await later({ days: 1 })), ['adoptSlotNumber'])
+    assert.deepEqual(omitRoutine(await later({ days: 1 })), ['adoptSlotNumber'])
   })
 })

@@ -174,7 +174,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(facts['Pools that it serves'], 'none yet')
     assert.match(facts['Free disk space'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts.Version, getVersion())
-    assert.doesNotMatch(first.said, /old copy/)
+    assert.doesNotMatch(first.output, /old copy/)
     // A chain that stalls makes it unready for a moment.
     const ifReady = (text: string) => (/^openpools_ready 1$/m.test(text) ? text : undefined)
     const metrics = await until(() => first.metrics().then(ifReady), AbortSignal.timeout(TIMEOUT_MS), 1_000)
@@ -219,12 +219,12 @@ it('operator on a real chain', async (t) => {
     const stranger = run('stranger', 5)
     assert.equal(await twice.ended, 1)
     assert.match(
-      twice.said,
+      twice.output,
       /^openpools: another process uses the keys beside .*: stop it first, each operator runs once$/m,
     )
     assert.equal(await stranger.ended, 1)
     assert.match(
-      stranger.said,
+      stranger.output,
       /^openpools: operator 0x[0-9a-f]{40} is not registered with this deployment: register it/m,
     )
   })
@@ -241,7 +241,7 @@ it('operator on a real chain', async (t) => {
     provider.destroy()
     const misled = run('printed', 7, ['--registry', proxy])
     assert.equal(await misled.ended, 1)
-    assert.match(misled.said, /^openpools: send no ETH to the deployment /m)
+    assert.match(misled.output, /^openpools: send no ETH to the deployment /m)
   })
 
   await t.test('checks in by itself, so that it can be drawn', async () => {
@@ -285,19 +285,19 @@ it('operator on a real chain', async (t) => {
     const doppelganger = run('doppelganger', 4)
     assert.equal(await doppelganger.ended, 1)
     assert.match(
-      doppelganger.said,
+      doppelganger.output,
       /^openpools: another operator with the same keys answers at \/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+: stop it first/m,
     )
   })
 
   await t.test('ends cleanly on SIGTERM and starts again, at another address', async () => {
     assert.equal(await second.stop(), 0)
-    assert.doesNotMatch(second.said, /"level":"(error|fatal)"/)
+    assert.doesNotMatch(second.output, /"level":"(error|fatal)"/)
     await first.until('the other gone', ({ peersConnected }) => peersConnected === 0)
     second = run('second', 6, ['--address', p2p(6)])
     await second.until('ready again', ({ ready, peersConnected }) => ready && peersConnected === 1)
-    assert.match(second.said, /"peersAnswered":1,"lastHeardInSlot":\d+/)
-    await second.until('the new address on chain', () => second.said.includes('address registered'))
+    assert.match(second.output, /"peersAnswered":1,"lastHeardInSlot":\d+/)
+    await second.until('the new address on chain', () => second.output.includes('address registered'))
   })
 
   await t.test(

@@ -46,20 +46,20 @@ export function createRequests(node: BeaconNode): Readonly<Record<string, () => 
  */
 export async function findFault(ask: () => Promise<unknown>): Promise<string | undefined> {
   try {
-    return oddIn(await ask())
+    return findInvalidValue(await ask())
   } catch (error) {
     return error instanceof OpenPoolsError ? undefined : `an error without a type: ${String(error)}`
   }
 }
 
 /** Finds numbers that are NaN, negative, or rounded. */
-function oddIn(value: unknown, path = 'answer'): string | undefined {
+function findInvalidValue(value: unknown, path = 'answer'): string | undefined {
   if (typeof value === 'number' && value !== Number.POSITIVE_INFINITY && !(Number.isSafeInteger(value) && value >= 0))
     return `${path} is ${value}`
   if (typeof value === 'bigint' && value < 0n) return `${path} is ${value}`
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined
   for (const [key, each] of Object.entries(value)) {
-    const odd = oddIn(each, `${path}.${key}`)
+    const odd = findInvalidValue(each, `${path}.${key}`)
     if (odd !== undefined) return odd
   }
   return undefined
@@ -71,12 +71,12 @@ export async function fuzzBeaconNode(
   { random, until }: { readonly random: Random; readonly until: number },
 ) {
   const faults = new Map<string, string>()
-  let asked = 0
+  let requests = 0
   while (Date.now() < until) {
     const [name, ask] = random.pick(Object.entries(createRequests(node)))
     const fault = await findFault(ask)
     if (fault !== undefined) faults.set(name, fault)
-    asked++
+    requests++
   }
-  return { asked, faults }
+  return { requests, faults }
 }

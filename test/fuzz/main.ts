@@ -31,7 +31,7 @@ const seed = parseNumberFlag('fuzz', { seed: values.seed }, { min: 0 })
 const BATCH = 2_000
 let hasFaults = false
 
-function say(name: string, counts: string, faults: readonly string[]): void {
+function report(name: string, counts: string, faults: readonly string[]): void {
   console.log(`${faults.length === 0 ? 'ok  ' : 'FAIL'} ${name.padEnd(28)} ${counts}`)
   for (const fault of faults.slice(0, 5)) console.log(`     ${fault}`)
   hasFaults ||= faults.length > 0
@@ -48,7 +48,7 @@ for (const decoder of DECODERS) {
       ...faults.map((fault) => `${fault.reason}: ${Buffer.from(fault.bytes).toString('hex').slice(0, 200)}`),
     )
   }
-  say(`messages: ${decoder.name}`, `${total.read} read, ${total.refused} refused`, total.faults)
+  report(`messages: ${decoder.name}`, `${total.read} read, ${total.refused} refused`, total.faults)
 }
 
 const random = new Random(seed)
@@ -56,19 +56,19 @@ const chain = await startChain()
 try {
   const relay = await new CorruptingProxy(chain.beaconUrl, random.fork()).start()
   const node = await connectBeaconNode({ url: relay.url, log: recordingLog() })
-  relay.lies = true
-  const { asked, faults } = await fuzzBeaconNode(node, { random, until: Date.now() + partMs })
+  relay.isCorrupting = true
+  const { requests, faults } = await fuzzBeaconNode(node, { random, until: Date.now() + partMs })
   relay.stop()
-  say(
+  report(
     'answers of a beacon node',
-    `${asked} questions, ${relay.mutated} odd answers`,
-    [...faults].map(([question, fault]) => `${question}: ${fault}`),
+    `${requests} questions, ${relay.mutated} odd answers`,
+    [...faults].map(([endpoint, fault]) => `${endpoint}: ${fault}`),
   )
   const outcome = await fuzzOperatorEndpoints(chain, { random, ms: partMs }).then(
     (mutated) => ({ counts: `${mutated} odd answers, and it goes on`, faults: [] }),
     (error: unknown) => ({ counts: '', faults: [String(error)] }),
   )
-  say('a whole operator', outcome.counts, outcome.faults)
+  report('a whole operator', outcome.counts, outcome.faults)
 } finally {
   await chain.stop()
 }
@@ -85,6 +85,6 @@ for (const target of TARGETS) {
     return Date.now() > end && tally.read + tally.refused + tally.lost > 20
   })
   if (read + refused === 0) faults.push('no input has reached the decoder')
-  say(target.name, `${read} read, ${refused} refused, ${lost} lost on the way`, faults)
+  report(target.name, `${read} read, ${refused} refused, ${lost} lost on the way`, faults)
 }
 process.exit(hasFaults ? 1 : 0)

@@ -55,29 +55,29 @@ const ODD = [
 
 /** Returns a JSON value in which one or two parts are missing, invalid or repeated. */
 export function mutateJson(random: Random, answer: unknown): unknown {
-  const places: (readonly [Record<string, unknown>, string])[] = []
+  const fields: (readonly [Record<string, unknown>, string])[] = []
   const copy: unknown = structuredClone({ answer })
   const walk = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null || places.length > 5_000) return
+    if (typeof value !== 'object' || value === null || fields.length > 5_000) return
     for (const key of Object.keys(value)) {
-      places.push([value as Record<string, unknown>, key])
+      fields.push([value as Record<string, unknown>, key])
       walk((value as Record<string, unknown>)[key])
     }
   }
   walk(copy)
   for (let changes = random.int(1, 2); changes > 0; changes--) {
-    const [parent, key] = random.pick(places)
+    const [parent, key] = random.pick(fields)
     const kind = random.int(0, 3)
     if (kind === 0) delete parent[key]
     else if (kind === 1 && Array.isArray(parent[key]))
       parent[key] = Array.from({ length: random.int(0, 300) }, () => parent[key])
-    else if (kind === 2 && typeof parent[key] === 'string') parent[key] = spoilText(random, parent[key])
+    else if (kind === 2 && typeof parent[key] === 'string') parent[key] = mutateText(random, parent[key])
     else parent[key] = random.pick(ODD)
   }
   return (copy as { answer: unknown }).answer
 }
 
-function spoilText(random: Random, text: string): string {
+function mutateText(random: Random, text: string): string {
   const at = random.int(0, text.length)
   return random.pick([
     text.slice(0, at),

@@ -59,13 +59,13 @@ export async function fuzzOperatorEndpoints(
   const operator = new OperatorProcess({ args: [...keys, ...registry, ...urls, '--listen', address], httpPort })
   try {
     await operator.until('ready', ({ ready }) => ready)
-    for (const relay of relays) relay.lies = true
+    for (const relay of relays) relay.isCorrupting = true
     await sleep(ms)
-    for (const relay of relays) relay.lies = false
+    for (const relay of relays) relay.isCorrupting = false
     const seen = (await operator.status())?.head.block ?? 0
     await operator.until('ready again', ({ ready, head }) => ready && (head.block ?? 0) > seen, 120)
-    if (/an error that nobody handled/.test(operator.said))
-      throw new Error(`an error that nobody handled:\n${operator.said}`)
+    if (/an error that nobody handled/.test(operator.output))
+      throw new Error(`an error that nobody handled:\n${operator.output}`)
     return relays.reduce((sum, { mutated }) => sum + mutated, 0)
   } finally {
     await operator.stop('SIGKILL')

@@ -43,13 +43,13 @@ async function startHost(after: After, encrypter?: () => Encrypter) {
 const heartbeats = (name: string, protocol: string, sender: Stream['direction']): Target => ({
   name,
   async open(after) {
-    const here = await startHost(after)
-    const there = await startHost(after)
+    const local = await startHost(after)
+    const remote = await startHost(after)
     const owner = { key: await privateKeyFromSeed(getPeerSeed(1)), network: 'test' }
     const node = new Heartbeats({ ...owner, since: 0 })
     const doppelganger = new Heartbeats({ ...owner, since: SINCE })
     let present: { readonly noise: Noise; hasArrived: boolean }
-    let kept: Buffer | undefined
+    let captured: Buffer | undefined
     const tap = (stream: Stream): Stream => {
       const attempt = present
       if (stream.protocol !== protocol) return stream
@@ -68,16 +68,16 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
     }
     const tapped = (connection: Connection) =>
       ({ newStream: (...args) => connection.newStream(...args).then(tap) }) as Connection
-    await here.handle(CHALLENGE, (stream) =>
+    await local.handle(CHALLENGE, (stream) =>
       doppelganger.prove(tap(stream)).catch((error: Error) => stream.abort(error)),
     )
-    await there.handle(HEARTBEAT, (stream, from) => {
+    await remote.handle(HEARTBEAT, (stream, from) => {
       // A peer keeps a false heartbeat too. So each attempt begins with the honest one.
-      const peer = { heartbeat: kept, connections: [tapped(from)] }
-      stream.addEventListener('close', () => (kept ??= peer.heartbeat))
+      const peer = { heartbeat: captured, connections: [tapped(from)] }
+      stream.addEventListener('close', () => (captured ??= peer.heartbeat))
       return serveHeartbeat(tap(stream), from, peer).catch((error: Error) => stream.abort(error))
     })
-    const connection = tapped(await here.dial(there.getMultiaddrs()))
+    const connection = tapped(await local.dial(remote.getMultiaddrs()))
     return async (noise) => {
       present = { noise, hasArrived: false }
       const { slot, doppelgangerSince } = await node.query([connection], AbortSignal.timeout(10_000), SLOT)
@@ -94,16 +94,16 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
 const dialBackRequests: Target = {
   name: 'dial-back: requests',
   async open(after) {
-    const here = await startHost(after)
-    const there = await startHost(after)
-    const asker = { peerId: String(here.peerId), producers: [], endpoints: here.getMultiaddrs() }
+    const local = await startHost(after)
+    const remote = await startHost(after)
+    const requester = { peerId: String(local.peerId), producers: [], endpoints: local.getMultiaddrs() }
     let answered = Promise.withResolvers<unknown>()
-    await there.handle(DIAL_BACK, (stream) => {
+    await remote.handle(DIAL_BACK, (stream) => {
       answered.resolve(
-        new DialBack().serve(stream, asker, asker.endpoints).catch((error: Error) => stream.abort(error)),
+        new DialBack().serve(stream, requester, requester.endpoints).catch((error: Error) => stream.abort(error)),
       )
     })
-    const connection = await here.dial(there.getMultiaddrs())
+    const connection = await local.dial(remote.getMultiaddrs())
     return async (noise) => {
       answered = Promise.withResolvers()
       const stream = await connection.newStream(DIAL_BACK)
@@ -122,11 +122,11 @@ const dialBackRequests: Target = {
 const dialBackAnswers: Target = {
   name: 'dial-back: answers',
   async open(after) {
-    const here = await startHost(after)
-    const there = await startHost(after)
+    const local = await startHost(after)
+    const remote = await startHost(after)
     let answer: Buffer
-    await there.handle(DIAL_BACK, (stream) => void stream.send(answer))
-    const connection = await here.dial(there.getMultiaddrs())
+    await remote.handle(DIAL_BACK, (stream) => void stream.send(answer))
+    const connection = await local.dial(remote.getMultiaddrs())
     return async (noise) => {
       answer = noise.bytes(Uint8Array.of(1))
       const dialBack = new DialBack()
@@ -141,7 +141,7 @@ const dialBackAnswers: Target = {
 const portCheckRequests: Target = {
   name: 'port check: requests',
   async open(after) {
-    const door = await listen(after, (socket) => socket.destroy())
+    const listener = await listen(after, (socket) => socket.destroy())
     let mayDial = false
     let hasArrived = false
     // Each request gets a new encrypter, because one makes few dials.
@@ -154,20 +154,20 @@ const portCheckRequests: Target = {
       },
     }))
     return async (noise) => {
-      const request = noise.bytes(Uint8Array.of(door >> 8, door))
+      const request = noise.bytes(Uint8Array.of(listener >> 8, listener))
       // Other ports of this machine may belong to other tests. The node has no address of their kind then.
-      mayDial = request.length >= 2 && [0, door].includes(request.readUInt16BE())
+      mayDial = request.length >= 2 && [0, listener].includes(request.readUInt16BE())
       hasArrived = false
-      let heard = ''
+      let received = ''
       const socket = connect(Number(node.getMultiaddrs()[0]?.getComponents()[1]?.value), HOST).setEncoding('latin1')
       socket.write(GREETING)
       socket.on('data', (text: string) => {
-        heard += text
-        if (heard.length === GREETING.length) socket.write(request)
-        else if (heard.length > GREETING.length) socket.end(request)
+        received += text
+        if (received.length === GREETING.length) socket.write(request)
+        else if (received.length > GREETING.length) socket.end(request)
       })
       await waitForClose(socket)
-      const answer = heard.slice(GREETING.length)
+      const answer = received.slice(GREETING.length)
       assert.ok(answer === '' || (mayDial && answer === HOST), `the node answers ${answer}`)
       if (!hasArrived) return 'lost'
       return answer === HOST ? 'read' : 'refused'

@@ -26,15 +26,15 @@ const jobs: Target = {
     after(() => outsider.disconnect())
     // Jobs get from the producing queue to the worker only through Redis.
     const openQueue = () => openRedisQueue({ url, secret: new Uint8Array(32), network: 'test', log })
-    const maker = openQueue()
+    const producer = openQueue()
     const worker = openQueue()
-    after(() => Promise.all([maker.close(), worker.close()]))
+    after(() => Promise.all([producer.close(), worker.close()]))
     const ran: Job[] = []
     worker.process('q', 1, async (job) => {
       ran.push(job)
       return { done: true }
     })
-    await maker.add('reports', 'x', {})
+    await producer.add('reports', 'x', {})
     const queue = (await outsider.keys('*:reports:job-x'))[0]?.replace('reports:job-x', 'q')
     let count = 0
     return async (noise) => {
@@ -45,7 +45,7 @@ const jobs: Target = {
       log.lines.length = 0
       // The attacker changes a job while the worker cannot take it.
       await outsider.hset(`${queue}:meta`, 'paused', 1)
-      for (const each of [id, next]) await maker.add('q', each, data)
+      for (const each of [id, next]) await producer.add('q', each, data)
       const key = `${queue}:job-${id}`
       await until('the jobs are stored', async () => (await outsider.exists(key, `${queue}:job-${next}`)) === 2)
       const field = noise.random?.chance(0.2) ? 'opts' : 'data'

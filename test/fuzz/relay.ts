@@ -7,9 +7,9 @@ import { mutate, mutateJson } from './mutations.ts'
 /** Headers that belong to the answer as it came, not to the one that goes on. */
 const OWN = ['content-length', 'content-encoding', 'transfer-encoding', 'connection', 'keep-alive']
 
-/** An HTTP proxy. While `lies` is set, it corrupts most responses. */
+/** An HTTP proxy. While `isCorrupting` is set, it corrupts most responses. */
 export class CorruptingProxy {
-  lies = false
+  isCorrupting = false
   /** How many responses were corrupted. */
   mutated = 0
   readonly #target: string
@@ -40,16 +40,16 @@ export class CorruptingProxy {
 
   async #pass(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method = 'GET', url = '/', headers } = request
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
-    const kept = Object.entries(headers).filter(
+    const disconnected = new AbortController()
+    response.once('close', () => disconnected.abort())
+    const forwarded = Object.entries(headers).filter(
       ([name]) => !['host', 'connection', 'content-length', 'accept-encoding'].includes(name),
     )
     const body = method === 'POST' ? { body: await text(request) } : {}
     const answer = await fetch(this.#target + url, {
       method,
-      headers: Object.fromEntries(kept) as Record<string, string>,
-      signal: gone.signal,
+      headers: Object.fromEntries(forwarded) as Record<string, string>,
+      signal: disconnected.signal,
       ...body,
     })
     const back = Object.fromEntries([...answer.headers].filter(([name]) => !OWN.includes(name)))
@@ -61,14 +61,14 @@ export class CorruptingProxy {
     const honest = new Uint8Array(await answer.arrayBuffer())
     if (!this.#isSpoiling()) return void response.writeHead(answer.status, back).end(honest)
     this.mutated++
-    this.#lie(response, { status: answer.status, headers: back, body: honest })
+    this.#sendCorrupted(response, { status: answer.status, headers: back, body: honest })
   }
 
   #isSpoiling(): boolean {
-    return this.lies && this.#random.chance(0.8)
+    return this.isCorrupting && this.#random.chance(0.8)
   }
 
-  #lie(
+  #sendCorrupted(
     response: ServerResponse,
     { status, headers, body }: { status: number; headers: Record<string, string>; body: Uint8Array },
   ): void {

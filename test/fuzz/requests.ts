@@ -31,20 +31,21 @@ export const REQUESTS: Target = {
     const source = { files: async () => [], registry: `0x${'ab'.repeat(20)}`, buildProofCall: async () => undefined }
     const page = createPageHandler({ ...source, rpcUrls: [`${client.url}/${SECRET}`] })
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
-    const status = () => ({ state: 'running', ready: true, notReady: [] }) as unknown as OperatorStatus
+    const ready: Partial<OperatorStatus> = { state: 'running', ready: true, notReady: [] }
+    const status = () => ready as OperatorStatus
     const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page })
     after(() => http.close())
     return async ({ random, bytes, json }) => {
-      const asked: { readonly line: string; readonly body?: object } = random?.pick(HONEST) ?? HONEST[3]
-      const isBodySpoiled = asked.body !== undefined && random?.chance(0.6) === true
-      const body = isBodySpoiled ? json(asked.body) : Buffer.from(JSON.stringify(asked.body) ?? '')
+      const template: { readonly line: string; readonly body?: object } = random?.pick(HONEST) ?? HONEST[3]
+      const isBodySpoiled = template.body !== undefined && random?.chance(0.6) === true
+      const body = isBodySpoiled ? json(template.body) : Buffer.from(JSON.stringify(template.body) ?? '')
       const headers = [
         'host: 127.0.0.1',
         'content-type: application/json',
         `content-length: ${body.length}`,
         'connection: close',
       ]
-      const head = Buffer.from(`${asked.line} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`)
+      const head = Buffer.from(`${template.line} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`)
       let answer = ''
       const socket = connect({ host: '127.0.0.1', port }).on('data', (part) => {
         answer += part.toString()

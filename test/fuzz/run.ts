@@ -26,8 +26,8 @@ export function fuzz(decoder: Decoder, { from, to }: { readonly from: number; re
       const message = decoder.decode(bytes)
       if (message === undefined) continue
       read++
-      const again = decoder.encode(message as never)
-      if (Buffer.compare(again, bytes.subarray(0, again.length)) !== 0) fault('two messages mean the same')
+      const reencoded = decoder.encode(message as never)
+      if (Buffer.compare(reencoded, bytes.subarray(0, reencoded.length)) !== 0) fault('two messages mean the same')
     } catch (error) {
       if (!(error instanceof decoder.refusal)) fault(String(error))
     }

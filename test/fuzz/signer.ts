@@ -77,7 +77,7 @@ const requests: Target = {
         checkServerIdentity: () => undefined,
         pskCallback: () => ({ psk, identity: 'x' }),
       })
-      let heard = ''
+      let received = ''
       const first = { id: 2, call: hasLease ? 'claim' : 'none', args: [++lease, NETWORK] }
       socket.setEncoding('utf8')
       const greeted = once(socket, 'data').catch(() => undefined)
@@ -85,15 +85,15 @@ const requests: Target = {
       await Promise.race([greeted, ended])
       socket.write(`${encodeLine(first)}\n`)
       socket.on('data', (text: string) => {
-        if (!heard.includes('\n') && text.includes('\n'))
+        if (!received.includes('\n') && text.includes('\n'))
           socket.write(Buffer.concat([Buffer.from(line), Buffer.from('\n')]))
-        heard += text
-        if (heard.split('\n').length > 2) socket.end()
+        received += text
+        if (received.split('\n').length > 2) socket.end()
       })
       await ended
       assert.notEqual(socket.errored?.message, 'silent', `the signer does not answer ${line}`)
       assert.equal(child.exitCode ?? child.signalCode, null, 'the signer process has ended')
-      return heard.includes('\n') ? heard.slice(heard.indexOf('\n') + 1) : undefined
+      return received.includes('\n') ? received.slice(received.indexOf('\n') + 1) : undefined
     }
     return async ({ random, json }) => {
       if (random === undefined) {
@@ -103,18 +103,18 @@ const requests: Target = {
       // Each call gets the arguments of the others too.
       const request = { ...random.pick(REQUESTS), ...(random.chance(0.3) ? { call: random.pick(NAMES) } : {}) }
       // Most lines keep their beginning, so that the mutated arguments reach the keys.
-      const beginning = encodeLine({ ...request, args: 0 }).slice(0, -2)
-      const line = random.chance(0.3) ? json(plain(request)) : Buffer.from(`${beginning}${json(plain(request.args))}}`)
+      const prefix = encodeLine({ ...request, args: 0 }).slice(0, -2)
+      const line = random.chance(0.3) ? json(plain(request)) : Buffer.from(`${prefix}${json(plain(request.args))}}`)
       const hasLease = random.chance(0.8)
       const answer = await ask(line, hasLease)
       if (answer === undefined) return 'lost'
       assert.doesNotMatch(answer, /CANNOT_WRITE|PROTECTION_LOST/, `the signer gives up after ${line}`)
       if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
       if (/"result":"0x/.test(answer) && line.includes(SIGNED.call)) {
-        const [asked] = JSON.parse(String(line).split('\n')[0] ?? '').args as [DutyToSign]
-        const isRival = asked.message?.type === 'attestation' && asked.message.data.target.epoch === 2
+        const [duty] = JSON.parse(String(line).split('\n')[0] ?? '').args as [DutyToSign]
+        const isRival = duty.message?.type === 'attestation' && duty.message.data.target.epoch === 2
         assert.ok(
-          !isRival || rootToSign(asked) === rootToSign(attestationRequest(1, 2)),
+          !isRival || rootToSign(duty) === rootToSign(attestationRequest(1, 2)),
           `the signer attests twice: ${line}`,
         )
       }
@@ -147,9 +147,9 @@ const answers: Target = {
       try {
         return (await call(json(plain(random?.pick(ANSWERS) ?? ANSWERS[0])) as never)) === 'lost' ? 'lost' : 'read'
       } catch (error) {
-        const fate = toVerdict(error)
+        const verdict = toVerdict(error)
         assert.equal(typeof (error as { readonly code: unknown }).code, 'string', 'an error has no code')
-        return fate
+        return verdict
       }
     }
   },

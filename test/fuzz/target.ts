@@ -74,7 +74,7 @@ export async function fuzzTarget(target: Target, from: number, isOver: (tally: T
     const beHonest = () => until('an honest input is read', async () => (await attempt(HONEST)) === 'read', TIMEOUT_MS)
     await beHonest()
     for (; !isOver(tally) && tally.faults.length < MAX_FAULTS; seed++) {
-      await attempt(createNoise(new Random(seed))).then((fate) => tally[fate]++, fault)
+      await attempt(createNoise(new Random(seed))).then((verdict) => tally[verdict]++, fault)
     }
     await beHonest()
   } catch (error) {

@@ -22,7 +22,7 @@ const TIMEOUT_MS = 900_000
 const PAUSE_MS = 200
 
 type Line = { readonly message: string; readonly data: Readonly<Record<string, unknown>> }
-/** What the log of an honest member says about each kind of lie. */
+/** What an honest member logs for each kind of attack. */
 const WORDS: Readonly<Record<string, (line: Line) => boolean>> = {
   'a wrong value': ({ data }) => data.fault === 'refused-value',
   contradictions: ({ data }) => data.fault === 'equivocation',
@@ -32,7 +32,7 @@ const WORDS: Readonly<Record<string, (line: Line) => boolean>> = {
   'duties that nobody has': ({ data }) => data.reason === 'no-such-duty',
 }
 
-// A member with its own keys and its own peer identity lies to three others. They need each other for every signature.
+// A member with its own keys and its own peer identity attacks three others. They need each other for every signature.
 describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
   const logs = new Map(MEMBERS.map((member) => [member, recordingLog()] as const))
   const reader = new SignatureReader()
@@ -46,12 +46,12 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
     cluster = await startChainCluster(
       { slotSeconds: computeSlotSeconds(measureVerification()) },
       {
-        async between(url) {
+        async proxyBeacon(url) {
           tap = await new Tap(url, reader).open()
           return tap.url
         },
-        logOf: (member) => logs.get(member)?.log ?? silentLog,
-        portsOf(ports, operatorKey) {
+        getLog: (member) => logs.get(member)?.log ?? silentLog,
+        wrapPorts(ports, operatorKey) {
           if (ports.network.self !== BYZANTINE) return ports
           network = ports.network
           return { ...ports, network: byzantineNetwork({ ...ports, operatorKey }) }
@@ -76,9 +76,9 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
     tap?.close()
   })
 
-  const named = (fits: (line: Line) => boolean): readonly unknown[] =>
+  const named = (matches: (line: Line) => boolean): readonly unknown[] =>
     MEMBERS.filter((member) => member !== BYZANTINE).flatMap((member) =>
-      (logs.get(member)?.lines ?? []).filter(fits).flatMap(({ data }) => data.producer ?? data.from),
+      (logs.get(member)?.lines ?? []).filter(matches).flatMap(({ data }) => data.producer ?? data.from),
     )
   const eventually = (what: string, condition: () => boolean): Promise<void> =>
     until(what, async () => sleep(PAUSE_MS, condition()), TIMEOUT_MS)
@@ -90,9 +90,9 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
     await eventually('attestations on the chain', isDone)
   }
 
-  it('is named in the logs for each kind of lie, and duties go on', async () => {
-    for (const [lie, fits] of Object.entries(WORDS))
-      await eventually(`${lie} in the log`, () => named(fits).includes(BYZANTINE))
+  it('is named in the logs for each kind of attack, and duties go on', async () => {
+    for (const [attack, matches] of Object.entries(WORDS))
+      await eventually(`${attack} in the log`, () => named(matches).includes(BYZANTINE))
     await attestOn()
   })
 

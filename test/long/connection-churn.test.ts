@@ -20,12 +20,12 @@ describe(`a node to which ${COUNT} connections are opened and closed`, () => {
   }
 
   it('is seen to leak if the test itself keeps them (control)', async (t) => {
-    const kept: Connection[] = []
+    const connections: Connection[] = []
     const count = 4 * MAX_RETAINED
     const retained = await churnConnections(t, {
       churn: 'a member by TCP',
       count,
-      onConnection: (made) => kept.push(made),
+      onConnection: (connection) => connections.push(connection),
     })
     t.diagnostic(JSON.stringify(retained))
     assert.ok(

@@ -34,13 +34,13 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
   const minimalNodes: MinimalNode[] = []
   before(async () => {
     // The nodes of the members and of this test have nothing that is deprecated, and send no headers.
-    const between = async (url: string): Promise<string> => {
+    const proxyBeacon = async (url: string): Promise<string> => {
       const minimal = await startMinimalNode(url, 'new')
       minimalNodes.push(minimal)
       return minimal.url
     }
-    cluster = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 }, { between })
-    const node = await connectBeaconNode({ url: await between(cluster.chain.beaconUrl), log: recordingLog() })
+    cluster = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 }, { proxyBeacon })
+    const node = await connectBeaconNode({ url: await proxyBeacon(cluster.chain.beaconUrl), log: recordingLog() })
     cluster = { ...cluster, node }
   })
   after(async () => {
@@ -179,11 +179,11 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
 
   it('gets a typed error or a possible value from the operator’s adapter, whatever the node answers', async () => {
     const relay = await new CorruptingProxy(cluster.chain.beaconUrl, new Random(1)).start()
-    const asked = await connectBeaconNode({ url: relay.url, log: recordingLog() })
-    relay.lies = true
+    const relayedNode = await connectBeaconNode({ url: relay.url, log: recordingLog() })
+    relay.isCorrupting = true
     const random = new Random(2)
     while (relay.mutated < 50)
-      assert.deepEqual((await fuzzBeaconNode(asked, { random, until: Date.now() + 1_000 })).faults, new Map())
+      assert.deepEqual((await fuzzBeaconNode(relayedNode, { random, until: Date.now() + 1_000 })).faults, new Map())
     relay.stop()
   })
 })

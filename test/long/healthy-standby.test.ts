@@ -41,9 +41,9 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
   t.after(() => redis.server.kill('SIGKILL'))
   const cluster = new RunningCluster()
   t.after(() => cluster.stop())
-  const untilState = (worker: Operator, state: string) =>
+  const waitForState = (worker: Operator, state: string) =>
     cluster.eventually(async () => (await cluster.readStatus(worker))?.state === state || undefined)
-  const untilReady = (worker: Operator) =>
+  const waitUntilReady = (worker: Operator) =>
     cluster.eventually(async () => (await cluster.readStatus(worker))?.ready || undefined)
   const started = Promise.withResolvers<{
     readonly node: Awaited<ReturnType<typeof startNode>>
@@ -61,20 +61,20 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
     },
   })
   const { node, first, startWorker } = await started.promise
-  await untilState(first, RUNNING)
+  await waitForState(first, RUNNING)
   const second = await startWorker('second')
-  await untilState(second, STANDING_BY)
+  await waitForState(second, STANDING_BY)
 
   first.state = 'stopped'
   node.isSyncing = true
-  await untilState(second, RUNNING)
+  await waitForState(second, RUNNING)
   assert.equal(await first.process?.ended, 1)
-  await untilReady(second)
+  await waitUntilReady(second)
 
   node.isSyncing = false
   const restarted = await startWorker('first', node.url)
-  await untilState(restarted, STANDING_BY)
-  await untilReady(restarted)
+  await waitForState(restarted, STANDING_BY)
+  await waitUntilReady(restarted)
   // Longer than a standby has to be healthier.
   await sleep(3 * LEASE_MS)
   assert.equal((await cluster.readStatus(second))?.state, RUNNING)

@@ -53,13 +53,13 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
   })
 
   const getPeer = (from: number, to: number) => seen.get(from)?.peers.find(({ producers }) => producers[0] === to)
-  /** Waits until these nodes have all heard each other, by messages that they sent from now on. */
-  async function allHear(t: TestContext, what: string, homes: readonly number[] = ALL): Promise<void> {
+  /** Waits until these nodes have all received a message from each other that was sent after this call. */
+  async function waitForFullMesh(t: TestContext, what: string, homes: readonly number[] = ALL): Promise<void> {
     // Here `Date.now` stands still in each stall. It would be behind the clock of the nodes.
     const since = new Date()
-    const hears = (to: number): boolean =>
-      homes.every((from) => from === to || (seen.get(to)?.heard[from] ?? 0) > since.getTime())
-    await until(what, () => homes.every(hears), SLOW_MS)
+    const hasReceivedAll = (to: number): boolean =>
+      homes.every((from) => from === to || (seen.get(to)?.lastSentAt[from] ?? 0) > since.getTime())
+    await until(what, () => homes.every(hasReceivedAll), SLOW_MS)
     const end = new Date()
     t.diagnostic(`${what}: ${end.getTime() - since.getTime()} ms`)
   }
@@ -68,7 +68,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     drop(3, 'iifname wan ct state new')
     await until('the start', () => seen.size === ALL.length, SLOW_MS)
     for (const child of children) child.stdin.write(`${JSON.stringify(cards)}\n`)
-    await allHear(t, 'all have met')
+    await waitForFullMesh(t, 'all have met')
     await until('two circuits', () => (getPeer(4, 5)?.relays.length ?? 0) >= 2 && getPeer(4, 2)?.by === 'tcp', SLOW_MS)
     assert.deepEqual([getPeer(4, 5)?.by, getPeer(4, 3)?.by], ['relay', 'relay'])
   })
@@ -79,18 +79,18 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
       relay,
       'nft "add table ip cut; add chain ip cut through { type filter hook forward priority 0; policy drop; }"',
     )
-    await allHear(t, 'the hidden nodes hear each other again', HIDDEN)
+    await waitForFullMesh(t, 'the hidden nodes hear each other again', HIDDEN)
     inRouter(relay, 'nft delete table ip cut')
-    await allHear(t, 'the relay is back')
+    await waitForFullMesh(t, 'the relay is back')
   })
 
-  for (const [home, which] of [
+  for (const [home, label] of [
     [4, 'without an open port'],
     [2, 'whose old address stays registered'],
   ] as const) {
-    it(`go on when a node ${which} gets a new address`, async (t) => {
+    it(`go on when a node ${label} gets a new address`, async (t) => {
       inRouter(home, `ip address flush dev wan; ip address add 11.${home}.0.77/8 dev wan`)
-      await allHear(t, 'all hear each other again')
+      await waitForFullMesh(t, 'all hear each other again')
     })
   }
 

@@ -13,13 +13,13 @@ const MAX_BYTES = 128 * 1024
 
 /** Measures transactions. Each must leave a third of its gas to spare, for the prices after Glamsterdam. */
 function meter() {
-  const sums = { calls: 0, gas: 0, mostGas: 0, mostBytes: 0 }
+  const sums = { calls: 0, gas: 0, maxGas: 0, maxBytes: 0 }
   async function add(sending: Promise<ContractTransactionResponse>): Promise<void> {
     const gas = Number((await getReceipt(sending)).gasUsed)
     const bytes = (await sending).data.length / 2
     assert.ok(gas < (MAX_GAS * 2) / 3 && bytes < MAX_BYTES, `call ${sums.calls}: ${gas} gas, ${bytes} bytes`)
-    const most = { mostGas: Math.max(sums.mostGas, gas), mostBytes: Math.max(sums.mostBytes, bytes) }
-    Object.assign(sums, { calls: sums.calls + 1, gas: sums.gas + gas, ...most })
+    const maxima = { maxGas: Math.max(sums.maxGas, gas), maxBytes: Math.max(sums.maxBytes, bytes) }
+    Object.assign(sums, { calls: sums.calls + 1, gas: sums.gas + gas, ...maxima })
   }
   return { sums, add }
 }

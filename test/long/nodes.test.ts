@@ -10,18 +10,18 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
   let beacons: readonly TcpProxy[] = []
   let executions: readonly TcpProxy[] = []
 
-  const outletsTo = async (url: string): Promise<readonly TcpProxy[]> => {
-    const outlets = [new TcpProxy(url), new TcpProxy(url)]
-    await Promise.all(outlets.map((outlet) => outlet.plugIn()))
-    return outlets
+  const startProxies = async (url: string): Promise<readonly TcpProxy[]> => {
+    const proxies = [new TcpProxy(url), new TcpProxy(url)]
+    await Promise.all(proxies.map((proxy) => proxy.plugIn()))
+    return proxies
   }
-  const joinUrls = (outlets: readonly TcpProxy[]): string => outlets.map(({ url }) => url).join()
+  const joinUrls = (proxies: readonly TcpProxy[]): string => proxies.map(({ url }) => url).join()
 
   before(async () => {
     await cluster.start({
       async getClientUrls({ beaconUrl, executionUrl }) {
-        beacons = await outletsTo(beaconUrl)
-        executions = await outletsTo(executionUrl)
+        beacons = await startProxies(beaconUrl)
+        executions = await startProxies(executionUrl)
         return { beaconUrl: joinUrls(beacons), executionUrl: joinUrls(executions) }
       },
     })
@@ -30,7 +30,7 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
 
   after(async () => {
     await cluster.stop()
-    await Promise.all([...beacons, ...executions].map((outlet) => outlet.unplug()))
+    await Promise.all([...beacons, ...executions].map((proxy) => proxy.unplug()))
   })
 
   it('go on when everybody’s first beacon node dies in the middle of an epoch', async () => {
@@ -53,7 +53,7 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
 
   it('go on without any execution client, also of an operator that starts again', async () => {
     const { operators, network } = cluster.parts
-    await Promise.all(executions.map((outlet) => outlet.unplug()))
+    await Promise.all(executions.map((proxy) => proxy.unplug()))
     const [restarted, stopped] = operators
     assert.ok(restarted?.process && stopped?.process)
     for (const operator of [restarted, stopped]) {

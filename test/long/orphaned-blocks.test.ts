@@ -37,7 +37,7 @@ function killFirstLeaders({ network, pools }: DutyServicePorts): DutyServicePort
 it('a cluster of 16 reports a late block as orphaned, and is in time although its first leader is down', async (test) => {
   /** The blocks that the beacon node has accepted. The first one is late. */
   const published: { readonly slot: Slot; readonly blockRoot: Root }[] = []
-  const portsOf = (ports: DutyServicePorts): DutyServicePorts => ({
+  const wrapPorts = (ports: DutyServicePorts): DutyServicePorts => ({
     ...ports,
     network: killFirstLeaders(ports),
     settings: { ...ports.settings, firstRoundMs: getFirstRoundMs(SLOT_MS) },
@@ -50,7 +50,7 @@ it('a cluster of 16 reports a late block as orphaned, and is in time although it
       },
     },
   })
-  const { node, services, stop } = await startChainCluster(CHAIN, { size: mainnet.numbers.clusterSize, portsOf })
+  const { node, services, stop } = await startChainCluster(CHAIN, { size: mainnet.numbers.clusterSize, wrapPorts })
   test.after(stop)
 
   /** Waits for a published block and for the next block, and returns whether the first is still on chain. */

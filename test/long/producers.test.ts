@@ -16,7 +16,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
   after(() => cluster.stop())
 
   /** The operator of three producers. */
-  async function ofSeveral() {
+  async function findMultiProducerOperator() {
     for (const operator of cluster.parts.operators) {
       const status = await cluster.readStatus(operator)
       if ((status?.producers.length ?? 0) > 1) return { operator, status: status ?? assert.fail() }
@@ -25,7 +25,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
   }
 
   it('makes a key with them, and does their duties', async () => {
-    const { operator, status } = await ofSeveral()
+    const { operator, status } = await findMultiProducerOperator()
     assert.equal(status.producers.length, 3)
     // There is one network with one other node, whatever the number of producers.
     assert.deepEqual([status.peersConnected, status.peersKnown], [1, 1])
@@ -48,7 +48,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
   })
 
   it('adds a producer to its folder while it runs, and serves it after a restart', async () => {
-    const { operator } = await ofSeveral()
+    const { operator } = await findMultiProducerOperator()
     const { dataDir: folder, owner, p2pPort } = operator
     const { network } = cluster.parts
     const { processes } = cluster.watchers

@@ -201,8 +201,11 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       const post = request.method === 'POST' ? { method: 'POST', body } : {}
       fetch(`${chain.beaconUrl}${request.url}`, { headers: { accept, 'content-type': type }, ...post })
         .then(async (answer) => {
-          const told = ['content-type', 'eth-consensus-version'].map((name) => [name, answer.headers.get(name) ?? ''])
-          response.writeHead(answer.status, Object.fromEntries(told))
+          const forwardedHeaders = ['content-type', 'eth-consensus-version'].map((name) => [
+            name,
+            answer.headers.get(name) ?? '',
+          ])
+          response.writeHead(answer.status, Object.fromEntries(forwardedHeaders))
           response.end(new Uint8Array(await answer.arrayBuffer()))
         })
         .catch(() => response.destroy())

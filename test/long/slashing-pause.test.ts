@@ -59,7 +59,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     }
     // The coefficients of all members together are integers.
     const { coefficients } = computeLagrangeCoefficients(shares.map(({ index }) => index))
-    const groupSecret = shares.reduce((sum, { scalar }, place) => sum + scalar * (ORDER + at(coefficients, place)), 0n)
+    const groupSecret = shares.reduce((sum, { scalar }, i) => sum + scalar * (ORDER + at(coefficients, i)), 0n)
     return toSecretKey(groupSecret + (await contracts.pools.keys(POOL)).tweak)
   }
 

@@ -14,7 +14,7 @@ const SLOTS = 4
 const ASK_SLOT = '0x4b5f5260205ff3'
 
 /** Seconds from genesis to a slot, added up slot by slot. */
-const secondsTo = (slot: number): number =>
+const getSecondsUntil = (slot: number): number =>
   Array.from({ length: slot }, (_, one): number =>
     one < FIRST_CHANGE * SLOTS ? 1 : one < SECOND_CHANGE * SLOTS ? 3 : 2,
   ).reduce((sum, seconds) => sum + seconds, 0)
@@ -62,7 +62,7 @@ describe('a cluster on a chain whose slots change their length twice', { timeout
       if (block === undefined || !(await node.hasParentPayload(block.root))) continue
       const parent = (await node.getHeader(block.parentRoot)) ?? assert.fail(`no parent of slot ${slot}`)
       const payload = (await node.getExecutionPayload(block.root)) ?? assert.fail(`no payload of slot ${parent.slot}`)
-      assert.equal(payload.timestamp, chain.genesisTime + secondsTo(parent.slot), `slot ${parent.slot}`)
+      assert.equal(payload.timestamp, chain.genesisTime + getSecondsUntil(parent.slot), `slot ${parent.slot}`)
       const { number, timestamp } = (await provider.getBlock(payload.hash)) ?? assert.fail(`no block ${payload.hash}`)
       assert.equal(timestamp, payload.timestamp)
       last = { ...payload, number, slot: parent.slot }

@@ -84,17 +84,20 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
     return { cwd, env: { ...createCleanEnv(), HOME: cwd } }
   }
   let registry = ''
-  const fillIn = (command: string): string =>
+  const fillPlaceholders = (command: string): string =>
     command
       .replace('http://127.0.0.1:8545', rpcUrl)
       .replace('http://127.0.0.1:5052', beaconUrl)
       .replace('0x…', registry)
   const execute = async (machine: Machine, command: string): Promise<string> =>
-    (await retryOnTimeout(() => promisify(execFile)('sh', ['-c', fillIn(command)], { ...machine, signal: t.signal })))
-      .stdout
+    (
+      await retryOnTimeout(() =>
+        promisify(execFile)('sh', ['-c', fillPlaceholders(command)], { ...machine, signal: t.signal }),
+      )
+    ).stdout
   function start(machine: Machine, command: string): void {
     const log = openSync(join(machine.cwd, 'log'), 'a')
-    children.push(spawn('sh', ['-c', `exec ${fillIn(command)}`], { ...machine, stdio: ['ignore', log, log] }))
+    children.push(spawn('sh', ['-c', `exec ${fillPlaceholders(command)}`], { ...machine, stdio: ['ignore', log, log] }))
   }
   async function poll<T>(read: () => Promise<T | undefined>): Promise<T> {
     for (;;) {
@@ -113,7 +116,7 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
   const deployed = await execute(founder, `${deploy} --yes`)
   console.log(deployed)
   registry = /0x[0-9a-f]{40}/i.exec(deployed)?.[0] ?? assert.fail(deployed)
-  assert.equal(deployed.trim().split('\n').at(-1)?.trim(), fillIn(init))
+  assert.equal(deployed.trim().split('\n').at(-1)?.trim(), fillPlaceholders(init))
 
   const [pagePort, ...ports] = await reserveFreePorts({ host: '127.0.0.1', count: 1 + 2 * FRIENDS })
   async function joinNetwork(friend: Machine): Promise<void> {

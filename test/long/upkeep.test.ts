@@ -53,10 +53,10 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
       if (answer !== undefined && answer !== false) return answer
     }
     return assert.fail(
-      `${what}: not in time, at slot ${chain.slot}. The operators said:\n${log.lines.slice(-300).join('\n')}`,
+      `${what}: not in time, at slot ${chain.slot}. The operators logged:\n${log.lines.slice(-300).join('\n')}`,
     )
   }
-  async function balanceIn({ state }: AnchoredState, ...ids: readonly number[]): Promise<bigint> {
+  async function sumBalances({ state }: AnchoredState, ...ids: readonly number[]): Promise<bigint> {
     const pools = await Promise.all(ids.map((id) => network.pools.pool(id)))
     return pools.reduce((sum, { validator }) => sum + state.getBalance(toValidatorIndex(validator)) * GWEI, 0n)
   }
@@ -141,7 +141,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const { stakingPool, staker } = network
     const before = await stakingPool.balanceOf(staker)
     const { from, inPools } = await nextCount()
-    assert.equal(inPools, await balanceIn(from, FIRST, SECOND))
+    assert.equal(inPools, await sumBalances(from, FIRST, SECOND))
     await eventually('growth', async () => (await stakingPool.balanceOf(staker)) > before)
   })
 
@@ -163,7 +163,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
 
   it('withdraws ETH from an active pool, and accounts for it exactly once at each block', async () => {
     const { stakingPool, poolWithdrawals } = network
-    const asked = await ask((await stakingPool.cashPosition()).balance + parseEther('32'))
+    const requested = await ask((await stakingPool.cashPosition()).balance + parseEther('32'))
     const { amount, isExit } = await eventually('the request to the beacon chain', async () => {
       const request = await poolWithdrawals.lastRequest(FIRST)
       return request.until > 0n && request
@@ -174,10 +174,10 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
 
     // What a snapshot in each of the blocks since then would have found, with what was paid.
     const sums: bigint[] = []
-    for (let block = asked; block < (await provider.getBlockNumber()); block++) {
+    for (let block = requested; block < (await provider.getBlockNumber()); block++) {
       const { balance, netDeposits } = await stakingPool.cashPosition({ blockTag: block })
       const { timestamp } = (await provider.getBlock(block + 1)) ?? assert.fail(`no block ${block + 1}`)
-      sums.push(balance - netDeposits + (await balanceIn(await states.before(timestamp), FIRST, SECOND)))
+      sums.push(balance - netDeposits + (await sumBalances(await states.before(timestamp), FIRST, SECOND)))
     }
     const steps = sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0n))
     for (const step of steps)
@@ -204,7 +204,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     await eventually('the report', async () => (await pools.pool(SECOND)).penaltyEpoch > 0n)
     const penaltyEpoch = Number((await pools.pool(SECOND)).penaltyEpoch)
     const balances = [penaltyEpoch - 1, penaltyEpoch].map(async (epoch) =>
-      balanceIn(await states.getLastOfEpoch(epoch), SECOND),
+      sumBalances(await states.getLastOfEpoch(epoch), SECOND),
     )
     const [before = 0n, after = 0n] = await Promise.all(balances)
     assert.ok(before > parseEther('95') && after < parseEther('90'), `${before} wei before, ${after} after`)

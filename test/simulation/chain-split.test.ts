@@ -41,18 +41,18 @@ function createBeacon(
   const latest = (upTo: number): number => slots.findLast((slot) => slot <= upTo && arrival(slot) <= scheduler.now) ?? 0
   const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: getBlockRoot(chain, latest(epoch * SLOTS)) })
   // Only the invalid chain has enough validators to justify.
-  const sourceIn = (epoch: number) => checkpoint(chain === 'invalid' ? epoch - 1 : 5)
+  const getSource = (epoch: number) => checkpoint(chain === 'invalid' ? epoch - 1 : 5)
   const slotByRoot = new Map(slots.map((slot) => [getBlockRoot(chain, slot) as string, slot]))
   const dependentRoot = sha('dependent') as Root
   const committee = { committeeIndex: 0, committeeLength: 9, committeesAtSlot: 1, validatorCommitteeIndex: 0 }
-  const nothing = async (): Promise<void> => {}
+  const noop = async (): Promise<void> => {}
   return {
     spec: { ...createChainSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }), slotsPerEpoch: SLOTS },
     getForkAt: forkAt,
     hasSeparatePayloads: () => false,
     getIncludedAttesters: async () => [],
-    prepareProposers: nothing,
-    subscribeToCommittees: nothing,
+    prepareProposers: noop,
+    subscribeToCommittees: noop,
     aggregates: NEVER_SELECTED,
     getAttesterDuties: async (epoch: number) => ({
       dependentRoot,
@@ -66,7 +66,7 @@ function createBeacon(
         slot,
         index: 0,
         beaconBlockRoot: getBlockRoot(chain, latest(slot)),
-        source: sourceIn(10),
+        source: getSource(10),
         target: checkpoint(10),
       }
     },
@@ -77,7 +77,7 @@ function createBeacon(
     },
     async getFinality() {
       const epoch = Math.floor(latest(slots.length) / SLOTS)
-      return { justified: sourceIn(epoch), previousJustified: sourceIn(epoch - 1), isOptimistic: false }
+      return { justified: getSource(epoch), previousJustified: getSource(epoch - 1), isOptimistic: false }
     },
     follow({ onHead }: { readonly onHead: (event: HeadEvent) => void }) {
       const roots = { previousDutyDependentRoot: dependentRoot, currentDutyDependentRoot: dependentRoot }
@@ -85,7 +85,7 @@ function createBeacon(
         scheduler.at(arrival(slot), () => onHead({ slot: slot as Slot, block: getBlockRoot(chain, slot), ...roots }))
       }
     },
-  }
+  } satisfies Partial<Record<keyof BeaconNode, unknown>>
 }
 
 /**
@@ -113,7 +113,9 @@ async function attest(getNode: (turn: number) => Node, slot = FIRST + 5) {
     }
     const publishAttestation = async ({ data }: { readonly data: AttestationDataValue }) =>
       void published.push({ data, ms: scheduler.now - slot * SLOT_MS })
-    const beacon = { ...createBeacon(getNode(turn), scheduler, slot), publishAttestation } as unknown as BeaconNode
+    const beacon = { ...createBeacon(getNode(turn), scheduler, slot), publishAttestation } satisfies Partial<
+      Record<keyof BeaconNode, unknown>
+    > as unknown as BeaconNode
     const metrics = {
       missed: (type: string, reason: string) => void (type === 'attestation' && reasons.push(reason)),
       chainSplit: () => void alerted.push(turn),

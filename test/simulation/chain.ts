@@ -133,7 +133,7 @@ export class SimChain {
       slot,
       index,
       beaconBlockRoot: attestation.root,
-      source: this.#justifiedIn(view, epoch),
+      source: this.#getJustified(view, epoch),
       target: { epoch, root: target.root },
     }
   }
@@ -147,14 +147,14 @@ export class SimChain {
   /** Returns the checkpoints in the state of the node's head. */
   finality(view: View): Awaited<ReturnType<BeaconNode['getFinality']>> {
     const epoch = Math.floor(view.head.slot / SLOTS_PER_EPOCH)
-    const [justified, previousJustified] = [epoch, epoch - 1].map((of) => this.#justifiedIn(view, of)) as [
+    const [justified, previousJustified] = [epoch, epoch - 1].map((of) => this.#getJustified(view, of)) as [
       Checkpoint,
       Checkpoint,
     ]
     return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
   }
 
-  #justifiedIn(view: View, epoch: number): Checkpoint {
+  #getJustified(view: View, epoch: number): Checkpoint {
     const justified = (epoch - (view.stale && this.#scheduler.now < this.#plan.healAt ? 2 : 1)) as Epoch
     return { epoch: justified, root: sha('checkpoint', justified) as Root }
   }

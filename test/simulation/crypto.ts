@@ -73,14 +73,14 @@ export function createHashCrypto(): SimCrypto {
     threshold: number,
   ): BlsSignature | undefined => {
     const first = partials[0] && owner.get(partials[0].signature)
-    const sound =
+    const isValid =
       first !== undefined &&
       new Set(partials.map(({ index }) => index)).size >= threshold &&
       partials.every(({ index, signature }) => {
         const origin = owner.get(signature)
         return origin?.group === first.group && origin.root === first.root && origin.member === index
       })
-    return sound ? signAsGroup(first.group, first.root) : undefined
+    return isValid ? signAsGroup(first.group, first.root) : undefined
   }
   return {
     scheme: {

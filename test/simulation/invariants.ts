@@ -177,8 +177,8 @@ function isSlashable(first: Attestation, other: Attestation): boolean {
   return first.target === other.target || (first.source < other.source && other.target < first.target)
 }
 
-/** A faulty member can spoil the block of its own turn. One that is silent or pays itself is skipped. */
-function canBeSpoiled({ faults }: Plan, pool: Pick<PlannedPool, 'poolId' | 'members'>, slot: Slot): boolean {
+/** A faulty member can sabotage the block of its own turn. One that is silent or pays itself is skipped. */
+function canBeSabotaged({ faults }: Plan, pool: Pick<PlannedPool, 'poolId' | 'members'>, slot: Slot): boolean {
   const faultsInTurn = listTurns({ pool, slot }).map((member) => faults.get(pool.members[member - 1] as ProducerId))
   return faultsInTurn.find((fault) => fault !== 'silent' && fault !== 'cheat') !== undefined
 }
@@ -196,7 +196,7 @@ function requiredDuties(plan: Plan): readonly string[] {
       .map(({ slot }) => `${poolId}/${slot}/attestation`),
     ...(isInSyncCommittee ? SYNC_SLOTS.map((after) => `${poolId}/${healAt / SLOT_MS + after}/sync-message`) : []),
     ...proposals
-      .filter((slot) => getSlotTime(slot - 2) >= healAt && !canBeSpoiled(plan, { poolId, members }, slot))
+      .filter((slot) => getSlotTime(slot - 2) >= healAt && !canBeSabotaged(plan, { poolId, members }, slot))
       .flatMap((slot) =>
         ['proposal', ...(hasSeparatePayloads ? ['payload'] : [])].map((type) => `${poolId}/${slot}/${type}`),
       ),

@@ -29,7 +29,7 @@ export const hashToLength = (bytes: number, ...parts: readonly (string | number)
     .repeat(6)
     .slice(0, bytes * 2)}`
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent }
-const nothing = (): void => {}
+const noop = (): void => {}
 
 export const FEE_RECIPIENT = hashToLength(20, 'fees') as DutyPool['feeRecipient']
 
@@ -94,28 +94,28 @@ export function startKeyless(
     },
     verifyEcdsa: ({ address, digest, signature }) => mockEcdsaSignature(address, digest) === signature,
     scheme: {
-      // One bad partial signature spoils the result, as with real ones.
+      // One bad partial signature invalidates the result, as with real ones.
       combine: ([first, ...others]) =>
         toGroupSignature(
           others.every(({ signature }) => signature === first?.signature) ? (first?.signature ?? '') : '',
         ),
       verify: (key, root, signature) => mockGroupSignature(key, root) === toGroupSignature(signature),
     },
-    witness: { onSigned: nothing, onIncluded: nothing },
+    witness: { onSigned: noop, onIncluded: noop },
     pools: { at: () => pools },
     log: silent,
     metrics: {
-      due: nothing,
-      stage: nothing,
-      latency: nothing,
-      decided: nothing,
-      missed: nothing,
-      proposed: nothing,
-      included: nothing,
-      notIncluded: nothing,
-      messageDropped: nothing,
-      chainSplit: nothing,
-      doubleVoteSuspected: nothing,
+      due: noop,
+      stage: noop,
+      latency: noop,
+      decided: noop,
+      missed: noop,
+      proposed: noop,
+      included: noop,
+      notIncluded: noop,
+      messageDropped: noop,
+      chainSplit: noop,
+      doubleVoteSuspected: noop,
       completed: () => onDone?.(),
       ...metrics,
     },

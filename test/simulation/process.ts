@@ -23,7 +23,7 @@ import type { Disk } from './signer.ts'
 import { createGatedKey, createProtectedSigner, createUngatedKey, createUnprotectedSigner } from './signer.ts'
 
 /** What all processes of a run share. */
-export type World = {
+export type SimContext = {
   readonly plan: Plan
   readonly scheduler: Scheduler
   readonly random: Random
@@ -71,10 +71,10 @@ const SILENT_METRICS = {
 }
 
 /** Starts the real duty service on simulated ports. Returns a function that kills it. */
-export function startProcess(world: World, options: ProcessOptions): () => void {
-  const { plan, scheduler, crypto, chain } = world
+export function startProcess(sim: SimContext, options: ProcessOptions): () => void {
+  const { plan, scheduler, crypto, chain } = sim
   const { producer, view, fault } = options
-  const random = world.random.fork()
+  const random = sim.random.fork()
   const clock = new ProcessClock(scheduler, options.clockBehindMs)
   const controller = new AbortController()
   let alive = true
@@ -94,13 +94,13 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
     })
   }
   const operator = crypto.operator(`producer ${producer}`)
-  const getShare = (poolId: PoolId) => getPoolShare(world, poolId, producer)
+  const getShare = (poolId: PoolId) => getPoolShare(sim, poolId, producer)
   const gated = fault === undefined || fault === 'blackout'
   const onOperatorSigned = (signOnceKey: string, digest: Root): void =>
-    world.invariants.onOperatorSigned(producer, signOnceKey, digest)
+    sim.invariants.onOperatorSigned(producer, signOnceKey, digest)
   const ports = {
-    beacon: createBeacon(world, options, { isAlive, random }),
-    network: createNetwork(world, options, { isAlive, random }),
+    beacon: createBeacon(sim, options, { isAlive, random }),
+    network: createNetwork(sim, options, { isAlive, random }),
     operatorKey: gated
       ? createGatedKey({ disk: options.disk, operator, afterWrite, onOperatorSigned })
       : createUngatedKey(operator),
@@ -109,7 +109,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
           disk: options.disk,
           getShare,
           afterWrite,
-          onSigned: (signed) => world.invariants.onShareSigned({ ...signed, by: producer }),
+          onSigned: (signed) => sim.invariants.onShareSigned({ ...signed, by: producer }),
         })
       : createUnprotectedSigner(getShare, (root) =>
           fault === 'garbler' && random.chance(0.5) ? (sha('twisted', root) as Root) : root,
@@ -126,7 +126,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
       if (stalledUntil < scheduler.now) return call(...args)
       return call(...args).finally(() => new Promise<void>((resolve) => scheduler.at(stalledUntil, resolve)))
     }
-  const pools = plan.pools.map((pool) => createDutyPool(world, pool, options))
+  const pools = plan.pools.map((pool) => createDutyPool(sim, pool, options))
   const service = new DutyService({
     ...ports,
     operatorKey: {
@@ -139,10 +139,10 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
     stopwatch: () => scheduler.now,
     verifyEcdsa: crypto.verifyEcdsa,
     scheme: crypto.scheme,
-    pools: { at: (epoch) => pools.map((pool) => ({ ...pool, protocol: world.getProtocol(producer, epoch) })) },
-    log: createLog(world, options),
+    pools: { at: (epoch) => pools.map((pool) => ({ ...pool, protocol: sim.getProtocol(producer, epoch) })) },
+    log: createLog(sim, options),
     metrics: SILENT_METRICS,
-    witness: world.invariants.createWitness(producer),
+    witness: sim.invariants.createWitness(producer),
     settings: { domainSeparator: DOMAIN_SEPARATOR, firstRoundMs: FIRST_ROUND_MS },
   })
   service.start(controller.signal)
@@ -151,7 +151,7 @@ export function startProcess(world: World, options: ProcessOptions): () => void 
 }
 
 function createDutyPool(
-  { crypto, keys, quorum }: World,
+  { crypto, keys, quorum }: SimContext,
   pool: PlannedPool,
   { producer, fault }: ProcessOptions,
 ): DutyPool {
@@ -178,7 +178,7 @@ function getFeeRecipient(fault: Fault | undefined): DutyPool['feeRecipient'] {
 }
 
 function getPoolShare(
-  { plan, keys }: World,
+  { plan, keys }: SimContext,
   poolId: PoolId,
   producer: ProducerId,
 ): { readonly keys: SimPoolKeys; readonly member: MemberIndex } {
@@ -191,11 +191,11 @@ function getPoolShare(
 type ProcessState = { readonly isAlive: () => boolean; readonly random: Random }
 
 function createBeacon(
-  world: World,
+  sim: SimContext,
   { view, fault, producer }: ProcessOptions,
   { isAlive, random }: ProcessState,
 ): BeaconNode {
-  const { plan, scheduler, chain, crypto, keys, invariants } = world
+  const { plan, scheduler, chain, crypto, keys, invariants } = sim
   const isReveal = (validator: number, root: Root, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
     const publicKey = pool && keys.get(pool.poolId)?.publicKey
@@ -231,8 +231,8 @@ function createBeacon(
       const planned =
         plan.pools.find(({ validatorIndex }) => validatorIndex === duty.validatorIndex)?.attestations ?? []
       const fits = planned.some(({ slot, movedTo }) => data.slot === slot || data.slot === movedTo)
-      const sane = data.target.epoch === toEpoch(data.slot) && data.source.root === sha('checkpoint', data.source.epoch)
-      if (!fits || !sane || !chain.existed(data.beaconBlockRoot))
+      const isConsistent = data.target.epoch === toEpoch(data.slot) && data.source.root === sha('checkpoint', data.source.epoch)
+      if (!fits || !isConsistent || !chain.existed(data.beaconBlockRoot))
         invariants.addViolation('validity', `member ${producer} attests ${JSON.stringify(data)}`)
       return beacon.publishAttestation(attestation, signal)
     },
@@ -243,8 +243,8 @@ function createBeacon(
     },
     publishBlock(block, signature, signal) {
       const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === block.proposerIndex)
-      const paysUs = block.feeRecipient === FEE_RECIPIENT
-      const fits = pool?.proposals.includes(block.slot) === true && paysUs && chain.existed(block.parentRoot)
+      const paysPool = block.feeRecipient === FEE_RECIPIENT
+      const fits = pool?.proposals.includes(block.slot) === true && paysPool && chain.existed(block.parentRoot)
       if (!fits)
         invariants.addViolation(
           'validity',
@@ -255,11 +255,11 @@ function createBeacon(
   }
 }
 
-function createNetwork(world: World, options: ProcessOptions, state: ProcessState): Network {
-  const port = world.network.port(options.producer, state.isAlive, options.reaches)
+function createNetwork(sim: SimContext, options: ProcessOptions, state: ProcessState): Network {
+  const port = sim.network.port(options.producer, state.isAlive, options.reaches)
   if (options.fault === 'garbler') return createGarblingNetwork(port, state.random)
   if (options.fault === 'usurper')
-    return createUsurpingNetwork(port, world.crypto.operator(`producer ${options.producer}`))
+    return createUsurpingNetwork(port, sim.crypto.operator(`producer ${options.producer}`))
   return port
 }
 
@@ -307,7 +307,7 @@ function corrupt(bytes: Uint8Array, random: Random): Uint8Array {
 }
 
 /** Returns a log that feeds the invariants: which duties an honest member has finished, and whom it accuses. */
-function createLog({ invariants, plan, scheduler, trace }: World, { producer, fault }: ProcessOptions): Log {
+function createLog({ invariants, plan, scheduler, trace }: SimContext, { producer, fault }: ProcessOptions): Log {
   function note(level: string, message: string, data: LogData = {}): void {
     trace?.(
       `${scheduler.now - plan.start} member ${producer}${fault ? ` (${fault})` : ''} ${level} ${message} ${JSON.stringify(data)}`,

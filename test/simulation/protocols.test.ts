@@ -14,17 +14,17 @@ const LATE: Member = { registered: `${OLD.registered}#2,3@11`, newest: 3 }
 
 /** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
 async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
-  const spoken = new Set<string>()
+  const usedProtocols = new Set<string>()
   const getProtocol = (id: ProducerId, epoch: Epoch): number => {
     const protocol = speak(members[id - 1] ?? OLD, epoch)
-    spoken.add(`epoch ${epoch}: ${protocol}`)
+    usedProtocols.add(`epoch ${epoch}: ${protocol}`)
     return protocol
   }
   const violations: string[] = []
   for (let seed = 1; seed <= 5 && violations.length === 0; seed++)
     violations.push(...(await runSeed({ seed, size: 4, getProtocol })))
-  const inEpochs = [...spoken].filter((text) => /^epoch 1[01]:/.test(text)).toSorted()
-  return { violations, spoken: inEpochs }
+  const inEpochs = [...usedProtocols].filter((text) => /^epoch 1[01]:/.test(text)).toSorted()
+  return { violations, usedProtocols: inEpochs }
 }
 
 const ruled =
@@ -39,16 +39,16 @@ const ruled =
 describe('a cluster whose members run two releases', () => {
   it('does all duties in the older protocol while one member has not announced the newer one', async () => {
     const members = [OLD, NEW, OLD, NEW]
-    const { violations, spoken } = await run(members, ruled(members))
+    const { violations, usedProtocols } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(spoken, ['epoch 10: 2', 'epoch 11: 2'])
+    assert.deepEqual(usedProtocols, ['epoch 10: 2', 'epoch 11: 2'])
   })
 
   it('switches to the newer protocol in the first epoch that all have announced, and misses no duty', async () => {
     const members = [LATE, NEW, NEW, NEW]
-    const { violations, spoken } = await run(members, ruled(members))
+    const { violations, usedProtocols } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(spoken, ['epoch 10: 2', 'epoch 11: 3'])
+    assert.deepEqual(usedProtocols, ['epoch 10: 2', 'epoch 11: 3'])
   })
 
   it('would miss its duties if each member used its own newest protocol', async () => {

@@ -7,7 +7,7 @@ import { createHashCrypto } from './crypto.ts'
 import { InvariantChecker } from './invariants.ts'
 import { SimNetwork } from './network.ts'
 import { drawPlan, SLOT_MS, SLOTS_PER_EPOCH, type StormLength } from './plan.ts'
-import type { World } from './process.ts'
+import type { SimContext } from './process.ts'
 import { startProcess } from './process.ts'
 import { Random } from './random.ts'
 import { Scheduler } from './scheduler.ts'
@@ -21,7 +21,7 @@ export type RunOptions = {
   readonly quorum?: number
   readonly storm?: StormLength
   readonly trace?: (line: string) => void
-  readonly getProtocol?: World['getProtocol']
+  readonly getProtocol?: SimContext['getProtocol']
 }
 
 /** Runs one cluster through the schedule that the seed decides. Returns the violated invariants. */
@@ -42,7 +42,7 @@ export async function runSeed({
     plan.pools.map(({ poolId }) => [poolId, crypto.poolKeys({ name: `${seed}/${poolId}`, size, threshold: quorum })]),
   )
   const invariants = new InvariantChecker(plan)
-  const world: World = {
+  const sim: SimContext = {
     plan,
     scheduler,
     random,
@@ -56,7 +56,7 @@ export async function runSeed({
     chain: new SimChain({ plan, scheduler, random: random.fork() }),
   }
   trace?.(JSON.stringify({ ...plan, faults: [...plan.faults] }))
-  const kills = Array.from({ length: size }, (_, i) => startMember(world, (i + 1) as ProducerId)).flat()
+  const kills = Array.from({ length: size }, (_, i) => startMember(sim, (i + 1) as ProducerId)).flat()
   try {
     await scheduler.run(plan.end, () => invariants.isDone())
   } catch (failure) {
@@ -72,32 +72,32 @@ export async function runSeed({
       verify(publicKey, root as Parameters<typeof verify>[1], signature as Parameters<typeof verify>[2])
     )
   }
-  invariants.conclude({ published: world.chain.published, isValidSignature })
+  invariants.conclude({ published: sim.chain.published, isValidSignature })
   return invariants.violations
 }
 
-function startMember(world: World, producer: ProducerId): readonly (() => void)[] {
-  const { plan, random, chain } = world
+function startMember(sim: SimContext, producer: ProducerId): readonly (() => void)[] {
+  const { plan, random, chain } = sim
   const fault = plan.faults.get(producer)
   if (fault === 'silent') return []
   const view = chain.addView(producer)
-  if (fault === 'doppelgangers') return startDoppelgangers(world, producer, view)
-  if (fault === 'amnesiac') return [startAmnesiac(world, producer, view)]
-  if (fault === 'blackout') return [startBlackout(world, producer, view)]
-  if (fault !== undefined) return [startProcess(world, { producer, view, fault, disk: createDisk() })]
-  return [startHonest(world, { producer, view, crashes: random.chance(0.3) })]
+  if (fault === 'doppelgangers') return startDoppelgangers(sim, producer, view)
+  if (fault === 'amnesiac') return [startAmnesiac(sim, producer, view)]
+  if (fault === 'blackout') return [startBlackout(sim, producer, view)]
+  if (fault !== undefined) return [startProcess(sim, { producer, view, fault, disk: createDisk() })]
+  return [startHonest(sim, { producer, view, crashes: random.chance(0.3) })]
 }
 
 /** A faulty member as two processes with one identity, each talking to its own part of the cluster. */
-function startDoppelgangers(world: World, producer: ProducerId, view: View): readonly (() => void)[] {
-  const { random, chain, plan } = world
+function startDoppelgangers(sim: SimContext, producer: ProducerId, view: View): readonly (() => void)[] {
+  const { random, chain, plan } = sim
   const others = random.shuffle(Array.from({ length: plan.size }, (_, i) => i + 1))
   const first = new Set(others.slice(0, random.int(1, plan.size - 1)))
   const both = random.chance(0.3)
   const doppelganger = { producer, fault: 'doppelgangers', disk: createDisk() } as const
   return [
-    startProcess(world, { ...doppelganger, view, reaches: (to) => first.has(to) }),
-    startProcess(world, {
+    startProcess(sim, { ...doppelganger, view, reaches: (to) => first.has(to) }),
+    startProcess(sim, {
       ...doppelganger,
       view: chain.addView(producer + plan.size),
       reaches: (to) => both || !first.has(to),
@@ -109,13 +109,13 @@ function startDoppelgangers(world: World, producer: ProducerId, view: View): rea
  * A faulty member that restarts again and again without any records. Its clock may be up to an epoch behind, like that
  * of a machine that was restored from an old snapshot.
  */
-function startAmnesiac(world: World, producer: ProducerId, view: View): () => void {
-  const { scheduler, random, plan } = world
+function startAmnesiac(sim: SimContext, producer: ProducerId, view: View): () => void {
+  const { scheduler, random, plan } = sim
   let kill: () => void = () => {}
   const restart = (): void => {
     kill()
     const clockBehindMs = random.chance(0.5) ? 0 : random.int(0, SLOTS_PER_EPOCH * SLOT_MS)
-    kill = startProcess(world, { producer, view, fault: 'amnesiac', disk: createDisk(), clockBehindMs })
+    kill = startProcess(sim, { producer, view, fault: 'amnesiac', disk: createDisk(), clockBehindMs })
     if (scheduler.now < plan.healAt) scheduler.at(scheduler.now + random.int(50, 1_500), restart)
   }
   restart()
@@ -125,14 +125,14 @@ function startAmnesiac(world: World, producer: ProducerId, view: View): () => vo
 /**
  * A member that follows the protocol on a machine that often loses power, and each time a part of its unsynced records.
  */
-function startBlackout(world: World, producer: ProducerId, view: View): () => void {
-  const { scheduler, random, plan } = world
+function startBlackout(sim: SimContext, producer: ProducerId, view: View): () => void {
+  const { scheduler, random, plan } = sim
   const disk = createDisk()
   let kill: () => void = () => {}
   const restart = (): void => {
     kill()
     cutPower(disk, (unsynced) => random.int(0, unsynced))
-    kill = startProcess(world, { producer, view, fault: 'blackout', disk })
+    kill = startProcess(sim, { producer, view, fault: 'blackout', disk })
     if (scheduler.now < plan.healAt) scheduler.at(scheduler.now + random.int(50, 12_000), restart)
   }
   restart()
@@ -141,16 +141,16 @@ function startBlackout(world: World, producer: ProducerId, view: View): () => vo
 
 /** An honest member, with its planned restarts: memory is lost, what is on disk stays. */
 function startHonest(
-  world: World,
+  sim: SimContext,
   { producer, view, crashes }: { readonly producer: ProducerId; readonly view: View; readonly crashes: boolean },
 ): () => void {
-  const { plan, scheduler, random } = world
+  const { plan, scheduler, random } = sim
   const disk = createDisk()
   let kill: (() => void) | undefined
   const start = (): void => {
     const crashChance = crashes ? 0.02 : 0
     const backAt = Math.min(scheduler.now + random.int(1, 2_000), plan.healAt)
-    kill ??= startProcess(world, {
+    kill ??= startProcess(sim, {
       producer,
       view,
       disk,

@@ -40,8 +40,8 @@ export class Scheduler {
 
   /** Stops virtual time until this real work, such as disk I/O or a key derivation, is done. */
   hold<T>(work: Promise<T>): Promise<T> {
-    const over = (): boolean => this.#held.delete(done)
-    const done: Promise<unknown> = work.then(over, over)
+    const release = (): boolean => this.#held.delete(done)
+    const done: Promise<unknown> = work.then(release, release)
     this.#held.add(done)
     return work
   }

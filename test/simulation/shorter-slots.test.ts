@@ -60,7 +60,7 @@ class Chain {
   }
 
   createBeacon(self: number, spec: ChainSpec): BeaconNode {
-    const nothing = async (): Promise<void> => {}
+    const noop = async (): Promise<void> => {}
     const committee = { committeeIndex: 0, committeeLength: 9, committeesAtSlot: 1, validatorCommitteeIndex: 0 }
     const duties = async (epoch: number) => ({
       dependentRoot: sha('dependent'),
@@ -85,8 +85,8 @@ class Chain {
       readBlock,
       getAttesterDuties: duties,
       getProposerDuties: duties,
-      prepareProposers: nothing,
-      subscribeToCommittees: nothing,
+      prepareProposers: noop,
+      subscribeToCommittees: noop,
       expectBlock() {},
       hasSeparatePayloads: () => false,
       getIncludedAttesters: async () => [],
@@ -116,7 +116,7 @@ class Chain {
       },
       publishAttestation: async ({ data }: { readonly data: AttestationDataValue }) =>
         void this.attestations.push({ slot: data.slot, root: getAttestationRoot(data), at: this.#scheduler.now }),
-    } as unknown as BeaconNode
+    } satisfies Partial<Record<keyof BeaconNode, unknown>> as unknown as BeaconNode
   }
 }
 

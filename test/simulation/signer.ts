@@ -38,8 +38,8 @@ export function createDisk(): Disk {
  * Simulates a power loss, which undoes the last unsynced writes. Nothing new is signed for the slots that were
  * announced.
  */
-export function cutPower(disk: Disk, gone: (unsynced: number) => number): void {
-  for (let left = gone(disk.unsynced.length); left > 0; left--) disk.unsynced.pop()?.()
+export function cutPower(disk: Disk, countLost: (unsynced: number) => number): void {
+  for (let left = countLost(disk.unsynced.length); left > 0; left--) disk.unsynced.pop()?.()
   disk.unsynced.length = 0
   disk.lost = disk.announced
 }

@@ -21,7 +21,7 @@ type Link = { readonly from: number; readonly to: number; readonly message: Qbft
 
 /** A member's engine with what its disk keeps; a faulty one has several engines and no disk. */
 class Seat {
-  #said = new Map<string, string>()
+  #signedValues = new Map<string, string>()
   #signing: (() => readonly QbftEffect[]) | undefined
   readonly self: number
   readonly honest: boolean
@@ -84,7 +84,7 @@ class Seat {
   }
 
   #newEngine(): QbftEngine {
-    this.#said = new Map()
+    this.#signedValues = new Map()
     this.#signing = undefined
     return new QbftEngine({ ...settings(this.self, this.#size), quorum: this.#quorum, ...MODES[this.#mode] })
   }
@@ -92,10 +92,10 @@ class Seat {
   /** Records a statement like the gate. One answer in four comes later, after other events. */
   #sign({ statement, certificate }: Extract<QbftEffect, { kind: 'sign' }>): void {
     assert.equal(this.#signing, undefined, 'one signature at a time')
-    const place = `${statement.type}/${statement.round}`
-    const isRefused = this.honest && (this.#said.get(place) ?? statement.value) !== statement.value
+    const key = `${statement.type}/${statement.round}`
+    const isRefused = this.honest && (this.#signedValues.get(key) ?? statement.value) !== statement.value
     if (!isRefused) {
-      this.#said.set(place, statement.value)
+      this.#signedValues.set(key, statement.value)
       this.#round = Math.max(this.#round, statement.round)
       if (certificate !== undefined && certificate.round >= (this.#prepared?.round ?? 0)) this.#prepared = certificate
     }

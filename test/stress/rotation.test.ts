@@ -46,18 +46,18 @@ describe('rotations under simulation', () => {
   it('A65 endorse nothing while the participation is not signed, report that blocker, and keep attesting', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const change = { ...QUIET, clusters, epochs: 34 }
-    const late = await runRotations({ seed: 2, change: { ...change, unsignedFor: 7 } })
-    assert.deepEqual([late.violations, late.completed, late.pledgedIn], [[], 1, 3 + 7])
-    const never = await runRotations({ seed: 2, change: { ...change, unsignedFor: Infinity } })
-    assert.deepEqual([never.violations, never.completed, never.pledgedIn], [[], 0, Infinity])
+    const late = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: 7 } })
+    assert.deepEqual([late.violations, late.completed, late.pledgeEpoch], [[], 1, 3 + 7])
+    const never = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: Infinity } })
+    assert.deepEqual([never.violations, never.completed, never.pledgeEpoch], [[], 0, Infinity])
     assert.deepEqual(never.blockers, [UNSIGNED_PARTICIPATION])
   })
 
   it('deal nothing to a cluster that was drawn while most producers were not checked in, and keep attesting', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const change = { ...QUIET, producers: 9, clusters, away: cluster(1, 2, 3, 4, 9), epochs: 24 }
-    const { violations, completed, pledgedIn, warnings } = await runRotations({ seed: 2, change })
-    assert.deepEqual([violations, completed, pledgedIn], [[], 0, Infinity])
+    const { violations, completed, pledgeEpoch, warnings } = await runRotations({ seed: 2, change })
+    assert.deepEqual([violations, completed, pledgeEpoch], [[], 0, Infinity])
     assert.match(warnings.join(), /1: ceremony failed .*unfair draw: only 4 of 9 producers were checked in/)
   })
 
@@ -66,23 +66,23 @@ describe('rotations under simulation', () => {
     // The first attempt ends with epoch 10. Two more begin by the clock while nothing becomes final.
     const periods = { deadline: 40, ceremonyDeadline: 4 }
     const change = { ...QUIET, clusters, periods, sendsFrom: 10, late: { from: 10, to: 28, by: Infinity }, epochs: 50 }
-    const kept = await runRotations({ seed: 2, change })
-    assert.deepEqual([kept.violations, kept.completed, kept.lasted], [[], 1, [7]])
+    const canonical = await runRotations({ seed: 2, change })
+    assert.deepEqual([canonical.violations, canonical.completed, canonical.durationEpochs], [[], 1, [7]])
     const script: RotationPlan['script'] = (chain) => chain.epoch === 20 && chain.reorganize()
-    const takenBack = await runRotations({ seed: 2, change: { ...change, script } })
-    assert.deepEqual([takenBack.violations, takenBack.completed, takenBack.reorganized], [[], 1, 1])
-    assert.ok(takenBack.failed >= 3)
+    const reorged = await runRotations({ seed: 2, change: { ...change, script } })
+    assert.deepEqual([reorged.violations, reorged.completed, reorged.reorganized], [[], 1, 1])
+    assert.ok(reorged.failed >= 3)
   })
 
   it('leave the pool with its cluster if it is asked to exit midway, and the drawn members erase everything', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const script: RotationPlan['script'] = (chain) => chain.epoch === 9 && chain.retire()
-    const { violations, members, pledgedIn } = await runRotations({
+    const { violations, members, pledgeEpoch } = await runRotations({
       seed: 2,
       change: { ...QUIET, clusters, sendsFrom: 30, script, epochs: 24 },
     })
     assert.deepEqual([violations, members], [[], [1, 2, 3, 4]])
-    assert.ok(pledgedIn < 9)
+    assert.ok(pledgeEpoch < 9)
   })
 
   it('A33 complete if a member copies a join key, joins three times, or encodes one dealing in two ways', async () => {
@@ -104,14 +104,14 @@ describe('rotations under simulation', () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const faults = new Map([[5 as ProducerId, 'silent' as const]])
     const periods = { deadline: 200, ceremonyDeadline: 8 }
-    const { violations, completed, failed, lasted } = await runRotations({
+    const { violations, completed, failed, durationEpochs } = await runRotations({
       seed: 4,
       change: { ...QUIET, faults, clusters, periods, epochs: 44 },
     })
     assert.deepEqual([violations, completed, failed], [[], 1, 1])
     assert.ok(
-      lasted.every((epochs) => epochs >= 20 && epochs < 28),
-      `${lasted}`,
+      durationEpochs.every((epochs) => epochs >= 20 && epochs < 28),
+      `${durationEpochs}`,
     )
   })
 
@@ -155,16 +155,16 @@ describe('rotations under simulation', () => {
     const change = {
       ...QUIET,
       clusters,
-      unsignedFor: 5,
+      unsignedEpochs: 5,
       late: { from: 7, to: 14, by: 9 },
       signsWhenLate: true,
       epochs: 36,
     }
-    const { violations, completed, lasted, blockers } = await runRotations({ seed: 2, change })
+    const { violations, completed, durationEpochs, blockers } = await runRotations({ seed: 2, change })
     assert.ok(blockers.includes('the chain does not finalize'), blockers.join())
     assert.deepEqual(violations, [])
     assert.equal(completed, 1)
-    assert.ok((lasted[0] ?? 0) >= 11, `${lasted}`)
+    assert.ok((durationEpochs[0] ?? 0) >= 11, `${durationEpochs}`)
   })
 
   it('stop a cluster that cannot see the chain after its endorsement, which would be slashable without the pledge', async () => {

@@ -23,10 +23,10 @@ export const rootAt = (node: Pick<BeaconNode, 'spec' | 'getForkAt'>, message: Du
 export const HEADER_ROOTS = { stateRoot: filled(1), bodyRoot: filled(2) }
 
 /** A pool and a draw: pool 1 and draw 0, unless they are named. Requests with another `mark` have another root. */
-type Asked = { readonly poolId?: number; readonly drawId?: number; readonly mark?: number }
+type RequestOptions = { readonly poolId?: number; readonly drawId?: number; readonly mark?: number }
 
 /** Returns a request to sign a message. */
-export const requestFor = (message: DutyMessage, { poolId = 1, drawId = 0 }: Asked = {}): DutyToSign => ({
+export const requestFor = (message: DutyMessage, { poolId = 1, drawId = 0 }: RequestOptions = {}): DutyToSign => ({
   poolId: poolId as PoolId,
   drawId,
   message,
@@ -48,14 +48,14 @@ export function blockHeader(slot: number, mark = 1): BlockHeader {
   return { slot: slot as Slot, proposerIndex: 7 as ValidatorIndex, parentRoot: filled(mark), ...HEADER_ROOTS }
 }
 
-export const attestationRequest = (source: number, target: number, asked: Asked = {}): DutyToSign =>
-  requestFor({ type: 'attestation', data: attestationData(source, target, asked.mark) }, asked)
+export const attestationRequest = (source: number, target: number, options: RequestOptions = {}): DutyToSign =>
+  requestFor({ type: 'attestation', data: attestationData(source, target, options.mark) }, options)
 
-export const blockRequest = (slot: number, asked: Asked = {}): DutyToSign =>
-  requestFor({ type: 'block', header: blockHeader(slot, asked.mark) }, asked)
+export const blockRequest = (slot: number, options: RequestOptions = {}): DutyToSign =>
+  requestFor({ type: 'block', header: blockHeader(slot, options.mark) }, options)
 
-export const randaoRequest = (epoch: number, asked: Asked = {}): DutyToSign =>
-  requestFor({ type: 'randao', epoch: epoch as Epoch }, asked)
+export const randaoRequest = (epoch: number, options: RequestOptions = {}): DutyToSign =>
+  requestFor({ type: 'randao', epoch: epoch as Epoch }, options)
 
 /** Returns the message of an aggregator, for a stand-in whose aggregates are no SSZ. `root` stands for the aggregate. */
 export function aggregatorMessage(
@@ -78,4 +78,4 @@ export function aggregatorMessage(
 export const NEVER_SELECTED = {
   getSelectionMessage: ({ slot }) => ({ type: 'selection', slot }),
   isSelected: () => false,
-} as Partial<BeaconNode['aggregates']> as BeaconNode['aggregates']
+} satisfies Partial<BeaconNode['aggregates']> as unknown as BeaconNode['aggregates']

@@ -16,7 +16,7 @@ export function useSeed(seed: string = SEED): () => void {
 
 export function randomBytes(length: number): Buffer {
   const blocks: Buffer[] = []
-  for (let have = 0; have < length; have += 32)
+  for (let filled = 0; filled < length; filled += 32)
     blocks.push(
       createHash('sha256')
         .update(`${stream.seed} ${stream.count++}`)

@@ -33,8 +33,8 @@ export const createPrepare = (slot: number, value: Root): OperatorMessage => ({
 
 type State = { readonly block: SignerBlock; readonly pools: readonly Pool[] }
 
-/** What a test lets the chain show. The head has the final pools, and is 2 epochs on, unless it is named. */
-export type Shown = {
+/** The state that a test gives the chain. By default, the head has the finalized pools and is 2 epochs ahead. */
+export type ChainState = {
   readonly finalized: readonly Pool[]
   readonly head?: readonly Pool[]
   readonly finalizedEpoch?: Epoch | number
@@ -56,14 +56,14 @@ export class FakeSignerChain implements SignerChain {
   #blocks = 0
   #states: { readonly head: State; readonly finalized: State }
 
-  constructor(shown: Shown = { finalized: [] }, deployment: Partial<SignerDeployment> = {}) {
+  constructor(state: ChainState = { finalized: [] }, deployment: Partial<SignerDeployment> = {}) {
     this.#deployment = { ...DEPLOYMENT, ...deployment }
-    this.#states = this.#getStates(shown)
+    this.#states = this.#getStates(state)
   }
 
   /** Goes on to a new final block and a new head. */
-  show(shown: Shown): void {
-    this.#states = this.#getStates(shown)
+  show(state: ChainState): void {
+    this.#states = this.#getStates(state)
   }
 
   async getDeployment(): Promise<SignerDeployment> {
@@ -106,7 +106,7 @@ export class FakeSignerChain implements SignerChain {
     if (this.isDown) throw new ChainError('UNREACHABLE', 'no execution client answers')
   }
 
-  #getStates({ finalized, head = finalized, finalizedEpoch = 0, headSlot }: Shown) {
+  #getStates({ finalized, head = finalized, finalizedEpoch = 0, headSlot }: ChainState) {
     const { slotsPerEpoch, genesisTime, secondsPerSlot } = this.#deployment
     const stateAt = (slot: number, pools: readonly Pool[]): State => {
       // Later blocks have higher numbers, also in a folder that another chain of the test has served.

@@ -50,9 +50,9 @@ export function computeChance(draw: {
 }
 
 /** Returns the chance that it happens at least once in a number of independent tries. */
-export function atLeastOnce({ ways, of }: Chance, tries: number): Chance {
-  const all = of ** BigInt(tries)
-  return { ways: all - (of - ways) ** BigInt(tries), of: all }
+export function atLeastOnce({ ways, of }: Chance, trials: number): Chance {
+  const all = of ** BigInt(trials)
+  return { ways: all - (of - ways) ** BigInt(trials), of: all }
 }
 
 const DIGITS = 10n ** 30n

@@ -22,11 +22,11 @@ const { values } = parseFlags({
 
 console.log(
   terminalTables(
-    toModelNetwork(values.parameters === undefined ? readParameters('mainnet') : parametersIn(values.parameters)),
+    toModelNetwork(values.parameters === undefined ? readParameters('mainnet') : loadParameters(values.parameters)),
   ),
 )
 
-function parametersIn(path: string) {
+function loadParameters(path: string) {
   try {
     return parseParameters(JSON.parse(readFileSync(path, 'utf8')), path)
   } catch (error) {

@@ -107,7 +107,7 @@ function listOtherFigures(network: ModelNetwork): Rows {
   const earned = computeExcessEarnings(network, { bond, leverage }, BASELINE)
   const expensiveGas = { ...BASELINE, gasPrice: 10 }
   const formatPeerReturn = (name: string, peerBond: number, conditions = BASELINE) =>
-    percent(peerReturn(peerNamed(name), peerBond, conditions) ?? 0)
+    percent(peerReturn(getPeer(name), peerBond, conditions) ?? 0)
   const lostBond = lossesOfAll(network, leverage, 0.01).bonds * bond
   return [
     ['figure', 'value'],
@@ -137,7 +137,7 @@ function listOtherFigures(network: ModelNetwork): Rows {
   ]
 }
 
-function peerNamed(name: string): Peer {
+function getPeer(name: string): Peer {
   const peer = PEERS.find((peer) => peer.name === name)
   if (peer === undefined) throw new Error(`The model knows no peer named ${name}`)
   return peer
@@ -145,7 +145,7 @@ function peerNamed(name: string): Peer {
 
 /** Stakers' ETH for each bonded ETH from which a bond of 40 ETH earns more here than at a peer. */
 function leveragesAbove(network: ModelNetwork, name: string): string {
-  const other = peerReturn(peerNamed(name), 40, BASELINE) ?? 0
+  const other = peerReturn(getPeer(name), 40, BASELINE) ?? 0
   const leverage = findBreakEvenLeverage(network, { bond: 40, other }, BASELINE)
   return leverage === undefined ? 'never' : plain(leverage)
 }

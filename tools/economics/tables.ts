@@ -151,7 +151,7 @@ export function capRows(network: ModelNetwork): Rows {
 /** Lists what bonds and stakers lose when all pools are slashed. */
 export function lossRows(network: ModelNetwork): Rows {
   const leverages = [BASELINE_LEVERAGE, getMaxStakerLeverage(network)]
-  const head = leverages.flatMap((leverage) => ['bonds', 'stakers'].map((who) => `${who}, at ${plain(leverage)}`))
+  const head = leverages.flatMap((leverage) => ['bonds', 'stakers'].map((bearer) => `${bearer}, at ${plain(leverage)}`))
   const rows = [0.001, 0.01, 0.05, 0.2].map((together) => {
     const losses = leverages.map((leverage) => lossesOfAll(network, leverage, together))
     return [percent(together), ...losses.flatMap(({ bonds, stakers }) => [percent(bonds, 0), percent(stakers)])]

@@ -5,7 +5,7 @@ import { getBytes, id, ZeroHash } from 'ethers'
 import { compressed } from '#test/support/contracts/deposits.ts'
 import { g1, g2, newKey } from '#test/support/contracts/signatures.ts'
 import { assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { young } from '#test/support/network/fixtures.ts'
+import { noPools } from '#test/support/network/fixtures.ts'
 import { type Network, STAGE } from '#test/support/network/network.ts'
 import { boundSecret, ORDER, signDeposit, toScalar, toSecretKey } from '#test/support/network/signing.ts'
 
@@ -13,7 +13,7 @@ const GAS = { gasLimit: 1_000_000 }
 
 /** Returns a network whose first pool has its cluster. All members are thieves: the test knows their whole key. */
 async function drawn(): Promise<Network> {
-  const net = await young()
+  const net = await noPools()
   await net.stake(500n * ETH)
   await net.requestPool()
   await net.draw()

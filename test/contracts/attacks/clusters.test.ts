@@ -4,13 +4,13 @@ import { parseEther } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '#test/support/at.ts'
 import { addPools, HIGH_CAPACITY } from '#test/support/clusters/crowds.ts'
-import { makeCeremony } from '#test/support/contracts/dealings.ts'
+import { createCeremony } from '#test/support/contracts/dealings.ts'
 import { getEvents, getReceipt, type Network, STAGE, startNetwork } from '#test/support/network/network.ts'
 
 const DAY = 86_400
 const BOND = parseEther('4')
 const CHARGE = parseEther('0.1')
-const PLACES = Array.from({ length: 16 }, (_, place) => place)
+const PLACES = Array.from({ length: 16 }, (_, index) => index)
 
 /** A review found each of these attacks. */
 describe('Attacks of clusters and their members, with mainnet.json', () => {
@@ -47,8 +47,9 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     const seats = [...(await net.clusters.getMembers(1))]
     const victims = seats.filter((id) => honest.includes(id))
     assert.ok(victims.length > 0 && victims.length <= 5, `${victims.length} honest members`)
-    const worth = async (id: bigint) => net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
-    const before = await worth(1n)
+    const readBondValue = async (id: bigint) =>
+      net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
+    const before = await readBondValue(1n)
 
     // It does all that t members can do: it idles, vetoes the rotation, and has the pool slashed on its way out.
     const validator = await net.getValidator(1)
@@ -65,7 +66,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
 
     for (const id of honest) {
       assert.equal(await readPenalties(id), victims.includes(id) ? CHARGE : 0n)
-      assert.ok((await worth(id)) >= before - CHARGE)
+      assert.ok((await readBondValue(id)) >= before - CHARGE)
     }
     for (const id of seats) assert.equal(await readPenalties(id), CHARGE)
   })
@@ -83,7 +84,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     await net.advance({ days: 6 })
     await expect(net.clusters.requestDraw(1)).to.be.revertedWithCustomError(net.clusters, 'NoDrawDue')
     assert.deepEqual([...(await net.clusters.getMembers(1))], members)
-    const participation = PLACES.map((place) => (online.includes(place) ? 10_000 : 0))
+    const participation = PLACES.map((index) => (online.includes(index) ? 10_000 : 0))
     await net.endTerm(1, { participation, signers: online, result: { members: online, dealers: online } })
     assert.deepEqual([[...(await net.clusters.getMembers(1))], await charges()], [[...next], []])
   })
@@ -140,9 +141,9 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       return at(await getEvents(net.rotate(poolId), net.payroll, 'TermPaid'), 0).shares
     }
     const lazy = await getPay(1)
-    const diligent = await getPay(2)
+    const activePay = await getPay(2)
     const fullPay = (net.parameters.maxPoolSize * net.parameters.term * 33n * 8n) / 10n ** 10n
-    assert.ok(lazy < fullPay / 20n && lazy < diligent / 5n, `${lazy} of ${fullPay}, beside ${diligent}`)
+    assert.ok(lazy < fullPay / 20n && lazy < activePay / 5n, `${lazy} of ${fullPay}, beside ${activePay}`)
   })
 
   it('A62 A73 a bot that proves 300 pools every 224 epochs earns no more than its gas, and one that waits earns about its gas', async () => {
@@ -161,28 +162,28 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
       return time
     }
-    const made = { bot: 0n, operators: 0n }
-    for (let next = net.ethereum.now + 224 * 384; made.bot < 3n; ) {
+    const drawCounts = { bot: 0n, operators: 0n }
+    for (let next = net.ethereum.now + 224 * 384; drawCounts.bot < 3n; ) {
       const bid = await bidTime()
       await net.wait({ seconds: Math.max(0, Math.min(bid, next) - net.ethereum.now) })
       await net.proveBalances(bid < next ? net.stranger : net.thief)
-      made[bid < next ? 'operators' : 'bot'] += 1n
+      drawCounts[bid < next ? 'operators' : 'bot'] += 1n
       if (bid >= next) next += 224 * 384
     }
-    expect(await earned(net.thief)).to.be.at.most(made.bot * cost)
-    assert.ok(made.operators > 0n)
-    expect(await earned(net.stranger)).to.be.within(made.operators * cost, 2n * made.operators * cost)
+    expect(await earned(net.thief)).to.be.at.most(drawCounts.bot * cost)
+    assert.ok(drawCounts.operators > 0n)
+    expect(await earned(net.stranger)).to.be.within(drawCounts.operators * cost, 2n * drawCounts.operators * cost)
   })
 
   it('A33 a bad dealer that completes the rotation itself is still convicted', async () => {
     await drawNext(1)
-    const made = await makeCeremony(net, 1)
+    const ceremony = await createCeremony(net, 1)
     const { members, next } = await net.clusters.cluster(1)
-    const place = members.findIndex((id) => id !== next[0])
-    const bad = made.dealBadly(17 + place, 1)
+    const index = members.findIndex((id) => id !== next[0])
+    const bad = ceremony.dealBadly(17 + index, 1)
     await net.ceremonies.connect(net.thief).endTerm(...(await net.buildEndTermArgs(1)))
     await net.advance({ days: 55 })
-    await expect(made.dispute(bad, made.complain(bad, 1))).to.emit(net.dkgDisputes, 'DealerConvicted')
-    assert.equal(await readPenalties(at(members, place)), parseEther('1'))
+    await expect(ceremony.dispute(bad, ceremony.complain(bad, 1))).to.emit(net.dkgDisputes, 'DealerConvicted')
+    assert.equal(await readPenalties(at(members, index)), parseEther('1'))
   })
 })

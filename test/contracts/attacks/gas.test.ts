@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { AbiCoder, keccak256, toBeHex } from 'ethers'
 import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import { assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, running, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, noPools, running } from '#test/support/network/fixtures.ts'
 import { getReceipt, type Network, STAGE } from '#test/support/network/network.ts'
 
 /** What a transaction may use (EIP-7825). */
@@ -41,7 +41,7 @@ async function addClosed(net: Network, count: number): Promise<void> {
 }
 
 /** Writes into storage that so many pools owe a gwei each. */
-async function addAsked(net: Network, count: number): Promise<void> {
+async function addPendingRequests(net: Network, count: number): Promise<void> {
   const { poolWithdrawals, addresses, beacon } = net
   const ids = Array.from({ length: count }, (_, i) => FIRST + i)
   const list = BigInt(keccak256(toBeHex(SLOTS.asking, 32)))
@@ -52,7 +52,7 @@ async function addAsked(net: Network, count: number): Promise<void> {
       net,
       addresses.poolWithdrawals,
       list + BigInt(i / 8),
-      packed(...ids.slice(i, i + 8).map((id, place) => [id, 32 * place] as const)),
+      packed(...ids.slice(i, i + 8).map((id, index) => [id, 32 * index] as const)),
     )
   }
   await write(net, addresses.poolWithdrawals, SLOTS.asking, BigInt(count))
@@ -65,7 +65,7 @@ describe('Withdrawals at the largest sizes', () => {
   it('A36 withdrawFromPools works with 1,023 pools pending, and refuses more than 1,024', async () => {
     const net = await running()
     await net.request(50n * ETH)
-    await addAsked(net, MAX_ASKING)
+    await addPendingRequests(net, MAX_ASKING)
     await assertReverts(net.withdrawFromPools(1), 'NoWithdrawablePool')
     await write(net, net.addresses.poolWithdrawals, SLOTS.asking, BigInt(MAX_ASKING - 1))
     assertGasBelow(await measureGas(net.withdrawFromPools(1)), 12_000_000, 'withdrawFromPools')
@@ -92,13 +92,15 @@ describe('Withdrawals at the largest sizes', () => {
   })
 
   it('A36 A73 32 requests are paid at once, and tiny ones cost more to make than to pay', async () => {
-    const net = await young()
+    const net = await noPools()
     const { withdrawalQueue, staker } = net
     await net.stake(ETH)
-    const made = await measureGas(withdrawalQueue.connect(staker).requestWithdrawals(Array(64).fill(2n * GWEI), staker))
+    const requestGas = await measureGas(
+      withdrawalQueue.connect(staker).requestWithdrawals(Array(64).fill(2n * GWEI), staker),
+    )
     await finalizeRequests(net)
     assert.equal(await withdrawalQueue.nextRequestId(), 33n)
-    assertGasBelow(await measureGas(withdrawalQueue.finalize()), made / 4n, 'finalize')
+    assertGasBelow(await measureGas(withdrawalQueue.finalize()), requestGas / 4n, 'finalize')
     assert.equal(await withdrawalQueue.nextRequestId(), 65n)
   })
 })

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { concat, dataLength, keccak256, TypedDataEncoder, toBeHex } from 'ethers'
 import { at } from '#test/support/at.ts'
-import { makeCeremony } from '#test/support/contracts/dealings.ts'
+import { createCeremony } from '#test/support/contracts/dealings.ts'
 import { g1, g1Bytes, g2, hashTypedData, signEcdsa, type Verifier } from '#test/support/contracts/signatures.ts'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
 import { running, shared } from '#test/support/network/fixtures.ts'
@@ -75,7 +75,7 @@ async function prepareDispute(net: Network, poolId: number, dealer: number) {
   const { drawId, members, dealers } = await net.clusters.getCeremony(poolId)
   const everyone = [...members, ...dealers]
   const member = members.findLastIndex((id) => id !== everyone[dealer - 1]) + 1
-  const ceremony = await makeCeremony(net, poolId, { attempt: ATTEMPT })
+  const ceremony = await createCeremony(net, poolId, { attempt: ATTEMPT })
   const bad = ceremony.dealBadly(dealer, member)
   return {
     context: { ...net.verifier(net.ceremonies), poolId, drawId, attempt: ATTEMPT },
@@ -153,8 +153,8 @@ describe('A signature covers its domain and every field', () => {
     const net = await rotating()
     const { context, dealing, complaint, joinKeys, sign } = await prepareDispute(net, POOL_ID, DEALER)
     const prefix = 'uint32 poolId,uint32 drawId,uint32 attempt'
-    const dispute = (ofDealing: object, ofComplaint: object) =>
-      net.dkgDisputes.disputeDealing(POOL_ID, { ...dealing, ...ofDealing }, { ...complaint, ...ofComplaint })
+    const dispute = (dealingChanges: object, complaintChanges: object) =>
+      net.dkgDisputes.disputeDealing(POOL_ID, { ...dealing, ...dealingChanges }, { ...complaint, ...complaintChanges })
 
     const dealingType = `Dealing(${prefix},uint32 dealer,bytes joinKeys,bytes commitments,bytes proof,bytes ciphertexts)`
     const { dealer, commitments, proof, ciphertexts } = dealing
@@ -239,7 +239,7 @@ describe('A stored hash', () => {
       net,
       shares.map((share) => `0x${share}`),
       'WrongPublicShares',
-      (given) => net.dkgDisputes.disputeConstantTerm(POOL_ID, dealing, concat(Object.values(given))),
+      (parts) => net.dkgDisputes.disputeConstantTerm(POOL_ID, dealing, concat(Object.values(parts))),
     )
   })
 

@@ -5,10 +5,10 @@ import {
   finalizeRequests,
   getSharePrice,
   move,
+  noPools,
   running,
   slash,
   tenPools,
-  young,
 } from '#test/support/network/fixtures.ts'
 import { getEvents, type Network } from '#test/support/network/network.ts'
 
@@ -27,7 +27,7 @@ const getBonds = ({ stakingPool, producers }: Network) => stakingPool.balanceOf(
 
 describe('Attacks on the price', () => {
   it('A07 a gift before the first deposit takes nothing from the first depositor, and zeroes nobody', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(ETH / 100n, net.thief)
     await net.addRewards(2_000n * ETH)
     await net.advance({ days: 3 })
@@ -37,22 +37,22 @@ describe('Attacks on the price', () => {
   })
 
   it('A08 no function but a deposit, a bond and the fee of a balance proof makes shares', async () => {
-    const { stakingPool, thief, stake } = await young()
+    const { stakingPool, thief, stake } = await noPools()
     await stake(10n * ETH, thief)
     const before = await stakingPool.totalShares()
-    const changing: FunctionFragment[] = []
+    const mutating: FunctionFragment[] = []
     stakingPool.interface.forEachFunction((fragment) => {
-      if (!fragment.constant && !['deposit', 'depositFor'].includes(fragment.name)) changing.push(fragment)
+      if (!fragment.constant && !['deposit', 'depositFor'].includes(fragment.name)) mutating.push(fragment)
     })
     const plain: Readonly<Record<string, unknown>> = { address: thief.address, bytes: '0x', bytes32: ZeroHash }
-    for (const fragment of changing) {
+    for (const fragment of mutating) {
       const args = fragment.inputs.map(({ type, components }) =>
         type.endsWith(']') ? [] : (components?.map(() => 1n) ?? plain[type] ?? 1n),
       )
       const data = new Interface([fragment]).encodeFunctionData(fragment, args)
       await thief.sendTransaction({ to: stakingPool, data }).catch(() => undefined)
     }
-    assert.ok(changing.length > 15, `only ${changing.length} functions`)
+    assert.ok(mutating.length > 15, `only ${mutating.length} functions`)
     assert.equal(await stakingPool.totalShares(), before)
   })
 
@@ -185,26 +185,26 @@ describe('A loss', () => {
     const net = await running()
     const { stakingPool, producers, parameters } = net
     const leaver = net.getMember(1)
-    const stayer = net.getMember(2)
+    const remaining = net.getMember(2)
     await producers.connect(await net.as(leaver.owner)).leaveNetwork(leaver.id)
     const lose = async (amount: bigint) => {
       await move(net, 1, -amount)
       return (await getEvents(net.proveBalances(), producers, 'LossCovered')).map((event) => [...event])
     }
-    const least = (80n * ETH) / 1_000_000n
-    assert.deepEqual(await lose(80n * ETH - least), [[80n * ETH - least, false]])
+    const minimum = (80n * ETH) / 1_000_000n
+    assert.deepEqual(await lose(80n * ETH - minimum), [[80n * ETH - minimum, false]])
     const restore = await net.save()
     // A new bond gets a million times as many units as the smallest remainder that is not voided.
     await net.register()
     assertNear((await producers.producer(21)).shares, parameters.bond, 1n)
     await restore()
 
-    assert.deepEqual(await lose(GWEI), [[least, true]])
+    assert.deepEqual(await lose(GWEI), [[minimum, true]])
     assert.deepEqual(
       [await getBonds(net), await producers.activeBondShares(), await stakingPool.maxDeposit()],
       [0n, 0n, 0n],
     )
-    await producers.addBond(stayer.id, { value: parameters.bond })
+    await producers.addBond(remaining.id, { value: parameters.bond })
     await net.register()
     await slash(net, [2])
     await net.report(2)

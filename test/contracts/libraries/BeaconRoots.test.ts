@@ -18,14 +18,14 @@ const randomRoot = () => `0x${randomBytes(32).toString('hex')}`
 
 /** Writes an entry of the ring as the chain would at the start of the block with this timestamp. */
 async function remember({ timestamp, root }: { readonly timestamp: bigint; readonly root: string }): Promise<void> {
-  const place = timestamp % RING
+  const ringIndex = timestamp % RING
   await provider.request({
     method: 'hardhat_setStorageAt',
-    params: [BEACON_ROOTS, ethers.toQuantity(place), word(timestamp)],
+    params: [BEACON_ROOTS, ethers.toQuantity(ringIndex), word(timestamp)],
   })
   await provider.request({
     method: 'hardhat_setStorageAt',
-    params: [BEACON_ROOTS, ethers.toQuantity(place + RING), root],
+    params: [BEACON_ROOTS, ethers.toQuantity(ringIndex + RING), root],
   })
 }
 

@@ -99,13 +99,13 @@ for (const layout of ['fixed', 'progressive'] as const) {
     it('proves the length of the registry, also without a balance', async () => {
       const length = state.balances([])
       assert.deepEqual([...(await states.balances(chain, state.state, [], length))], [])
-      for (const given of [length, state.balances([0, 4])]) assert.equal(await states.validatorCount(given), 5n)
+      for (const candidate of [length, state.balances([0, 4])]) assert.equal(await states.validatorCount(candidate), 5n)
       const shorter = beaconState({ ...content, balances: [1, 2, 3, 4] }).balances([])
       await refused(states.balances(chain, state.state, [], { ...length, leaves: shorter.leaves }), 'BalancesNotProven')
       await refused(states.balances(chain, state.state, [], state.balances([0])), 'WrongLeafCount')
-      const nothing = { leaves: [], siblings: [] }
-      await refused(states.balances(chain, state.state, [], nothing), 'WrongLeafCount')
-      await refused(states.validatorCount(nothing), 'WrongLeafCount')
+      const emptyProof = { leaves: [], siblings: [] }
+      await refused(states.balances(chain, state.state, [], emptyProof), 'WrongLeafCount')
+      await refused(states.validatorCount(emptyProof), 'WrongLeafCount')
     })
   })
 }

@@ -34,16 +34,16 @@ const randomHex = (length = 32) => `0x${randomBytes(length).toString('hex')}`
 const genesisValidatorsRoot = randomHex()
 const refused = (call: Promise<unknown>, error: string) => expect(call).to.be.revertedWithCustomError(states, error)
 
-const epochOrNever = () => (randomInt(3) === 0 ? Number.POSITIVE_INFINITY : randomInt(2 ** 40))
+const randomEpoch = () => (randomInt(3) === 0 ? Number.POSITIVE_INFINITY : randomInt(2 ** 40))
 const randomValidator = () => ({
   publicKey: randomHex(48),
   withdrawalCredentials: randomHex(),
   effectiveBalance: randomInt(2 ** 41),
   slashed: randomInt(2) === 1,
-  activationEligibilityEpoch: epochOrNever(),
-  activationEpoch: epochOrNever(),
-  exitEpoch: epochOrNever(),
-  withdrawableEpoch: epochOrNever(),
+  activationEligibilityEpoch: randomEpoch(),
+  activationEpoch: randomEpoch(),
+  exitEpoch: randomEpoch(),
+  withdrawableEpoch: randomEpoch(),
 })
 
 function randomState(layout: StateLayout, preset = MAINNET) {
@@ -77,7 +77,7 @@ function* wrongBranches(branch: readonly string[]): Generator<string[]> {
 }
 
 /** The branch of a position, made up where it lies below the tree's leaves. */
-function siblingsTowards(root: Node, gindex: bigint): string[] {
+function getBranch(root: Node, gindex: bigint): string[] {
   const branch: string[] = []
   let node = root
   for (const side of gindex.toString(2).slice(1)) {
@@ -171,7 +171,7 @@ for (const layout of LAYOUTS) {
       for (const gindex of [40n, 65n, 129n]) {
         if (gindex === state.getGindex('genesisValidatorsRoot')) continue
         await refused(
-          states.open(chain, { ...state.state, genesisBranch: siblingsTowards(state.node, gindex) }),
+          states.open(chain, { ...state.state, genesisBranch: getBranch(state.node, gindex) }),
           'LayoutNotProven',
         )
       }

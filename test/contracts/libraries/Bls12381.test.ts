@@ -31,7 +31,7 @@ async function addKeys(keys: readonly G1Words[]): Promise<G1Words> {
 }
 
 /** On the curve y² = x³ + 4, but outside the subgroup. */
-function strangerG1() {
+function findPointOutsideG1() {
   for (let x = 1n; ; x++) {
     const square = Fp.add(Fp.pow(x, 3n), 4n)
     if (!isSquare(square)) continue
@@ -45,7 +45,7 @@ function isSquare(value: bigint): boolean {
 }
 
 /** On the twist y² = x³ + 4(1 + i), but outside the subgroup. */
-function strangerG2() {
+function findPointOutsideG2() {
   for (let c0 = 1n; ; c0++) {
     const x = { c0, c1: 0n }
     try {
@@ -63,7 +63,7 @@ function badG1Points() {
   const { x, y } = G1.BASE.multiply(7n).toAffine()
   return {
     'off the curve': g1FromAffine({ x, y: y + 1n }),
-    'outside the subgroup': g1FromAffine(strangerG1()),
+    'outside the subgroup': g1FromAffine(findPointOutsideG1()),
     'x not canonical': g1FromAffine({ x: x + Fp.ORDER, y }),
     'y not canonical': g1FromAffine({ x, y: y + Fp.ORDER }),
     'top bytes not zero': g1FromAffine({ x: x + (1n << 384n), y }),
@@ -74,7 +74,7 @@ function badG2Points() {
   const { x, y } = G2.BASE.multiply(7n).toAffine()
   return {
     'off the curve': g2FromAffine({ x, y: { c0: y.c0, c1: y.c1 + 1n } }),
-    'outside the subgroup': g2FromAffine(strangerG2()),
+    'outside the subgroup': g2FromAffine(findPointOutsideG2()),
     'c0 not canonical': g2FromAffine({ x: { c0: x.c0 + Fp.ORDER, c1: x.c1 }, y }),
     'c1 not canonical': g2FromAffine({ x, y: { c0: y.c0, c1: y.c1 + Fp.ORDER } }),
     'c0 and c1 swapped': g2FromAffine({ x: { c0: x.c1, c1: x.c0 }, y: { c0: y.c1, c1: y.c0 } }),
@@ -149,17 +149,18 @@ describe('Bls12381: signatures', () => {
 
   it('A03 a chain without the precompiles reverts, whatever it is asked', async () => {
     const { ethers: old } = await network.create({ override: { hardfork: 'cancun' } })
-    const there = await old.deployContract('Bls12381Harness')
+    const oldHarness = await old.deployContract('Bls12381Harness')
     const key = newKey()
     const point = g1(key.toPublicKey())
     const message = randomBytes(32)
     const signature = g2FromBlst(key.sign(message).toBytes(false))
-    const missing = (call: Promise<unknown>) => expect(call).to.be.revertedWithCustomError(there, 'PrecompileMissing')
-    await missing(there.verify(point, message, signature))
-    await missing(there.isValidKey(point))
-    await missing(there.hashToG2(message))
-    await missing(there.add(point, point))
-    await missing(there.tryMultiScalarMul([point], [1n]))
+    const missing = (call: Promise<unknown>) =>
+      expect(call).to.be.revertedWithCustomError(oldHarness, 'PrecompileMissing')
+    await missing(oldHarness.verify(point, message, signature))
+    await missing(oldHarness.isValidKey(point))
+    await missing(oldHarness.hashToG2(message))
+    await missing(oldHarness.add(point, point))
+    await missing(oldHarness.tryMultiScalarMul([point], [1n]))
   })
 
   it('A52 a call that runs out never calls a good point bad', async () => {

@@ -71,13 +71,13 @@ describe('BoundKey', () => {
       assert.ok(verifySignature(g1ToCompressed(computeBoundPublicShare(share.getPublicKey(), k)), message, signature))
       return { index: i + 1, signature }
     })
-    const holds = (signature: BlsSignature) => library.verify(words(groupKey), k, message, signatureWords(signature))
+    const verifies = (signature: BlsSignature) => library.verify(words(groupKey), k, message, signatureWords(signature))
     for (const signers of [partials, partials.slice(5), partials.filter(({ index }) => index % 3 !== 0)]) {
-      assert.equal(await holds(combinePartials(signers, 11)), true)
+      assert.equal(await verifies(combinePartials(signers, 11)), true)
     }
-    assert.equal(await holds(combinePartials(partials, 10)), false)
+    assert.equal(await verifies(combinePartials(partials, 10)), false)
     assert.equal(
-      await holds(
+      await verifies(
         combinePartials(
           partials.with(0, { index: 1, signature: sign(evaluatePolynomial(polynomial, 1), message) }),
           11,

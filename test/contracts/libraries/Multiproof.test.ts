@@ -65,8 +65,8 @@ for (const layout of ['fixed', 'progressive'] as const) {
     // Some share a leaf, some have neighbouring leaves, and the last leaf is not full.
     const indices = [4, 3, 9, 0, 84, 85, 500, 86, 501, 997]
     const proof = known.state.balances(indices)
-    const refused = (asked: readonly (number | bigint)[], given: NodesProof, error: string) =>
-      expect(read(known, asked, given)).to.be.revertedWithCustomError(states, error)
+    const refused = (requested: readonly (number | bigint)[], tampered: NodesProof, error: string) =>
+      expect(read(known, requested, tampered)).to.be.revertedWithCustomError(states, error)
 
     it('reads any balances of short lists', async () => {
       for (let run = 0; run < 60; run++) {
@@ -129,17 +129,17 @@ for (const layout of ['fixed', 'progressive'] as const) {
     it('A05 never returns a false balance, whatever indices and proof it is given', async () => {
       let refusals = 0
       for (let run = 0; run < 150; run++) {
-        const asked = pick(length, randomInt(1, 12))
-        const { leaves, siblings } = known.state.balances(asked)
+        const requested = pick(length, randomInt(1, 12))
+        const { leaves, siblings } = known.state.balances(requested)
         const what = randomInt(7)
-        const other = what & 1 ? mutate(asked, () => randomInt(length)) : asked
-        const given = {
+        const other = what & 1 ? mutate(requested, () => randomInt(length)) : requested
+        const tampered = {
           leaves: what & 2 ? mutate(leaves, randomHex) : leaves,
           siblings: what & 4 ? mutate(siblings, randomHex) : siblings,
         }
-        const said = await read(known, other, given).catch(() => undefined)
-        if (said === undefined) refusals++
-        else assert.deepEqual(said, getBalances(known, other))
+        const result = await read(known, other, tampered).catch(() => undefined)
+        if (result === undefined) refusals++
+        else assert.deepEqual(result, getBalances(known, other))
       }
       assert.ok(refusals > 75 && refusals < 150, `${refusals} refusals`)
     })

@@ -17,8 +17,8 @@ function assertFair(
 ): void {
   const all = counts.reduce((sum, count) => sum + count, 0)
   const sum = counts.reduce((squares, count, cell) => squares + (count - all * odds(cell)) ** 2 / (all * odds(cell)), 0)
-  const freedom = counts.length - 1
-  assert.ok(sum < freedom + 4 * Math.sqrt(2 * freedom), `${what}: ${sum} with ${freedom} degrees of freedom`)
+  const degreesOfFreedom = counts.length - 1
+  assert.ok(sum < degreesOfFreedom + 4 * Math.sqrt(2 * degreesOfFreedom), `${what}: ${sum} with ${degreesOfFreedom} degrees of freedom`)
 }
 
 function tally(cells: number, values: readonly number[]): number[] {
@@ -80,9 +80,9 @@ describe('Permutation', () => {
     // The Feistel network works on a square with a side of 6. A weak round function would first keep together the
     // positions that share a half.
     const owners = {
-      rows: (place: number) => place < 12,
-      columns: (place: number) => place % 6 < 2,
-      odd: (place: number) => place % 3 === 1,
+      rows: (position: number) => position < 12,
+      columns: (position: number) => position % 6 < 2,
+      odd: (position: number) => position % 3 === 1,
     }
     for (const [name, owns] of Object.entries(owners)) {
       const owned = [...Array(32).keys()].filter(owns).length

@@ -11,16 +11,16 @@ const SHA256 = '02'
 const MODEXP = '05'
 
 /**
- * Deploys a harness, and makes its calls of a precompile fail: all, or those at the given places in its code. Today they fail only for
+ * Deploys a harness, and makes its calls of a precompile fail: all, or those at the given call sites. Today they fail only for
  * lack of gas, and then there is no gas to go on. That follows from their prices, which forks may change.
  */
-async function failing(name: string, precompile: string, places?: readonly number[]) {
+async function failing(name: string, precompile: string, callSites?: readonly number[]) {
   const harness = await ethers.deployContract(name)
   // PUSH1 address, GAS, STATICCALL.
   const [first = '', ...calls] = (await ethers.provider.getCode(harness.target)).split(`60${precompile}5afa`)
   assert.ok(calls.length > 0, `${name} never calls ${precompile}`)
   const code = calls.reduce(
-    (before, after, i) => `${before}60${places?.includes(i) === false ? precompile : REFUSING}5afa${after}`,
+    (before, after, i) => `${before}60${callSites?.includes(i) === false ? precompile : REFUSING}5afa${after}`,
     first,
   )
   await networkHelpers.setCode(String(harness.target), code)

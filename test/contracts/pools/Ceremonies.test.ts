@@ -79,8 +79,8 @@ describe('Ceremonies', () => {
       await expect(net.ceremonies.completeDkg(2, infinity, signed)).to.revert(net.ethers)
       // The compressed key has only the sign of y.
       const [, key, result] = await net.buildDkgArgs(2)
-      const bent = { ...key, yLo: net.ethers.toBeHex(BigInt(key.yLo) ^ 1n, 32) }
-      await refuses(net.ceremonies.completeDkg(2, bent, result), 'InvalidGroupKey')
+      const tampered = { ...key, yLo: net.ethers.toBeHex(BigInt(key.yLo) ^ 1n, 32) }
+      await refuses(net.ceremonies.completeDkg(2, tampered, result), 'InvalidGroupKey')
     })
 
     it('A32 A77 costs nobody anything if it fails: the pool expires after its deadline, and takes no key then', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
-import { id as hashOf, parseEther, ZeroHash } from 'ethers'
+import { id as hashText, parseEther, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '#test/support/at.ts'
 import { lengthenList } from '#test/support/clusters/crowds.ts'
@@ -36,7 +36,7 @@ describe('Clusters', () => {
   const readStage = async (poolId: number) => (await net.clusters.cluster(poolId)).stage
   const leave = async (id: number) => net.producers.connect(await net.as(net.getMember(id).owner)).leaveNetwork(id)
   /** Makes the next transaction the first of an epoch, or the last before it. */
-  const nextIn = (epoch: bigint, shift = 0) => net.ethereum.mine(Number(epoch) * 32 - 1 + shift)
+  const mineBeforeEpoch = (epoch: bigint, shift = 0) => net.ethereum.mine(Number(epoch) * 32 - 1 + shift)
   const termEnd = async () => (await net.clusters.cluster(1)).termStart + PARAMETERS.term
   /** Lets the check-ins of these producers run out. */
   async function vanish(ids: readonly bigint[]): Promise<void> {
@@ -96,7 +96,7 @@ describe('Clusters', () => {
     await net.requestPool()
     await net.draw()
     await net.completeDkg(2)
-    await nextIn(await termEnd(), -1)
+    await mineBeforeEpoch(await termEnd(), -1)
     await refuses(net.clusters.requestDraw(1), 'TooEarly')
     await net.clusters.requestDraw(1)
     await refuses(net.clusters.requestDraw(1), 'NoDrawDue')
@@ -119,7 +119,7 @@ describe('Clusters', () => {
       await refuses(net.clusters.draw({ ...proof, randao: state.randaoMix(epoch + 1) }, 99), 'LeafNotProven')
       await expect(net.clusters.draw(proof, 99))
         .to.emit(net.clusters, 'SeedProven')
-        .withArgs(epoch, hashOf(`mix ${epoch}`))
+        .withArgs(epoch, hashText(`mix ${epoch}`))
       outcomes.add((await net.clusters.cluster(2)).next.join())
     }
     assert.equal(outcomes.size, 1)
@@ -128,7 +128,7 @@ describe('Clusters', () => {
   it('A35 take the mix that has replaced their seed, once the beacon chain has forgotten it', async () => {
     await net.requestPool()
     const epoch = await net.clusters.getSeedEpoch(2)
-    await nextIn(epoch + 65_536n)
+    await mineBeforeEpoch(epoch + 65_536n)
     assert.equal(await net.clusters.getSeedEpoch(2), epoch)
     await net.ethereum.mine()
     await net.draw()
@@ -136,7 +136,7 @@ describe('Clusters', () => {
   })
 
   it('A86 are not drawn while the chain does not finalize, so no deadline begins', async () => {
-    await nextIn(await termEnd())
+    await mineBeforeEpoch(await termEnd())
     await net.clusters.requestDraw(1)
     const epoch = await net.clusters.getSeedEpoch(2)
     await net.toEpoch(epoch + 2n)
@@ -153,7 +153,7 @@ describe('Clusters', () => {
   })
 
   it('A81 draws of one epoch differ, need one proof, and come in the order of their requests', async () => {
-    await nextIn(BigInt(net.beacon.epoch + 1))
+    await mineBeforeEpoch(BigInt(net.beacon.epoch + 1))
     for (let i = 0; i < 3; i++) await net.requestPool()
     await net.toSeed()
     const filled = await getEvents(net.clusters.draw(await net.seedProof(), 7), net.clusters, 'DrawFilled')
@@ -168,7 +168,7 @@ describe('Clusters', () => {
 
   it('A51 a new pool expires when its draw finds too few, and delays no other draw', async () => {
     await vanish([1n, 2n, 3n])
-    await nextIn(BigInt(net.beacon.epoch + 1))
+    await mineBeforeEpoch(BigInt(net.beacon.epoch + 1))
     const free = await net.stakingPool.freeEther()
     await net.requestPool()
     await net.clusters.requestDraw(1)
@@ -194,7 +194,7 @@ describe('Clusters', () => {
   })
 
   it('are not drawn for a pool that has begun to exit since the request', async () => {
-    await nextIn(await termEnd())
+    await mineBeforeEpoch(await termEnd())
     await net.clusters.requestDraw(1)
     net.beacon.exit((await net.getValidator(1)).publicKey)
     await net.wait({ epochs: 1 })
@@ -221,12 +221,12 @@ describe('Clusters', () => {
     const proof = await net.seedProof()
     const ready = await net.save()
     const outcomes: string[] = []
-    for (const places of [1_000, 700]) {
+    for (const positions of [1_000, 700]) {
       await ready()
-      const sent = await net.clusters.draw(proof, places)
-      await expect(sent).to.emit(net.clusters, 'DrawPaused').withArgs(2n, places)
-      assertGasBelow((await getReceipt(sent)).gasUsed, 5_000 * places, `${places} places`)
-      while ((await readStage(2)) === CLUSTER.drawing) await net.clusters.draw(NO_SEED, places)
+      const sent = await net.clusters.draw(proof, positions)
+      await expect(sent).to.emit(net.clusters, 'DrawPaused').withArgs(2n, positions)
+      assertGasBelow((await getReceipt(sent)).gasUsed, 5_000 * positions, `${positions} places`)
+      while ((await readStage(2)) === CLUSTER.drawing) await net.clusters.draw(NO_SEED, positions)
       outcomes.push((await net.clusters.cluster(2)).next.join())
     }
     assert.match(at(outcomes, 0), /^\d,\d,\d,\d$/)

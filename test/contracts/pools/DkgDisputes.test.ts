@@ -10,7 +10,7 @@ import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
 import { scalarToBytes } from '#operator/protocol/bls/scalars.ts'
 import { judgeComplaint } from '#operator/protocol/dkg/complaint.ts'
 import { at } from '#test/support/at.ts'
-import { makeCeremony, randomScalar } from '#test/support/contracts/dealings.ts'
+import { createCeremony, randomScalar } from '#test/support/contracts/dealings.ts'
 import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import { type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 
@@ -40,29 +40,33 @@ const TERM = 450n
 let net: Network
 let restore: () => Promise<void>
 /** A cluster of four that generates the key of pool 1, all its secrets in one hand. */
-let made: Awaited<ReturnType<typeof makeCeremony>>
+let ceremony: Awaited<ReturnType<typeof createCeremony>>
 let members: bigint[]
 
-const withShare = (share?: Uint8Array): Dealing => made.dealBadly(DEALER, MEMBER, share)
+const withShare = (share?: Uint8Array): Dealing => ceremony.dealBadly(DEALER, MEMBER, share)
 
-async function assertConvicted(dealing: Dealing, flaw: keyof typeof FLAW, complaint = made.complain(dealing, MEMBER)) {
+async function assertConvicted(
+  dealing: Dealing,
+  flaw: keyof typeof FLAW,
+  complaint = ceremony.complain(dealing, MEMBER),
+) {
   const dealer = at(members, DEALER - 1)
-  const sent = await made.dispute(dealing, complaint)
+  const sent = await ceremony.dispute(dealing, complaint)
   await expect(sent).to.emit(net.dkgDisputes, 'DealerConvicted').withArgs(1n, 1n, dealer, FLAW[flaw])
   await expect(sent).to.emit(net.producers, 'BondPenalized').withArgs(dealer, 0n, CHARGE, REWARD)
   // Off chain everybody comes to the same judgement.
-  assert.deepEqual(judgeComplaint(made.context, dealing, complaint), { guilty: 'dealer', fault: flaw })
+  assert.deepEqual(judgeComplaint(ceremony.context, dealing, complaint), { guilty: 'dealer', fault: flaw })
   return sent
 }
 
 async function assertRefuted(dealing: Dealing, complaint: Complaint, fault: 'none' | 'proof') {
   const dealer = at(members, DEALER - 1)
   const member = at(members, MEMBER - 1)
-  const sent = await made.dispute(dealing, complaint)
+  const sent = await ceremony.dispute(dealing, complaint)
   await expect(sent).to.emit(net.dkgDisputes, 'ComplaintRefuted').withArgs(1n, 1n, member, dealer)
   await expect(sent).to.emit(net.producers, 'BondPenalized').withArgs(member, 1n, CHARGE, REWARD)
   assert.equal((await net.producers.producer(dealer)).shares, parseEther('4'))
-  assert.deepEqual(judgeComplaint(made.context, dealing, complaint), { guilty: 'complainer', fault })
+  assert.deepEqual(judgeComplaint(ceremony.context, dealing, complaint), { guilty: 'complainer', fault })
 }
 
 describe('DkgDisputes', () => {
@@ -72,7 +76,7 @@ describe('DkgDisputes', () => {
     await net.stake(parseEther('32'))
     await net.requestPool()
     await net.draw()
-    made = await makeCeremony(net, 1)
+    ceremony = await createCeremony(net, 1)
     members = [...(await net.clusters.getCeremony(1)).members]
     restore = await net.save()
   })
@@ -88,19 +92,19 @@ describe('DkgDisputes', () => {
   })
 
   it('A33 commitments and join keys that are no points cost the dealer', async () => {
-    const dealing = made.deal(DEALER)
+    const dealing = ceremony.deal(DEALER)
     for (const point of [INFINITY, OFF_CURVE, OUTSIDE]) {
       await assertConvicted({ ...dealing, commitments: dealing.commitments.with(1, point) }, 'commitment')
       await restore()
     }
-    const bent = { ...dealing, joinKeys: made.joinKeys.with(DEALER - 1, OUTSIDE) }
-    await assertConvicted(bent, 'join-key', made.complain(dealing, MEMBER))
+    const tampered = { ...dealing, joinKeys: ceremony.joinKeys.with(DEALER - 1, OUTSIDE) }
+    await assertConvicted(tampered, 'join-key', ceremony.complain(dealing, MEMBER))
   })
 
   it('A33 a commitment that is not a valid point convicts its dealer without a complaint', async () => {
     const { dkgDisputes } = net
-    const dealing = made.deal(DEALER)
-    const judged = (each: Dealing, place: number) => dkgDisputes.disputeCommitment(1n, made.signed(each), place)
+    const dealing = ceremony.deal(DEALER)
+    const judged = (each: Dealing, index: number) => dkgDisputes.disputeCommitment(1n, ceremony.signed(each), index)
     await expect(judged(dealing, 1)).to.be.revertedWithCustomError(dkgDisputes, 'CommitmentIsValid').withArgs(1n)
     await expect(judged(dealing, 3)).to.be.revertedWithCustomError(dkgDisputes, 'NoSuchCommitment').withArgs(3n)
     for (const [bad, flaw] of [
@@ -115,24 +119,24 @@ describe('DkgDisputes', () => {
   })
 
   it('A33 lists of other lengths than the cluster’s cost the dealer', async () => {
-    const dealing = made.deal(DEALER)
-    for (const bent of [
+    const dealing = ceremony.deal(DEALER)
+    for (const tampered of [
       { ...dealing, commitments: dealing.commitments.slice(1) },
       { ...dealing, ciphertexts: dealing.ciphertexts.slice(1) },
       { ...dealing, joinKeys: dealing.joinKeys.slice(0, 3) },
     ]) {
-      await assertConvicted(bent, 'shape')
+      await assertConvicted(tampered, 'shape')
       await restore()
     }
   })
 
   it('A33 a false or malformed complaint penalizes the complainer, however bad the dealing is', async () => {
-    const honest = made.deal(DEALER)
-    await assertRefuted(honest, made.complain(honest, MEMBER), 'none')
+    const honest = ceremony.deal(DEALER)
+    await assertRefuted(honest, ceremony.complain(honest, MEMBER), 'none')
     const bad = withShare()
-    const complaint = made.complain(bad, MEMBER)
+    const complaint = ceremony.complain(bad, MEMBER)
     const { proof } = complaint
-    for (const bent of [
+    for (const tampered of [
       { ...complaint, sharedPoint: g1ToEip2537(multiply(G, randomScalar())) },
       { ...complaint, sharedPoint: OUTSIDE },
       { ...complaint, sharedPoint: INFINITY },
@@ -143,22 +147,26 @@ describe('DkgDisputes', () => {
       },
     ]) {
       await restore()
-      await assertRefuted(bad, bent, 'proof')
+      await assertRefuted(bad, tampered, 'proof')
     }
     // The member itself signed a join key that is no point.
     await restore()
-    const keyless = { ...bad, joinKeys: made.joinKeys.with(MEMBER - 1, OUTSIDE) }
+    const keyless = { ...bad, joinKeys: ceremony.joinKeys.with(MEMBER - 1, OUTSIDE) }
     await assertRefuted(keyless, complaint, 'proof')
   })
 
   it('A52 with too little gas nobody is convicted or penalized', async () => {
-    const honest = made.deal(DEALER)
+    const honest = ceremony.deal(DEALER)
     const bad = { ...honest, commitments: honest.commitments.with(1, OUTSIDE) }
     for (const [dealing, judgement] of [
       [honest, 'ComplaintRefuted'],
       [bad, 'DealerConvicted'],
     ] as const) {
-      const args = [1n, made.signed(dealing), made.signedComplaint(dealing, made.complain(dealing, MEMBER))] as const
+      const args = [
+        1n,
+        ceremony.signed(dealing),
+        ceremony.signedComplaint(dealing, ceremony.complain(dealing, MEMBER)),
+      ] as const
       const enough = await net.dkgDisputes.disputeDealing.estimateGas(...args)
       let refused = 0
       for (let gasLimit = enough; gasLimit > 150_000n; gasLimit -= 25_000n) {
@@ -180,14 +188,14 @@ describe('DkgDisputes', () => {
 
   it('A28 a producer is penalized once for a pool and draw, whatever its faults and attempts, and nobody complains about its own dealing', async () => {
     const bad = withShare()
-    await made.dispute(bad, made.complain(bad, MEMBER))
+    await ceremony.dispute(bad, ceremony.complain(bad, MEMBER))
     for (const member of [MEMBER, 1]) {
-      const twice = made.dealBadly(DEALER, member)
-      await expect(made.dispute(twice, made.complain(twice, member)))
+      const twice = ceremony.dealBadly(DEALER, member)
+      await expect(ceremony.dispute(twice, ceremony.complain(twice, member)))
         .to.be.revertedWithCustomError(net.dkgDisputes, 'AlreadyJudged')
         .withArgs(members[DEALER - 1])
     }
-    const later = await makeCeremony(net, 1, { attempt: 2 })
+    const later = await createCeremony(net, 1, { attempt: 2 })
     const again = later.dealBadly(DEALER, MEMBER)
     const honest = later.deal(1)
     await expect(later.dispute(again, later.complain(again, MEMBER))).to.be.revertedWithCustomError(
@@ -200,13 +208,13 @@ describe('DkgDisputes', () => {
     )
     // Another producer still pays, once.
     await expect(later.dispute(honest, later.complain(honest, MEMBER))).to.emit(net.dkgDisputes, 'ComplaintRefuted')
-    const other = made.deal(4)
-    await expect(made.dispute(other, made.complain(other, MEMBER))).to.be.revertedWithCustomError(
+    const other = ceremony.deal(4)
+    await expect(ceremony.dispute(other, ceremony.complain(other, MEMBER))).to.be.revertedWithCustomError(
       net.dkgDisputes,
       'AlreadyJudged',
     )
-    const own = made.deal(DEALER)
-    await expect(made.dispute(own, made.complain(own, DEALER))).to.be.revertedWithCustomError(
+    const own = ceremony.deal(DEALER)
+    await expect(ceremony.dispute(own, ceremony.complain(own, DEALER))).to.be.revertedWithCustomError(
       net.dkgDisputes,
       'OwnDealing',
     )
@@ -214,13 +222,13 @@ describe('DkgDisputes', () => {
 
   it('A18 what was signed for another pool or round, or by another member, convicts and penalizes nobody', async () => {
     const { dkgDisputes } = net
-    type Signed = Omit<ReturnType<typeof made.signedComplaint>, 'member'> & { readonly member: number }
-    const send = (dealing: ReturnType<typeof made.signed>, complaint: Signed, pool = 1n) =>
+    type Signed = Omit<ReturnType<typeof ceremony.signedComplaint>, 'member'> & { readonly member: number }
+    const send = (dealing: ReturnType<typeof ceremony.signed>, complaint: Signed, pool = 1n) =>
       dkgDisputes.disputeDealing(pool, dealing, complaint)
     const bad = withShare()
-    const complaint = made.complain(bad, MEMBER)
-    const dealt = made.signed(bad)
-    const complained = made.signedComplaint(bad, complaint)
+    const complaint = ceremony.complain(bad, MEMBER)
+    const dealt = ceremony.signed(bad)
+    const complained = ceremony.signedComplaint(bad, complaint)
     // The dealer's signature covers the proof for its constant term.
     await expect(send({ ...dealt, proof: '0x' }, complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
     // The dealer's signature of its own join key says nothing about the member's.
@@ -232,15 +240,15 @@ describe('DkgDisputes', () => {
       'NoCeremony',
     )
     for (const changes of [{ poolId: toPoolId(2) }, { drawId: 2 }, { attempt: 2 }]) {
-      const other = await makeCeremony(net, 1, changes)
+      const other = await createCeremony(net, 1, changes)
       await expect(send(other.signed(bad), complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
       await expect(send(dealt, other.signedComplaint(bad, complaint))).to.be.revertedWithCustomError(
         dkgDisputes,
         'WrongSigner',
       )
     }
-    await expect(send(made.signed(bad, 1), complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
-    await expect(send(dealt, made.signedComplaint(bad, complaint, 1))).to.be.revertedWithCustomError(
+    await expect(send(ceremony.signed(bad, 1), complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
+    await expect(send(dealt, ceremony.signedComplaint(bad, complaint, 1))).to.be.revertedWithCustomError(
       dkgDisputes,
       'WrongSigner',
     )
@@ -273,31 +281,31 @@ describe('DkgDisputes', () => {
     await net.clusters.requestDraw(1)
     await net.draw()
     // The evidence of the key generation held until this draw.
-    await expect(made.dispute(withShare(), made.complain(withShare(), MEMBER))).to.be.revertedWithCustomError(
+    await expect(ceremony.dispute(withShare(), ceremony.complain(withShare(), MEMBER))).to.be.revertedWithCustomError(
       dkgDisputes,
       'NoSuchMember',
     )
 
-    const rotation = await makeCeremony(net, 1)
+    const rotation = await createCeremony(net, 1)
     const { next } = await net.clusters.cluster(1)
     const drawn = await net.save()
-    const place = members.findIndex((id) => id !== next[0])
-    const honest = rotation.deal(5 + place, shares[place])
+    const index = members.findIndex((id) => id !== next[0])
+    const honest = rotation.deal(5 + index, shares[index])
     const dispute = (dealing: Dealing) => rotation.dispute(dealing, rotation.complain(dealing, 1))
     const term = (dealing: Dealing, known = publicShares) =>
       dkgDisputes.disputeConstantTerm(1n, rotation.signed(dealing), known)
-    await expect(dispute(honest)).to.emit(dkgDisputes, 'ComplaintRefuted').withArgs(1n, 2n, next[0], members[place])
+    await expect(dispute(honest)).to.emit(dkgDisputes, 'ComplaintRefuted').withArgs(1n, 2n, next[0], members[index])
     await expect(dispute(rotation.deal(2))).to.be.revertedWithCustomError(dkgDisputes, 'NoSuchMember')
     await expect(term(honest)).to.be.revertedWithCustomError(dkgDisputes, 'ConstantTermFits')
     await expect(term(honest, `0x${'11'.repeat(192)}`)).to.be.revertedWithCustomError(dkgDisputes, 'WrongPublicShares')
     for (const [send, flaw] of [
-      [() => dispute(rotation.dealBadly(5 + place, 1)), FLAW.share],
+      [() => dispute(rotation.dealBadly(5 + index, 1)), FLAW.share],
       [() => term({ ...honest, commitments: honest.commitments.slice(1) }), FLAW.shape],
       [() => term({ ...honest, commitments: honest.commitments.with(0, INFINITY) }), FLAW.commitment],
-      [() => term(rotation.deal(5 + place)), FLAW.constantTerm],
+      [() => term(rotation.deal(5 + index)), FLAW.constantTerm],
     ] as const) {
       await drawn()
-      await expect(send()).to.emit(dkgDisputes, 'DealerConvicted').withArgs(1n, 2n, members[place], flaw)
+      await expect(send()).to.emit(dkgDisputes, 'DealerConvicted').withArgs(1n, 2n, members[index], flaw)
     }
   })
 
@@ -310,7 +318,7 @@ describe('DkgDisputes', () => {
     await net.draw()
     const dealer = at(members, DEALER - 1)
     const receiver = (await net.clusters.cluster(1)).next.findIndex((id) => id !== dealer) + 1
-    const rotation = await makeCeremony(net, 1)
+    const rotation = await createCeremony(net, 1)
     const dealing = rotation.dealBadly(members.length + DEALER, receiver)
     await expect(rotation.dispute(dealing, rotation.complain(dealing, receiver)))
       .to.emit(net.dkgDisputes, 'DealerConvicted')

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { id as hashOf } from 'ethers'
+import { id as hashText } from 'ethers'
 import { network } from 'hardhat'
 import { at } from '#test/support/at.ts'
 import { ClustersModel, EPOCH, type Refusal } from '#test/support/clusters/model.ts'
@@ -73,7 +73,7 @@ class FuzzRun {
     )
   }
 
-  /** Looks at a few places, so that other acts come between the pieces of a draw. */
+  /** Scans a few positions, so that other actions come between the steps of a draw. */
   async draw(): Promise<void> {
     const { net, model } = this
     const [oldest] = model.open
@@ -88,8 +88,8 @@ class FuzzRun {
     const next = await net.clusters.nextDrawId()
     if (next === BigInt(oldest.number)) this.seen.add('draw: paused')
     while ((model.open[0]?.number ?? Infinity) < next) {
-      const { number, places } = at(model.open, 0)
-      const cluster = model.draw(permute(computeDrawSeed(hashOf(`mix ${seedEpoch}`), number), places.length))
+      const { number, candidates } = at(model.open, 0)
+      const cluster = model.draw(permute(computeDrawSeed(hashText(`mix ${seedEpoch}`), number), candidates.length))
       assert.deepEqual(filled.get(number), cluster, `draw ${number}`)
       this.seen.add(cluster === undefined ? 'draw: cancelled' : 'draw: filled')
     }
@@ -139,35 +139,36 @@ class FuzzRun {
     const staying = model.producers.filter(({ leftAt }) => leftAt === undefined)
     const id = 1 + randomInt(model.producers.length)
     const leaver = pickAny(model.producers.filter(({ leftAt, isGone }) => leftAt !== undefined && !isGone))?.id ?? id
-    const living = model.pools.filter(({ stage }) => stage !== 'retired')
-    const dice = randomInt(100)
-    if (dice < 8) return staying.length < 11 ? this.register() : this.leave(id)
-    if (dice < 11) return this.leave(id)
-    if (dice < 14)
+    const livePools = model.pools.filter(({ stage }) => stage !== 'retired')
+    const roll = randomInt(100)
+    if (roll < 8) return staying.length < 11 ? this.register() : this.leave(id)
+    if (roll < 11) return this.leave(id)
+    if (roll < 14)
       return this.both(
         'expel',
         () => producers.expel(id),
         () => model.expel(id),
       )
-    if (dice < 21)
+    if (roll < 21)
       return this.both(
         'withdrawBond',
         () => producers.withdrawBond(leaver),
         () => model.withdrawBond(leaver),
       )
-    if (dice < 24)
+    if (roll < 24)
       return this.both(
         'compactList',
         () => producers.compactList(2),
         () => model.compactList(2),
       )
-    if (dice < 34) return this.checkIn(id, randomInt(2) * randomInt(25 * EPOCH))
-    if (dice < 41) {
+    if (roll < 34) return this.checkIn(id, randomInt(2) * randomInt(25 * EPOCH))
+    if (roll < 41) {
       for (const each of staying) if (randomInt(5) > 0) await this.checkIn(each.id)
-    } else if (dice < 49) await net.wait({ epochs: 1 + randomInt(7) })
-    else if (dice < 64) await this.draw()
-    else if (dice < 72 && living.length < 4) await this.both('requestPool', net.requestPool, () => model.requestPool())
-    else if (living.length > 0) await this.step(pickAny(living)?.id ?? 0)
+    } else if (roll < 49) await net.wait({ epochs: 1 + randomInt(7) })
+    else if (roll < 64) await this.draw()
+    else if (roll < 72 && livePools.length < 4)
+      await this.both('requestPool', net.requestPool, () => model.requestPool())
+    else if (livePools.length > 0) await this.step(pickAny(livePools)?.id ?? 0)
   }
 
   async compare(): Promise<void> {
@@ -220,7 +221,7 @@ describe('Draws in fuzz runs', () => {
   }
 
   it('reach the cases that matter', () => {
-    const wanted = [
+    const expected = [
       'draw: filled',
       'draw: paused',
       'draw: cancelled',
@@ -229,7 +230,7 @@ describe('Draws in fuzz runs', () => {
       'requestDraw: done',
     ]
     assert.deepEqual(
-      [...wanted, 'withdrawBond: done', 'withdrawBond: BondLocked', 'expel: done'].filter(
+      [...expected, 'withdrawBond: done', 'withdrawBond: BondLocked', 'expel: done'].filter(
         (outcome) => !seen.has(outcome),
       ),
       [],

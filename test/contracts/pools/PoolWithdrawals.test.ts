@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { NEVER } from '#test/support/ethereum/beacon-rules.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, move, running, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, move, noPools, running } from '#test/support/network/fixtures.ts'
 import { getEvents, type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
-/** Requests what leaves exactly so many wei lacking, after the exit fee. */
-async function lack(net: Network, amount: bigint): Promise<bigint> {
+/** Requests a withdrawal that leaves a shortfall of exactly `amount` wei, after the exit fee. */
+async function createShortfall(net: Network, amount: bigint): Promise<bigint> {
   const free = await net.stakingPool.freeEther()
   const requestId = await net.request(((free + amount + ETH / 1_000n) * 10_000n) / (10_000n - net.parameters.exitFee))
   await net.addRewards(-(await net.stakingPool.freeEther()) - amount)
@@ -14,8 +14,8 @@ async function lack(net: Network, amount: bigint): Promise<bigint> {
 }
 
 /** Asks pools. Returns the pool, the wei and whether it exits, for each. */
-const asked = async (net: Network, most?: number) =>
-  (await getEvents(net.withdrawFromPools(most), net.poolWithdrawals, 'BeaconWithdrawalRequested')).map((event) => [
+const requestFromPools = async (net: Network, limit?: number) =>
+  (await getEvents(net.withdrawFromPools(limit), net.poolWithdrawals, 'BeaconWithdrawalRequested')).map((event) => [
     ...event,
   ])
 
@@ -27,8 +27,8 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const { poolWithdrawals, parameters, beacon } = net
     await assertReverts(net.withdrawFromPools(), 'NoShortfall', 0, 0)
-    const requestId = await lack(net, 448n * ETH - 1n)
-    assert.deepEqual(await asked(net), [[1n, 448n * ETH, false]])
+    const requestId = await createShortfall(net, 448n * ETH - 1n)
+    assert.deepEqual(await requestFromPools(net), [[1n, 448n * ETH, false]])
     assert.deepEqual([...(await poolWithdrawals.candidates(8))], [2n, 3n])
     // Until it is confirmed, the ETH is taken to leave within a term.
     const { epoch, partialUntil } = await poolWithdrawals.lastRequest(1)
@@ -40,9 +40,9 @@ describe('Withdrawals from pools', () => {
       [(await poolWithdrawals.lastRequest(1)).until, await poolWithdrawals.pendingEther()],
       [until, 448n * ETH],
     )
-    const gives = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
+    const mayHaveWithdrawn = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
     const last = until + parameters.sweepTime
-    assert.deepEqual([await gives(last), await gives(last + 1n), await gives(0n, 2)], [true, false, false])
+    assert.deepEqual([await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)], [true, false, false])
     await net.toEpoch(until + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     assert.deepEqual(
@@ -54,12 +54,12 @@ describe('Withdrawals from pools', () => {
   it('has a pool exit that would keep less, and goes on with the next', async () => {
     const net = await running()
     const restore = await net.save()
-    await lack(net, 448n * ETH + 1n)
-    assert.deepEqual(await asked(net), [[1n, 480n * ETH, true]])
+    await createShortfall(net, 448n * ETH + 1n)
+    assert.deepEqual(await requestFromPools(net), [[1n, 480n * ETH, true]])
     assert.equal(await net.clusters.isRetired(1), true)
     await restore()
-    await lack(net, 600n * ETH)
-    assert.deepEqual(await asked(net), [
+    await createShortfall(net, 600n * ETH)
+    assert.deepEqual(await requestFromPools(net), [
       [1n, 480n * ETH, true],
       [2n, 120n * ETH, false],
     ])
@@ -67,9 +67,9 @@ describe('Withdrawals from pools', () => {
 
   it('A61 a shortfall of a few wei makes no pool exit, and a withdrawal can be confirmed only once', async () => {
     const net = await running()
-    await lack(net, 5n)
+    await createShortfall(net, 5n)
     const minimum = (1_440n * ETH) / 128n
-    assert.deepEqual(await asked(net), [[1n, minimum, false]])
+    assert.deepEqual(await requestFromPools(net), [[1n, minimum, false]])
     await net.confirmWithdrawal(1)
     await assertReverts(net.confirmWithdrawal(1), 'NothingToConfirm', 1)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall', -5, minimum)
@@ -79,28 +79,31 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const restore = await net.save()
     await move(net, 1, -440n * ETH)
-    await lack(net, 5n)
-    assert.deepEqual(await asked(net), [[1n, 8n * ETH, false]])
+    await createShortfall(net, 5n)
+    assert.deepEqual(await requestFromPools(net), [[1n, 8n * ETH, false]])
     await restore()
     await net.register(30)
     await net.stake(2_760n * ETH)
     await net.makePools(6)
-    await lack(net, 5n)
-    assert.deepEqual(await asked(net), [[1n, 32n * ETH, false]])
+    await createShortfall(net, 5n)
+    assert.deepEqual(await requestFromPools(net), [[1n, 32n * ETH, false]])
   })
 
   it('covers a shortfall of one wei with the one gwei that a pool can spare', async () => {
     const net = await running()
     await move(net, 1, GWEI - 448n * ETH)
-    await lack(net, 1n)
-    assert.deepEqual([await asked(net), await net.poolWithdrawals.pendingEther()], [[[1n, GWEI, false]], GWEI])
+    await createShortfall(net, 1n)
+    assert.deepEqual(
+      [await requestFromPools(net), await net.poolWithdrawals.pendingEther()],
+      [[[1n, GWEI, false]], GWEI],
+    )
   })
 
   it('counts a withdrawal that is confirmed after its window as pending again, and once', async () => {
     const net = await running()
     const { poolWithdrawals, parameters } = net
     net.beacon.change({ exitQueueDays: 5 })
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await net.withdrawFromPools()
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     assert.equal(await poolWithdrawals.pendingEther(), 0n)
@@ -121,7 +124,7 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const { poolWithdrawals, networkHelpers, ethers } = net
     net.beacon.change({ exitQueueDays: 5 })
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await net.withdrawFromPools()
     await net.wait({ epochs: net.parameters.confirmationWindow + 1n })
     // Makes `_pendingPools` (slot 1) a full list without this pool, as pruning and 1,024 other requests would.
@@ -135,13 +138,13 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const { poolWithdrawals, parameters } = net
     net.beacon.change({ exitQueueDays: 5 })
-    await lack(net, 470n * ETH)
+    await createShortfall(net, 470n * ETH)
     const stale = await net.buildWithdrawArgs()
     await net.withdrawFromPools()
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     await assertReverts(poolWithdrawals.withdrawFromPools(...stale), 'NoWithdrawablePool')
-    await lack(net, 530n * ETH)
-    assert.deepEqual(await asked(net), [[2n, 50n * ETH, false]])
+    await createShortfall(net, 530n * ETH)
+    assert.deepEqual(await requestFromPools(net), [[2n, 50n * ETH, false]])
     const { until, partialUntil } = await poolWithdrawals.lastRequest(1)
     assert.deepEqual([until, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
     assert.equal(await poolWithdrawals.pendingEther(), 530n * ETH)
@@ -150,7 +153,7 @@ describe('Withdrawals from pools', () => {
   it('counts an exit as pending from its report until the pool is closed', async () => {
     const net = await running()
     const { poolWithdrawals, parameters } = net
-    await lack(net, 470n * ETH)
+    await createShortfall(net, 470n * ETH)
     await net.withdrawFromPools()
     await net.wait({ epochs: 1 })
     await net.report(1)
@@ -175,7 +178,7 @@ describe('Withdrawals from pools', () => {
     await poolWithdrawals.skipEnded()
     assert.equal(await readOldest(), 1n)
     await end(1)
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await net.withdrawFromPools()
     assert.equal(await readOldest(), 3n)
   })
@@ -186,7 +189,7 @@ describe('Withdrawals from pools', () => {
     const first = (await pools.pool(1)).validator
     const second = (await pools.pool(2)).validator
     await assertReverts(poolWithdrawals.recordExit(1, 1, true), 'Unauthorized', deployer.address)
-    await lack(net, 40n * ETH)
+    await createShortfall(net, 40n * ETH)
     const [timestamp, state, records, balances, fees] = await net.buildWithdrawArgs(2)
     await assertReverts(
       poolWithdrawals.withdrawFromPools(timestamp, state, records.toReversed(), balances, fees),
@@ -196,7 +199,7 @@ describe('Withdrawals from pools', () => {
     )
     await net.toEpoch(net.beacon.epoch + 1)
     await net.withdrawFromPools()
-    await lack(net, 80n * ETH)
+    await createShortfall(net, 80n * ETH)
     await net.withdrawFromPools()
     await net.wait({ seconds: 36 })
     const early = await net.ethereum.stateAt()
@@ -215,7 +218,7 @@ describe('Withdrawals from pools', () => {
   it('A23 an underpaid request changes nothing, and one that the beacon chain dropped is sent again', async () => {
     const net = await running()
     const { poolWithdrawals, beacon, parameters } = net
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     const [timestamp, state, records, balances] = await net.buildWithdrawArgs()
     await assertReverts(poolWithdrawals.withdrawFromPools(timestamp, state, records, balances), 'FeeTooLow', 1, 0)
     const { preset } = beacon.rules
@@ -228,14 +231,14 @@ describe('Withdrawals from pools', () => {
     await net.toEpoch(last)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall')
     await net.toEpoch(last + 1n)
-    assert.deepEqual(await asked(net), [[1n, 60n * ETH, false]])
+    assert.deepEqual(await requestFromPools(net), [[1n, 60n * ETH, false]])
     await net.ethereum.mine()
     assert.deepEqual([beacon.pendingPartials.length, await poolWithdrawals.pendingEther()], [1, 60n * ETH])
   })
 
   it('A23 records no withdrawal if the EIP-7002 contract is missing or reverts, or if the excess fee cannot be refunded', async () => {
     const net = await running()
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     const withoutReceive = net.poolWithdrawals.connect(await net.as(net.accounting))
     await assertReverts(
       withoutReceive.withdrawFromPools(...(await net.buildWithdrawArgs(1))),
@@ -252,7 +255,7 @@ describe('Withdrawals from pools', () => {
 
   it('takes the exact fee from a contract that accepts no ETH', async () => {
     const net = await running()
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     const [timestamp, state, records, balances] = await net.buildWithdrawArgs(1)
     const withoutReceive = net.poolWithdrawals.connect(await net.as(net.accounting))
     await withoutReceive.withdrawFromPools(timestamp, state, records, balances, { value: 1n })
@@ -264,16 +267,16 @@ describe('Withdrawals from pools', () => {
     for (const poolId of [1, 2]) net.beacon.exit(await net.pools.publicKey(poolId))
     await net.ethereum.mine()
     await net.report(1)
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await assertReverts(net.withdrawFromPools(1), 'NoWithdrawablePool')
-    assert.deepEqual(await asked(net), [[3n, 60n * ETH, false]])
+    assert.deepEqual(await requestFromPools(net), [[3n, 60n * ETH, false]])
   })
 
   it('asks no pool without an index, and none that is too young to exit', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(76n * ETH)
     await net.makePools()
-    await lack(net, 10n * ETH)
+    await createShortfall(net, 10n * ETH)
     await net.wait({ epochs: 16 })
     assert.deepEqual([...(await net.poolWithdrawals.candidates(8))], [])
     await assertReverts(net.withdrawFromPools(), 'NoWithdrawablePool')
@@ -288,7 +291,7 @@ describe('Withdrawals from pools', () => {
 
   it('A56 an old proof cannot request ETH that the pool has paid out since', async () => {
     const net = await running()
-    await lack(net, 448n * ETH)
+    await createShortfall(net, 448n * ETH)
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
     const { until } = await net.poolWithdrawals.lastRequest(1)
@@ -298,7 +301,7 @@ describe('Withdrawals from pools', () => {
     const { state } = await net.ethereum.stateAt()
     await net.toEpoch(until + GRACE_EPOCHS + 1n)
     await net.proveBalances()
-    await lack(net, 10n * ETH)
+    await createShortfall(net, 10n * ETH)
     const { index } = await net.getValidator(1)
     const call = net.poolWithdrawals.withdrawFromPools(
       old[0],
@@ -308,27 +311,27 @@ describe('Withdrawals from pools', () => {
       { value: 9n },
     )
     await assertReverts(call, 'NoWithdrawablePool')
-    assert.deepEqual(await asked(net), [[1n, 32n * ETH, true]])
+    assert.deepEqual(await requestFromPools(net), [[1n, 32n * ETH, true]])
   })
 
   it('A73 A74 gifts that keep an empty pool from being closed do not hold up requests for long', async () => {
     const net = await running()
-    await lack(net, 480n * ETH)
+    await createShortfall(net, 480n * ETH)
     await net.withdrawFromPools()
     await net.advance({ days: 11 })
     await move(net, 1, ETH)
     await net.report(1)
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall')
     await net.toEpoch((await net.poolWithdrawals.lastRequest(1)).until + net.parameters.sweepTime + 1n)
-    assert.equal((await asked(net))[0]?.[0], 2n)
+    assert.equal((await requestFromPools(net))[0]?.[0], 2n)
   })
 
   it('A73 small withdrawals keep pools from being asked until their own ETH has come, and no longer', async () => {
     const net = await running()
     net.beacon.change({ exitQueueDays: 5 })
     for (const poolId of [1, 2, 3]) {
-      await lack(net, BigInt(poolId) * 32n * ETH)
+      await createShortfall(net, BigInt(poolId) * 32n * ETH)
       await net.withdrawFromPools()
       await net.confirmWithdrawal(poolId)
     }
@@ -417,7 +420,7 @@ describe('A pool whose term has not ended in time', () => {
 
   it('cannot be made to exit while it owes a partial withdrawal, because the beacon chain would drop the request', async () => {
     const net = await inLastEpoch()
-    await lack(net, 60n * ETH)
+    await createShortfall(net, 60n * ETH)
     await net.withdrawFromPools()
     await net.wait({ epochs: 2 })
     await assertReverts(net.exitPool(1), 'CannotExit', 1)
@@ -440,8 +443,8 @@ describe('A pool whose term has not ended in time', () => {
       await net.exitPool(1)
       assert.equal(await net.poolWithdrawals.pendingEther(), 480n * ETH)
     })
-    await lack(net, ETH)
-    assert.deepEqual(await asked(net), [[1n, 480n * ETH, true]])
+    await createShortfall(net, ETH)
+    assert.deepEqual(await requestFromPools(net), [[1n, 480n * ETH, true]])
     assert.equal(await net.poolWithdrawals.pendingEther(), 480n * ETH)
   })
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { compressed } from '#test/support/contracts/deposits.ts'
 import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, move, running, slash, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, move, noPools, running, slash } from '#test/support/network/fixtures.ts'
 import { getEvents, type Network, STAGE } from '#test/support/network/network.ts'
 import { toScalar, toSecretKey } from '#test/support/network/signing.ts'
 
-const FAULT = { slashed: 2n, unaskedExit: 3n, fall: 4n }
+const FAULT = { slashed: 2n, unrequestedExit: 3n, fall: 4n }
 
 const readStage = async ({ pools }: Network, poolId: number) => (await pools.pool(poolId)).stage
 /** Returns the faults for which members were penalized so far, and the shares that each paid. */
@@ -15,7 +15,7 @@ const readPenalties = async ({ producers }: Network) =>
 const four = (fault: bigint, { parameters }: Network) => Array(4).fill([fault, parameters.poolPenalty])
 
 async function requested(): Promise<Network> {
-  const net = await young()
+  const net = await noPools()
   await net.stake(76n * ETH)
   await net.requestPool()
   return net
@@ -46,7 +46,7 @@ describe('Pools.pools', () => {
 
 describe('A request for a pool', () => {
   it('sets aside all free ETH in whole gwei, from 64 ETH up to maxPoolSize', async () => {
-    const net = await young()
+    const net = await noPools()
     const { stakingPool, pools } = net
     await net.stake(40n * ETH - GWEI - 1n)
     await assertReverts(pools.requestPool(), 'NotEnoughFreeEther', 64n * ETH, 64n * ETH - 1n)
@@ -72,7 +72,7 @@ describe('A request for a pool', () => {
   })
 
   it('A60 takes no ETH that open requests wait for, and no withdrawal takes what it has set aside', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(100n * ETH)
     await net.request(100n * ETH)
     await assertReverts(net.requestPool(), 'NotEnoughFreeEther')
@@ -111,7 +111,7 @@ describe('A request for a pool', () => {
   })
 
   it('expires at once when its draw finds too few producers', async () => {
-    const net = await young()
+    const net = await noPools()
     net.absent.add(1n)
     await net.advance({ epochs: net.parameters.checkInValidity })
     await net.stake(76n * ETH)
@@ -121,7 +121,7 @@ describe('A request for a pool', () => {
   })
 
   it('is neither made nor deposited while the price is out of date, or after the end', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(540n * ETH)
     await net.wait({ days: 6 })
     await net.requestPool()
@@ -192,7 +192,7 @@ describe('The deposit of a pool', () => {
 
 describe('A report of a pool', () => {
   it('A05 gives it its index once, by the record of its own key', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(540n * ETH)
     await net.makePools(2)
     await net.wait({ days: 1 })
@@ -250,7 +250,7 @@ describe('A report of a pool', () => {
     await net.report(2)
     await slash(net, [2])
     await net.report(2)
-    assert.deepEqual(await readPenalties(net), four(FAULT.unaskedExit, net))
+    assert.deepEqual(await readPenalties(net), four(FAULT.unrequestedExit, net))
     assert.ok((await net.pools.pool(2)).penaltyEpoch > 0n && (await net.clusters.isRetired(2)))
     await followExit(net, 1)
     assert.equal((await readPenalties(net)).length, 8)
@@ -278,7 +278,7 @@ describe('A report of a pool', () => {
 
   for (const [balance, fault] of [
     [16n, undefined],
-    [17n, FAULT.unaskedExit],
+    [17n, FAULT.unrequestedExit],
   ] as const) {
     it(`A46 takes an unrequested exit at ${balance} ETH for ${fault ? 'a fault' : 'an ejection'}`, async () => {
       const net = await running()

@@ -77,7 +77,7 @@ async function waiting() {
       chainId: (await net.ethers.provider.getNetwork()).chainId,
     },
     execution: createDepositChain({ rpc, deployment, sender: { sendAfter } }),
-  } as unknown as DepositPorts
+  } satisfies Partial<Record<keyof DepositPorts, unknown>> as unknown as DepositPorts
   const read = async () =>
     readAnchor(ports, { poolId, parent: await ports.execution.getHead(signal), slot: net.beacon.slot }, signal)
   const seat = {

@@ -134,12 +134,12 @@ describe('Bonds', () => {
     await expect(net.producers.withdrawBond(2))
       .to.emit(net.producers, 'BondWithdrawn')
       .withArgs(2n, net.getMember(2).owner, 0n)
-    for (const [id, worth] of [
+    for (const [id, bondValue] of [
       [9, 4],
       [1, 2],
       [4, 0],
     ] as const)
-      expect(await readBondValue(id)).to.be.closeTo(eth(worth), eth(0.0001))
+      expect(await readBondValue(id)).to.be.closeTo(eth(bondValue), eth(0.0001))
   })
 
   it('lets a penalty pass when a loss has wiped out all bonds', async () => {

@@ -3,7 +3,7 @@ import { ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { move, running, slash, young } from '#test/support/network/fixtures.ts'
+import { move, noPools, running, slash } from '#test/support/network/fixtures.ts'
 import { getEvents, getReceipt, type Network, SMALL, STAGE, startNetwork } from '#test/support/network/network.ts'
 
 /** Completes a balance proof. Returns the wei that it has found. */
@@ -71,7 +71,7 @@ describe('Accounting', () => {
   })
 
   it('A37 ETH that arrives while several balance proofs are open is counted once', async () => {
-    const net = await young()
+    const net = await noPools()
     const { stakingPool, accounting } = net
     const booked = async () => (await stakingPool.totalSupply()) + (await stakingPool.reserve()) - GWEI
     const first = await net.snapshot()
@@ -230,8 +230,8 @@ describe('Accounting', () => {
     const net = await running()
     const [snapshotId, first, length, proof] = await net.buildProofArgs(await net.snapshot())
     const { leaves } = proof.balances
-    for (const [place, leaf] of leaves.entries()) {
-      const balances = { ...proof.balances, leaves: leaves.with(place, `0xff${leaf.slice(4)}`) }
+    for (const [index, leaf] of leaves.entries()) {
+      const balances = { ...proof.balances, leaves: leaves.with(index, `0xff${leaf.slice(4)}`) }
       await assertReverts(
         net.accounting.proveBalances(snapshotId, first, length, { ...proof, balances }),
         'BalancesNotProven',

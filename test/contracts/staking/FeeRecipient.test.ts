@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
-import { running, young } from '#test/support/network/fixtures.ts'
+import { noPools, running } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 
 describe('The fee recipient', () => {
@@ -25,7 +25,7 @@ describe('The fee recipient', () => {
   })
 
   it('forwards even a single wei, and announces nothing when it is empty', async () => {
-    const { feeRecipient, addRewards, addresses } = await young()
+    const { feeRecipient, addRewards, addresses } = await noPools()
     const forward = async () => (await getEvents(feeRecipient.forward(), feeRecipient, 'Forwarded')).flat()
     await addRewards(1n, addresses.feeRecipient)
     assert.deepEqual([await forward(), await forward()], [[1n], []])
@@ -45,7 +45,7 @@ describe('The fee recipient', () => {
   })
 
   it('pays holders the execution rewards that come after the end of the network', async () => {
-    const net = await young()
+    const net = await noPools()
     const { windDown, stakingPool, staker } = net
     await net.stake(10n * ETH)
     await net.wait({ seconds: Number(await windDown.declarableFrom()) - net.ethereum.now })
@@ -56,7 +56,7 @@ describe('The fee recipient', () => {
   })
 
   it('is the only one whose plain ETH the staking pool takes, so nobody loses a deposit by a wrong call', async () => {
-    const { stakingPool, staker } = await young()
+    const { stakingPool, staker } = await noPools()
     await assertReverts(staker.sendTransaction({ to: stakingPool, value: ETH }), 'Unauthorized', staker.address)
   })
 })

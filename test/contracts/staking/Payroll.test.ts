@@ -291,15 +291,15 @@ describe('The payroll', () => {
   })
 
   it('A09 A73 whatever is done, upkeep costs no more than its part of the fee, and all pay is there', async () => {
-    const dice = randomFrom(41n)
+    const random = randomFrom(41n)
     const helpers = [net.deployer, net.stranger, net.thief]
     const caller = net.payroll.connect(await net.as(net.pools))
     let fees = 0n
     for (let i = 0; i < 12; i++) {
-      await net.wait({ seconds: 60 + Number(dice(BigInt(2 * DAY))) })
-      await net.addRewards(dice(ETH))
+      await net.wait({ seconds: 60 + Number(random(BigInt(2 * DAY))) })
+      await net.addRewards(random(ETH))
       fees += (await getEvent(net.proveBalances(at(helpers, i % 3)), 'FeeShared'))?.fee
-      await caller.rewardUpkeep(dice(6n), at(helpers, Number(dice(3n))))
+      await caller.rewardUpkeep(random(6n), at(helpers, Number(random(3n))))
     }
     let upkeep = 0n
     for (const helper of helpers)

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, gain, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, gain, noPools } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 
 const eth = parseEther
 
 /** Returns a staker with 10 ETH beside 24 in bonds, and signers for the contracts that may call the staking pool. */
 async function load() {
-  const net = await young()
+  const net = await noPools()
   await net.stake(eth('10'))
   const accounting = net.stakingPool.connect(await net.as(net.accounting))
   const end = net.stakingPool.connect(await net.as(net.windDown))
@@ -35,15 +35,15 @@ describe('StakingPool', () => {
       'payroll',
       'windDown',
     ]) {
-      const lacking = { ...addresses, [name]: ZeroAddress }
-      await expect(factory.deploy(lacking, facts, parameters, { value }), name).to.be.revertedWithCustomError(
+      const incomplete = { ...addresses, [name]: ZeroAddress }
+      await expect(factory.deploy(incomplete, facts, parameters, { value }), name).to.be.revertedWithCustomError(
         factory,
         'ZeroAddress',
       )
     }
-    const made = await factory.deploy(addresses, facts, parameters, { value })
-    await expect(made.deploymentTransaction())
-      .to.emit(made, 'SharesTransferred')
+    const deploying = await factory.deploy(addresses, facts, parameters, { value })
+    await expect(deploying.deploymentTransaction())
+      .to.emit(deploying, 'SharesTransferred')
       .withArgs(ZeroAddress, '0x000000000000000000000000000000000000dEaD', value)
   })
 
@@ -74,8 +74,8 @@ describe('StakingPool', () => {
 
   it('A88 takes deposits until the total assets is 24 times the bonds of producers that have not left', async () => {
     const { net, pool, producers } = await load()
-    const room = 24n * 24n * ETH - (await pool.totalSupply())
-    await assertReverts(pool.deposit({ value: room + 1n }), 'MaxDepositExceeded', room, room + 1n)
+    const capacity = 24n * 24n * ETH - (await pool.totalSupply())
+    await assertReverts(pool.deposit({ value: capacity + 1n }), 'MaxDepositExceeded', capacity, capacity + 1n)
     await pool.deposit({ value: await pool.maxDeposit() })
     assert.equal(await pool.maxDeposit(), 0n)
     const { id, owner } = net.getMember(1)

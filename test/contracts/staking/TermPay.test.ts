@@ -64,8 +64,8 @@ describe('The pay of a term', () => {
     assert.equal(paid.shares, earned)
     assert.ok(earned > 0n && paid.cdt > 0n)
     let returned = earned
-    for (const [place, id] of members.entries()) {
-      const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, place))) / 40_000n)
+    for (const [index, id] of members.entries()) {
+      const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, index))) / 40_000n)
       returned -= part ?? 0n
       const claims = await getEvents(net.payroll.connect(net.stranger).claimPay(id), net.payroll, 'PayClaimed')
       assert.equal(claims.length, part ? 1 : 0)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { Signer } from 'ethers'
 import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, running, slash, tenPools, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, noPools, running, slash, tenPools } from '#test/support/network/fixtures.ts'
 import { getEvents, type Network, REQUEST_FEE } from '#test/support/network/network.ts'
 
 const redeem = async ({ windDown }: Network, owner: Signer): Promise<bigint> =>
@@ -68,13 +68,13 @@ describe('The end of the network', () => {
   })
 
   it('has nothing redeemable before it is declared', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(ETH)
     assert.equal(await net.windDown.redeemable(net.staker), 0n)
   })
 
   it('A29 keeps the part of a holder that refuses ETH, and gives back the shares of a request that got nothing', async () => {
-    const net = await young()
+    const net = await noPools()
     const { windDown, stakingPool, withdrawalQueue, accounting } = net
     await stakingPool.depositFor(accounting, { value: 10n * ETH })
     const holder = await net.as(accounting)
@@ -88,7 +88,7 @@ describe('The end of the network', () => {
   })
 
   it('A47 takes a year without balance proofs until a pool has deposited, and frees ETH that was set aside', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(76n * ETH)
     await net.requestPool()
     const restore = await net.save()
@@ -146,7 +146,7 @@ describe('The end of the network', () => {
   })
 
   it('A47 cannot be forced by a request that is paid and never claimed', async () => {
-    const net = await young()
+    const net = await noPools()
     await net.stake(ETH)
     await net.request()
     await finalizeRequests(net)

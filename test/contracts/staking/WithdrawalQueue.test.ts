@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { parseEther, ZeroAddress } from 'ethers'
 import { assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
-import { finalizeRequests, gain, getSharePrice, move, running, young } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, gain, getSharePrice, move, noPools, running } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 import { randomWallet } from '#test/support/randomness.ts'
 
@@ -9,7 +9,7 @@ const eth = parseEther
 
 /** Returns a staker with 30 ETH, and no pools. */
 async function load() {
-  const net = await young()
+  const net = await noPools()
   await net.stake(eth('30'))
   return {
     net,
@@ -139,12 +139,12 @@ describe('WithdrawalQueue', () => {
     const { net, pool, queue } = await load()
     await net.request(eth('27'))
     await gain(net, eth('6'))
-    const worth = await pool.balanceOf(queue)
-    assert.ok(worth > eth('29'))
+    const queueBalance = await pool.balanceOf(queue)
+    assert.ok(queueBalance > eth('29'))
     await finalizeRequests(net)
     assert.deepEqual(
       [(await queue.request(1n)).claimable, await pool.reserve()],
-      [eth('26.9865'), worth - eth('26.9865')],
+      [eth('26.9865'), queueBalance - eth('26.9865')],
     )
   })
 

@@ -31,7 +31,7 @@ describe('The participation that operators sign, with Byzantine members, crashes
       const { violations, paid = assert.fail('nothing was signed') } = await runPay({
         seed,
         size: members.length,
-        given: known,
+        payCase: known,
       })
       assert.deepEqual(violations, [], `seed ${seed}`)
       for (const other of [paid, ...createForgeries(paid)]) {
@@ -42,10 +42,10 @@ describe('The participation that operators sign, with Byzantine members, crashes
       const { cdt } = await payroll.earned(1)
       assert.ok(cdt > 0n)
       await payroll.endLastTerm(1, plain(paid))
-      for (const [place, id] of members.entries()) {
+      for (const [index, id] of members.entries()) {
         assert.equal(
           (await payroll.claimablePay(id)).cdt,
-          (cdt * BigInt(paid.participation[place] ?? 0)) / FULL / BigInt(members.length),
+          (cdt * BigInt(paid.participation[index] ?? 0)) / FULL / BigInt(members.length),
         )
       }
     }

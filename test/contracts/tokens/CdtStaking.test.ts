@@ -4,7 +4,7 @@ import { CdtStakingModel } from '#test/support/contracts/cdt-staking-model.ts'
 import { signPermit } from '#test/support/contracts/permit.ts'
 import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
-import { young } from '#test/support/network/fixtures.ts'
+import { noPools } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 import { randomFrom } from '#test/support/randomness.ts'
 
@@ -14,20 +14,20 @@ const STAKERS = ['alice', 'bob', 'carol'] as const
 
 /** Returns stakers with CDT, which the payroll alone can create. Days count from now. */
 async function staked({ each = 10n ** 6n * CDT } = {}) {
-  const net = await young()
+  const net = await noPools()
   const { cdt, ethereum } = net
-  const people = { alice: net.staker, bob: net.thief, carol: net.stranger }
+  const accounts = { alice: net.staker, bob: net.thief, carol: net.stranger }
   const minter = await net.as(net.payroll)
-  for (const who of Object.values(people)) {
-    await cdt.connect(minter).mint(who, each)
-    await cdt.connect(who).approve(net.cdtStaking, 2n ** 256n - 1n)
+  for (const account of Object.values(accounts)) {
+    await cdt.connect(minter).mint(account, each)
+    await cdt.connect(account).approve(net.cdtStaking, 2n ** 256n - 1n)
   }
   const start = ethereum.now + 36
   const getSlotTime = (day: number) => start + day * DAY
   /** Makes blocks until a day begins in so many more slots. */
   const toDay = (day: number, slots = 1) => ethereum.mine((getSlotTime(day) - ethereum.genesisTime) / 12 - slots)
   await toDay(0)
-  return { ...net, ...people, getSlotTime, toDay }
+  return { ...net, ...accounts, getSlotTime, toDay }
 }
 type FuzzRun = Awaited<ReturnType<typeof staked>>
 
@@ -193,10 +193,10 @@ describe('Locked CDT', () => {
       const isPayment = roll >= 3 && roll < 6 && picked !== undefined
       if (!isPayment) await run.toDay(day)
       if (roll < 3 || picked === undefined) {
-        const who = STAKERS[Number(random(3n))] ?? 'alice'
+        const account = STAKERS[Number(random(3n))] ?? 'alice'
         const amount = CDT + random(1_000n * CDT)
-        await cdtStaking.connect(run[who]).lock(amount)
-        model.lock(who, amount, time)
+        await cdtStaking.connect(run[account]).lock(amount)
+        model.lock(account, amount, time)
       } else if (roll < 6) {
         model.pay(await pay(run, ETH / 1_000n + random(ETH), day), time)
       } else if (roll < 8) {
@@ -213,7 +213,7 @@ describe('Locked CDT', () => {
         const { earned: actual, amount: locked } = await cdtStaking.position(id)
         assert.equal(locked, amount)
         sum += actual
-        const { low, high } = model.earnedBy(id)
+        const { low, high } = model.getEarned(id)
         assert.ok(actual >= low && actual <= high, `step ${i}, position ${id}: ${actual} is not in ${low} … ${high}`)
       }
       assert.ok(sum <= (await stakingPool.sharesOf(cdtStaking)), `step ${i}: owes ${sum}`)

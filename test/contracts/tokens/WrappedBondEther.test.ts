@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { signPermit } from '#test/support/contracts/permit.ts'
 import { ETH } from '#test/support/network/checks.ts'
-import { gain, young } from '#test/support/network/fixtures.ts'
+import { gain, noPools } from '#test/support/network/fixtures.ts'
 import { randomFrom } from '#test/support/randomness.ts'
 
 const STAKERS = ['alice', 'bob', 'carol'] as const
 
 async function staked() {
-  const net = await young()
+  const net = await noPools()
   const run = { ...net, wrapped: net.wrappedBondEther, alice: net.staker, bob: net.thief, carol: net.stranger }
-  for (const who of STAKERS) {
-    await net.stake(50n * ETH, run[who])
-    await net.stakingPool.connect(run[who]).approve(run.wrapped, 2n ** 256n - 1n)
+  for (const account of STAKERS) {
+    await net.stake(50n * ETH, run[account])
+    await net.stakingPool.connect(run[account]).approve(run.wrapped, 2n ** 256n - 1n)
   }
   return run
 }
@@ -25,9 +25,9 @@ describe('wbETH', () => {
     assert.equal(await wrapped.balanceOf(alice), 10n * ETH)
     await gain(run, 3n * ETH)
     assert.equal(await wrapped.balanceOf(alice), 10n * ETH)
-    const worth = await wrapped.convertToAssets(10n * ETH)
-    assert.equal(worth, await stakingPool.getPooledEthByShares(10n * ETH))
-    assert.ok(worth > 10n * ETH + ETH / 8n, `${worth}`)
+    const assets = await wrapped.convertToAssets(10n * ETH)
+    assert.equal(assets, await stakingPool.getPooledEthByShares(10n * ETH))
+    assert.ok(assets > 10n * ETH + ETH / 8n, `${assets}`)
     assert.deepEqual(
       [await wrapped.decimals(), await wrapped.symbol(), await wrapped.asset()],
       [18n, 'wbETH', stakingPool.target],
@@ -76,11 +76,11 @@ describe('wbETH', () => {
     ]) {
       await expect(call()).to.be.revert(run.ethers)
     }
-    const changing = wrapped.interface.fragments.filter(
+    const mutating = wrapped.interface.fragments.filter(
       (f) => f.type === 'function' && !('constant' in f && f.constant === true),
     )
     assert.deepEqual(
-      changing.map((f) => ('name' in f ? f.name : '')).toSorted(),
+      mutating.map((f) => ('name' in f ? f.name : '')).toSorted(),
       [
         'approve',
         'deposit',
@@ -100,30 +100,30 @@ describe('wbETH', () => {
     const run = await staked()
     const { wrapped, stakingPool } = run
     const random = randomFrom(77n)
-    const least = (a: bigint, b: bigint) => (a < b ? a : b)
+    const min = (a: bigint, b: bigint) => (a < b ? a : b)
     for (let i = 0; i < 60; i++) {
       if (i % 20 === 0) await gain(run, random(ETH / 10n))
-      const who = run[STAKERS[Number(random(3n))] ?? 'alice']
-      const token = wrapped.connect(who)
-      const owned = async () => (await stakingPool.sharesOf(who)) + (await wrapped.balanceOf(who))
+      const account = run[STAKERS[Number(random(3n))] ?? 'alice']
+      const token = wrapped.connect(account)
+      const owned = async () => (await stakingPool.sharesOf(account)) + (await wrapped.balanceOf(account))
       const before = await owned()
-      const balance = await stakingPool.balanceOf(who)
-      const given = random(3n) === 0n ? random(2_000n) : random(ETH)
+      const balance = await stakingPool.balanceOf(account)
+      const amount = random(3n) === 0n ? random(2_000n) : random(ETH)
       const roll = random(4n)
-      if (roll === 0n) await token.deposit(given, who)
-      if (roll === 1n) await token.mint(given, who)
-      const mostWithdrawn = await wrapped.maxWithdraw(who)
-      const mostRedeemed = await wrapped.maxRedeem(who)
-      if (roll === 2n) await token.withdraw(least(given, mostWithdrawn), who, who)
-      if (roll === 3n) await token.redeem(least(given, mostRedeemed), who, who)
+      if (roll === 0n) await token.deposit(amount, account)
+      if (roll === 1n) await token.mint(amount, account)
+      const maxWithdraw = await wrapped.maxWithdraw(account)
+      const maxRedeem = await wrapped.maxRedeem(account)
+      if (roll === 2n) await token.withdraw(min(amount, maxWithdraw), account, account)
+      if (roll === 3n) await token.redeem(min(amount, maxRedeem), account, account)
       assert.equal(await owned(), before, 'exchanged to the share')
-      const received = (await stakingPool.balanceOf(who)) - balance
-      if (roll === 0n) assert.ok(-received <= given + 1n, `wrapped ${given}, which cost ${-received}`)
-      if (roll === 2n) assert.ok(received >= least(given, mostWithdrawn), `asked for ${given}, got ${received}`)
+      const received = (await stakingPool.balanceOf(account)) - balance
+      if (roll === 0n) assert.ok(-received <= amount + 1n, `wrapped ${amount}, which cost ${-received}`)
+      if (roll === 2n) assert.ok(received >= min(amount, maxWithdraw), `asked for ${amount}, got ${received}`)
       assert.equal(await stakingPool.sharesOf(wrapped), await wrapped.totalSupply())
     }
-    for (const who of STAKERS)
-      await wrapped.connect(run[who]).redeem(await wrapped.balanceOf(run[who]), run[who], run[who])
+    for (const account of STAKERS)
+      await wrapped.connect(run[account]).redeem(await wrapped.balanceOf(run[account]), run[account], run[account])
     assert.equal(await wrapped.totalSupply(), 0n)
   })
 

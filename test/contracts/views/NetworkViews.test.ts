@@ -38,11 +38,11 @@ describe('NetworkViews', () => {
     await net.toEpoch((await net.clusters.cluster(1)).termStart + net.parameters.term)
     await net.clusters.requestDraw(1)
     await net.draw()
-    for (const question of [net.views.producers, net.views.pools]) {
+    for (const view of [net.views.producers, net.views.pools]) {
       // The same pool again costs less: its storage has been read. Both together are more than a hundred pools can cost.
-      const first = await question.estimateGas([1n])
-      const hundred = await question.estimateGas(Array<bigint>(100).fill(1n))
-      assertGasBelow(100n * first + hundred, 25_000_000n, question.fragment.name)
+      const first = await view.estimateGas([1n])
+      const hundred = await view.estimateGas(Array<bigint>(100).fill(1n))
+      assertGasBelow(100n * first + hundred, 25_000_000n, view.fragment.name)
     }
     const { members, next } = await net.clusters.cluster(1)
     const drawn = next.find((id) => !members.includes(id)) ?? assert.fail('expected a new member')

@@ -28,7 +28,7 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
   await networkHelpers.setCode(getProbeAddress(addresses.clock), '0xfe')
   assert.deepEqual(await faults(), ['its probe is not this source’s'])
   assert.equal(await readClockSource(provider, addresses.clock), 'time')
-  await ethereum.tellSlotAt(getProbeAddress(addresses.clock))
+  await ethereum.installSlotProbe(getProbeAddress(addresses.clock))
   assert.equal(await readClockSource(provider, addresses.clock), 'adoptable')
   await clock.adoptSlotNumber()
   assert.equal(await readClockSource(provider, addresses.clock), 'slotNumber')

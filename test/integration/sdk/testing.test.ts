@@ -123,7 +123,7 @@ describe('openTestNetwork on a network with a history', () => {
     // As on a chain after Glamsterdam. The probe's own code has an opcode that this node lacks.
     const probe = await net.clock.probe()
     const code = await net.ethers.provider.getCode(probe)
-    await net.ethereum.tellSlotAt(probe)
+    await net.ethereum.installSlotProbe(probe)
     await net.clock.adoptSlotNumber()
     await net.networkHelpers.setCode(probe, code)
     ;({ restore } = await net.networkHelpers.takeSnapshot())

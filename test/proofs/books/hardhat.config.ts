@@ -28,7 +28,7 @@ export default defineConfig({
         depth: 300,
         failOnRevert: true,
         failurePersistDir: folder,
-        // The arguments are only seeds, and each call's choices depend on its place in the run.
+        // The arguments are only seeds, and each call's choices depend on its position in the run.
         shrinkRunLimit: 0,
         dictionaryWeight: 0,
         includeStorage: false,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { PoolId } from '#common/ids.ts'
 import { listTurns } from '#operator/duties/block-offers.ts'
 import { FIRST_SLOT, SIZE } from '../lines/cluster.ts'
 import { GOOD_LINKS } from '../lines/internet.ts'
@@ -9,28 +10,28 @@ import { describeStrategy, HONEST, type Strategy, search } from './strategy.ts'
 
 // All clocks and lines are simulated, so the machine does not matter. `npm run bench -- blocks` has
 // home lines, and enough blocks to measure the limits.
-const POOL = { poolId: 1, members: Array(SIZE).fill(0) } as never
+const POOL = { poolId: 1 as PoolId, members: Array(SIZE).fill(0) }
 
 /** Has a cluster propose. Its one faulty member has the first turn in the first slot, and late turns in the others. */
-function proposeWith(strategy: Strategy, slots: number) {
+function runProposals(strategy: Strategy, slots: number) {
   const faulty = listTurns({ pool: POOL, slot: FIRST_SLOT }).slice(0, 1)
   return propose({ slots, fork: 'gloas', hasBids: true, links: { ...GOOD_LINKS, down: 0 }, faulty, strategy })
 }
 
 describe('one faulty member of 16', () => {
-  it('can spoil only the block of its own turn, by any known attack', async () => {
-    const spoiled = []
+  it('can sabotage only the block of its own turn, by any known attack', async () => {
+    const successful = []
     for (const [name, strategy] of Object.entries(KNOWN_BLOCK_ATTACKS)) {
-      const [own, ...others] = await proposeWith(strategy, 3)
+      const [own, ...others] = await runProposals(strategy, 3)
       assert.deepEqual([countLost(others, 'gloas'), others.some(({ isByFaulty }) => isByFaulty)], [0, false], name)
-      if (own === undefined || countLost([own], 'gloas') === 1 || own.pays === 0) spoiled.push(name)
+      if (own === undefined || countLost([own], 'gloas') === 1 || own.pays === 0) successful.push(name)
     }
     // This shows that the attacks are carried out.
-    assert.deepEqual(spoiled, Object.keys(KNOWN_BLOCK_ATTACKS).slice(1))
+    assert.deepEqual(successful, Object.keys(KNOWN_BLOCK_ATTACKS).slice(1))
   })
 
-  it('finds by search how to spoil its own turn, and nothing worse', async () => {
-    const measure = async (strategy: Strategy): Promise<number> => countLost(await proposeWith(strategy, 2), 'gloas')
+  it('finds by search how to sabotage its own turn, and nothing worse', async () => {
+    const measure = async (strategy: Strategy): Promise<number> => countLost(await runProposals(strategy, 2), 'gloas')
     const findings = await search({ space: BLOCK_SPACE, known: [HONEST], steps: 12, seed: 1, measure })
     assert.deepEqual(
       [findings.at(-1)?.damage, findings[0]?.damage],

@@ -6,7 +6,7 @@ import type { Scheduler } from '../scheduler.ts'
 
 /** What an adversary can choose from in a protocol. */
 export type Space = {
-  /** The kinds of messages, each with what can be sent in its place beside `real` and `nothing`. */
+  /** The kinds of messages, each with what can be sent instead, besides `real` and `nothing`. */
   readonly forgeries: Readonly<Record<string, readonly string[]>>
   /** The names of the protocol's timers. */
   readonly timers: readonly string[]
@@ -16,7 +16,7 @@ export type Space = {
   readonly traits: Readonly<Record<string, readonly string[]>>
 }
 
-/** What is sent in the place of a message. With a timer, it is held back until `offsetMs` after it. */
+/** What is sent instead of a message. With a timer, it is held back until `offsetMs` after it. */
 export type Action = { readonly content: string; readonly timer?: string; readonly offsetMs?: number }
 /** The first `split` honest members get one thing, and the others another. */
 export type Rule = { readonly split: number; readonly first: Action; readonly others: Action }

@@ -180,7 +180,7 @@ export class Adversary {
   #play(move: Move): void {
     const { by, action, to } = move
     if (action.kind === 'join') {
-      const message = this.#makeJoin(by, this.#getReceiverIndex(by), action.key)
+      const message = this.#createJoin(by, this.#getReceiverIndex(by), action.key)
       this.#sentJoins.push({ move, message })
       this.#send(by, to, message)
     } else if (action.kind === 'dealing') {
@@ -188,7 +188,7 @@ export class Adversary {
       this.#ownDealings.set(by, dealing)
       this.#dealings.set(getDealingHash(this.#options.context, dealing), dealing)
       // In a rotation the dealer has a second number, whose join starts no timer.
-      if (dealing.dealer !== this.#getReceiverIndex(by)) this.#send(by, to, this.#makeJoin(by, dealing.dealer, 0))
+      if (dealing.dealer !== this.#getReceiverIndex(by)) this.#send(by, to, this.#createJoin(by, dealing.dealer, 0))
       const statement = { kind: 'dealing', dealing } as const
       this.#send(by, to, {
         ...statement,
@@ -199,7 +199,7 @@ export class Adversary {
     }
   }
 
-  #makeJoin(by: ProducerId, member: MemberIndex, key: Extract<Action, { kind: 'join' }>['key']): CeremonyMessage {
+  #createJoin(by: ProducerId, member: MemberIndex, key: Extract<Action, { kind: 'join' }>['key']): CeremonyMessage {
     const { context, currentPublicShares } = this.#options
     const secret = this.#joinSecret(by, key)
     const point = g1ToEip2537(multiply(G, secret))
@@ -266,8 +266,8 @@ export class Adversary {
       )
       const roundChanges = round === 1 ? [] : [...received, ...own]
       const receivers = members.slice(0, context.size).filter((id) => !strategy.proposalHiddenFrom?.includes(id))
-      const values = [this.#makeValue(dealings)]
-      if (strategy.proposal === 'two values') values.push(this.#makeValue(dealings.toReversed()))
+      const values = [this.#createValue(dealings)]
+      if (strategy.proposal === 'two values') values.push(this.#createValue(dealings.toReversed()))
       this.#proposals.push(...values)
       for (const [at, value] of values.entries()) {
         const signed = this.#signStatement(leader, { type: 'prepare', round, value: computeValueRoot(value) })
@@ -281,7 +281,7 @@ export class Adversary {
     })
   }
 
-  #makeValue(dealings: readonly Dealing[]): Uint8Array {
+  #createValue(dealings: readonly Dealing[]): Uint8Array {
     const { context, strategy } = this.#options
     const chosen = dealings.slice(0, countDealings(context))
     const choice = chosen.map((dealing, at) => {

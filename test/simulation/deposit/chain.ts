@@ -61,7 +61,7 @@ type Sent = { readonly call: Call; readonly arrivesAt: number; readonly settle: 
 export type IncludedDeposit = { readonly parentHash: Root; readonly slot: number }
 
 /** Ethereum with the rules of `Pools.deposit`. The contract's own tests compare the two. */
-export class DepositWorld {
+export class SimDepositChain {
   readonly deposits = new Map<PoolId, IncludedDeposit>()
   /** Transactions that failed at the first two checks, and those that failed later. */
   readonly reverted = { early: 0, late: 0 }

@@ -89,8 +89,8 @@ describe('pools that wait for their deposit', () => {
     'after the wind-down': { price: { isWoundDown: true } },
     'after their deadline': { deadline: FIRST_SLOT / 32 - 1 },
   }
-  for (const [when, change] of Object.entries(refusing)) {
-    it(`sign nothing ${when}`, async () => {
+  for (const [condition, change] of Object.entries(refusing)) {
+    it(`sign nothing ${condition}`, async () => {
       const { signatures, outcomes } = await runDeposits({ seed: 1, size: 4, conditions: QUIET, slots: 3, ...change })
       assert.deepEqual([signatures, outcomes.includes('price not current')], [0, change.price !== undefined])
     })

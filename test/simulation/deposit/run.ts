@@ -15,14 +15,14 @@ import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { createDepositSigner } from '#operator/signer/bound-shares.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
 import { poolWith } from '#test/support/network-state.ts'
-import type { Call } from '#upkeep/ports/chain.ts'
+import type { Call, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 import { interceptDeposit } from '../adversary/deposit.ts'
 import { createByzantineNetwork, type Strategy } from '../adversary/strategy.ts'
 import { sha } from '../crypto.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
-import { type Conditions, DepositWorld, DOMAIN, FIRST_TERM, GLOAS, SLOT_MS, SPEC } from './chain.ts'
+import { type Conditions, DOMAIN, FIRST_TERM, GLOAS, SimDepositChain, SLOT_MS, SPEC } from './chain.ts'
 
 /** No Byzantine member sends the transaction. `forges` also signs for another block, while `shirks` signs correctly. */
 export const BYZANTINE_BEHAVIORS = ['silent', 'forges', 'shirks'] as const
@@ -73,7 +73,7 @@ export async function runDeposits(plan: Plan) {
   const {
     seed,
     size = 16,
-    pools: living = 1,
+    pools: livePoolCount = 1,
     dead = 0,
     byzantine = [],
     conditions = GLOAS,
@@ -84,10 +84,10 @@ export async function runDeposits(plan: Plan) {
   const scheduler = new Scheduler(FIRST_SLOT * SLOT_MS - 2_000)
   const { groupKey, secrets, publicShares } = createDealerKey(size)
   const producers = range<ProducerId>(size)
-  const pools = range<PoolId>(living + dead).map((id): Pool => {
+  const pools = range<PoolId>(livePoolCount + dead).map((id): Pool => {
     const members = random
       .shuffle(producers)
-      .map((producer) => (id > living ? producer + size : producer) as ProducerId)
+      .map((producer) => (id > livePoolCount ? producer + size : producer) as ProducerId)
     return poolWith({
       id,
       clusterStage: 'serving',
@@ -97,7 +97,7 @@ export async function runDeposits(plan: Plan) {
       terms: FIRST_TERM,
     })
   })
-  const world = new DepositWorld({ scheduler, random: random.fork(), conditions, pools })
+  const simChain = new SimDepositChain({ scheduler, random: random.fork(), conditions, pools })
   const handlers = new Map<ProducerId, MessageHandler>()
   // Each pair has a round trip from 40 to 300 ms.
   const trips = producers.flatMap(() => producers.map(() => random.int(40, 300)))
@@ -119,8 +119,8 @@ export async function runDeposits(plan: Plan) {
   for (const [at, self] of [...byzantineFirst].entries()) {
     const behavior = byzantine[at]
     if (behavior === 'silent') continue
-    const client = world.client(random.fork())
-    const shares = pools.slice(0, living).map(({ id: poolId, members }): Share => {
+    const client = simChain.client(random.fork())
+    const shares = pools.slice(0, livePoolCount).map(({ id: poolId, members }): Share => {
       const memberIndex = (members.indexOf(self) + 1) as MemberIndex
       const info = { poolId, drawId: 1, attempt: 1, members, memberIndex, groupKey, publicShares }
       return { info, origin: 'generated', secret: secrets[memberIndex - 1] as Share['secret'] }
@@ -132,16 +132,20 @@ export async function runDeposits(plan: Plan) {
     const price = { isWoundDown: false, isSlashingPaused: false, lastProofAt: BigInt(FIRST_SLOT * 12), ...plan.price }
     const read = ({ method, args }: Call, block: ParentBlock) =>
       client.answer(() => {
-        const stage = world.getBlock(block.hash).pools.get(args[0] as PoolId)?.stage ?? 'none'
+        const stage = simChain.getBlock(block.hash).pools.get(args[0] as PoolId)?.stage ?? 'none'
         return method === 'pool' ? { stage: BigInt(POOL_STAGES.indexOf(stage)) } : price[method as keyof typeof price]
       })
     const contracts = {
       chainId: DOMAIN.chainId,
-      addresses: DOMAIN,
-      read,
-      chain: { ...DOMAIN, slotsPerEpoch: 32, secondsPerSlot: 12 },
-      parameters: { deadline: plan.deadline ?? 1_575, staleAfter: STALE_AFTER },
-    } as unknown as DepositPorts['contracts']
+      addresses: { pools: DOMAIN.pools, stakingPool: DOMAIN.stakingPool } as Contracts['addresses'],
+      read: read as Contracts['read'],
+      chain: {
+        genesisForkVersion: DOMAIN.genesisForkVersion,
+        slotsPerEpoch: 32,
+        secondsPerSlot: 12,
+      } as Contracts['chain'],
+      parameters: { deadline: plan.deadline ?? 1_575, staleAfter: STALE_AFTER } as Contracts['parameters'],
+    }
     const log = { ...silentLog, child: () => log, warn: (text: string) => behavior ?? warnings.add(text) }
     const toNetworkState = ({ pools }: { readonly pools: ReadonlyMap<PoolId, Pool> }) => ({
       pools,
@@ -202,12 +206,12 @@ export async function runDeposits(plan: Plan) {
     }).start(end.signal)
   }
 
-  await scheduler.run((FIRST_SLOT + slots) * SLOT_MS, () => world.deposits.size === living)
+  await scheduler.run((FIRST_SLOT + slots) * SLOT_MS, () => simChain.deposits.size === livePoolCount)
   end.abort()
-  const deposits = [...world.deposits].map(([poolId, { parentHash, slot }]) => ({
+  const deposits = [...simChain.deposits].map(([poolId, { parentHash, slot }]) => ({
     tries: [...(signed.get(poolId) ?? [])].indexOf(parentHash) + 1,
     slots: slot - FIRST_SLOT,
   }))
   const signatures = [...signed.values()].reduce((sum, parents) => sum + parents.size, 0)
-  return { deposits, signatures, sent: [...sent.values()], reverted: world.reverted, outcomes, warnings }
+  return { deposits, signatures, sent: [...sent.values()], reverted: simChain.reverted, outcomes, warnings }
 }

@@ -172,14 +172,14 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       await assertRefused('FOREIGN_MESSAGE', () =>
         signStatement(signer2, KEYGEN, createJoinStatement(3, at(joins, 1).joinKey)),
       )
-      const tries = [
+      const variants = [
         { joinKey: OWN_KEY, signature: at(joins, 1).signature },
         { joinKey: OWN_KEY, signature: signAsAttacker(KEYGEN, createJoinStatement(2, OWN_KEY)) },
         at(joins, 3),
         at(earlier, 1),
         at(elsewhere, 1),
       ]
-      for (const second of tries)
+      for (const second of variants)
         await assertRefused('NOT_SIGNED', () =>
           signer1.ceremony.deal(KEYGEN, [at(joins, 0), second, ...joins.slice(2)]),
         )
@@ -192,7 +192,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     current.map(async (member) => signDealing(member, KEYGEN, await member.ceremony.deal(KEYGEN, joins))),
   )
   const [byOne, byTwo, byThree, byOwned] = dealt as [SignedDealing, SignedDealing, SignedDealing, SignedDealing]
-  const ownSigned = (dealing: Dealing): SignedDealing => ({
+  const signAsDealer = (dealing: Dealing): SignedDealing => ({
     dealing,
     signature: signAsAttacker(KEYGEN, { kind: 'dealing', dealing }),
   })
@@ -202,7 +202,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     const { proof } = at(joins, 1)
     const forged = withBadShare(dealing)
     await assertRefused('FOREIGN_MESSAGE', () => signStatement(signer2, KEYGEN, { kind: 'dealing', dealing: forged }))
-    for (const signed of [{ dealing: forged, signature }, ownSigned(forged)]) {
+    for (const signed of [{ dealing: forged, signature }, signAsDealer(forged)]) {
       await assertRefused('NOT_SIGNED', () => signer1.ceremony.open(KEYGEN, signed, proof))
     }
     await assertRefused('NOT_SIGNED', () => signer1.ceremony.open(other, byTwo, proof))
@@ -216,7 +216,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     const { proof } = at(joins, 1)
     assert.deepEqual(await signer1.ceremony.open(KEYGEN, byTwo, proof), { share: 'good' })
     const bad = withBadShare(byOwned.dealing)
-    const withKey = (member: number, key: Hex) => ownSigned({ ...bad, joinKeys: bad.joinKeys.with(member - 1, key) })
+    const withKey = (member: number, key: Hex) => signAsDealer({ ...bad, joinKeys: bad.joinKeys.with(member - 1, key) })
     await assertRefused('BAD_PROOF', () =>
       signer1.ceremony.open(KEYGEN, withKey(ATTACKER_ID, at(joins, 1).joinKey), proof),
     )
@@ -246,7 +246,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     const open = (mark: number) =>
       signer2.ceremony.open(
         KEYGEN,
-        ownSigned({ ...dealing, ciphertexts: dealing.ciphertexts.with(1, filledRoot(mark)) }),
+        signAsDealer({ ...dealing, ciphertexts: dealing.ciphertexts.with(1, filledRoot(mark)) }),
         at(joins, 3).proof,
       )
     for (let mark = 1; mark <= MAX_COMPLAINTS; mark++) await open(mark)
@@ -260,10 +260,10 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     for (const chosen of [[byOwned], [byTwo, byOwned], [byOwned, byOwned, byOwned]]) {
       await assertRefused('BAD_DEALERS', () => signer1.ceremony.commit(KEYGEN, chosen, []))
     }
-    const renamed = [2, 3].map((dealer) => ownSigned({ ...byOwned.dealing, dealer: dealer as MemberIndex }))
+    const renamed = [2, 3].map((dealer) => signAsDealer({ ...byOwned.dealing, dealer: dealer as MemberIndex }))
     await assertRefused('NOT_SIGNED', () => signer1.ceremony.commit(KEYGEN, [...renamed, byOwned], []))
     await assertRefused('SHARE_MISSING', () =>
-      signer1.ceremony.commit(KEYGEN, [byTwo, byThree, ownSigned(withBadShare(byOwned.dealing))], []),
+      signer1.ceremony.commit(KEYGEN, [byTwo, byThree, signAsDealer(withBadShare(byOwned.dealing))], []),
     )
   })
 
@@ -432,13 +432,13 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       // A restart without an execution client must not lose that state.
       signer1.signer.close()
       chain.isDown = true
-      const again = await openMember(test, chain, signer1)
-      assert.deepEqual(describeSigner(again), { rounds: [1, 2], isPledged: true, signs: [2] })
+      const reopened = await openMember(test, chain, signer1)
+      assert.deepEqual(describeSigner(reopened), { rounds: [1, 2], isPledged: true, signs: [2] })
       chain.isDown = false
       chain.show({ finalized: [rotated], finalizedEpoch: from })
-      await again.shares.sync()
-      assert.deepEqual(describeSigner(again), { rounds: [2], isPledged: false, signs: [2] })
-      await assertRefused('NOT_DRAWN', () => again.ceremony.join(ROTATION))
+      await reopened.shares.sync()
+      assert.deepEqual(describeSigner(reopened), { rounds: [2], isPledged: false, signs: [2] })
+      await assertRefused('NOT_DRAWN', () => reopened.ceremony.join(ROTATION))
     },
   )
 })

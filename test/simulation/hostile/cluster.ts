@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { duplexPair } from 'node:stream'
 import { computeThreshold } from '#client/cluster.ts'
-import type { PublicKey } from '#common/ids.ts'
+import type { Milliseconds, PublicKey } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
 import { GREETING_ID, type Response } from '#operator/adapters/remote-signer/calls.ts'
@@ -86,15 +86,15 @@ export async function takeOver(options: {
 }) {
   const signer = await openSigner({ ...options, password, throttle: async () => {} })
   const [ours, theirs] = duplexPair()
-  const nothing = (): void => {}
+  const noop = (): void => {}
   const host = {
     seed: new Uint8Array(32),
     lost: [],
-    backups: nothing as never,
-    onSharesChanged: nothing,
+    backups: () => ({ backedUpAt: 0 as Milliseconds, sharesWithoutBackup: 0 }),
+    onSharesChanged: noop,
     log: silentLog,
-    admit: nothing,
-    onError: nothing,
+    admit: noop,
+    onError: noop,
   }
   serveKeys({ ...host, producers: new Map([[1, signer]]) })(theirs)
   const lines = createInterface({ input: ours })

@@ -93,7 +93,7 @@ const signed = new Map<Root, DutyMessage>()
 type Attempt = { readonly cluster?: Sharing; readonly indices?: readonly number[]; readonly key?: PublicKey }
 
 /** Asks members for a signature. Returns whether all that they have ever given for `root` combines to the key's signature of it. */
-async function obtains(
+async function canObtain(
   root: Root,
   [call, ...args]: readonly [string, ...unknown[]],
   attempt: Attempt = {},
@@ -112,9 +112,9 @@ async function obtains(
 }
 
 /** Returns whether the attacker gets the validator's signature for a duty. */
-async function obtainsDuty(request: DutyToSign, attempt: Attempt = {}): Promise<boolean> {
+async function canObtainDuty(request: DutyToSign, attempt: Attempt = {}): Promise<boolean> {
   const root = rootToSign(request)
-  const isSigned = await obtains(
+  const isSigned = await canObtain(
     root,
     ['shares.sign', { ...request, drawId: (attempt.cluster ?? OLD).drawId }],
     attempt,
@@ -173,13 +173,13 @@ describe('hostile operators on all machines of a cluster', () => {
       (mark: number) => attestationRequest(99, 100, { mark }),
       (mark: number) => blockRequest(3_200, { mark }),
     ]) {
-      assert.ok(await obtainsDuty(createRequest(1), { indices: from(1).slice(0, QUORUM) }))
+      assert.ok(await canObtainDuty(createRequest(1), { indices: from(1).slice(0, QUORUM) }))
       for (const request of [createRequest(2), { ...createRequest(1), fork: OTHER_FORK }])
-        assert.ok(!(await obtainsDuty(request)))
+        assert.ok(!(await canObtainDuty(request)))
     }
     await restart('first')
     for (const request of [attestationRequest(99, 100, { mark: 2 }), blockRequest(3_200, { mark: 2 })])
-      assert.ok(!(await obtainsDuty(request)))
+      assert.ok(!(await canObtainDuty(request)))
     assertNoPair()
   })
 
@@ -208,10 +208,10 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('get no surround vote, in either order', async () => {
     await begin(110)
-    assert.ok(await obtainsDuty(attestationRequest(103, 104)))
-    assert.ok(!(await obtainsDuty(attestationRequest(102, 105))))
-    assert.ok(await obtainsDuty(attestationRequest(104, 110)))
-    assert.ok(!(await obtainsDuty(attestationRequest(105, 109))))
+    assert.ok(await canObtainDuty(attestationRequest(103, 104)))
+    assert.ok(!(await canObtainDuty(attestationRequest(102, 105))))
+    assert.ok(await canObtainDuty(attestationRequest(104, 110)))
+    assert.ok(!(await canObtainDuty(attestationRequest(105, 109))))
     assertNoPair()
   })
 
@@ -222,13 +222,13 @@ describe('hostile operators on all machines of a cluster', () => {
         assert.equal((await getOperator(producer).call(call, ...args)).failure, undefined)
     }
     await callAll('operatorKey.announce', { slot: 112 * 32, vote: { sourceEpoch: 111, targetEpoch: 112 } })
-    assert.ok(await obtainsDuty(attestationRequest(111, 112)))
+    assert.ok(await canObtainDuty(attestationRequest(111, 112)))
     const past = { slot: 0, vote: { sourceEpoch: 0, targetEpoch: 0 } }
     await callAll('operatorKey.announce', past)
     await restart('second')
     await callAll('records.resume', past, { announced: -1, heartbeat: -1 })
     for (const request of [attestationRequest(111, 112, { mark: 2 }), attestationRequest(110, 113)])
-      assert.ok(!(await obtainsDuty(request)))
+      assert.ok(!(await canObtainDuty(request)))
     assertNoPair()
   })
 
@@ -240,25 +240,25 @@ describe('hostile operators on all machines of a cluster', () => {
       ...ssz.phase0.AttestationData.defaultValue(),
       target: { epoch: 112, root: hexToBytes(filledRoot(9)) },
     }
-    const wanted = [
+    const targets = [
       [exit, params.DOMAIN_VOLUNTARY_EXIT],
       [ssz.capella.BLSToExecutionChange.hashTreeRoot(change), params.DOMAIN_BLS_TO_EXECUTION_CHANGE],
       [ssz.phase0.AttestationData.hashTreeRoot(vote), params.DOMAIN_BEACON_ATTESTER],
     ] as const
     const slot = (112 * 32) as Slot
     const indices = from(1).slice(0, QUORUM)
-    const obtainsFresh = (root: Root, request: object): Promise<boolean> => {
+    const canObtainFresh = (root: Root, request: object): Promise<boolean> => {
       collected.clear()
-      return obtains(root, ['shares.sign', request], { indices })
+      return canObtain(root, ['shares.sign', request], { indices })
     }
-    for (const [objectRoot, type] of wanted) {
+    for (const [objectRoot, type] of targets) {
       const root = computeLodestarRoot(objectRoot, type)
       const head = bytesToHex(objectRoot) as Root
       // A sync message has any 32 bytes as its object.
       const request = requestFor({ type: 'sync-message', slot, head })
       const domainType = bytesToHex(type)
       assert.ok(
-        !(await obtainsFresh(root, {
+        !(await canObtainFresh(root, {
           ...request,
           signingRoot: root,
           domainType,
@@ -266,17 +266,17 @@ describe('hostile operators on all machines of a cluster', () => {
         })),
       )
       assert.ok(
-        !(await obtainsFresh(root, {
+        !(await canObtainFresh(root, {
           ...request,
           fork: { ...FORK, version: `${domainType}${FORK.version.slice(2)}` },
         })),
       )
-      assert.ok(!(await obtainsFresh(root, { ...request, message: { type: 'exit', epoch: 112, validatorIndex: 7 } })))
+      assert.ok(!(await canObtainFresh(root, { ...request, message: { type: 'exit', epoch: 112, validatorIndex: 7 } })))
     }
     // This has the same object root as the exit, so the domain alone keeps them apart.
     const twin = requestFor({ type: 'sync-selection', slot: 112 as Slot, subcommitteeIndex: 7 })
-    assert.ok(await obtainsFresh(computeLodestarRoot(exit, params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF), twin))
-    assert.ok(!(await obtainsFresh(computeLodestarRoot(exit, params.DOMAIN_VOLUNTARY_EXIT), twin)))
+    assert.ok(await canObtainFresh(computeLodestarRoot(exit, params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF), twin))
+    assert.ok(!(await canObtainFresh(computeLodestarRoot(exit, params.DOMAIN_VOLUNTARY_EXIT), twin)))
   })
 
   it('have no call that signs a bare root', async () => {
@@ -312,9 +312,9 @@ describe('hostile operators on all machines of a cluster', () => {
         type: 'preferences',
         preferences: { dependentRoot: filledRoot(1), slot, validatorIndex: 7 as never, feeRecipient, gasLimit: 1n },
       })
-    assert.ok(await obtainsDuty(preferences(addresses.feeRecipient)))
+    assert.ok(await canObtainDuty(preferences(addresses.feeRecipient)))
     // At the staking pool a builder's deposit would pass for its payment.
-    for (const other of [addresses.stakingPool, THIEF]) assert.ok(!(await obtainsDuty(preferences(other))))
+    for (const other of [addresses.stakingPool, THIEF]) assert.ok(!(await canObtainDuty(preferences(other))))
   })
 
   it('get deposits for our credentials alone, whatever block and amount they name', async () => {
@@ -335,13 +335,13 @@ describe('hostile operators on all machines of a cluster', () => {
     for (const producer of WAITING.members)
       await getOperator(producer).call('shares.serveDeposits', { ...domain, stakingPool: THIEF })
     assert.ok(
-      !(await obtains(
+      !(await canObtain(
         theirs,
         ['shares.signDeposit', { ...request, withdrawalCredentials, stakingPool: THIEF }],
         attempt,
       )),
     )
-    assert.ok(await obtains(signingRoot, ['shares.signDeposit', request], attempt))
+    assert.ok(await canObtain(signingRoot, ['shares.signDeposit', request], attempt))
     // No duty is a deposit, for a working pool or for a waiting one.
     for (const poolId of [1, 2])
       assert.ok((await getOperator(1).call('shares.sign', { poolId, drawId: 0, message, fork })).failure)
@@ -361,7 +361,7 @@ describe('hostile operators on all machines of a cluster', () => {
       instance: { poolId: 1, height, duty: 1 },
       statement: { type: 'prepare', round: 1, value: filledRoot(1), preparedRound: 0, preparedValue: filledRoot(0) },
     })
-    const callsFor = (epoch: number): readonly (readonly [string, ...unknown[]])[] => {
+    const listCalls = (epoch: number): readonly (readonly [string, ...unknown[]])[] => {
       const slot = epoch * 32 + 31
       const vote = { sourceEpoch: epoch, targetEpoch: epoch }
       const duties = [attestationRequest(epoch - 1, epoch), blockRequest(slot), randaoRequest(epoch + 1)]
@@ -375,16 +375,17 @@ describe('hostile operators on all machines of a cluster', () => {
         ]),
       ]
     }
-    for (const [call, ...args] of [...callsFor(127), ...callsFor(2 ** 40)]) {
+    for (const [call, ...args] of [...listCalls(127), ...listCalls(2 ** 40)]) {
       assert.equal((await getOperator(1).call(call, ...args)).failure?.code, 'TOO_EARLY', call)
     }
     for (const producer of OLD.members) {
-      for (const [call, ...args] of callsFor(126))
+      for (const [call, ...args] of listCalls(126))
         assert.equal((await getOperator(producer).call(call, ...args)).failure, undefined, call)
     }
     await restart('third')
     await begin(127)
-    for (const request of [attestationRequest(126, 127), blockRequest(127 * 32)]) assert.ok(await obtainsDuty(request))
+    for (const request of [attestationRequest(126, 127), blockRequest(127 * 32)])
+      assert.ok(await canObtainDuty(request))
     assert.equal((await getOperator(1).call('operatorKey.sign', qbft(127 * 32))).failure, undefined)
     chain.isDown = false
   })
@@ -432,16 +433,16 @@ describe('hostile operators on all machines of a cluster', () => {
     const last = TAKEOVER - 1
     const first = TAKEOVER
     const outcomes = [
-      await obtainsDuty(attestationRequest(last, last), leavers),
-      await obtainsDuty(attestationRequest(last - 1, last), leavers),
-      await obtainsDuty(blockRequest(first * 32 - 1), leavers),
-      await obtainsDuty(attestationRequest(last - 1, last, { mark: 2 }), newcomers),
-      await obtainsDuty(blockRequest(first * 32 - 1, { mark: 2 }), newcomers),
-      await obtainsDuty(attestationRequest(last - 2, first), newcomers),
-      await obtainsDuty(attestationRequest(last - 1, first), newcomers),
-      await obtainsDuty(blockRequest(first * 32), newcomers),
-      await obtainsDuty(attestationRequest(last, first), leavers),
-      await obtainsDuty(blockRequest(first * 32, { mark: 2 }), leavers),
+      await canObtainDuty(attestationRequest(last, last), leavers),
+      await canObtainDuty(attestationRequest(last - 1, last), leavers),
+      await canObtainDuty(blockRequest(first * 32 - 1), leavers),
+      await canObtainDuty(attestationRequest(last - 1, last, { mark: 2 }), newcomers),
+      await canObtainDuty(blockRequest(first * 32 - 1, { mark: 2 }), newcomers),
+      await canObtainDuty(attestationRequest(last - 2, first), newcomers),
+      await canObtainDuty(attestationRequest(last - 1, first), newcomers),
+      await canObtainDuty(blockRequest(first * 32), newcomers),
+      await canObtainDuty(attestationRequest(last, first), leavers),
+      await canObtainDuty(blockRequest(first * 32, { mark: 2 }), leavers),
     ]
     assertNoPair()
     assert.deepEqual(outcomes.map(Number).join(''), '0110001100')

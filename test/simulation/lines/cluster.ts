@@ -113,7 +113,7 @@ export class Cluster {
 
   #idleBeacon(): Partial<BeaconNode> {
     const none = async () => ({ dependentRoot: DEPENDENT_ROOT, duties: [] })
-    const nothing = async (): Promise<void> => {}
+    const noop = async (): Promise<void> => {}
     return {
       spec: createChainSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }),
       hasSeparatePayloads: () => this.#setting.fork === 'gloas',
@@ -121,9 +121,9 @@ export class Cluster {
       getAttesterDuties: none,
       getProposerDuties: none,
       getPayloadCommitteeDuties: none,
-      prepareProposers: nothing,
-      subscribeToCommittees: nothing,
-      publishPreferences: nothing,
+      prepareProposers: noop,
+      subscribeToCommittees: noop,
+      publishPreferences: noop,
       getSyncPeriod: async (epoch) => ({ from: epoch, until: epoch, duties: [] }),
       getGasLimit: async () => 60_000_000n,
       getIncludedAttesters: async () => [],

@@ -158,8 +158,8 @@ export class Internet {
     const size = bytes.length + 2 * FRAME_BYTES
     const { slowRelays } = this.#lines
     const heldMs = slowRelays?.members.includes(relay.id) ? slowRelays.ms : 0
-    const passOn = (): void => this.#write(relay, to, size, deliverToHandler)
-    this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, passOn))
+    const forward = (): void => this.#write(relay, to, size, deliverToHandler)
+    this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, forward))
   }
 
   #write(from: Host, to: Host, bytes: number, deliver: () => void): void {

@@ -31,7 +31,7 @@ const READ_MS = 3
 /** Bytes of a summary. `test/unit/ethereum/beacon/blocks/blocks.test.ts` compares them with real ones. */
 export const SUMMARY_BYTES = { fulu: 852, gloas: 1_176, bought: 748 } as const
 /** Worth in thousandths of a slot's best price. Members' bids differ, because they ask at different moments. */
-const WORTH = { own: 300, minBid: 900, maxBid: 1_000 }
+const BLOCK_VALUE = { own: 300, minBid: 900, maxBid: 1_000 }
 const WEI_PER_WORTH = 10n ** 15n
 /** Blocks of a cluster. A full pool proposes 4.6 in a term. */
 const BLOCKS_PER_CLUSTER = 4
@@ -60,7 +60,7 @@ export type ProposalScenario = Scenario & {
 export type ProposalOutcome = {
   /** When a beacon node first had the block, after the slot's beginning. Infinity if never. */
   readonly ms: number
-  /** What the block pays, and what the best block of an honest member would have, in the units of `WORTH`. */
+  /** What the block pays, and what the best block of an honest member would have, in the units of `BLOCK_VALUE`. */
   readonly pays: number
   readonly best: number
   readonly isByFaulty: boolean
@@ -90,7 +90,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   const nodes = Array.from({ length: slots }, () =>
     MEMBERS.map(() => ({
       buildMs: random.int(BUILD_MS.min, BUILD_MS.max),
-      worth: hasBids ? random.int(WORTH.minBid, WORTH.maxBid) : WORTH.own,
+      blockValue: hasBids ? random.int(BLOCK_VALUE.minBid, BLOCK_VALUE.maxBid) : BLOCK_VALUE.own,
       parentMs: random.int(earliest, latest),
       // Some beacon nodes build beside a late head (`get_proposer_head`), and others do not.
       skipsLateHead: random.chance(0.5),
@@ -102,7 +102,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   const headSlot = (member: number): number =>
     cluster.slot - (scheduler.now >= parentTime(cluster.slot, member) ? 1 : 2)
   const outcomes = nodes.map((members) => {
-    const best = Math.max(...honest.map((member) => members[member - 1]?.worth ?? 0))
+    const best = Math.max(...honest.map((member) => members[member - 1]?.blockValue ?? 0))
     return { ms: Number.POSITIVE_INFINITY, pays: 0, best, isByFaulty: false }
   })
   const published = new Map<number, Root>()
@@ -125,12 +125,12 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   }
 
   function build(self: number, slot: Slot): Promise<ProducedBlock> {
-    const { buildMs = 0, worth = 0, parentMs = 0, skipsLateHead = false } = nodeAt(slot, self) ?? {}
+    const { buildMs = 0, blockValue = 0, parentMs = 0, skipsLateHead = false } = nodeAt(slot, self) ?? {}
     const age = skipsLateHead && isParentWeak && parentMs >= dueMs ? 2 : slot - headSlot(self)
-    let content: Content = { slot, by: self, pays: worth, isBought: hasBids, age }
+    let content: Content = { slot, by: self, pays: blockValue, isBought: hasBids, age }
     if (faulty.includes(self)) {
       const { bid, block } = strategy.traits
-      if (bid === 'the highest') content = { ...content, pays: WORTH.maxBid + 1, isBought: fork === 'gloas' }
+      if (bid === 'the highest') content = { ...content, pays: BLOCK_VALUE.maxBid + 1, isBought: fork === 'gloas' }
       if (bid === 'none, and the block pays nothing') content = { ...content, pays: 0, isBought: false }
       if (block === 'on an old parent') content = { ...content, age: 5 }
     }

@@ -47,7 +47,7 @@ export type Path = {
 type Packet = {
   readonly end: number
   readonly bytes: number
-  tries: number
+  transmissions: number
   sentAt: number
   isLost: boolean
   hasArrived: boolean
@@ -105,7 +105,7 @@ export class TcpStream {
   #nextPacket(): Packet {
     const bytes = Math.min(SEGMENT_BYTES, this.#written - this.#sent)
     this.#sent += bytes
-    const packet = { end: this.#sent, bytes, tries: 0, sentAt: 0, isLost: false, hasArrived: false }
+    const packet = { end: this.#sent, bytes, transmissions: 0, sentAt: 0, isLost: false, hasArrived: false }
     this.#unread.push(packet)
     return packet
   }
@@ -114,12 +114,14 @@ export class TcpStream {
     const { scheduler, random, uplink, loss, jitterMs } = this.#path
     const roundTripMs = this.#path.roundTripMs()
     const leftAt = uplink.send(scheduler.now, packet.bytes + HEADER_BYTES)
-    const tries = ++packet.tries
+    const transmissions = ++packet.transmissions
     packet.sentAt = this.#sentAt = scheduler.now
     packet.isLost = random.chance(loss)
     this.#inFlight.push(packet)
     if (packet.isLost) {
-      scheduler.quietlyAt(leftAt + (roundTripMs + TIMEOUT_MS) * 2 ** (tries - 1), () => this.#timeOut(packet, tries))
+      scheduler.quietlyAt(leftAt + (roundTripMs + TIMEOUT_MS) * 2 ** (transmissions - 1), () =>
+        this.#timeOut(packet, transmissions),
+      )
       return
     }
     this.#arrivesAt = Math.max(this.#arrivesAt, leftAt + roundTripMs / 2 + random.next() * jitterMs)
@@ -143,11 +145,11 @@ export class TcpStream {
     this.#pump()
   }
 
-  #timeOut(packet: Packet, tries: number): void {
-    if (packet.tries !== tries || !this.#inFlight.includes(packet)) return
+  #timeOut(packet: Packet, transmissions: number): void {
+    if (packet.transmissions !== transmissions || !this.#inFlight.includes(packet)) return
     this.#retransmit(packet)
     // The first timeout is a probe for a lost tail. Each later one begins a slow start.
-    if (tries > 1) this.#window = 1
+    if (transmissions > 1) this.#window = 1
     this.#pump()
   }
 

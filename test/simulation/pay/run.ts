@@ -12,6 +12,7 @@ import { recordingLog } from '#test/support/adapters/log.ts'
 import { poolWith, producerWith } from '#test/support/network-state.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import type { ValidatorBalanceProof } from '#ethereum/spec/proof-arguments.ts'
 import { interceptPay } from '../adversary/participation.ts'
 import { createByzantineNetwork, type Strategy } from '../adversary/strategy.ts'
 import { sha } from '../crypto.ts'
@@ -47,15 +48,15 @@ export type PayOutcome = {
 export async function runPay(options: {
   seed: number
   size: number
-  given?: PayCase
+  payCase?: PayCase
   strategy?: Strategy
 }): Promise<PayOutcome> {
-  const { seed, size, given, strategy } = options
+  const { seed, size, strategy } = options
   const random = new Random(seed)
   const ids = Array.from({ length: 2 * size }, (_, at) => (at + 1) as ProducerId)
-  const payCase = given ?? createPayCase(random.shuffle(ids).slice(0, size))
+  const payCase = options.payCase ?? createPayCase(random.shuffle(ids).slice(0, size))
   const { members, getOperatorKey, term } = payCase
-  const next = given !== undefined || random.chance(0.25) ? [] : random.shuffle(ids).slice(0, size)
+  const next = options.payCase !== undefined || random.chance(0.25) ? [] : random.shuffle(ids).slice(0, size)
   const everybody = [...new Set([...members, ...next])]
   const start = (term.termStart + TERM) * EPOCH_MS
   const scheduler = new Scheduler(start)
@@ -154,14 +155,14 @@ export async function runPay(options: {
       judge(args[1] as ParticipationArgs)
       return { status: 'included', hash: sha('transaction') as Root, blockNumber: 1, gasUsed: 1n }
     },
-  } as unknown as Contracts
+  } as Contracts
 
   const wrapNetwork = (port: Network): Network => {
     const fault = faults.get(port.self)
     if (strategy === undefined || fault === undefined)
-      return createFaultyNetwork(port, { fault, random, payCase: payCase })
+      return createFaultyNetwork(port, { fault, random, payCase })
     const intercept = (bytes: Uint8Array) =>
-      interceptPay(bytes, start, (name) => forge(bytes, port, { fault: name as Fault, random, payCase: payCase }))
+      interceptPay(bytes, start, (name) => forge(bytes, port, { fault: name as Fault, random, payCase }))
     return createByzantineNetwork(port, { strategy, scheduler, honest, intercept })
   }
 
@@ -188,7 +189,7 @@ export async function runPay(options: {
         shares: { pools: () => (self === shareless ? [] : [term]) },
         proofs: {
           proveValidatorBalance: async () =>
-            ({ state: { header: { slot: scheduler.now / SPEC.slotDurationMs } } }) as never,
+            ({ state: { header: { slot: scheduler.now / SPEC.slotDurationMs } } }) as ValidatorBalanceProof,
         },
         participation: createTracker(store),
       },
@@ -200,37 +201,37 @@ export async function runPay(options: {
 
   for (const id of everybody) {
     const store = createRecords(id)
-    const fate =
+    const disruption =
       networkKind === 'calm' || faults.has(id)
         ? 'steady'
         : random.pick(['steady', 'late', 'crashes', 'loses its disk'] as const)
     const at = random.int(start, upAt)
-    if (fate === 'late') scheduler.at(at, () => startMember(id, store))
-    else if (fate === 'steady') startMember(id, store)
+    if (disruption === 'late') scheduler.at(at, () => startMember(id, store))
+    else if (disruption === 'steady') startMember(id, store)
     else {
       scheduler.at(at, startMember(id, store))
-      scheduler.at(random.int(at, upAt), () => startMember(id, fate === 'crashes' ? store : memoryStore()))
+      scheduler.at(random.int(at, upAt), () => startMember(id, disruption === 'crashes' ? store : memoryStore()))
     }
   }
 
-  const lacking = new Set(next.length > 0 ? honest : [])
+  const withoutEvidence = new Set(next.length > 0 ? honest : [])
   const produce = (): void => {
     scheduler.at(scheduler.now + SPEC.slotDurationMs, produce)
     if (random.chance(0.1)) return
     view = { ...view, headBlock: view.headBlock + 1 }
     for (const listener of [...listeners]) listener(view)
-    for (const id of scheduler.now > upAt ? lacking : []) {
-      const asked = evidence.get(id)?.getEndTermArgs(term.poolId)
-      asked
-        ?.then((args) => args !== undefined && lacking.delete(id) && judge(args[0] as ParticipationArgs))
+    for (const id of scheduler.now > upAt ? withoutEvidence : []) {
+      const endTermArgs = evidence.get(id)?.getEndTermArgs(term.poolId)
+      endTermArgs
+        ?.then((args) => args !== undefined && withoutEvidence.delete(id) && judge(args[0] as ParticipationArgs))
         .catch(String)
     }
   }
   scheduler.at(start + 100, produce)
-  await scheduler.run(end, () => signed.length > 0 && lacking.size === 0)
+  await scheduler.run(end, () => signed.length > 0 && withoutEvidence.size === 0)
 
-  if (signed.length === 0 || lacking.size > 0)
-    violations.push(`no participation in a ${networkKind} network for: ${[...lacking].join() || 'all'}`)
+  if (signed.length === 0 || withoutEvidence.size > 0)
+    violations.push(`no participation in a ${networkKind} network for: ${[...withoutEvidence].join() || 'all'}`)
   for (const [at, id] of members.entries()) {
     const due = ((dutiesDone.get(id) ?? 0) * FULL_PARTICIPATION) / TERM
     // A member without a share can only speak against itself.

@@ -113,7 +113,7 @@ export function checkTerms(invariants: RotationInvariants, { nodes, chain, plan,
     })
   const signs = (partials: ReturnType<typeof listPartials>): boolean =>
     partials.length >= threshold && verifySignature(groupKey, message, combinePartials(partials, threshold))
-  const gone = new Set<string>()
+  const erased = new Set<string>()
   for (const [at, term] of terms.entries()) {
     const next = terms[at + 1]
     const own = listPartials(term)
@@ -128,14 +128,14 @@ export function checkTerms(invariants: RotationInvariants, { nodes, chain, plan,
     if (next.from > chain.finalizedEpoch) continue
     for (const { disk } of nodes) {
       for (const { info, secret } of disk.past.shares)
-        if (info.drawId === term.drawId) gone.add(bytesToHex(secret.toBytes()))
-      for (const secret of disk.past.secrets.get(next.drawId) ?? []) gone.add(secret)
+        if (info.drawId === term.drawId) erased.add(bytesToHex(secret.toBytes()))
+      for (const secret of disk.past.secrets.get(next.drawId) ?? []) erased.add(secret)
     }
   }
   for (const { id, disk } of nodes.filter((node) => !plan.faults.has(node.id))) {
     const states = [...disk.states.values()].map((state) => Buffer.from(state).toString('utf8'))
     const left = [...states, ...[...disk.shares.values()].map(({ secret }) => bytesToHex(secret.toBytes()))].join()
-    for (const secret of gone)
+    for (const secret of erased)
       if (left.includes(secret))
         invariants.addViolation('erasure', `producer ${id} keeps a secret of a term that is over`)
   }

@@ -46,7 +46,7 @@ export type Fault = (typeof FAULTS)[number]
 const flip = (hex: Hex | null | undefined): Hex =>
   `0x${(hex ?? '0x00').slice(2).replace(/.$/, (digit) => (digit === '0' ? '1' : '0'))}`
 const NO_SHARE: Hex = `0x${'00'.repeat(32)}`
-const aPoint = g1ToEip2537(multiply(G, scalarFromBigInt(77n)))
+const somePoint = g1ToEip2537(multiply(G, scalarFromBigInt(77n)))
 
 /** How a faulty producer changes its own dealing. */
 const DEALINGS: Partial<Record<Fault, (dealing: Dealing) => Partial<Dealing>>> = {
@@ -58,8 +58,8 @@ const DEALINGS: Partial<Record<Fault, (dealing: Dealing) => Partial<Dealing>>> =
       text === null ? null : `0x${(BigInt(text) ^ (1n << 255n)).toString(16).padStart(64, '0')}`,
     ),
   }),
-  'wrong-constant': ({ commitments }) => ({ commitments: commitments.with(0, aPoint) }),
-  'wrong-degree': ({ commitments }) => ({ commitments: commitments.with(-1, aPoint) }),
+  'wrong-constant': ({ commitments }) => ({ commitments: commitments.with(0, somePoint) }),
+  'wrong-degree': ({ commitments }) => ({ commitments: commitments.with(-1, somePoint) }),
   'omits-some': ({ joinKeys, ciphertexts }) => ({
     joinKeys: joinKeys.with(1, null),
     ciphertexts: ciphertexts.with(1, null),
@@ -73,7 +73,7 @@ const getVictim = (receiver: number): number => (receiver === 2 ? 3 : 2)
 function without(victim: number, { joinKeys, ciphertexts }: Dealing): Partial<Dealing> {
   return { joinKeys: joinKeys.with(victim - 1, null), ciphertexts: ciphertexts.with(victim - 1, null) }
 }
-function badFor(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
+function corruptShare(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
   const text = ciphertexts[victim - 1]
   return { ciphertexts: ciphertexts.with(victim - 1, text == null ? null : flip(text)) }
 }
@@ -109,7 +109,7 @@ export function createTamper(
       const victim = getVictim(receiver())
       if (fault === 'shuts-out') return { ...honest, ...without(victim, honest) }
       victims.set(context.drawId, pool()?.ceremony?.members[victim - 1])
-      if (fault === 'keeps-back') return { ...honest, ...badFor(victim, honest) }
+      if (fault === 'keeps-back') return { ...honest, ...corruptShare(victim, honest) }
       return change === undefined ? honest : { ...honest, ...change(honest) }
     }
     /**

@@ -35,7 +35,7 @@ export class RotationInvariants {
     this.violations.push(`${rule}: ${detail}`)
   }
 
-  noteClusters({ terms, pool }: PoolSnapshot): void {
+  recordClusters({ terms, pool }: PoolSnapshot): void {
     for (const { drawId, members } of terms) this.#clusters.set(drawId, members)
     if (pool.ceremony !== undefined) this.#clusters.set(pool.ceremony.drawId, pool.ceremony.members)
   }

@@ -61,8 +61,8 @@ export class Node {
   /** No process starts while this holds. */
   isUnplugged = false
   /** The epoch of its first pledge. */
-  pledgedIn = Infinity
-  readonly #world: Environment
+  pledgeEpoch = Infinity
+  readonly #env: Environment
   readonly #seed: number
   readonly #forgets: boolean
   readonly #tamper: Tamper | undefined
@@ -71,7 +71,7 @@ export class Node {
   #process: { readonly shares: Synchronous<ShareSigner>; readonly kill: () => void } | undefined
 
   constructor(
-    world: Environment,
+    env: Environment,
     options: {
       readonly id: ProducerId
       readonly seed: number
@@ -79,12 +79,12 @@ export class Node {
       readonly tamper: Tamper | undefined
     },
   ) {
-    this.#world = world
+    this.#env = env
     this.id = options.id
     this.#seed = options.seed
     this.#forgets = options.forgets
     this.#tamper = options.tamper
-    this.#random = world.random.fork()
+    this.#random = env.random.fork()
   }
 
   /** Undefined while the process is dead. */
@@ -94,7 +94,7 @@ export class Node {
 
   start(): void {
     if (this.#process !== undefined || this.isUnplugged) return
-    const { scheduler, network, chain } = this.#world
+    const { scheduler, network, chain } = this.#env
     const controller = new AbortController()
     const clock = new ProcessClock(scheduler)
     let alive = true
@@ -106,7 +106,7 @@ export class Node {
       this.#process = undefined
     }
     const afterWrite = (): void => {
-      if (states.listPledges().length > 0) this.pledgedIn = Math.min(this.pledgedIn, chain.epoch)
+      if (states.listPledges().length > 0) this.pledgeEpoch = Math.min(this.pledgeEpoch, chain.epoch)
       if (!alive || !this.#random.chance(this.crashProbability)) return
       // Dead from here on: what the process still does in this instant reaches nobody.
       alive = false

@@ -39,7 +39,7 @@ export type RotationPlan = {
   /** Chance that the old cluster's execution clients get stuck the moment before a rotation is completed. */
   readonly stuck: number
   /** From a draw until the current cluster has signed its participation. */
-  readonly unsignedFor: number
+  readonly unsignedEpochs: number
   /** No transaction reaches the chain before. */
   readonly sendsFrom: number
   /** Members forget that they have signed a result, which the invariants must notice. */
@@ -50,14 +50,14 @@ export type RotationPlan = {
   readonly script?: (chain: CeremonyChain) => void
 }
 
-const idsUpTo = (count: number): readonly ProducerId[] =>
+const createIds = (count: number): readonly ProducerId[] =>
   Array.from({ length: count }, (_, at) => (at + 1) as ProducerId)
 
 /** Returns a schedule of clusters of 4, with short attempts. */
 export function drawRotationPlan(random: Random, change: Partial<RotationPlan> = {}): RotationPlan {
   const size = 4
   const producers = change.producers ?? 8
-  const ids = idsUpTo(producers)
+  const ids = createIds(producers)
   const faults = new Map(
     random
       .shuffle(ids)
@@ -88,7 +88,7 @@ export function drawRotationPlan(random: Random, change: Partial<RotationPlan> =
     reorgs: random.chance(0.5) ? 0.5 : 0,
     late: random.chance(0.4) ? { from, to: from + random.int(2, 12), by: random.int(2, 9) } : { ...NEVER, by: 0 },
     stuck: random.chance(0.3) ? 0.6 : 0,
-    unsignedFor: random.pick([0, 0, 5]),
+    unsignedEpochs: random.pick([0, 0, 5]),
     outage: NEVER,
     signsWhenLate: false,
     sendsFrom: 0,
@@ -105,7 +105,7 @@ export const QUIET = {
   crashes: 0,
   reorgs: 0,
   stuck: 0,
-  unsignedFor: 0,
+  unsignedEpochs: 0,
   script: () => {},
   periods: { deadline: 40, ceremonyDeadline: 8 },
   late: { ...NEVER, by: 0 },
@@ -125,7 +125,7 @@ export function createMainnetPlan(seed: number, trial: Trial): Partial<RotationP
   const size = mainnet.numbers.clusterSize
   const week = mainnet.epochs.deadline
   // The Byzantine members are in both clusters, and so are most of the others.
-  const ids = idsUpTo(size + 3)
+  const ids = createIds(size + 3)
   const byzantine = random.shuffle(ids.slice(3, size)).slice(0, computeMaxFaulty(size))
   const faults = new Map(byzantine.map((id) => [id, random.pick(FAULTS)] as const))
   const clusters = [ids.slice(0, size), random.shuffle(ids.slice(3))]

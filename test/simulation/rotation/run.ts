@@ -40,12 +40,12 @@ export type RotationOutcome = {
   /** The processes that crashed right after a write. */
   readonly crashes: number
   /** The epoch of the first pledge. Infinity if there was none. */
-  readonly pledgedIn: number
+  readonly pledgeEpoch: number
   readonly warnings: readonly string[]
   /** The blockers that ceremonies have reported to their observers. */
   readonly blockers: readonly string[]
   /** Epochs from each draw to the result. */
-  readonly lasted: readonly number[]
+  readonly durationEpochs: readonly number[]
   /** The disputes that were raised, each as `method/dealer`. */
   readonly disputed: readonly string[]
   /** The producers whose faults are in the logs of honest ones. */
@@ -86,9 +86,9 @@ export async function runRotations({
     ),
     ...(plan.away?.includes(id) && { eligible: { from: end / 1000, until: Infinity } }),
   }))
-  const luck = random.fork()
+  const faultRandom = random.fork()
   const sendFailure: SendFailure = () =>
-    chain.epoch < plan.sendsFrom || (networkConditions !== CALM && luck.chance(0.1)) ? 'unreachable' : undefined
+    chain.epoch < plan.sendsFrom || (networkConditions !== CALM && faultRandom.chance(0.1)) ? 'unreachable' : undefined
   const chain: CeremonyChain = new CeremonyChain({
     scheduler,
     random: random.fork(),
@@ -96,11 +96,11 @@ export async function runRotations({
     periods: plan.periods,
     sendFailure,
   })
-  chain.unsignedFor = plan.unsignedFor
+  chain.unsignedEpochs = plan.unsignedEpochs
   const size = plan.size
   const threshold = computeThreshold(plan.size)
   const invariants = new RotationInvariants(new Set(plan.faults.keys()))
-  const world = { scheduler, network, chain, random }
+  const env = { scheduler, network, chain, random }
   const sizes = { size, threshold, current: { size, threshold } }
   const nodes = ids.map((id) => {
     const fault = plan.faults.get(id)
@@ -111,7 +111,7 @@ export async function runRotations({
         createTamper(fault, { key: deriveOperatorKey(seed, id), disk: disk.current as Node['disk'], sizes: sizes })(
           ports,
         ))
-    const node = new Node(world, { id, seed, forgets: plan.forgets, tamper })
+    const node = new Node(env, { id, seed, forgets: plan.forgets, tamper })
     disk.current = node.disk
     return node
   })
@@ -154,7 +154,7 @@ export async function runRotations({
     const isDown = epoch >= plan.outage.from && epoch < plan.outage.to
     for (const node of nodes) node.isUnplugged = isDown
     if (epoch === plan.outage.to) for (const node of nodes) node.start()
-    invariants.noteClusters(chain.head)
+    invariants.recordClusters(chain.head)
     const next = plan.clusters[drawn + 1]
     if (chain.mayDrawNext() && next !== undefined && epoch >= 3 && epoch < plan.epochs - 20) {
       drawn += 1
@@ -173,7 +173,7 @@ export async function runRotations({
     invariants.requestAttestations(nodes, epoch)
     invariants.requestAttestations(nodes, epoch, Math.max(0, epoch - random.int(2, 4)))
     if (epoch > 0) invariants.requestAttestations(nodes, epoch - 1)
-    invariants.noteClusters(head)
+    invariants.recordClusters(head)
     // When the head's cluster of this epoch is final, finality close and everybody up, it signs.
     const isSettled = head.terms.every(
       ({ from, drawId }) => from > epoch || finalized.terms.some((term) => term.drawId === drawId),
@@ -246,18 +246,18 @@ export async function runRotations({
   for (const id of accused)
     if (!plan.faults.has(id)) invariants.addViolation('accusation', `honest producer ${id} is named in the logs`)
   const { members } = chain.finalized.pool
-  const lasted = chain.completed.map((completion) => completion.lasted)
+  const durationEpochs = chain.completed.map((completion) => completion.durationEpochs)
   return {
     violations: invariants.violations,
     completed,
     failed,
     members,
     reorganized,
-    pledgedIn: Math.min(...nodes.map((node) => node.pledgedIn)),
+    pledgeEpoch: Math.min(...nodes.map((node) => node.pledgeEpoch)),
     crashes,
     warnings,
     blockers: [...new Set(nodes.flatMap((node) => [...node.blockers]))],
-    lasted,
+    durationEpochs,
     disputed: [...new Set(disputed)],
     accused,
   }

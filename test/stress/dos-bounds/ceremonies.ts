@@ -19,11 +19,11 @@ import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { recordingLog, recordingNetwork, root, settle } from '#test/unit/operator/duties/support.ts'
 import { createCeremony, createScalarSource } from '#test/unit/operator/protocol/dkg/support.ts'
 import { createProducer } from '../keygen/support/chain.ts'
-import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { deriveFaultyKey } from '../keygen/support/simulation.ts'
 import { operatorKey } from './duties.ts'
 import { type Flood, PEER, type QbftKind, qbftFloods, SELF, SIZE } from './qbft.ts'
 
-type Made = ReturnType<typeof createCeremony>
+type CeremonyFixture = ReturnType<typeof createCeremony>
 type Kind = Exclude<CeremonyMessage['kind'], 'qbft'> | `choice ${QbftKind}`
 
 const peer = PEER as MemberIndex
@@ -37,7 +37,7 @@ const producerAt = (member: number): number => (member === SIZE + 1 ? PEER : mem
 /** Returns a statement as a producer signs it. */
 function signedBy(
   producer: number,
-  { context }: Made,
+  { context }: CeremonyFixture,
   message: Extract<CeremonyMessage, { kind: 'join' | 'dealing' | 'complaint' }>,
 ) {
   const digest =
@@ -48,24 +48,24 @@ function signedBy(
 }
 
 function createPorts(log: Log) {
-  const ports = {
+  const ports: Partial<CeremonyPorts> = {
     clock: new ProcessClock(new Scheduler(0)),
     scheme: { verify: verifySignature, verifyEach, aggregate: aggregateSignatures },
     verifyEcdsa,
-    self: SELF,
+    self: SELF as ProducerId,
     beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 1_000, slotsPerEpoch: 8 } } as BeaconNode,
     log,
     disputes: { raise: async () => {} },
-    observer: { onProgress() {} },
+    observer: { onProgress() {}, onSigned() {}, onEnded() {} },
     network: recordingNetwork(SELF).network,
     operatorKey: operatorKey(SELF),
   }
-  return ports as unknown as CeremonyPorts
+  return ports as CeremonyPorts
 }
 
 /** Opens a ceremony in which all have joined and dealt. It agrees, and judges results and signatures as they come. */
-async function open(made: Made, log: Log) {
-  const { context, joinKeys, dealings } = made
+async function open(fixture: CeremonyFixture, log: Log) {
+  const { context, joinKeys, dealings } = fixture
   const ports = createPorts(log)
   const members = joinKeys.map((_, at) => {
     const id = producerAt(at + 1)
@@ -73,10 +73,10 @@ async function open(made: Made, log: Log) {
   })
   const ceremony = { context, members, since: 0 as Epoch, deadline: 9 as Epoch, from: 0 as Epoch, until: 9 as Epoch }
   const session = new Session(ports, ceremony)
-  for (const [at, { id }] of members.entries()) session.receive(id, signedBy(id, made, made.join(at + 1)))
+  for (const [at, { id }] of members.entries()) session.receive(id, signedBy(id, fixture, fixture.join(at + 1)))
   for (const dealing of dealings) {
     const id = producerAt(dealing.dealer)
-    session.receive(id as ProducerId, signedBy(id, made, made.sign(dealing)))
+    session.receive(id as ProducerId, signedBy(id, fixture, fixture.sign(dealing)))
   }
   assert.equal(session.listCandidates().length, SIZE, 'expected dealings to choose from')
   const run = {
@@ -93,8 +93,8 @@ async function open(made: Made, log: Log) {
 }
 
 /** Own messages that differ each time, and by turns those of others, forged. */
-function createFloods(made: Made): Readonly<Record<Kind, Flood<Uint8Array>>> {
-  const { context, dealings, joinKeys } = made
+function createFloods(fixture: CeremonyFixture): Readonly<Record<Kind, Flood<Uint8Array>>> {
+  const { context, dealings, joinKeys } = fixture
   const floods = qbftFloods(getDomainSeparator(context), getQbftInstance(context), getChoiceLength(context))
   const choice =
     (kind: QbftKind): Flood<Uint8Array> =>
@@ -106,12 +106,16 @@ function createFloods(made: Made): Readonly<Record<Kind, Flood<Uint8Array>>> {
   const blsAt = (at: number) => getKeys(PEER).signing.sign(root(`${at}`))
   return {
     join: (at) =>
-      signedBy(PEER, made, made.join(at % 2 === 0 ? PEER : 3 + (at % (joinKeys.length - 3)), scalar(1, at))),
+      signedBy(PEER, fixture, fixture.join(at % 2 === 0 ? PEER : 3 + (at % (joinKeys.length - 3)), scalar(1, at))),
     dealing(at) {
       const dealing = at % 2 === 0 ? own : dealingAt(at)
-      return signedBy(PEER, made, made.sign({ ...dealing, ciphertexts: dealing.ciphertexts.with(-1, root(`${at}`)) }))
+      return signedBy(
+        PEER,
+        fixture,
+        fixture.sign({ ...dealing, ciphertexts: dealing.ciphertexts.with(-1, root(`${at}`)) }),
+      )
     },
-    complaint: (at) => signedBy(PEER, made, made.complain(PEER, dealingAt(at))),
+    complaint: (at) => signedBy(PEER, fixture, fixture.complain(PEER, dealingAt(at))),
     result: (at) =>
       encodeCeremony(context, {
         kind: 'result',

@@ -34,7 +34,7 @@ function takeOneSecond({ channel, flood }: Row): readonly Uint8Array[] {
   return frames
 }
 
-const ofDuties: Row['open'] = async () => {
+const openDutyRow: Row['open'] = async () => {
   const { receive, clock } = await openDuties()
   return { receive, after: () => clock.advanceTo(1_000) }
 }
@@ -48,7 +48,7 @@ const listRows = (
 
 /** Every kind of message there is: the types of the floods see to it. */
 const ROWS: readonly (readonly [string, Row])[] = [
-  ...listRows('duty', 'duty', ofDuties, dutyFloods()),
+  ...listRows('duty', 'duty', openDutyRow, dutyFloods()),
   ...listRows('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
   ...listRows('ceremony', 'rotation', () => openRotation(), rotationFloods()),
   ...listRows('deposit', 'deposit', openDeposit, depositFloods()),

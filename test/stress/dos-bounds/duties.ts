@@ -1,6 +1,6 @@
 import { computeThreshold } from '#client/cluster.ts'
 import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '#common/ids.ts'
-import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 import type { OperatorKey, ShareSigner } from '#operator/core/ports/signer.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
@@ -32,7 +32,7 @@ import {
   TestClock,
 } from '#test/unit/operator/duties/support.ts'
 import { createScalarSource } from '#test/unit/operator/protocol/dkg/support.ts'
-import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { deriveFaultyKey } from '../keygen/support/simulation.ts'
 import { type Flood, PEER, type QbftKind, qbftFloods, SELF, SIZE } from './qbft.ts'
 
 /**
@@ -56,7 +56,7 @@ export const operatorKey = (member: number): OperatorKey => ({
 const scalar = createScalarSource(5n)
 const polynomial = Array.from({ length: computeThreshold(SIZE) }, (_, k) => scalar(k))
 const shares = Array.from({ length: SIZE }, (_, at) => evaluatePolynomial(polynomial, at + 1))
-const partialBy = (member: number, message: Root): PartialSignature => {
+const signPartial = (member: number, message: Root): PartialSignature => {
   const share = shares[member - 1] ?? scalar(0)
   return bytesToHex(
     blst.SecretKey.fromBytes(scalarToBytes(share)).sign(hexToBytes(message)).toBytes(false),
@@ -109,12 +109,9 @@ export async function openDuties() {
     maxResendMs: 1_000,
     graceMs: 1_000,
   })
-  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
-  const beacon = { spec, getForkAt: forkAt, hasSeparatePayloads: () => false } as unknown as BeaconNode
-  const signer = { sign: async (request) => partialBy(SELF, rootToSign(request)) } as Pick<
-    ShareSigner,
-    'sign'
-  > as ShareSigner
+  const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} } as ChainSpec
+  const beacon = { spec, getForkAt: forkAt, hasSeparatePayloads: () => false } satisfies Partial<BeaconNode> as unknown as BeaconNode
+  const signer = { sign: async (request) => signPartial(SELF, rootToSign(request)) } as ShareSigner
   const time = new SlotClock(clock, spec)
   const view = new BeaconView({ beacon, time })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
@@ -143,7 +140,7 @@ export async function openDuties() {
   const message = root('agreed')
   const [, ...honest] = members
     .slice(0, computeThreshold(SIZE))
-    .map((member) => ({ member, partial: partialBy(member, message) }))
+    .map((member) => ({ member, partial: signPartial(member, message) }))
   for (const pool of pools) {
     agreeOn(attestationDuty(pool, SLOT))
     const duty = attestationDuty(pool, SLOT)
@@ -154,7 +151,7 @@ export async function openDuties() {
       member: { validatorIndex: pool.validatorIndex, positions: [1] },
     } as const
     heads.share(sync, await heads.sign(sync, message), signal)
-    partials.share(duty, { root: message, partial: partialBy(SELF, message) }, signal)
+    partials.share(duty, { root: message, partial: signPartial(SELF, message) }, signal)
     for (const { member, partial } of honest) {
       if (member === PEER) continue
       partials.receive(duty, member as MemberIndex, { root: message, signature: partial, wanted: false })
@@ -201,7 +198,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
     presence: (at) => encodeOfferFrame(instanceAt(at, DUTY_CODES.proposal), { kind: 'present' }),
     // A good point, but no signature over this root.
     partial: (at) => {
-      const signature = partialBy(PEER, root(`${at}`))
+      const signature = signPartial(PEER, root(`${at}`))
       return encodePartialFrame(instanceAt(at, DUTY_CODES.attestation), { root: message, signature, wanted: true })
     },
     // All heads in turn, each with a signature that is bad.
@@ -209,7 +206,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
       const head = HEADS[Math.floor(at / POOLS) % HEADS.length] ?? message
       return encodePartialFrame(instanceAt(at, DUTY_CODES['sync-message']), {
         root: getMessageRoot({ type: 'sync-message', slot: SLOT as SyncMessageDuty['slot'], head }),
-        signature: partialBy(PEER, root(`${at}`)),
+        signature: signPartial(PEER, root(`${at}`)),
         wanted: true,
       })
     },

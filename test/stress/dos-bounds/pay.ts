@@ -14,7 +14,7 @@ import {
 import { poolWith, producerWith } from '#test/support/network-state.ts'
 import { recordingLog, settle } from '#test/unit/operator/duties/support.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
-import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { deriveFaultyKey } from '../keygen/support/simulation.ts'
 import { operatorKey } from './duties.ts'
 import { type Flood, PEER, SELF, SIZE } from './qbft.ts'
 
@@ -40,10 +40,10 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
   const state = { producers, pools: new Map(pools.map((pool) => [pool.id, pool])) }
   const contracts = {
     chainId: 7n,
-    addresses: { payroll: PAYROLL },
-    parameters: { term: NOW - START },
-    read: async () => ({ shares: 0n, cdt: 0n }),
-  } as unknown as Contracts
+    addresses: { payroll: PAYROLL } as Contracts['addresses'],
+    parameters: { term: NOW - START } as Contracts['parameters'],
+    read: (async () => ({ shares: 0n, cdt: 0n })) as Contracts['read'],
+  } as Contracts
   startPay(
     {
       self: SELF as ProducerId,
@@ -58,8 +58,8 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
       network: {
         self: SELF as ProducerId,
         send: () => {},
-        onMessage(_, given) {
-          handler = given
+        onMessage(_, listener) {
+          handler = listener
           return () => {}
         },
       },

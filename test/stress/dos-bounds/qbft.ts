@@ -11,7 +11,7 @@ import type {
   StatementMessage,
 } from '#operator/protocol/qbft/types.ts'
 import { MAX_ROUND, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
-import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { deriveFaultyKey } from '../keygen/support/simulation.ts'
 
 /** Members of the largest cluster, the one under test and the one that floods it. */
 export const SIZE = 24
@@ -41,7 +41,7 @@ export function qbftFloods(
     const signature = signEcdsa(computeQbftDigest(domainSeparator, instance, statement), deriveFaultyKey(sender))
     return { ...statement, sender: sender as MemberIndex, signature }
   }
-  const bare = (signed: SignedStatement): StatementMessage => ({
+  const toMessage = (signed: SignedStatement): StatementMessage => ({
     kind: 'statement',
     signed,
     roundChanges: [],
@@ -53,7 +53,7 @@ export function qbftFloods(
     new DataView(value.buffer).setUint32(0, at)
     return value
   }
-  // One short of a quorum, from members that really said so: the last signature is forged.
+  // One short of a quorum, from members that really signed it: the last signature is forged.
   const agreed = valueAt(0)
   const proof = Array.from({ length: QUORUM }, (_, at) =>
     by(PEER + 1 + at, { type: 'commit', round: 1, value: computeValueRoot(agreed) }),
@@ -63,13 +63,13 @@ export function qbftFloods(
     { ...by(PEER, { type: 'commit', round: 1, value: computeValueRoot(agreed) }), signature: FORGED },
   ]
   return {
-    prepare: (at) => bare(by(PEER, { type: 'prepare', round: roundAt(at), value: rootAt(at) })),
+    prepare: (at) => toMessage(by(PEER, { type: 'prepare', round: roundAt(at), value: rootAt(at) })),
     proposal: (at) => ({
-      ...bare(by(PEER, { type: 'prepare', round: 1, value: computeValueRoot(valueAt(at)) })),
+      ...toMessage(by(PEER, { type: 'prepare', round: 1, value: computeValueRoot(valueAt(at)) })),
       value: valueAt(at),
     }),
-    commit: (at) => bare(by(PEER, { type: 'commit', round: roundAt(at), value: rootAt(at) })),
-    'round-change': (at) => bare(by(PEER, { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT })),
+    commit: (at) => toMessage(by(PEER, { type: 'commit', round: roundAt(at), value: rootAt(at) })),
+    'round-change': (at) => toMessage(by(PEER, { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT })),
     decided: () => ({ kind: 'decided', proof: almost, value: agreed }),
   }
 }

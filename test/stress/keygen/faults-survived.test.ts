@@ -20,7 +20,7 @@ import {
 } from './support/faulty-member.ts'
 import type { Tamper } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
-import { createWorld, STORM } from './support/world.ts'
+import { createSimulation, STORM } from './support/simulation.ts'
 
 const OTHER_ROOT = toRoot(`0x${'66'.repeat(32)}`)
 
@@ -35,18 +35,18 @@ describe('a key generation with one Byzantine member', () => {
         },
       },
     }))
-    const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silent]]) })
-    world.chain.draw(0)
-    await world.until('the others to end', () =>
-      world.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
+    const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silent]]) })
+    sim.chain.draw(0)
+    await sim.until('the others to end', () =>
+      sim.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
     )
-    assert.equal(world.chain.completed[0]?.result.members, 0b1011n)
+    assert.equal(sim.chain.completed[0]?.result.members, 0b1011n)
     // The silent one holds its share too, and it fits.
-    assertCompleted(world)
+    assertCompleted(sim)
   })
 
   it('completes if it sends one member statements with invalid signatures', async (test) => {
-    const world = await createWorld(test, {
+    const sim = await createSimulation(test, {
       size: SIZE,
       faulty: new Map([
         [
@@ -67,11 +67,11 @@ describe('a key generation with one Byzantine member', () => {
         ],
       ]),
     })
-    world.chain.draw(0)
-    await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
+    sim.chain.draw(0)
+    await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
     // The others need not wait for it, but they go on passing it what it lacks.
-    await world.pass(4 * SLOT_MS)
-    assertCompleted(world)
+    await sim.pass(4 * SLOT_MS)
+    assertCompleted(sim)
   })
 
   for (const kind of ['join', 'dealing'] as const) {
@@ -84,11 +84,11 @@ describe('a key generation with one Byzantine member', () => {
           },
         },
       }))
-      const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silent]]) })
-      world.chain.draw(0)
-      await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
-      await world.pass(4 * SLOT_MS)
-      assertCompleted(world)
+      const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silent]]) })
+      sim.chain.draw(0)
+      await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
+      await sim.pass(4 * SLOT_MS)
+      assertCompleted(sim)
     })
   }
 
@@ -111,15 +111,15 @@ describe('a key generation with one Byzantine member', () => {
     ],
   ] as const satisfies readonly (readonly [string, Tamper])[]) {
     it(`leaves it out of the signers if it ${what}`, async (test) => {
-      const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, withTampering(tamper)]]) })
-      world.chain.draw(0)
-      await world.until('the others to end', () =>
-        world.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
+      const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, withTampering(tamper)]]) })
+      sim.chain.draw(0)
+      await sim.until('the others to end', () =>
+        sim.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
       )
-      assert.equal(world.chain.completed[0]?.result.members, 0b1011n)
-      assertCompleted(world)
-      await world.pass(SLOT_MS)
-      for (const { warnings } of world.members)
+      assert.equal(sim.chain.completed[0]?.result.members, 0b1011n)
+      assertCompleted(sim)
+      await sim.pass(SLOT_MS)
+      for (const { warnings } of sim.members)
         assert.ok(warnings.filter((warning) => warning.startsWith('invalid signature')).length <= 1)
     })
   }
@@ -140,11 +140,11 @@ describe('a key generation with one Byzantine member', () => {
     })
     // The first attempts to publish fail, so that the late equivocation comes before any succeeds.
     const sendFailure = (_: ProducerId, attempt: number) => (attempt === 1 ? ('unreachable' as const) : undefined)
-    const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, late]]), sendFailure })
-    world.chain.draw(0)
-    await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
-    assertCompleted(world)
-    assert.ok(world.members[0]?.warnings.some((warning) => warning.includes('signed two different joins')))
+    const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, late]]), sendFailure })
+    sim.chain.draw(0)
+    await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
+    assertCompleted(sim)
+    assert.ok(sim.members[0]?.warnings.some((warning) => warning.includes('signed two different joins')))
   })
 
   it('completes without warnings if it floods garbage, oversized and repeated messages', async (test) => {
@@ -168,11 +168,11 @@ describe('a key generation with one Byzantine member', () => {
         },
       }
     })
-    const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, junk]]) })
-    world.chain.draw(0)
-    await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
-    assertCompleted(world)
-    for (const member of world.members.filter(({ id }) => id !== FAULTY_ID)) {
+    const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, junk]]) })
+    sim.chain.draw(0)
+    await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
+    assertCompleted(sim)
+    for (const member of sim.members.filter(({ id }) => id !== FAULTY_ID)) {
       assert.deepEqual(member.ended, [{ registered: true }])
       assert.deepEqual(member.warnings, [])
       // Repeats are recognized by their bytes and garbage fails to decode, so no signature is verified twice.
@@ -185,19 +185,19 @@ describe('a key generation with one Byzantine member', () => {
       message.kind === 'join' ? { ...message, joinKey: anotherKey, proof: anotherProof } : undefined,
     )
     for (const seed of [31, 32]) {
-      const world = await createWorld(test, {
+      const sim = await createSimulation(test, {
         size: SIZE,
         seed,
         networkConditions: STORM,
         healAfterMs: 10_000,
         faulty: new Map([[FAULTY_ID, twoJoins]]),
       })
-      const honest = world.members.filter(({ id }) => id !== FAULTY_ID)
-      world.chain.draw(0)
-      await world.until('the honest to end', () => honest.every(({ ended }) => ended.length > 0), 240_000)
+      const honest = sim.members.filter(({ id }) => id !== FAULTY_ID)
+      sim.chain.draw(0)
+      await sim.until('the honest to end', () => honest.every(({ ended }) => ended.length > 0), 240_000)
       for (const member of honest)
         assert.ok(listFaultsSeenBy(member).every((rule) => /^EQUIVOCATION: member 3 /.test(rule)))
-      assertCompleted(world, { holders: honest })
+      assertCompleted(sim, { holders: honest })
     }
   })
 })

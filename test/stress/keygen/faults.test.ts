@@ -24,25 +24,25 @@ import {
 } from './support/faulty-member.ts'
 import type { Tamper } from './support/member.ts'
 import { assertCompleted } from './support/oracle.ts'
-import { createWorld, STORM, type WorldOptions } from './support/world.ts'
+import { createSimulation, type SimulationOptions, STORM } from './support/simulation.ts'
 
 const firstAttempt = { poolId: POOL, attempt: 1, drawId: 0, chainId: 7n, contract: ADDRESSES.ceremonies } as const
 
 /**
- * Returns an `open` that broadcasts a complaint about member 1's good dealing. `bend` alters the complaint, and
+ * Returns an `open` that broadcasts a complaint about member 1's good dealing. `alter` changes the complaint, and
  * `signedFor` the context of its signature.
  */
 const complaining = (
   { network, clock }: CeremonyPorts,
   options: {
-    readonly bend: (complaint: Complaint) => Partial<Complaint>
+    readonly alter: (complaint: Complaint) => Partial<Complaint>
     readonly signedFor?: typeof firstAttempt | { readonly drawId: 1 }
   },
 ): CeremonyPorts['secrets']['open'] => {
   const about = (dealing: Dealing): void => {
     const secret = { ephemeral: scalarFromBigInt(99n) }
     const honest = makeComplaint(firstAttempt, { dealing, member: FAULTY_ID as MemberIndex }, secret)
-    const complaint = { ...honest, ...options.bend(honest) }
+    const complaint = { ...honest, ...options.alter(honest) }
     const hash = getDealingHash(firstAttempt, dealing)
     const signature = sign(computeComplaintDigest({ ...firstAttempt, ...options.signedFor }, complaint, hash))
     const bytes = encodeCeremony(firstAttempt, { kind: 'complaint', complaint, about: hash, signature })
@@ -58,10 +58,10 @@ const complaining = (
 }
 
 /**
- * A member that joins with a key whose secret the test knows, so that the proof of its complaint is valid unless `bend`
+ * A member that joins with a key whose secret the test knows, so that the proof of its complaint is valid unless `alter`
  * alters it.
  */
-const complainer = (bend: (complaint: Complaint) => Partial<Complaint>): Tamper =>
+const complainer = (alter: (complaint: Complaint) => Partial<Complaint>): Tamper =>
   withTampering((ports) => ({
     secrets: {
       ...ports.secrets,
@@ -71,17 +71,21 @@ const complainer = (bend: (complaint: Complaint) => Partial<Complaint>): Tamper 
         currentPublicShares: [],
       }),
       deal: () => new Promise(() => {}),
-      open: complaining(ports, { bend }),
+      open: complaining(ports, { alter }),
     },
   }))
 
-async function runKeygen(test: Parameters<typeof createWorld>[0], tamper: Tamper, options: Partial<WorldOptions> = {}) {
-  const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, tamper]]), ...options })
-  const honest = world.members.filter(({ id }) => id !== FAULTY_ID)
-  world.chain.draw(0)
-  await world.until('the honest to end', () => honest.every(({ ended }) => ended.length > 0), 240_000)
-  await world.pass(2 * SLOT_MS)
-  return { world, honest }
+async function runKeygen(
+  test: Parameters<typeof createSimulation>[0],
+  tamper: Tamper,
+  options: Partial<SimulationOptions> = {},
+) {
+  const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, tamper]]), ...options })
+  const honest = sim.members.filter(({ id }) => id !== FAULTY_ID)
+  sim.chain.draw(0)
+  await sim.until('the honest to end', () => honest.every(({ ended }) => ended.length > 0), 240_000)
+  await sim.pass(2 * SLOT_MS)
+  return { sim, honest }
 }
 type Finished = Awaited<ReturnType<typeof runKeygen>>
 
@@ -90,7 +94,7 @@ type Finished = Awaited<ReturnType<typeof runKeygen>>
  * `seen`, and that none blamed an honest member.
  */
 function assertCompletedWithout(
-  { world, honest }: Finished,
+  { sim, honest }: Finished,
   expected: {
     readonly qualified: readonly number[]
     readonly seen?: RegExp
@@ -98,7 +102,7 @@ function assertCompletedWithout(
   },
 ): void {
   const { qualified, seen, complaintFault } = expected
-  assertCompleted(world, { holders: honest })
+  assertCompleted(sim, { holders: honest })
   for (const member of honest) {
     assert.deepEqual(member.ended, [{ registered: true }])
     assert.deepEqual(member.progress?.qualified, qualified)
@@ -168,11 +172,11 @@ describe('a key generation with one Byzantine member', () => {
   })
 
   it('A33 blames it if its complaint has an invalid proof or another shared point', async (test) => {
-    for (const bend of [
+    for (const alter of [
       ({ proof }: Complaint) => ({ proof: { ...proof, response: flip(proof.response) } }),
       () => ({ sharedPoint: anotherKey }),
     ]) {
-      const finished = await runKeygen(test, complainer(bend))
+      const finished = await runKeygen(test, complainer(alter))
       assertCompletedWithout(finished, {
         qualified: HONEST_DEALERS,
         seen: /^FALSE_COMPLAINT: member 3 complained falsely about member 1 \(proof\)/,
@@ -183,15 +187,15 @@ describe('a key generation with one Byzantine member', () => {
 
   it('A18 ignores its complaint if that is signed for another draw, or in another member’s name', async (test) => {
     const variants = [
-      { bend: () => ({}), signedFor: { drawId: 1 } },
-      { bend: () => ({ member: 2 as MemberIndex }) },
+      { alter: () => ({}), signedFor: { drawId: 1 } },
+      { alter: () => ({ member: 2 as MemberIndex }) },
     ] as const
     for (const variant of variants) {
       const byzantine = withTampering((ports) => ({ secrets: { ...ports.secrets, open: complaining(ports, variant) } }))
-      const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, byzantine]]) })
-      world.chain.draw(0)
-      await world.until('all to end', () => world.members.every(({ ended }) => ended.length > 0))
-      assertCompleted(world)
+      const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, byzantine]]) })
+      sim.chain.draw(0)
+      await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
+      assertCompleted(sim)
     }
   })
 

@@ -12,7 +12,7 @@ import {
   withTampering,
 } from './support/faulty-member.ts'
 import { assertCompleted } from './support/oracle.ts'
-import { createWorld } from './support/world.ts'
+import { createSimulation } from './support/simulation.ts'
 
 const BYZANTINE = FAULTY_ID as number as ProducerId
 const VICTIM = 2 as ProducerId
@@ -31,56 +31,56 @@ const silentInAgreement = withTampering(({ network }) => ({
 
 describe('a key generation in which one member attacks a victim, and is silent in QBFT', () => {
   it('completes if the victim gets a second join whose key is not a valid point', async (test) => {
-    const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silentInAgreement]]) })
+    const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silentInAgreement]]) })
     const badJoin = createOtherJoin(`0x${'11'.repeat(128)}`)
-    const victim = world.members[VICTIM - 1] ?? assert.fail()
+    const victim = sim.members[VICTIM - 1] ?? assert.fail()
     victim.onStage = (entered) => {
       if (entered === 'deal')
-        world.scheduler.at(world.scheduler.now + 1, () => world.network.send(BYZANTINE, VICTIM, badJoin))
+        sim.scheduler.at(sim.scheduler.now + 1, () => sim.network.send(BYZANTINE, VICTIM, badJoin))
     }
-    world.chain.draw(0)
-    await world.until('the registration', () => world.chain.registered, MAX_SLOTS * SLOT_MS)
+    sim.chain.draw(0)
+    await sim.until('the registration', () => sim.chain.registered, MAX_SLOTS * SLOT_MS)
     assert.deepEqual(victim.progress?.faults, [])
-    assertCompleted(world, { holders: world.members.filter(({ id }) => id !== BYZANTINE) })
+    assertCompleted(sim, { holders: sim.members.filter(({ id }) => id !== BYZANTINE) })
   })
 
   it('completes if the victim restarts, and then gets a join that came after the dealings', async (test) => {
-    const world = await createWorld(test, {
+    const sim = await createSimulation(test, {
       size: SIZE,
       faulty: new Map([[FAULTY_ID, silentInAgreement]]),
       absent: [FAULTY_ID],
     })
-    const victim = world.members[VICTIM - 1] ?? assert.fail()
-    world.chain.draw(0)
-    await world.until('the dealings', () => victim.stages.includes('verify'))
+    const victim = sim.members[VICTIM - 1] ?? assert.fail()
+    sim.chain.draw(0)
+    await sim.until('the dealings', () => victim.stages.includes('verify'))
     victim.kill()
     await victim.start()
-    world.scheduler.at(world.scheduler.now + SLOT_MS, () => world.network.send(BYZANTINE, VICTIM, createOtherJoin()))
-    await world.until('the registration', () => world.chain.registered, 2 * MAX_SLOTS * SLOT_MS)
-    assertCompleted(world, { holders: world.members.filter(({ id }) => id !== BYZANTINE) })
+    sim.scheduler.at(sim.scheduler.now + SLOT_MS, () => sim.network.send(BYZANTINE, VICTIM, createOtherJoin()))
+    await sim.until('the registration', () => sim.chain.registered, 2 * MAX_SLOTS * SLOT_MS)
+    assertCompleted(sim, { holders: sim.members.filter(({ id }) => id !== BYZANTINE) })
   })
 
   it('completes if the victim restarts after a quorum has prepared a dealing, and then gets two others', async (test) => {
-    const world = await createWorld(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silentInAgreement]]) })
-    const victim = world.members[VICTIM - 1] ?? assert.fail()
-    const send = world.network.send.bind(world.network)
+    const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silentInAgreement]]) })
+    const victim = sim.members[VICTIM - 1] ?? assert.fail()
+    const send = sim.network.send.bind(sim.network)
     let isKilled = false
-    world.network.send = (from, to, bytes) => {
+    sim.network.send = (from, to, bytes) => {
       const message = decodeCeremony(bytes, CLUSTER_SIZES)
       const isCommit =
         message.kind === 'qbft' && message.message.kind === 'statement' && message.message.signed.type === 'commit'
       if (from !== VICTIM || !isCommit) return send(from, to, bytes)
       if (isKilled) return
       isKilled = true
-      world.scheduler.at(world.scheduler.now, () => victim.kill())
+      sim.scheduler.at(sim.scheduler.now, () => victim.kill())
     }
-    world.chain.draw(0)
-    await world.until('the kill', () => isKilled && !victim.isRunning)
-    await world.pass(10)
-    world.network.send = send
+    sim.chain.draw(0)
+    await sim.until('the kill', () => isKilled && !victim.isRunning)
+    await sim.pass(10)
+    sim.network.send = send
     await victim.start()
     for (const digit of [1, 2])
-      world.scheduler.at(world.scheduler.now + 1, () => send(BYZANTINE, VICTIM, createOtherDealing(digit)))
-    await world.until('the registration', () => world.chain.registered, MAX_SLOTS * SLOT_MS)
+      sim.scheduler.at(sim.scheduler.now + 1, () => send(BYZANTINE, VICTIM, createOtherDealing(digit)))
+    await sim.until('the registration', () => sim.chain.registered, MAX_SLOTS * SLOT_MS)
   })
 })

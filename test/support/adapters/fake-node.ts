@@ -41,8 +41,8 @@ export class FakeNode {
       async (...args: readonly unknown[]): Promise<unknown> => {
         this.asked.push(method)
         if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
-        const given = this.answers[method]
-        return typeof given === 'function' ? given(...args) : given
+        const stub = this.answers[method]
+        return typeof stub === 'function' ? stub(...args) : stub
       }
     const own: Partial<BeaconNodeClient> = {
       spec: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainSpec,

@@ -68,7 +68,7 @@ export class SimulatedChain {
       identity,
       getBlock,
       request: (method: string, params: readonly unknown[]) => this.#request(method, params),
-    } as unknown as ChainRpc
+    } as ChainRpc
   }
 
   async deployment() {

@@ -43,11 +43,11 @@ type Branch = {
 }
 
 /** The slot that is being made, whatever the time: a chain that catches up with the wall clock runs faster than it. */
-class SlotInHand extends Clock {
-  inHand = 0
+class ManualClock extends Clock {
+  manualSlot = 0
 
   override get slot(): number {
-    return this.inHand
+    return this.manualSlot
   }
 }
 
@@ -67,7 +67,7 @@ export class ForkingChain {
   paceMs: number
   readonly #open: () => Branch
   readonly #present: { branch: Branch }
-  readonly #clock: SlotInHand
+  readonly #clock: ManualClock
   readonly #stops: readonly (() => unknown)[]
   #step: Promise<unknown> = Promise.resolve()
   #running = true
@@ -76,7 +76,7 @@ export class ForkingChain {
     readonly urls: { readonly beaconUrl: string; readonly executionUrl: string }
     readonly open: () => Branch
     readonly present: { branch: Branch }
-    readonly clock: SlotInHand
+    readonly clock: ManualClock
     readonly keys: LocalKeys
     readonly stops: readonly (() => unknown)[]
     readonly paceMs: number
@@ -120,7 +120,7 @@ export class ForkingChain {
       // The variable of `npm run chain`: all tests can be run across the fork.
       const gloasEpoch = options.gloasEpoch ?? Number(process.env.CHAIN_GLOAS_EPOCH ?? DEFAULT_OPTIONS.gloasEpoch)
       const choices = chainConfig({ slotSeconds: SLOT_SECONDS, validators: VALIDATORS, gloasEpoch })
-      const clock = new SlotInHand({ genesisTime, slotSeconds: SLOT_SECONDS })
+      const clock = new ManualClock({ genesisTime, slotSeconds: SLOT_SECONDS })
       const block = await engine.genesisBlock()
       const feeRecipients = new FeeRecipients()
       const payloadAttestations = new PayloadAttestationPool()
@@ -215,7 +215,7 @@ export class ForkingChain {
       for (let at = 1; at <= slot; at++) {
         const block = left.store.bySlot(at)
         if (block?.bytes == null) continue
-        this.#clock.inHand = at
+        this.#clock.manualSlot = at
         await branch.chain.importNow(getSszTypes(left.config, at).SignedBeaconBlock.deserialize(block.bytes))
         const payload = left.payloads.of(block)
         if (payload !== undefined) await branch.chain.importPayload(payload.envelope)
@@ -224,7 +224,7 @@ export class ForkingChain {
       for (const listener of left.emitter.listeners('event'))
         branch.chain.emitter.on('event', listener as (event: unknown) => void)
       this.#present.branch = branch
-      this.#clock.inHand = slot
+      this.#clock.manualSlot = slot
       // The common block's own slot stays the last one attested to; the next block is another than the one that was left.
       branch.duties.attest(branch.chain.head.slot)
       await branch.chain.engine.forkchoiceUpdated(branch.chain.forkchoiceState())
@@ -257,7 +257,7 @@ export class ForkingChain {
     let failures = 0
     while (this.#running) {
       const began = Date.now()
-      failures = await this.#serially(() => this.#slot(this.#clock.inHand + 1)).then(
+      failures = await this.#serially(() => this.#slot(this.#clock.manualSlot + 1)).then(
         () => 0,
         // On a busy machine the execution client may not answer in time: then a slot stays empty.
         (error: unknown) => (failures < MAX_FAILURES ? failures + 1 : Promise.reject(error)),
@@ -265,7 +265,7 @@ export class ForkingChain {
       await sleep(
         Math.max(
           this.paceMs - (Date.now() - began),
-          this.#clock.getSlotStartMs(this.#clock.inHand + 1) - Date.now(),
+          this.#clock.getSlotStartMs(this.#clock.manualSlot + 1) - Date.now(),
           0,
         ),
       )
@@ -275,7 +275,7 @@ export class ForkingChain {
   async #slot(slot: number): Promise<void> {
     if (!this.#running) return
     const { chain, producer, duties, attestations, sync } = this.#present.branch
-    this.#clock.inHand = slot
+    this.#clock.manualSlot = slot
     attestations.prune(slot)
     sync.prune(slot)
     await duties.propose(slot)

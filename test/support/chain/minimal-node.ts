@@ -43,18 +43,20 @@ export async function startMinimalNode(target: string, age: Age) {
     if (age === 'old' && headers['content-type'] === 'application/octet-stream') return refuse(415)
     if (age === 'old' && !url.includes('/events')) headers.accept = 'application/json'
 
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
+    const disconnected = new AbortController()
+    response.once('close', () => disconnected.abort())
     const answer = await fetch(target + url, {
       method,
       headers,
-      signal: gone.signal,
+      signal: disconnected.signal,
       ...(method === 'POST' && { body }),
     })
     const type = answer.headers.get('content-type') ?? ''
     if (answer.ok && type.includes('json')) {
-      const least = minimize((await answer.json()) as Record<string, unknown>, url)
-      return void response.writeHead(answer.status, { 'content-type': 'application/json' }).end(JSON.stringify(least))
+      const minimized = minimize((await answer.json()) as Record<string, unknown>, url)
+      return void response
+        .writeHead(answer.status, { 'content-type': 'application/json' })
+        .end(JSON.stringify(minimized))
     }
     response.writeHead(answer.status, type.includes('event-stream') ? { 'content-type': type } : {}).flushHeaders()
     for await (const chunk of answer.body ?? []) response.write(chunk)

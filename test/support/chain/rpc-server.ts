@@ -3,13 +3,13 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import type { NetworkConnection } from 'hardhat/types/network'
 
-type Question = { readonly id: number; readonly method: string; readonly params?: unknown[] }
+type RpcRequest = { readonly id: number; readonly method: string; readonly params?: unknown[] }
 
 /** Serves a simulated chain over JSON-RPC, for programs that connect by a URL. */
 export async function serveRpc({
   provider,
 }: Pick<NetworkConnection, 'provider'>): Promise<{ readonly url: string; close(): void }> {
-  const answer = async ({ id, method, params = [] }: Question): Promise<object> => {
+  const answer = async ({ id, method, params = [] }: RpcRequest): Promise<object> => {
     try {
       return { jsonrpc: '2.0', id, result: await provider.request({ method, params }) }
     } catch (error) {
@@ -22,8 +22,8 @@ export async function serveRpc({
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const chunks: Buffer[] = []
     for await (const chunk of request) chunks.push(chunk as Buffer)
-    const asked = JSON.parse(Buffer.concat(chunks).toString()) as Question | Question[]
-    const body = Array.isArray(asked) ? await Promise.all(asked.map(answer)) : await answer(asked)
+    const payload = JSON.parse(Buffer.concat(chunks).toString()) as RpcRequest | RpcRequest[]
+    const body = Array.isArray(payload) ? await Promise.all(payload.map(answer)) : await answer(payload)
     response.setHeader('content-type', 'application/json').end(JSON.stringify(body))
   }
   const server = createServer((request, response) => {

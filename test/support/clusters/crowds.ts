@@ -89,17 +89,17 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
   assert.equal((await pools.pool(last)).sent, BigInt(gwei))
 }
 
-/** Makes the list of producers this long. Nobody who is eligible has one of the new places. */
+/** Makes the list of producers this long. Nobody who is eligible has one of the new positions. */
 export async function lengthenList(net: Network, length: number): Promise<void> {
   await write(net, net.addresses.producers, LIST, BigInt(length))
   assert.equal(await net.producers.listLength(), BigInt(length))
 }
 
 /**
- * Moves producers to the places at which the oldest open draw looks first, once its seed is final. Each tenth of these places
+ * Moves producers to the positions at which the oldest open draw looks first, once its seed is final. Each tenth of these positions
  * gets an id that is not eligible. The draw then reads as many slots as in a list that is full.
  */
-export async function placeForDraw(net: Network, members: readonly Member[]): Promise<void> {
+export async function positionForDraw(net: Network, members: readonly Member[]): Promise<void> {
   const number = await net.clusters.nextDrawId()
   const order = permute(
     computeDrawSeed((await net.seedProof()).randao.mix, number),
@@ -109,9 +109,9 @@ export async function placeForDraw(net: Network, members: readonly Member[]): Pr
     i % 9 === 4 ? [1_000_000n + BigInt(i), at(members, i).id] : [at(members, i).id],
   )
   for (const producerId of ids) {
-    const place: number = order.next().value
-    const slot = BigInt(keccak256(toBeHex(LIST, 32))) + BigInt(place >> 3)
-    const bit = BigInt(32 * (place % 8))
+    const position: number = order.next().value
+    const slot = BigInt(keccak256(toBeHex(LIST, 32))) + BigInt(position >> 3)
+    const bit = BigInt(32 * (position % 8))
     const word = BigInt(await net.ethers.provider.getStorage(net.addresses.producers, slot))
     await write(net, net.addresses.producers, slot, (word & ~(0xffffffffn << bit)) | (producerId << bit))
   }

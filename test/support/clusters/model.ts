@@ -1,7 +1,7 @@
 // The rules of producers, draws and terms, written from docs/protocol.md and not from the contracts. Fuzz runs hold it
 // against them (test/contracts/pools/Draws.fuzz.test.ts), and the search for strategies plays on it.
 //
-// A draw here copies, at its request, who is eligible at each place of the list. The contracts keep no such copy.
+// A draw here copies, at its request, who is eligible at each position of the list. The contracts keep no such copy.
 // So where both agree, nothing after a request has changed its draw.
 import type { ProtocolParameters } from '#deploy/parameters.ts'
 import { at } from '../at.ts'
@@ -33,8 +33,8 @@ export type Draw = {
   readonly number: number
   readonly pool: Pool
   readonly time: number
-  /** The producer at each place of the list, or 0 if it is not eligible. */
-  readonly places: readonly number[]
+  /** The producer at each position of the list, or 0 if it is not eligible. */
+  readonly candidates: readonly number[]
   readonly needed: number
 }
 /** The name of the contracts' error. Undefined if an act is allowed. */
@@ -67,8 +67,8 @@ export class ClustersModel {
 
   register(): Refusal {
     const id = this.producers.push({ id: this.producers.length + 1, registered: this.now, isGone: false })
-    const gone = this.#vacant.at(-1)
-    if (gone === undefined || this.#isAwaited(this.producer(gone))) this.list.push(id)
+    const vacated = this.#vacant.at(-1)
+    if (vacated === undefined || this.#isAwaited(this.producer(vacated))) this.list.push(id)
     else this.list[this.list.indexOf(this.#vacant.pop() ?? 0)] = id
     return undefined
   }
@@ -109,11 +109,11 @@ export class ClustersModel {
     return undefined
   }
 
-  compactList(most: number): Refusal {
+  compactList(limit: number): Refusal {
     if (this.open.length > 0) return 'DrawIsOpen'
     if (this.#vacant.length === 0) return 'NothingToCompact'
-    for (const gone of this.#vacant.splice(-most).reverse()) {
-      this.list[this.list.indexOf(gone)] = at(this.list, this.list.length - 1)
+    for (const vacated of this.#vacant.splice(-limit).reverse()) {
+      this.list[this.list.indexOf(vacated)] = at(this.list, this.list.length - 1)
       this.list.pop()
     }
     return undefined
@@ -140,12 +140,13 @@ export class ClustersModel {
     return this.#request(pool, this.number('clusterSize'))
   }
 
-  /** Carries out the oldest open draw, with the places of its list in this order. Returns the cluster, if it has found one. */
+  /** Carries out the oldest open draw, with the positions of its list in this order. Returns the cluster, if it has found one. */
   draw(order: Iterable<number>): readonly number[] | undefined {
-    const { pool, places, needed } = at(this.open.splice(0, 1), 0)
+    const { pool, candidates, needed } = at(this.open.splice(0, 1), 0)
     if (pool.stage !== 'drawing') return undefined
     const found: number[] = []
-    for (const place of order) if (places[place] !== 0 && found.push(at(places, place)) === needed) break
+    for (const position of order)
+      if (candidates[position] !== 0 && found.push(at(candidates, position)) === needed) break
     if (found.length < needed) {
       pool.stage = 'retired'
       if (pool.ether === 'setAside') pool.ether = 'expired'
@@ -191,12 +192,12 @@ export class ClustersModel {
 
   #request(pool: Pool, needed: number): Refusal {
     const oldEnough = this.now - this.seconds('activationDelay')
-    const places = this.list.map((id) => {
+    const candidates = this.list.map((id) => {
       const producer = this.producer(id)
       const { registered, since = Infinity } = producer
       return registered <= oldEnough && since <= this.now && this.now < this.#getEnd(producer) ? id : 0
     })
-    this.open.push({ number: ++this.#draws, pool, time: this.now, places, needed })
+    this.open.push({ number: ++this.#draws, pool, time: this.now, candidates, needed })
     return undefined
   }
 

@@ -6,7 +6,7 @@ const ROUNDS = 16
 export const computeDrawSeed = (mix: string, number: number | bigint): string =>
   keccak256(AbiCoder.defaultAbiCoder().encode(['bytes32', 'uint256'], [mix, number]))
 
-/** Yields the places of a list in the order of a draw: a Feistel network on a square, with cycle walking. */
+/** Yields the positions of a list in the order of a draw: a Feistel network on a square, with cycle walking. */
 export function* permute(seed: string, length: number): Generator<number> {
   const side = Math.ceil(Math.sqrt(length))
   const known = new Map<number, number>()
@@ -18,13 +18,13 @@ export function* permute(seed: string, length: number): Generator<number> {
     return shift
   }
   for (let step = 0; step < length; step++) {
-    let place = step
+    let position = step
     do {
-      let left = Math.floor(place / side)
-      let right = place % side
+      let left = Math.floor(position / side)
+      let right = position % side
       for (let round = 0; round < ROUNDS; round++) [left, right] = [right, (left + getShift(round, right)) % side]
-      place = left * side + right
-    } while (place >= length)
-    yield place
+      position = left * side + right
+    } while (position >= length)
+    yield position
   }
 }

@@ -33,7 +33,7 @@ export const HONEST: Strategy = {
   siegeDays: 0,
 }
 
-export type World = {
+export type Scenario = {
   readonly parameters: ProtocolParameters
   readonly producers: number
   /** How many of them the attacker owns. */
@@ -50,7 +50,7 @@ export type Gains = {
    */
   readonly captures: number
   /** The same for each term that a cluster begins. It is what counts while a network grows, and all pools are new. */
-  readonly capturesATerm: number
+  readonly capturesPerTerm: number
   /** Its part of all seats that were served. */
   readonly seats: number
 }
@@ -85,19 +85,19 @@ export function computeOdds({
 }
 
 /** Yields the numbers below a length in a random order (Fisher and Yates). */
-function* shuffled(length: number, dice: (below: number) => number): Generator<number> {
+function* shuffled(length: number, rng: (below: number) => number): Generator<number> {
   const moved = new Map<number, number>()
   for (let i = 0; i < length; i++) {
-    const chosen = i + dice(length - i)
+    const chosen = i + rng(length - i)
     yield moved.get(chosen) ?? chosen
     moved.set(chosen, moved.get(i) ?? i)
   }
 }
 
 /** Plays a strategy day by day. The ETH of a pool that has ended makes a new pool at once. */
-export function play(world: World, strategy: Strategy): Gains {
-  const model = new ClustersModel(world.parameters)
-  const dice = createRandom(world.seed)
+export function play(scenario: Scenario, strategy: Strategy): Gains {
+  const model = new ClustersModel(scenario.parameters)
+  const rng = createRandom(scenario.seed)
   const size = model.number('clusterSize')
   const threshold = Math.ceil((2 * size) / 3)
   const own = new Set<number>()
@@ -105,7 +105,7 @@ export function play(world: World, strategy: Strategy): Gains {
   /** The day until which a producer is kept offline, and until which a pool's ceremony is stalled. */
   const offlineUntil = new Map<number, number>()
   const stalledUntil = new Map<number, number>()
-  const seatsIn = (cluster: readonly number[]) => cluster.reduce((sum, id) => sum + Number(own.has(id)), 0)
+  const countSeats = (cluster: readonly number[]) => cluster.reduce((sum, id) => sum + Number(own.has(id)), 0)
   const sums = { ...NO_SUMS }
   let day = 0
 
@@ -116,7 +116,7 @@ export function play(world: World, strategy: Strategy): Gains {
     bonded.add(model.producers.length)
   }
 
-  function tendProducers(): void {
+  function manageProducers(): void {
     for (const id of bonded) {
       const { registered, checkedIn = 0 } = model.producer(id)
       const isDue = model.now - checkedIn >= (own.has(id) ? strategy.checkInDays : HONEST.checkInDays) * DAY
@@ -131,27 +131,27 @@ export function play(world: World, strategy: Strategy): Gains {
 
   /** Carries out a draw, and decides how long the attacker holds up its ceremony. */
   function draw(): void {
-    const { pool, places } = at(model.open, 0)
-    const eligible = places.filter((id) => id !== 0)
-    const next = model.draw(shuffled(places.length, dice))
+    const { pool, candidates } = at(model.open, 0)
+    const eligible = candidates.filter((id) => id !== 0)
+    const next = model.draw(shuffled(candidates.length, rng))
     if (next === undefined) return
-    sums.captures += computeOdds({ all: eligible.length, owned: seatsIn(eligible), size, least: threshold })
+    sums.captures += computeOdds({ all: eligible.length, owned: countSeats(eligible), size, least: threshold })
     if (strategy.leavesWhenDrawn) for (const id of next) if (own.has(id)) model.leave(id)
-    const strongest = seatsIn(pool.members) > seatsIn(next) ? pool.members : next
-    const lacking = size - threshold + 1 - seatsIn(strongest)
-    const isUnwanted = seatsIn(next) < (pool.members.length === 0 ? strategy.lapseBelow : strategy.vetoBelow)
+    const strongest = countSeats(pool.members) > countSeats(next) ? pool.members : next
+    const missingSeats = size - threshold + 1 - countSeats(strongest)
+    const isUnwanted = countSeats(next) < (pool.members.length === 0 ? strategy.lapseBelow : strategy.vetoBelow)
     const wanted = isUnwanted ? Infinity : strategy.stallDays
-    let days = lacking <= 0 ? wanted : 0
-    if (lacking > 0 && lacking <= strategy.besieged) {
+    let days = missingSeats <= 0 ? wanted : 0
+    if (missingSeats > 0 && missingSeats <= strategy.besieged) {
       days = Math.min(wanted, strategy.siegeDays)
-      for (const id of strongest.filter((member) => !own.has(member)).slice(0, lacking))
+      for (const id of strongest.filter((member) => !own.has(member)).slice(0, missingSeats))
         offlineUntil.set(id, day + days)
     }
     stalledUntil.set(pool.id, day + days)
   }
 
   /** Takes a pool's steps of a day. Returns the pool, or the day on which its ETH is free. */
-  function tend(pool: Pool): Pool | number {
+  function advancePool(pool: Pool): Pool | number {
     model.requestDraw(pool.id)
     if (model.open.length > 0) draw()
     if ((stalledUntil.get(pool.id) ?? 0) <= day && model.complete(pool.id) === undefined) sums.terms++
@@ -159,34 +159,34 @@ export function play(world: World, strategy: Strategy): Gains {
     else if (pool.ether === 'setAside') model.expire(pool.id)
     else model.exit(pool.id)
     if (pool.stage === 'retired') return day + (pool.ether === 'expired' ? 0 : EXIT_DAYS)
-    sums.ownSeats += seatsIn(pool.members)
+    sums.ownSeats += countSeats(pool.members)
     sums.seats += pool.members.length
     return pool
   }
 
-  for (let i = 0; i < world.producers; i++) register(i < world.owned)
+  for (let i = 0; i < scenario.producers; i++) register(i < scenario.owned)
   const start = model.seconds('activationDelay') / DAY
   const termDays = model.seconds('term') / DAY
   /** For the ETH of each pool: the pool, or the day from which it is free. Their terms end on different days. */
   const ether: (Pool | number)[] = Array.from(
-    { length: world.pools },
-    (_, i) => start + Math.floor((i * termDays) / world.pools),
+    { length: scenario.pools },
+    (_, i) => start + Math.floor((i * termDays) / scenario.pools),
   )
-  for (day = 1; day < start + termDays + world.days; day++) {
+  for (day = 1; day < start + termDays + scenario.days; day++) {
     // Each day is an epoch longer. So a deadline of whole days has passed on its last day, as the attacker wants.
     model.now = day * (DAY + EPOCH)
     if (day === start + termDays) Object.assign(sums, NO_SUMS)
-    tendProducers()
+    manageProducers()
     for (const [i, held] of ether.entries()) {
-      const state = typeof held === 'number' ? held : tend(held)
+      const state = typeof held === 'number' ? held : advancePool(held)
       const isNew = typeof state === 'number' && state <= day && model.requestPool() === undefined
-      ether[i] = isNew ? tend(model.pool(model.pools.length)) : state
+      ether[i] = isNew ? advancePool(model.pool(model.pools.length)) : state
     }
   }
   const { captures, terms, ownSeats, seats } = sums
   return {
-    captures: (captures * 365) / world.days / world.pools,
-    capturesATerm: captures / terms,
+    captures: (captures * 365) / scenario.days / scenario.pools,
+    capturesPerTerm: captures / terms,
     seats: ownSeats / seats,
   }
 }
@@ -208,10 +208,10 @@ const CHOICES: { readonly [Name in keyof Strategy]: readonly Strategy[Name][] } 
  * choice at a time, as long as that gains anything.
  */
 export function search(score: (strategy: Strategy) => number, { starts = 0, seed = 1 }): Strategy {
-  const dice = createRandom(seed)
+  const rng = createRandom(seed)
   const choices = Object.entries(CHOICES) as [string, readonly unknown[]][]
   const random = () =>
-    Object.fromEntries(choices.map(([name, values]) => [name, values[dice(values.length)]])) as Strategy
+    Object.fromEntries(choices.map(([name, values]) => [name, values[rng(values.length)]])) as Strategy
   const better = (a: Strategy, b: Strategy) => (score(b) > score(a) ? b : a)
   const climb = (from: Strategy): Strategy => {
     let best = from

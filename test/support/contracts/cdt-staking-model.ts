@@ -53,7 +53,7 @@ export class CdtStakingModel {
   /**
    * Returns the range of amounts that the contract may report. It rounds down by less than one share for each payment.
    */
-  earnedBy(id: number): { readonly low: bigint; readonly high: bigint } {
+  getEarned(id: number): { readonly low: bigint; readonly high: bigint } {
     const { parts, roundings } = this.#position(id)
     const high = (parts + roundings) / PARTS
     return { low: high > roundings + 1n ? high - roundings - 1n : 0n, high }

@@ -22,7 +22,7 @@ export const randomScalar = (): Scalar => scalarFromBigInt(BigInt(`0x${randomByt
  * Plays a pool's latest ceremony with all members' secrets known. Dealings and complaints are made by the operator's
  * own code, signed with the members' keys, and encoded as DkgDisputes takes them.
  */
-export async function makeCeremony(net: Network, poolId: number, changes: Partial<AttemptId> = {}) {
+export async function createCeremony(net: Network, poolId: number, changes: Partial<AttemptId> = {}) {
   const { drawId, members, dealers } = await net.clusters.getCeremony(poolId)
   const everyone = [...members, ...dealers]
   const context: AttemptId = {

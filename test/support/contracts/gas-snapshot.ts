@@ -14,7 +14,7 @@ export class GasSnapshot {
     if (process.env.UPDATE_GAS !== undefined) return
     assert.equal(
       Number(figure),
-      this.#kept()[name],
+      this.#readSaved()[name],
       `gas of "${name}" changed; when that is meant: npm run tool -- gas --update`,
     )
   }
@@ -22,11 +22,11 @@ export class GasSnapshot {
   /** Writes what was measured, when it is to be kept. */
   save(): void {
     if (process.env.UPDATE_GAS === undefined) return
-    const figures = Object.entries({ ...this.#kept(), ...this.#measured }).sort(([a], [b]) => (a < b ? -1 : 1))
+    const figures = Object.entries({ ...this.#readSaved(), ...this.#measured }).sort(([a], [b]) => (a < b ? -1 : 1))
     writeFileSync(FILE, `${JSON.stringify(Object.fromEntries(figures), null, 2)}\n`)
   }
 
-  #kept(): Figures {
+  #readSaved(): Figures {
     return existsSync(FILE) ? (JSON.parse(readFileSync(FILE, 'utf8')) as Figures) : {}
   }
 }

@@ -77,12 +77,12 @@ export function lose(validator: Validator, amount: number): void {
 }
 
 /** The spec's compute_exit_epoch_and_update_churn. */
-export function exitEpochFor(state: ChainState, amount: number): number {
+export function computeExitEpoch(state: ChainState, amount: number): number {
   const epoch = getEpoch(state)
   const churn = Math.floor(state.rules.exitChurn * getEpochLength(state.rules, epoch).part)
-  const soonest = epoch + 1 + state.rules.seedLookahead
-  if (state.earliestExitEpoch < soonest)
-    Object.assign(state, { earliestExitEpoch: soonest, exitBalanceToConsume: churn })
+  const earliest = epoch + 1 + state.rules.seedLookahead
+  if (state.earliestExitEpoch < earliest)
+    Object.assign(state, { earliestExitEpoch: earliest, exitBalanceToConsume: churn })
   const more = Math.max(0, Math.ceil((amount - state.exitBalanceToConsume) / churn))
   state.earliestExitEpoch += more
   state.exitBalanceToConsume += more * churn - amount
@@ -92,7 +92,7 @@ export function exitEpochFor(state: ChainState, amount: number): number {
 /** The spec's initiate_validator_exit. */
 export function initiateExit(state: ChainState, validator: Validator): void {
   if (validator.exit !== NEVER) return
-  validator.exit = exitEpochFor(state, validator.effectiveBalance)
+  validator.exit = computeExitEpoch(state, validator.effectiveBalance)
   validator.withdrawable = validator.exit + state.rules.withdrawabilityDelay
 }
 
@@ -101,8 +101,8 @@ export function fillQueues(state: ChainState): void {
   const { rules } = state
   const epoch = getEpoch(state)
   const { seconds, part } = getEpochLength(rules, epoch)
-  const wanted = ((rules.entryQueueDays * DAY) / seconds) * rules.depositChurn * part
-  const strangers = Math.ceil((wanted - state.queued) / MIN_ACTIVATION_BALANCE)
+  const target = ((rules.entryQueueDays * DAY) / seconds) * rules.depositChurn * part
+  const strangers = Math.ceil((target - state.queued) / MIN_ACTIVATION_BALANCE)
   if (strangers > 0) {
     state.deposits.push({ strangers, slot: state.slot })
     state.queued += strangers * MIN_ACTIVATION_BALANCE

@@ -66,7 +66,7 @@ export class Ethereum {
     return new Ethereum(connection, mainnetRules(choices), genesis)
   }
 
-  /** What a deployment is told of the chain. */
+  /** The chain's constants, as a deployment takes them. */
   get facts() {
     const { rules } = this.beacon
     return {
@@ -140,7 +140,7 @@ export class Ethereum {
   }
 
   /** Makes the code at `address` return the slot, as SLOTNUM does (EIP-7843). Hardhat's chain knows nothing of these slots. */
-  async tellSlotAt(address: string): Promise<void> {
+  async installSlotProbe(address: string): Promise<void> {
     await this.connection.networkHelpers.setCode(address, STORED_WORD_CODE)
     this.#probe = address
     await this.mine()

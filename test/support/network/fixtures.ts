@@ -4,16 +4,16 @@ import { ETH } from './checks.ts'
 import { type Network, type NetworkOptions, NO_QUEUE, SMALL, startNetwork } from './network.ts'
 
 /** Returns a function that gives the prepared network, each time as it was after `prepare`. */
-export function shared(choices: NetworkOptions, prepare: (net: Network) => Promise<unknown>): () => Promise<Network> {
-  let made: { readonly net: Network; readonly restore: () => Promise<void> } | undefined
+export function shared(options: NetworkOptions, prepare: (net: Network) => Promise<unknown>): () => Promise<Network> {
+  let cached: { readonly net: Network; readonly restore: () => Promise<void> } | undefined
   return async () => {
-    if (made === undefined) {
-      const net = await startNetwork(await network.create(), choices)
+    if (cached === undefined) {
+      const net = await startNetwork(await network.create(), options)
       await prepare(net)
-      made = { net, restore: await net.save() }
+      cached = { net, restore: await net.save() }
     }
-    await made.restore()
-    return made.net
+    await cached.restore()
+    return cached.net
   }
 }
 
@@ -21,7 +21,7 @@ export function shared(choices: NetworkOptions, prepare: (net: Network) => Promi
 const STILL = { parameters: SMALL, rules: { ...NO_QUEUE, reward: 0 } }
 
 /** Six producers that can be drawn. Their bonds of 24 ETH are all that there is, and make room for 576 ETH. */
-export const young = shared(STILL, (net) => net.launch())
+export const noPools = shared(STILL, (net) => net.launch())
 
 /** Three pools of 480 ETH that are old enough to exit, and 20 producers. `staker` has all that is not a bond. No ETH is free. */
 export const running = shared(STILL, (net) => net.launch({ pools: 3, producers: 20 }))

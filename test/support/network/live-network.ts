@@ -97,8 +97,8 @@ export async function deployLive({
     const { drawId, attempt, members: drawn } = await contracts.clusters.getCeremony(poolId)
     const cluster = drawn.map((id) => at(members, Number(id) - 1))
     const outcome = { poolId, drawId, attempt, groupKey: compressed(secret), publicShares: randomShares(drawn.length) }
-    const signers = { cluster, places: [...cluster.keys()] }
-    const result = signResult(verifier(addresses.ceremonies), outcome, signers, { cluster: [], places: [] })
+    const signers = { cluster, indices: [...cluster.keys()] }
+    const result = signResult(verifier(addresses.ceremonies), outcome, signers, { cluster: [], indices: [] })
     await send(contracts.ceremonies, 'completeDkg', [poolId, g1(secret.toPublicKey()), result])
     return secret
   }
@@ -109,7 +109,7 @@ export async function deployLive({
     const depositContract = IDepositContract__factory.connect(chain.depositContract, provider)
     const credentials = await stakingPool.withdrawalCredentials()
     const { sent } = await pools.pool(poolId)
-    for (let tries = 1; ; tries++) {
+    for (let sends = 1; ; sends++) {
       const parent = await provider.send('eth_getBlockByNumber', ['latest', false])
       const history = { poolId, parentHash: parent.hash, depositRoot: await depositContract.get_deposit_root() }
       const secret = boundSecret(verifier(addresses.pools), groupSecret, history)
@@ -126,7 +126,7 @@ export async function deployLive({
         ).wait()
         return secret
       } catch (error) {
-        if (!isError(error, 'CALL_EXCEPTION') || tries === DEPOSIT_TRIES) throw error
+        if (!isError(error, 'CALL_EXCEPTION') || sends === DEPOSIT_TRIES) throw error
       }
     }
   }

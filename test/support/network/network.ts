@@ -15,7 +15,7 @@
 // - steps/money.ts: stake, addRewards, snapshot, proveBalances, request, withdrawFromPools, confirmWithdrawal.
 //   A balance proof pays requests.
 // - `buildDkgArgs`, `signCeremonyResult`, `buildDepositArgs`, `buildEndTermArgs`, `buildParticipationArgs`, `balanceOf`, `provePool`, `seedProof`, `buildProofArgs`, `buildWithdrawArgs`
-//   and `buildConfirmArgs` return arguments, so that a test can spoil them.
+//   and `buildConfirmArgs` return arguments, so that a test can tamper with them.
 // - `beacon` slashes, exits and stalls. `(await getValidator(1)).isOffline = true` makes a pool idle.
 // Pool ids are numbers, producer ids are bigints, and amounts are wei. The beacon chain counts in gwei.
 import type { NetworkConnection } from 'hardhat/types/network'
@@ -94,8 +94,8 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
    */
   async function launch({ pools: count = 0, producers = 0, isActive = true } = {}): Promise<number[]> {
     const needed = BigInt(count) * parameters.maxPoolSize
-    const forRoom = Number(needed / (parameters.bond * parameters.maxLeverage)) + 1
-    await register(Math.max(producers, Number(parameters.minProducers), forRoom) - members.length)
+    const producersForCapacity = Number(needed / (parameters.bond * parameters.maxLeverage)) + 1
+    await register(Math.max(producers, Number(parameters.minProducers), producersForCapacity) - members.length)
     await wait({ seconds: toSeconds(parameters.activationDelay) })
     checkedIn = ethereum.now
     await checkIn()

@@ -28,8 +28,8 @@ export type Member = {
   readonly key: SecretKey
 }
 
-export const toBitmap = (places: readonly number[]): bigint =>
-  places.reduce((bits, place) => bits | (1n << BigInt(place)), 0n)
+export const toBitmap = (indices: readonly number[]): bigint =>
+  indices.reduce((bits, index) => bits | (1n << BigInt(index)), 0n)
 export const toScalar = (key: SecretKey): bigint => BigInt(hexlify(key.toBytes()))
 export const toSecretKey = (scalar: bigint): SecretKey => SecretKey.fromBytes(getBytes(toBeHex(scalar % ORDER, 32)))
 /** Returns the key whose signature is the sum of these keys' signatures. */
@@ -78,11 +78,11 @@ export type Outcome = {
   readonly groupKey: string
   readonly publicShares: string
 }
-/** A cluster, and the places of the members that sign, from 0. */
-export type Signers = { readonly cluster: readonly Member[]; readonly places: readonly number[] }
+/** A cluster, and the indices of the members that sign, from 0. */
+export type Signers = { readonly cluster: readonly Member[]; readonly indices: readonly number[] }
 
-export const membersAt = ({ cluster, places }: Signers): Member[] =>
-  cluster.filter((_, place) => places.includes(place))
+export const membersAt = ({ cluster, indices }: Signers): Member[] =>
+  cluster.filter((_, index) => indices.includes(index))
 export const randomShares = (members: number): string => concat([randomBytes(48 * members)])
 
 /** Returns a ceremony's result, signed by the drawn members and the dealers. */
@@ -106,8 +106,8 @@ export function signResult(
     attempt: outcome.attempt,
     publicShares,
     transcriptRoot,
-    members: toBitmap(members.places),
-    dealers: toBitmap(dealers.places),
+    members: toBitmap(members.indices),
+    dealers: toBitmap(dealers.indices),
     signature,
   }
 }
@@ -123,7 +123,7 @@ export function signParticipation(verifier: Verifier, sheet: Sheet, signers: Sig
   )
   return {
     participation: [...sheet.participation],
-    signers: toBitmap(signers.places),
+    signers: toBitmap(signers.indices),
     signatures: signEach(membersAt(signers), digest),
   }
 }

@@ -6,7 +6,7 @@ import { toQuantity } from '#client/rpc/quantity.ts'
 import type { Hex, PublicKey } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
-import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
 import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
 import { Backoff } from '#upkeep/backoff.ts'
@@ -52,13 +52,13 @@ export async function upkeepOn(net: Network) {
   const snapshots = new SnapshotSelector()
   const turns = new Map<string, Turn>()
   let stability = new StabilityTracker()
-  let noted = beacon.epoch
+  let recordedEpoch = beacon.epoch
   let headBlock = 0
   /** The newest state that the operator can prove. */
   let newest = await ethereum.stateAt()
   const ports = {
     payer: toAddress(at(net.signers, 5).address),
-    contracts: await contractsOf(net, sent),
+    contracts: await connectContracts(net, sent),
     beacon: createBeaconNode(net, () => newest),
     proofs: {
       prove: async (call: ProofCall) =>
@@ -75,7 +75,7 @@ export async function upkeepOn(net: Network) {
   }
 
   /** Makes two blocks, so that the state has what the last transaction asked for. */
-  async function look(): Promise<void> {
+  async function refreshState(): Promise<void> {
     await ethereum.mine()
     await ethereum.mine()
     newest = await ethereum.stateAt()
@@ -85,7 +85,7 @@ export async function upkeepOn(net: Network) {
 
   /** Returns what a user works with, as `openpools rescue` does. */
   async function work(): Promise<PoolTaskContext> {
-    await look()
+    await refreshState()
     const moment = (await getProvableSlot(ports.beacon, signal)) ?? assert.fail('expected a state')
     return {
       ...ports,
@@ -101,18 +101,19 @@ export async function upkeepOn(net: Network) {
 
   /** Gives each task one turn. The operator has followed the chain since the last turn. */
   async function turn(): Promise<void> {
-    await look()
-    for (; noted < beacon.epoch; noted++) stability.recordHead({ epoch: noted, finalizedEpoch: beacon.finalizedEpoch })
+    await refreshState()
+    for (; recordedEpoch < beacon.epoch; recordedEpoch++)
+      stability.recordHead({ epoch: recordedEpoch, finalizedEpoch: beacon.finalizedEpoch })
     headBlock += TURN
-    let line: Promise<unknown> = Promise.resolve()
-    const run = async (task: Task, given: TaskContext): Promise<void> => {
-      line = line.then(() => task.run(given))
-      await line
+    let queue: Promise<unknown> = Promise.resolve()
+    const run = async (task: Task, context: TaskContext): Promise<void> => {
+      queue = queue.then(() => task.run(context))
+      await queue
     }
     const operator = {
       ...ports,
       ownProducerIds: listIds((await readLastIds(ports.contracts, 'latest')).producerId),
-    } as unknown as UpkeepPorts
+    } satisfies Omit<UpkeepPorts, 'chain'> as unknown as UpkeepPorts
     await performUpkeep(
       operator,
       { view: { head: EMPTY_NETWORK, headBlock } as ChainView, backoff, snapshots, stability, turns, run },
@@ -132,13 +133,13 @@ export async function upkeepOn(net: Network) {
 
   /** Makes the operator forget that it has followed the chain. */
   function restart(): void {
-    ;[stability, noted] = [new StabilityTracker(), beacon.epoch]
+    ;[stability, recordedEpoch] = [new StabilityTracker(), beacon.epoch]
   }
 
   return { contracts: ports.contracts, sent, work, settle, restart }
 }
 
-async function contractsOf({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
+async function connectContracts({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
   const signer = at(signers, 5)
   const request = (method: string, params: unknown[]) =>
     ethers.provider
@@ -176,14 +177,14 @@ async function contractsOf({ ethers, signers, addresses, chainId }: Network, sen
   }
 
   // Each transaction has a slot of its own.
-  let line: Promise<unknown> = Promise.resolve()
+  let queue: Promise<unknown> = Promise.resolve()
   const send = (call: TransactionRequest): Promise<TransactionOutcome> => {
-    const outcome = line.then(() => sendNow(call))
-    line = outcome
+    const outcome = queue.then(() => sendNow(call))
+    queue = outcome
     return outcome
   }
   return createContracts({
-    rpc: { identity: { chainId }, request } as unknown as Rpc,
+    rpc: { identity: { chainId }, request } as Rpc,
     deployment,
     sender: { simulate, send },
   })
@@ -198,7 +199,7 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
     genesisTimeMs: ethereum.genesisTime * 1_000,
     slotDurationMs: first?.slotMs,
     slotChanges,
-  }
+  } satisfies Partial<Record<keyof ChainSpec, unknown>>
   const getInfo = (id: number | PublicKey) => {
     const index = typeof id === 'number' ? id : beacon.validators.get(id)?.index
     const record = index === undefined ? undefined : newest().state.getRecord(index)
@@ -207,10 +208,10 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
   }
   return {
     spec,
-    getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }),
+    getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }) as BeaconHeaderInfo,
     getFinality: async () => ({ finalized: { epoch: beacon.finalizedEpoch } }),
     getValidators: async (ids: readonly (number | PublicKey)[]) => ids.flatMap(getInfo),
-  } as unknown as BeaconNode
+  } satisfies Partial<Record<keyof BeaconNode, unknown>> as unknown as BeaconNode
 }
 
 /** Returns a simulated state in the shape that the prover's thread has. */
@@ -245,5 +246,7 @@ function toAnchoredState({ beacon }: Network, { timestamp, state }: Anchored): A
       validatorIndex: BigInt(indexOf(publicKey) ?? 0),
     })),
   } satisfies Record<Exclude<keyof AnchoredState['state'], 'root'>, unknown>
-  return { header, timestamp, state: provable } as unknown as AnchoredState
+  return { header, timestamp, state: provable } satisfies Partial<
+    Record<keyof AnchoredState, unknown>
+  > as unknown as AnchoredState
 }

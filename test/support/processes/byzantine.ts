@@ -23,10 +23,10 @@ import {
 
 const SIZE = 4
 const FLOOD = { frames: 1_500, everyMs: 50 }
-/** What a leader lies about, and what any member does. Each agreement gets the next of them. */
-const OF_LEADERS = ['a wrong value', 'two proposals'] as const
-const OF_MEMBERS = ['two prepares', 'two commits', 'stale rounds', 'wrong duties'] as const
-type Lie = (typeof OF_LEADERS)[number] | (typeof OF_MEMBERS)[number]
+/** The attacks of a leader, and those of any member. Each QBFT instance gets the next of them. */
+const LEADER_ATTACKS = ['a wrong value', 'two proposals'] as const
+const MEMBER_ATTACKS = ['two prepares', 'two commits', 'stale rounds', 'wrong duties'] as const
+type Attack = (typeof LEADER_ATTACKS)[number] | (typeof MEMBER_ATTACKS)[number]
 
 const OTHER = computeValueRoot(Buffer.from('another value'))
 
@@ -37,19 +37,19 @@ export function byzantineNetwork(ports: Pick<DutyServicePorts, 'network' | 'oper
   const corrupt = async (bytes: Uint8Array): Promise<readonly Uint8Array[]> => {
     const { kind, instance, body } = decodeDutyFrame(bytes)
     if (kind === 'qbft')
-      return byzantine.aboutValue(
+      return byzantine.corruptQbft(
         instance,
         decodeQbftBody(body, { size: SIZE, maxValueBytes: MAX_VALUE_BYTES.aggregate }),
       )
-    return kind === 'partial' ? byzantine.aboutSignature(instance, bytes) : [bytes]
+    return kind === 'partial' ? byzantine.corruptPartial(instance, bytes) : [bytes]
   }
   return {
     self: network.self,
     onMessage: (channel, handler) => network.onMessage(channel, handler),
     send(to, channel, bytes) {
       if (channel !== 'duty') return network.send(to, channel, bytes)
-      void corrupt(bytes).then((lies) => {
-        for (const lie of lies) network.send(to, channel, lie)
+      void corrupt(bytes).then((frames) => {
+        for (const frame of frames) network.send(to, channel, frame)
       })
     },
   }
@@ -65,93 +65,94 @@ export function floodOthers(network: Network, others: readonly ProducerId[]): ()
   return () => clearInterval(timer)
 }
 
-/** Turns what an honest member would say into lies. All are signed with the producer's own key. */
+/** Turns an honest member's messages into malicious ones. All are signed with the producer's own key. */
 class ByzantineMember {
   readonly #ports: Pick<DutyServicePorts, 'operatorKey' | 'settings'>
-  readonly #lies = new Map<string, Lie>()
+  readonly #attacks = new Map<string, Attack>()
   #signature: PartialSignature | undefined
 
   constructor(ports: Pick<DutyServicePorts, 'operatorKey' | 'settings'>) {
     this.#ports = ports
   }
 
-  async aboutValue(place: DutyAddress, message: QbftMessage): Promise<readonly Uint8Array[]> {
-    const honest = encodeQbftFrame(place, message)
+  async corruptQbft(instance: DutyAddress, message: QbftMessage): Promise<readonly Uint8Array[]> {
+    const honest = encodeQbftFrame(instance, message)
     if (message.kind !== 'statement' || message.signed.type !== 'prepare' || message.signed.round !== 1) return [honest]
     const { signed, value } = message
-    const say = (change: Partial<Statement>) => this.#sign(place, { ...signed, ...change })
-    const bare = async (change: Partial<Statement>): Promise<Uint8Array> =>
-      encodeQbftFrame(place, {
+    const signChanged = (change: Partial<Statement>) => this.#sign(instance, { ...signed, ...change })
+    const forge = async (change: Partial<Statement>): Promise<Uint8Array> =>
+      encodeQbftFrame(instance, {
         kind: 'statement',
-        signed: await say(change),
+        signed: await signChanged(change),
         roundChanges: [],
         prepares: [],
         value: undefined,
       })
-    const change = (round: number) => bare({ type: 'round-change', round, value: ZERO_ROOT })
-    switch (this.#lieAbout(place, signed)) {
+    const change = (round: number) => forge({ type: 'round-change', round, value: ZERO_ROOT })
+    switch (this.#pickAttack(instance, signed)) {
       case 'a wrong value':
-        return value === undefined ? [honest] : [await this.#propose(place, message, spoiled(value))]
+        return value === undefined ? [honest] : [await this.#propose(instance, message, flipLastByte(value))]
       case 'two proposals':
-        return value === undefined ? [honest] : [honest, await this.#propose(place, message, spoiled(value))]
+        return value === undefined ? [honest] : [honest, await this.#propose(instance, message, flipLastByte(value))]
       case 'two prepares':
-        return [await bare({ value: OTHER }), honest]
+        return [await forge({ value: OTHER }), honest]
       case 'two commits':
-        return [await bare({ type: 'commit' }), await bare({ type: 'commit', value: OTHER })]
+        return [await forge({ type: 'commit' }), await forge({ type: 'commit', value: OTHER })]
       case 'stale rounds':
         return [await change(4), await change(3), honest]
       case 'wrong duties':
-        return [...strayPlaces(place).map((stray) => encodeQbftFrame(stray, message)), honest]
+        return [...listStrayInstances(instance).map((stray) => encodeQbftFrame(stray, message)), honest]
     }
   }
 
   /** Passes off an earlier signature as that of this duty. */
-  aboutSignature(place: DutyAddress, frame: Uint8Array): readonly Uint8Array[] {
+  corruptPartial(instance: DutyAddress, frame: Uint8Array): readonly Uint8Array[] {
     const message = decodePartialBody(decodeDutyFrame(frame).body)
     const earlier = this.#signature
     this.#signature ??= message.signature
-    return [earlier === undefined ? frame : encodePartialFrame(place, { ...message, signature: earlier })]
+    return [earlier === undefined ? frame : encodePartialFrame(instance, { ...message, signature: earlier })]
   }
 
-  /** Returns the lie of an agreement: the one that was told least so far. */
-  #lieAbout(place: DutyAddress, { sender }: SignedStatement): Lie {
-    const id = `${place.poolId}/${place.height}/${place.duty}`
-    const told = (lie: Lie): number => [...this.#lies.values()].filter((earlierLie) => earlierLie === lie).length
-    const lies = createLeaderSchedule(place, SIZE)(1) === sender ? OF_LEADERS : OF_MEMBERS
-    const lie = this.#lies.get(id) ?? [...lies].sort((a, b) => told(a) - told(b))[0] ?? 'two prepares'
-    this.#lies.set(id, lie)
-    return lie
+  /** Returns the attack for a QBFT instance: the one that was used least so far. */
+  #pickAttack(instance: DutyAddress, { sender }: SignedStatement): Attack {
+    const id = `${instance.poolId}/${instance.height}/${instance.duty}`
+    const countUses = (attack: Attack): number => [...this.#attacks.values()].filter((used) => used === attack).length
+    const attacks = createLeaderSchedule(instance, SIZE)(1) === sender ? LEADER_ATTACKS : MEMBER_ATTACKS
+    const attack =
+      this.#attacks.get(id) ?? [...attacks].sort((a, b) => countUses(a) - countUses(b))[0] ?? 'two prepares'
+    this.#attacks.set(id, attack)
+    return attack
   }
 
-  async #propose(place: DutyAddress, message: StatementMessage, value: Uint8Array): Promise<Uint8Array> {
-    const signed = await this.#sign(place, { ...message.signed, value: computeValueRoot(value) })
-    return encodeQbftFrame(place, { ...message, signed, value })
+  async #propose(instance: DutyAddress, message: StatementMessage, value: Uint8Array): Promise<Uint8Array> {
+    const signed = await this.#sign(instance, { ...message.signed, value: computeValueRoot(value) })
+    return encodeQbftFrame(instance, { ...message, signed, value })
   }
 
   /** Signs with the real key. It must have no gate. */
-  async #sign(place: DutyAddress, statement: SignedStatement): Promise<SignedStatement> {
+  async #sign(instance: DutyAddress, statement: SignedStatement): Promise<SignedStatement> {
     const { operatorKey, settings } = this.#ports
     return {
       ...statement,
       signature: await operatorKey.sign({
         kind: 'qbft',
         domainSeparator: settings.domainSeparator,
-        instance: place,
+        instance,
         statement,
       }),
     }
   }
 }
 
-/** Returns places of duties that this pool does not have, mostly, and as many of a pool that does not exist. */
-function strayPlaces(place: DutyAddress): readonly DutyAddress[] {
-  const slots = [-1, 0, 1].map((distance) => place.height + distance)
+/** Returns instances of duties that this pool does not have, mostly, and as many of a pool that does not exist. */
+function listStrayInstances(instance: DutyAddress): readonly DutyAddress[] {
+  const slots = [-1, 0, 1].map((distance) => instance.height + distance)
   const duties = [DUTY_CODES['payload-attestation'], DUTY_CODES.aggregate, DUTY_CODES['sync-contribution']]
-  const strays = slots.flatMap((height) => duties.map((duty) => ({ ...place, height, duty })))
-  return [...strays, ...strays.map((stray) => ({ ...stray, poolId: place.poolId + 99 }))]
+  const strays = slots.flatMap((height) => duties.map((duty) => ({ ...instance, height, duty })))
+  return [...strays, ...strays.map((stray) => ({ ...stray, poolId: instance.poolId + 99 }))]
 }
 
-function spoiled(value: Uint8Array): Uint8Array {
+function flipLastByte(value: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(value)
   copy.set([(copy.at(-1) ?? 0) ^ 0xff], copy.length - 1)
   return copy

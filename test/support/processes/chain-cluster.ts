@@ -81,24 +81,24 @@ type ProcessOverrides = {
   /** The number of members. */
   readonly size?: number
   /** Returns what stands between the members and their beacon node, which is pruned and checkpoint-synced. */
-  readonly between?: (url: string) => Promise<string>
-  readonly logOf?: (member: ProducerId) => Log
+  readonly proxyBeacon?: (url: string) => Promise<string>
+  readonly getLog?: (member: ProducerId) => Log
   /** Returns what a member works with. A member without ports is silent. */
-  readonly portsOf?: (ports: DutyServicePorts, ungated: OperatorKey) => DutyServicePorts | undefined
+  readonly wrapPorts?: (ports: DutyServicePorts, ungated: OperatorKey) => DutyServicePorts | undefined
 }
 
 /**
  * Starts a local Ethereum with a validator of a cluster, and the shipped duty services of its
  * members on the shipped network. None of them has the validator's key, and one member stays
- * silent, if `portsOf` says nothing else. Resolves when the validator is active.
+ * silent, if `wrapPorts` says nothing else. Resolves when the validator is active.
  */
 export async function startChainCluster(
   options: Parameters<typeof startChain>[0] = {},
   {
     size = SIZE,
-    between = async (url) => url,
-    logOf = () => silentLog,
-    portsOf = (ports) => (ports.network.self === size ? undefined : ports),
+    proxyBeacon = async (url) => url,
+    getLog = () => silentLog,
+    wrapPorts = (ports) => (ports.network.self === size ? undefined : ports),
   }: ProcessOverrides = {},
 ): Promise<ChainCluster> {
   const members = listMembers(size)
@@ -122,7 +122,7 @@ export async function startChainCluster(
           ownProducerIds: [producer],
           seed,
           listen: ['/ip4/127.0.0.1/tcp/0'],
-          log: logOf(producer),
+          log: getLog(producer),
         })
         networks.set(producer, network)
         const operator = crypto.operator(`operator ${producer}`).address
@@ -177,11 +177,11 @@ export async function startChainCluster(
       feeRecipient: FEE_RECIPIENT,
       operators: members.map((at) => crypto.operator(`operator ${at}`).address),
     }
-    const nothing = (): void => {}
+    const noop = (): void => {}
     const disk = createDisk()
     const network = networks.get(self)?.forProducer(self)
     if (network === undefined) throw new Error(`member ${self} is not connected`)
-    const ports = portsOf(
+    const ports = wrapPorts(
       {
         clock: systemClock,
         stopwatch: () => performance.now(),
@@ -190,28 +190,28 @@ export async function startChainCluster(
         signer: createProtectedSigner({
           disk,
           getShare: () => ({ keys, member }),
-          onSigned: nothing,
-          afterWrite: nothing,
+          onSigned: noop,
+          afterWrite: noop,
         }),
-        operatorKey: createGatedKey({ disk, operator: crypto.operator(`operator ${self}`), afterWrite: nothing }),
+        operatorKey: createGatedKey({ disk, operator: crypto.operator(`operator ${self}`), afterWrite: noop }),
         verifyEcdsa: crypto.verifyEcdsa,
         scheme: crypto.scheme,
         pools: { at: () => [pool] },
-        witness: { onSigned: nothing, onIncluded: nothing },
-        log: logOf(self),
+        witness: { onSigned: noop, onIncluded: noop },
+        log: getLog(self),
         metrics: {
-          due: nothing,
-          stage: nothing,
-          latency: nothing,
-          decided: nothing,
-          missed: nothing,
-          proposed: nothing,
-          included: nothing,
-          notIncluded: nothing,
-          messageDropped: nothing,
-          chainSplit: nothing,
-          doubleVoteSuspected: nothing,
-          completed: nothing,
+          due: noop,
+          stage: noop,
+          latency: noop,
+          decided: noop,
+          missed: noop,
+          proposed: noop,
+          included: noop,
+          notIncluded: noop,
+          messageDropped: noop,
+          chainSplit: noop,
+          doubleVoteSuspected: noop,
+          completed: noop,
         },
         settings: {
           domainSeparator: sha('domain') as Root,
@@ -239,9 +239,9 @@ export async function startChainCluster(
     await until('the validator active', ignoringErrors(isActive), TIMEOUT_MS)
     if (validatorIndex === undefined) throw new Error('the validator has no index')
     await connect()
-    const pruned = await connectBeaconNode({ url: await between(chain.prunedBeaconUrl), log: silentLog })
-    const place = { node: pruned, validatorIndex }
-    const services = members.flatMap((self) => startMember(self, place))
+    const pruned = await connectBeaconNode({ url: await proxyBeacon(chain.prunedBeaconUrl), log: silentLog })
+    const target = { node: pruned, validatorIndex }
+    const services = members.flatMap((self) => startMember(self, target))
     return { chain, node, validatorIndex, services, signal: end.signal, stop }
   } catch (error) {
     await stop()

@@ -9,11 +9,11 @@ const EXITED = new Error('the command has ended its process')
 const { exit } = process
 
 async function run({ args, env }: Order): Promise<void> {
-  const said = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   let status: number | undefined
   for (const name of ['stdout', 'stderr'] as const) {
     process[name].write = (text: string | Uint8Array, written?: unknown) => {
-      if (status === undefined) said[name] += text
+      if (status === undefined) output[name] += text
       if (typeof written === 'function') written()
       return true
     }
@@ -30,7 +30,7 @@ async function run({ args, env }: Order): Promise<void> {
   } catch (error) {
     if (error !== EXITED) throw error
   }
-  process.send?.({ status: status ?? Number(process.exitCode ?? 0), ...said })
+  process.send?.({ status: status ?? Number(process.exitCode ?? 0), ...output })
 }
 
 process.on('message', (order: Order) => void run(order))

@@ -25,14 +25,14 @@ function start(args: readonly string[], env: Readonly<Record<string, string>>, p
 /** Runs `openpools` to its end, as a user does. */
 export async function openpools(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   const child = start(args, env)
-  const said = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   for (const name of ['stdout', 'stderr'] as const) {
     child[name]?.setEncoding('utf8').on('data', (text: string) => {
-      said[name] += text
+      output[name] += text
     })
   }
   const [status] = (await once(child, 'close')) as [number | null]
-  return { status, ...said }
+  return { status, ...output }
 }
 
 let runner: ChildProcess | undefined
@@ -48,12 +48,12 @@ export function openpoolsShared(args: readonly string[], env: Readonly<Record<st
     if (runner?.connected !== true)
       runner = spawn(process.execPath, [...NODE_FLAGS, RUNNER], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
     const child = runner
-    const died = new AbortController()
-    const onExit = () => died.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
+    const exited = new AbortController()
+    const onExit = () => exited.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
     child.once('exit', onExit).ref()
     child.channel?.ref()
     child.send({ args, env: { ...createCleanEnv(), ...env } } satisfies Order)
-    const [ended] = await once(child, 'message', { signal: died.signal })
+    const [ended] = await once(child, 'message', { signal: exited.signal })
     // It ends with this process.
     child.off('exit', onExit).unref()
     child.channel?.unref()
@@ -68,7 +68,7 @@ export class OperatorProcess {
   readonly #child: ChildProcess
   readonly #url: string
   readonly #ended: Promise<number | null>
-  #said = ''
+  #output = ''
 
   constructor({
     args,
@@ -80,7 +80,7 @@ export class OperatorProcess {
     this.#ended = once(this.#child, 'close').then(([status]) => status as number | null)
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.#said += text
+        this.#output += text
       })
     }
   }
@@ -95,8 +95,8 @@ export class OperatorProcess {
   }
 
   /** All it has written. */
-  get said(): string {
-    return this.#said
+  get output(): string {
+    return this.#output
   }
 
   get ended(): Promise<number | null> {
@@ -128,7 +128,7 @@ export class OperatorProcess {
     }
     const why =
       this.#child.exitCode === null ? `not within ${seconds} s` : `it ended with status ${this.#child.exitCode}`
-    throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; it said:\n${this.#said.slice(-4_000)}`)
+    throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; its output:\n${this.#output.slice(-4_000)}`)
   }
 
   /** The files of the system about it and its signer. */

@@ -8,21 +8,21 @@ import { startNetwork } from '#operator/adapters/p2p/network.ts'
 import type { PeerStatus } from '#operator/adapters/p2p/peer.ts'
 import { getPeerSeed, oneCluster } from '../adapters/peers.ts'
 
-/** `heard` has for each producer when it sent its last message that arrived, in Unix milliseconds. */
+/** `lastSentAt` has for each producer when it sent its last message that arrived, in Unix milliseconds. */
 export type PeerReport = {
   readonly peers: readonly PeerStatus[]
-  readonly heard: Readonly<Record<number, number>>
+  readonly lastSentAt: Readonly<Record<number, number>>
   readonly cpuMs: number
 }
 
 const self = toProducerId(Number(process.argv[2]))
 const node = await startNetwork({ ownProducerIds: [self], seed: getPeerSeed(self), listen: [], log: silentLog })
 const network = node.forProducer(self)
-const heard: Record<number, number> = {}
+const lastSentAt: Record<number, number> = {}
 let registered: readonly RegisteredPeer[] = []
 
 network.onMessage('duty', (from, bytes) => {
-  heard[from] = Number(Buffer.from(bytes).toString())
+  lastSentAt[from] = Number(Buffer.from(bytes).toString())
 })
 createInterface({ input: process.stdin })
   .on('line', (line) => {
@@ -34,6 +34,6 @@ setInterval(() => {
   for (const { producer } of registered) network.send(producer, 'duty', Buffer.from(String(Date.now()).padEnd(300)))
   const { user, system } = process.cpuUsage()
   process.stdout.write(
-    `${JSON.stringify({ peers: node.status(), heard, cpuMs: (user + system) / 1_000 } satisfies PeerReport)}\n`,
+    `${JSON.stringify({ peers: node.status(), lastSentAt, cpuMs: (user + system) / 1_000 } satisfies PeerReport)}\n`,
   )
 }, 500)

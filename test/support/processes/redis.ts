@@ -26,13 +26,13 @@ export async function startRedis(
 ): Promise<{ readonly server: ChildProcess; readonly port: number; readonly url: string }> {
   const [at = 0] = port === undefined ? await reserveFreePorts({ host: '127.0.0.1', count: 1 }) : [port]
   const server = spawn(REDIS ?? '', ['--port', String(at), '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no'])
-  let said = ''
+  let output = ''
   server.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said += text
+    output += text
   })
-  while (!said.includes('Ready to accept connections')) {
+  while (!output.includes('Ready to accept connections')) {
     await Promise.race([once(server.stdout, 'data'), once(server, 'close')])
-    if (server.exitCode !== null) throw new Error(`Redis ended: ${said}`)
+    if (server.exitCode !== null) throw new Error(`Redis ended: ${output}`)
   }
   return { server, port: at, url: `redis://127.0.0.1:${at}` }
 }

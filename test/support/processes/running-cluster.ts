@@ -54,7 +54,7 @@ type Options = {
   readonly getClientUrls?: (clients: Clients, chain: RunningChain) => Promise<Clients>
   /** Is called for each operator when it is registered. */
   readonly start?: (operator: Operator, network: Endpoints) => Promise<void> | void
-  /** Is told each attestation that a block includes. */
+  /** Is called with each attestation that a block includes. */
   readonly onAttestation?: ConstructorParameters<typeof DutyWatch>[1]['onAttestation']
 }
 
@@ -78,13 +78,13 @@ type Parts = {
 export class RunningCluster {
   readonly folder = mkdtempSync(join(tmpdir(), 'openpools-running-'))
   readonly watchers = { processes: new Processes(), memory: new MemoryWatch(), exits: new ProcessExits() }
-  readonly #over = new AbortController()
+  readonly #shutdown = new AbortController()
   #chain: RunningChain | undefined
   #provider: JsonRpcProvider | undefined
   #parts: Parts | undefined
 
   get signal(): AbortSignal {
-    return this.#over.signal
+    return this.#shutdown.signal
   }
 
   get parts(): Parts {
@@ -124,7 +124,7 @@ export class RunningCluster {
 
   /** Breaks off everything that waits. */
   end(reason: Error): void {
-    this.#over.abort(reason)
+    this.#shutdown.abort(reason)
   }
 
   async stop({ keep = false } = {}): Promise<void> {
@@ -161,8 +161,8 @@ export class RunningCluster {
     })
     this.#chain = chain
     const { mnemonic } = chain
-    void chain.ended.then((status) => this.#over.abort(new Error(`the chain ended with status ${status}`)))
-    watchers.exits.onUnexpectedExit((reason) => this.#over.abort(new Error(reason)))
+    void chain.ended.then((status) => this.#shutdown.abort(new Error(`the chain ended with status ${status}`)))
+    watchers.exits.onUnexpectedExit((reason) => this.#shutdown.abort(new Error(reason)))
     const provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 250, cacheTimeout: -1 })
     this.#provider = provider
     const facts = await readChainFacts(chain.beaconUrl)

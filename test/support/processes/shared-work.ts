@@ -39,20 +39,20 @@ class Worker {
   /** It has reached the signer process, and is not paused. */
   isWell = false
 
-  start(settings: Settings, hear: (said: WorkerEvent) => void): void {
+  start(settings: Settings, onEvent: (event: WorkerEvent) => void): void {
     const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', WORKER, JSON.stringify(settings)], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     this.child = child
     createInterface({ input: child.stdout }).on('line', (line) => {
-      if (!line.startsWith('{"said"')) return
-      const said = JSON.parse(line) as WorkerEvent
-      if (said.said === 'ready') this.isWell = true
-      hear(said)
+      if (!line.startsWith('{"kind"')) return
+      const event = JSON.parse(line) as WorkerEvent
+      if (event.kind === 'ready') this.isWell = true
+      onEvent(event)
     })
     child.once('exit', () => {
       this.isWell = false
-      if (this.child === child) this.start(settings, hear)
+      if (this.child === child) this.start(settings, onEvent)
     })
   }
 
@@ -91,19 +91,19 @@ export async function shareWork(plan: Plan): Promise<Outcome> {
   try {
     const { host, port, accessKeyFile } = signer
     const settings = {
-      place: { host, port, accessKeyFile, redisUrl: redis.url },
+      signerConfig: { host, port, accessKeyFile, redisUrl: redis.url },
       leaseMs,
       slotMs,
       silentPort,
       genesis: Date.now(),
     }
     for (const [by, worker] of workers.entries()) {
-      worker.start(settings, (said) => {
-        if (said.said === 'refused') refused.push(said.reason)
-        else if (said.said !== 'ready') signatures.push({ ...said, by })
+      worker.start(settings, (event) => {
+        if (event.kind === 'refused') refused.push(event.reason)
+        else if (event.kind !== 'ready') signatures.push({ ...event, by })
       })
     }
-    while (!signatures.some(({ said }) => said === 'block')) await sleep(10)
+    while (!signatures.some(({ kind }) => kind === 'block')) await sleep(10)
     const until = Date.now() + slots * slotMs
     let disturbedAt = 0
     while (Date.now() < until) {
@@ -136,16 +136,16 @@ export async function shareWork(plan: Plan): Promise<Outcome> {
 /** Checks each signature, and that none contradicts another. Each such pair would be slashable. */
 export function assertSound({ signatures, operator, groupKey }: Outcome): void {
   const roots = new Map<string, string>()
-  for (const { said, slot, root, signature } of signatures) {
-    const place = `${said} of slot ${slot}`
+  for (const { kind, slot, root, signature } of signatures) {
+    const key = `${kind} of slot ${slot}`
     const digest = toRoot(root)
     const isGood =
-      said === 'message'
+      kind === 'message'
         ? verifyEcdsa({ digest, signature: signature as EcdsaSignature, address: toAddress(operator) })
         : verifySignature(bound(groupKey), digest, signature as BlsSignature)
-    assert.ok(isGood, place)
-    assert.equal(roots.get(place) ?? root, root, `two signatures: ${place}`)
-    roots.set(place, root)
+    assert.ok(isGood, key)
+    assert.equal(roots.get(key) ?? root, root, `two signatures: ${key}`)
+    roots.set(key, root)
   }
 }
 

@@ -20,7 +20,7 @@ import { createPrepare } from '../signer-chain.ts'
 import { NETWORK } from './signer-process.ts'
 
 export type Settings = {
-  readonly place: RemoteSignerConfig
+  readonly signerConfig: RemoteSignerConfig
   readonly leaseMs: number
   readonly slotMs: number
   readonly genesis: number
@@ -29,24 +29,24 @@ export type Settings = {
 }
 /** What the process says, a line each. */
 export type WorkerEvent =
-  | { readonly said: 'ready' }
-  | { readonly said: 'refused'; readonly reason: string }
+  | { readonly kind: 'ready' }
+  | { readonly kind: 'refused'; readonly reason: string }
   | {
-      readonly said: 'attestation' | 'block' | 'message'
+      readonly kind: 'attestation' | 'block' | 'message'
       readonly slot: number
       readonly at: number
       readonly root: string
       readonly signature: string
     }
 
-const say = (line: WorkerEvent): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
-const { place, leaseMs, slotMs, genesis, silentPort } = JSON.parse(process.argv[2] ?? '') as Settings
+const emit = (line: WorkerEvent): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
+const { signerConfig, leaseMs, slotMs, genesis, silentPort } = JSON.parse(process.argv[2] ?? '') as Settings
 
 await runService(createLog('warn'), async ({ log, lifecycle }) => {
-  const { producers, seed, takeOver } = await openSharedKeys(place, { log, lifecycle, leaseMs })
+  const { producers, seed, takeOver } = await openSharedKeys(signerConfig, { log, lifecycle, leaseMs })
   const [keys] = producers
   if (keys === undefined) throw new Error('expected a producer')
-  say({ said: 'ready' })
+  emit({ kind: 'ready' })
   await takeOver({ network: NETWORK, canWork: () => true, enter: () => {} })
   if (silentPort !== undefined) {
     const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
@@ -56,14 +56,14 @@ await runService(createLog('warn'), async ({ log, lifecycle }) => {
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
     const sign = async (
-      said: 'attestation' | 'block' | 'message',
+      kind: 'attestation' | 'block' | 'message',
       root: Root,
       by: () => Promise<string>,
     ): Promise<void> => {
       try {
-        say({ said, slot, root, signature: await by(), at: Date.now() })
+        emit({ kind, slot, root, signature: await by(), at: Date.now() })
       } catch (error) {
-        say({ said: 'refused', reason: getErrorMessage(error) })
+        emit({ kind: 'refused', reason: getErrorMessage(error) })
       }
     }
     const message = createPrepare(slot, toRoot(bytesToHex(randomBytes(32))))

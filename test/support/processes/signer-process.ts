@@ -50,13 +50,13 @@ export async function startSigner(
       stdio: ['ignore', 'pipe', 'inherit'],
     },
   )
-  let said = ''
+  let output = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said += text
+    output += text
   })
-  while (!said.includes('"signer runs"')) {
+  while (!output.includes('"signer runs"')) {
     await Promise.race([once(child.stdout, 'data'), once(child, 'close')])
-    if (child.exitCode !== null) throw new Error(`the signer process ended: ${said}`)
+    if (child.exitCode !== null) throw new Error(`the signer process ended: ${output}`)
   }
   return { child, host: '127.0.0.1', port, accessKeyFile: join(dataDir, 'signer-access.key'), groupKey }
 }

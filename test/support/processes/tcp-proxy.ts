@@ -9,7 +9,7 @@ export class TcpProxy {
   #server: Server | undefined
   #port: number
 
-  /** Takes the URL of the server, and the place where the outlet listens. */
+  /** Takes the URL of the server, and the host and port on which the proxy listens. */
   constructor(url: string, { host = '127.0.0.1', port = 0 } = {}) {
     const target = new URL(url)
     this.#target = { host: target.hostname, port: Number(target.port) }
@@ -23,10 +23,10 @@ export class TcpProxy {
 
   async plugIn(): Promise<void> {
     const server = createServer((socket) => {
-      const through = connect(this.#target)
+      const upstream = connect(this.#target)
       for (const [openSocket, other] of [
-        [socket, through],
-        [through, socket],
+        [socket, upstream],
+        [upstream, socket],
       ] as const) {
         this.#sockets.add(openSocket)
         openSocket.on('error', () => other.destroy())

@@ -73,11 +73,11 @@ export type ResultArgs = {
   readonly dealers: bigint
   readonly signature: ReturnType<typeof toG2Struct>
 }
-/** A result that was once included at the head. `lasted` is in epochs since the draw. */
+/** A result that was once included at the head. `durationEpochs` is in epochs since the draw. */
 export type Completed = {
   readonly by: ProducerId
   readonly at: number
-  readonly lasted: number
+  readonly durationEpochs: number
   readonly groupKey: PublicKey
   readonly result: ResultArgs
 }
@@ -86,7 +86,7 @@ export type FullTerm = Term & { readonly members: readonly ProducerId[]; readonl
 /** The pool from a time on, and all the terms that it ever had. */
 export type PoolSnapshot = { readonly time: number; readonly pool: Pool; readonly terms: readonly FullTerm[] }
 /** What becomes of a member's nth try to send. Undefined: it reaches the contract. */
-export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'SomethingElse' | undefined
+export type SendFailure = (by: ProducerId, count: number) => 'unreachable' | 'SomethingElse' | undefined
 
 type Options = {
   readonly scheduler: Scheduler
@@ -110,14 +110,14 @@ export class CeremonyChain {
   readonly spec: typeof SPEC
   readonly completed: Completed[] = []
   /** How often each member has tried to send. */
-  readonly tries = new Map<ProducerId, number>()
+  readonly sendAttempts = new Map<ProducerId, number>()
   /** The errors by which the contract has refused calls. */
   readonly refusals: string[] = []
   reorganized = 0
   /** Epochs by which finality is late now. */
   lag = 0
   /** Epochs from a draw until t current members have signed their participation. */
-  unsignedFor = 0
+  unsignedEpochs = 0
   /** Nodes with a stuck execution client. It shows the last state that it saw. */
   readonly stuck = new Set<ProducerId>()
   /** Called with the drawn cluster when a result is included, before any node sees it. */
@@ -209,10 +209,10 @@ export class CeremonyChain {
 
   /** Reorgs away all changes from `since` on that are not finalized. */
   reorganize(since = 0): void {
-    const kept = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
-    if (kept.length === this.#history.length) return
+    const retained = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
+    if (retained.length === this.#history.length) return
     this.reorganized += 1
-    this.#history = kept
+    this.#history = retained
     this.#announce()
   }
 
@@ -299,18 +299,18 @@ export class CeremonyChain {
   }
 
   #isSigned(): boolean {
-    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedFor
+    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedEpochs
   }
 
   #send(by: ProducerId, call: Call): Promise<TransactionOutcome> {
     const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
     INTERFACES[call.contract].encodeFunctionData(call.method, call.args)
-    const tries = (this.tries.get(by) ?? 0) + 1
-    this.tries.set(by, tries)
+    const count = (this.sendAttempts.get(by) ?? 0) + 1
+    this.sendAttempts.set(by, count)
     return new Promise((resolve, reject) => {
       scheduler.at(scheduler.now + random.int(10, SLOT_MS), () => {
-        const failure = sendFailure?.(by, tries)
+        const failure = sendFailure?.(by, count)
         if (failure === 'unreachable') return reject(new Error('no execution client'))
         const error = failure ?? this.#complete(by, call)
         if (error === undefined)
@@ -361,7 +361,13 @@ export class CeremonyChain {
       members,
       publicSharesHash: hashPublicShares(publicShares),
     }
-    this.completed.push({ by, at: this.#options.scheduler.now, lasted: this.epoch - ceremony.since, groupKey, result })
+    this.completed.push({
+      by,
+      at: this.#options.scheduler.now,
+      durationEpochs: this.epoch - ceremony.since,
+      groupKey,
+      result,
+    })
     this.onCompletion(members)
     const all = [...terms, term]
     const cluster = {

@@ -20,7 +20,7 @@ import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecds
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { ADDRESSES, FIRST_ATTEMPT, POOL } from './chain.ts'
 import type { Member, Tamper } from './member.ts'
-import { deriveFaultyKey, type World } from './world.ts'
+import { deriveFaultyKey, type Simulation } from './simulation.ts'
 
 export const SIZE = 4
 export const FAULTY_ID = 3
@@ -131,9 +131,9 @@ export function createOtherDealing(mark: number): Uint8Array {
 }
 
 /** Drops all dealings of one honest member, so that the faulty member's dealing is needed. */
-export function dropDealingsFrom(world: World, dealer: number): void {
-  const send = world.network.send.bind(world.network)
-  world.network.send = (from, to, bytes) => {
+export function dropDealingsFrom(sim: Simulation, dealer: number): void {
+  const send = sim.network.send.bind(sim.network)
+  sim.network.send = (from, to, bytes) => {
     const message = decodeCeremony(bytes, CLUSTER_SIZES)
     if (message.kind !== 'dealing' || message.dealing.dealer !== dealer) send(from, to, bytes)
   }

@@ -35,17 +35,17 @@ export class Member {
   ecdsaChecks = 0
   /** Virtual time that this machine needs to open a dealing. */
   openMs = 0
-  readonly #world: Environment
+  readonly #env: Environment
   readonly #tamper: Tamper
   readonly #store = memoryStore()
   #signer: Signer | undefined
   #kill: (() => void) | undefined
 
   constructor(
-    world: Environment,
+    env: Environment,
     options: { readonly id: ProducerId; readonly dataDir: string; readonly tamper: Tamper },
   ) {
-    this.#world = world
+    this.#env = env
     this.id = options.id
     this.dataDir = options.dataDir
     this.#tamper = options.tamper
@@ -61,7 +61,7 @@ export class Member {
   }
 
   async start(): Promise<void> {
-    const { scheduler, chain } = this.#world
+    const { scheduler, chain } = this.#env
     const signer = await scheduler.hold(
       openSigner({ dataDir: this.dataDir, password, chain: chain.forSigner(this.id), throttle: async () => {} }),
     )
@@ -88,10 +88,10 @@ export class Member {
   }
 
   #ports(signer: Signer, process: { readonly clock: ProcessClock; readonly isAlive: () => boolean }): CeremonyPorts {
-    const { network, chain } = this.#world
-    const verify: CeremonyPorts['verifyEcdsa'] = (question) => {
+    const { network, chain } = this.#env
+    const verify: CeremonyPorts['verifyEcdsa'] = (request) => {
       this.ecdsaChecks += 1
-      return verifyEcdsa(question)
+      return verifyEcdsa(request)
     }
     const enteredStages = new Set<CeremonyStage>()
     return {
@@ -137,7 +137,7 @@ export class Member {
    */
   #real<A extends readonly unknown[], R>(step: (...args: A) => Promise<R>, isAlive: () => boolean) {
     return async (...args: A): Promise<R> =>
-      isAlive() ? this.#world.scheduler.hold(step(...args)) : new Promise<never>(() => {})
+      isAlive() ? this.#env.scheduler.hold(step(...args)) : new Promise<never>(() => {})
   }
 
   #secrets(secrets: CeremonySecrets, isAlive: () => boolean): CeremonySecrets {
@@ -146,7 +146,7 @@ export class Member {
       join: real(secrets.join),
       deal: real(secrets.deal),
       open: async (...args) => {
-        const { scheduler } = this.#world
+        const { scheduler } = this.#env
         if (this.openMs > 0) await new Promise<void>((resolve) => scheduler.at(scheduler.now + this.openMs, resolve))
         return real(secrets.open)(...args)
       },

@@ -10,7 +10,7 @@ import { randaoRequest, rootToSign } from '#test/support/duty-messages.ts'
 import { ANY_TIME } from '#test/unit/operator/signer/support.ts'
 import { FIRST_ATTEMPT, POOL, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Member } from './member.ts'
-import { joinWords, type World } from './world.ts'
+import { joinWords, type Simulation } from './simulation.ts'
 
 const ZERO: Hex = `0x${'00'.repeat(32)}`
 const POP_SUITE = 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_'
@@ -24,7 +24,7 @@ const g2 = (hex: Hex) =>
     y: Fp2.fromBigTuple([field(hex, 2), field(hex, 3)]),
   })
 
-const holds = (key: typeof bls12_381.G1.Point.BASE, root: Root, signature: Hex): boolean =>
+const verifies = (key: typeof bls12_381.G1.Point.BASE, root: Root, signature: Hex): boolean =>
   longSignatures.verify(g2(signature), longSignatures.hash(hexToBytes(root), POP_SUITE), key)
 
 function subsets(from: readonly number[], count: number): readonly (readonly number[])[] {
@@ -37,18 +37,18 @@ function subsets(from: readonly number[], count: number): readonly (readonly num
  * of these members belong to its key and any t of them sign with it.
  */
 export function assertCompleted(
-  world: World,
-  { drawId = 0, holders = world.members }: { drawId?: number; holders?: readonly Member[] } = {},
+  sim: Simulation,
+  { drawId = 0, holders = sim.members }: { drawId?: number; holders?: readonly Member[] } = {},
 ): void {
-  const { completed } = world.chain
+  const { completed } = sim.chain
   const { result, groupKey: publicKey } = completed.at(-1) ?? assert.fail('nothing was completed')
   const { attempt } = result
-  const members = world.members.map(({ id }) => id)
+  const members = sim.members.map(({ id }) => id)
   const size = members.length
-  const participants = world.members.filter((_, at) => (result.members >> BigInt(at)) & 1n)
+  const participants = sim.members.filter((_, at) => (result.members >> BigInt(at)) & 1n)
   assert.ok(participants.length >= computeThreshold(size), `${participants.length} participants`)
   const aggregate = participants
-    .map(({ id }) => bls12_381.G1.Point.fromHex((world.chain.producer(id).signingKey as string).slice(2)))
+    .map(({ id }) => bls12_381.G1.Point.fromHex((sim.chain.producer(id).signingKey as string).slice(2)))
     .reduce((sum, key) => sum.add(key))
   const publicShares = (result.publicShares.slice(2).match(/.{96}/g) ?? []).map((share) => `0x${share}` as PublicKey)
   const context = { ...FIRST_ATTEMPT, drawId, attempt }
@@ -58,7 +58,7 @@ export function assertCompleted(
     transcriptRoot: result.transcriptRoot,
   })
   assert.ok(
-    holds(aggregate, digest, joinWords(Object.values(result.signature))),
+    verifies(aggregate, digest, joinWords(Object.values(result.signature))),
     'the aggregate of the participants holds',
   )
 
@@ -70,11 +70,11 @@ export function assertCompleted(
         { poolId: POOL, drawId, attempt, members, memberIndex: id, groupKey: publicKey, publicShares },
       ])
       // With a tweak of zero the validator's key is the group key.
-      const known = new Map([[POOL, { ...world.chain.head.pool, tweak: ZERO }]])
+      const known = new Map([[POOL, { ...sim.chain.head.pool, tweak: ZERO }]])
       signer.shares.updateTerms({
         head: known,
         finalized: known,
-        finalizedEpoch: world.chain.epoch,
+        finalizedEpoch: sim.chain.epoch,
         slotsPerEpoch: SLOTS_PER_EPOCH,
         ...ANY_TIME,
       })

@@ -5,7 +5,7 @@ import { assertAtMost, GWEI } from '../checks.ts'
 import { type Network, STAGE } from '../network.ts'
 import { Ledger } from './ledger.ts'
 
-const FAULT = { slashed: 2n, unaskedExit: 3n, fall: 4n }
+const FAULT = { slashed: 2n, unrequestedExit: 3n, fall: 4n }
 /** What a request may wait besides Ethereum's queues: the keeper's pauses, sweeps, and the exits of slashed strangers. */
 const SLACK_DAYS = 75
 
@@ -14,8 +14,8 @@ type Price = Awaited<ReturnType<Ledger['check']>> & { readonly time: number }
 /** Checks, after each call, what has to hold whatever anybody does. It knows the truth from the simulated beacon chain. */
 export class Invariants {
   readonly ledger: Ledger
-  /** Keys of validators that exited unasked. */
-  readonly exitedUnasked = new Set<string>()
+  /** Keys of validators that exited without a request. */
+  readonly unrequestedExits = new Set<string>()
   /** By key: when a validator was slashed in a mass slashing. */
   readonly massSlashed = new Map<string, number>()
   /** How often each event came, so that a test can tell what its lives have reached. */
@@ -55,11 +55,11 @@ export class Invariants {
     const price = { ...(await this.ledger.check()), time: this.#net.ethereum.now }
     if (this.#last !== undefined) {
       this.#checkPrice(this.#last, price, events)
-      for (const [place, event] of events.entries()) {
+      for (const [index, event] of events.entries()) {
         this.seen.set(event.name, (this.seen.get(event.name) ?? 0) + 1)
         if (event.name === 'BalanceProofCompleted') this.#checkCount(event)
         if (event.name === 'WithdrawalPaid') this.#checkPayment(event, price)
-        if (event.name === 'BondPenalized') await this.#checkCharge(event, events.slice(place))
+        if (event.name === 'BondPenalized') await this.#checkCharge(event, events.slice(index))
       }
     }
     this.#last = price
@@ -69,10 +69,10 @@ export class Invariants {
   async checkWaits(): Promise<void> {
     const { accounting, beacon, ethereum } = this.#net
     const lastPausedAt = Number(await accounting.lastPausedAt())
-    const most = beacon.rules.entryQueueDays + 2 * beacon.rules.exitQueueDays + SLACK_DAYS
+    const limit = beacon.rules.entryQueueDays + 2 * beacon.rules.exitQueueDays + SLACK_DAYS
     for (const [id, { at, isPaid }] of this.ledger.requests) {
       const days = (ethereum.now - Math.max(at, lastPausedAt)) / DAY
-      assert.ok(isPaid || days <= most, `request ${id} has waited ${days} days`)
+      assert.ok(isPaid || days <= limit, `request ${id} has waited ${days} days`)
     }
   }
 
@@ -94,8 +94,8 @@ export class Invariants {
     assert.ok(now >= old || (isLoss && after.bonds === 0n), 'the price has fallen')
     const { parameters, toSeconds } = this.#net
     // Twice as much: requests that leave shrink the total assets before the flow is set again. One part in a billion is for rounding.
-    const most = (2n * old * parameters.maxGrowth * BigInt(after.time - before.time)) / BigInt(toSeconds(1_000_000n))
-    assert.ok(now <= old + most + old / GWEI, 'the price has jumped')
+    const limit = (2n * old * parameters.maxGrowth * BigInt(after.time - before.time)) / BigInt(toSeconds(1_000_000n))
+    assert.ok(now <= old + limit + old / GWEI, 'the price has jumped')
   }
 
   /** A balance proof finds all ETH to the wei. */
@@ -108,11 +108,11 @@ export class Invariants {
   #checkPayment({ args }: LogDescription, { totalAssets, shares, reserve, bonds }: Price): void {
     const request = this.ledger.requests.get(args.requestId) ?? assert.fail()
     if (request.paid === args.payment) assertAtMost(args.payment, (request.shares * totalAssets) / shares, 'a payment')
-    assertAtMost(this.#penaltiesOfBefore(request.at), reserve + (bonds * totalAssets) / shares, 'an escaped loss')
+    assertAtMost(this.#getEarlierPenalties(request.at), reserve + (bonds * totalAssets) / shares, 'an escaped loss')
   }
 
   /** Returns the wei that validators which were slashed in a mass before this time lose until their correlated penalties. */
-  #penaltiesOfBefore(time: number): bigint {
+  #getEarlierPenalties(time: number): bigint {
     const { beacon } = this.#net
     const { epochsPerSlashingsVector, preset } = beacon.rules
     const keys = [...this.massSlashed].filter(([, at]) => at <= time).map(([key]) => key)
@@ -133,7 +133,7 @@ export class Invariants {
     const { stakingPool, parameters, getValidator } = this.#net
     const poolId = Number(later.find(({ name }) => name === 'TermMeasured' || name === 'PoolReported')?.args.poolId)
     const { isSlashed, lost, publicKey } = await getValidator(poolId)
-    const hasExited = this.exitedUnasked.has(publicKey)
+    const hasExited = this.unrequestedExits.has(publicKey)
     const isTrue = args.fault === FAULT.slashed ? isSlashed : hasExited || (args.fault === FAULT.fall && lost > 0)
     assert.ok(isTrue, `a member of pool ${poolId} has paid for fault ${args.fault}, which did not happen`)
     assertAtMost(

@@ -57,13 +57,13 @@ export class Keeper {
   /** Asks pools for ETH, and shows that the beacon chain has taken the requests on. */
   async withdrawFromPools(): Promise<void> {
     const { withdrawFromPools, poolWithdrawals, beacon, getValidator, confirmWithdrawal, wait, reportAll } = this.#net
-    const asked = await this.act(
+    const withdrawal = await this.act(
       () => getEvents(withdrawFromPools(16), poolWithdrawals, 'BeaconWithdrawalRequested'),
       ['NoShortfall', 'NoWithdrawablePool'],
     )
-    if (asked === undefined) return
+    if (withdrawal === undefined) return
     await wait({ epochs: 1 })
-    for (const [poolId] of asked) {
+    for (const [poolId] of withdrawal) {
       const { publicKey } = await getValidator(Number(poolId))
       if (beacon.pendingPartials.some((partial) => partial.publicKey === publicKey))
         await this.act(() => confirmWithdrawal(Number(poolId)), ['NothingToConfirm'])

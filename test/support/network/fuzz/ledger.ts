@@ -23,11 +23,11 @@ export class Ledger {
   readonly requests = new Map<bigint, Request>()
   #totalShares = 0n
   /** What was paid in, less what was paid out, plus the booked profit. */
-  #worth: bigint
+  #expectedAssets: bigint
 
   constructor(net: Network) {
     this.#net = net
-    this.#worth = net.parameters.deadShares
+    this.#expectedAssets = net.parameters.deadShares
   }
 
   /** The accounts that ever had shares, without the one that nobody owns. */
@@ -37,8 +37,8 @@ export class Ledger {
 
   /** Writes down an event of the staking pool or of the queue. */
   note({ name, args }: LogDescription): void {
-    if (name === 'Deposited') this.#worth += args.amount
-    if (name === 'ProfitBooked') this.#worth += args.profit
+    if (name === 'Deposited') this.#expectedAssets += args.amount
+    if (name === 'ProfitBooked') this.#expectedAssets += args.profit
     if (name === 'SharesTransferred') this.#move(args.from, args.to, args.shares)
     if (name === 'WithdrawalRequested') {
       const request = {
@@ -59,7 +59,7 @@ export class Ledger {
         paid: request.paid + args.payment,
         isPaid: args.isWhole,
       })
-      this.#worth -= args.payment
+      this.#expectedAssets -= args.payment
     } else {
       assert.equal(args.amount, request.claimable, 'a claim is not what was paid')
       request.claimable = 0n
@@ -76,7 +76,11 @@ export class Ledger {
       producers.totalBondShares(),
       ethers.provider.getBalance(withdrawalQueue),
     ])
-    assert.equal(totalAssets + reserve, this.#worth, 'totalAssets + reserve is not paid in - paid out + booked')
+    assert.equal(
+      totalAssets + reserve,
+      this.#expectedAssets,
+      'totalAssets + reserve is not paid in - paid out + booked',
+    )
     assert.equal(shares, this.#totalShares, 'shares do not add up')
     assert.equal(bonds, this.#shares.get(addresses.producers), 'the book of bonds has other shares than its contract')
     const claimable = [...this.requests.values()].reduce((sum, request) => sum + request.claimable, 0n)

@@ -14,7 +14,7 @@ export class FuzzRun {
   readonly invariants: Invariants
   readonly keeper: Keeper
   /** What has happened so far, for the message of a failure. */
-  readonly story: string[] = []
+  readonly history: string[] = []
   readonly #net: Network
   /** Snapshots that the thief has taken, and may count later. */
   #open: bigint[] = []
@@ -27,7 +27,7 @@ export class FuzzRun {
 
   /** Lets days pass, and then the keeper works. */
   async pass(days: number): Promise<void> {
-    this.story.push(`${days} days`)
+    this.history.push(`${days} days`)
     this.#open = []
     await this.#net.wait({ days })
     await this.keeper.round()
@@ -41,7 +41,7 @@ export class FuzzRun {
         Array.from({ length: weight }, () => [label, run] as const),
       ),
     )
-    this.story.push(name)
+    this.history.push(name)
     await this.keeper.act(move, 'any')
   }
 
@@ -53,8 +53,8 @@ export class FuzzRun {
       if ((await net.producers.producer(id)).leftAt === 0n)
         await net.producers.connect(await net.as(owner)).leaveNetwork(id)
     }
-    for (const who of [net.thief, net.staker, net.stranger])
-      await this.keeper.act(() => net.request(undefined, who), ['RequestTooSmall'])
+    for (const account of [net.thief, net.staker, net.stranger])
+      await this.keeper.act(() => net.request(undefined, account), ['RequestTooSmall'])
     const isOver = async () =>
       [...this.invariants.ledger.requests.values()].every(({ isPaid }) => isPaid) &&
       (await net.views.producers(net.members.map(({ id }) => id))).every(({ isBondWithdrawn: isGone }) => isGone)
@@ -84,9 +84,9 @@ export class FuzzRun {
     }
     const all = await net.ethers.provider.getBalance(stakingPool)
     const totalShares = await stakingPool.totalShares()
-    for (const who of [net.thief, net.staker, net.stranger]) {
-      const due = (all * (await stakingPool.sharesOf(who))) / totalShares
-      assert.equal((await getEvents(windDown.connect(who).redeem(), windDown, 'Redeemed'))[0]?.[1], due)
+    for (const account of [net.thief, net.staker, net.stranger]) {
+      const due = (all * (await stakingPool.sharesOf(account))) / totalShares
+      assert.equal((await getEvents(windDown.connect(account).redeem(), windDown, 'Redeemed'))[0]?.[1], due)
     }
     assertAtMost(await net.ethers.provider.getBalance(stakingPool), 0n)
   }
@@ -97,7 +97,7 @@ export class FuzzRun {
     const { beacon, invariants, keeper } = { ...net, invariants: this.invariants, keeper: this.keeper }
     const amount = pick(AMOUNTS)
     const member = pick(net.members)
-    const [name, who] = pick([
+    const [name, account] = pick([
       ['thief', net.thief] as const,
       ['thief', net.thief] as const,
       ['staker', net.staker] as const,
@@ -114,9 +114,9 @@ export class FuzzRun {
     }
     const [requestId = 0n, request] = [...invariants.ledger.requests].find(([, { claimable }]) => claimable > 0n) ?? []
     return {
-      [`${name} stakes ${amount}`]: [8, () => net.stake(amount, who)],
-      [`${name} requests ${amount}`]: [8, () => net.request(amount, who)],
-      [`${name} requests all`]: [1, () => net.request(undefined, who)],
+      [`${name} stakes ${amount}`]: [8, () => net.stake(amount, account)],
+      [`${name} requests ${amount}`]: [8, () => net.request(amount, account)],
+      [`${name} requests all`]: [1, () => net.request(undefined, account)],
       [`claim ${requestId}`]: [
         2,
         async () => request && net.withdrawalQueue.connect(await net.as(request.owner)).claimWithdrawal(requestId),
@@ -140,7 +140,7 @@ export class FuzzRun {
         async () => publicKey !== '0x' && net.ethereum.mine().then(() => beacon.deposit(gift)),
       ],
       [`slash ${poolId}`]: [2, ifValidator(() => beacon.slash(publicKey))],
-      [`exit ${poolId}`]: [2, ifValidator(() => beacon.exit(publicKey) && invariants.exitedUnasked.add(publicKey))],
+      [`exit ${poolId}`]: [2, ifValidator(() => beacon.exit(publicKey) && invariants.unrequestedExits.add(publicKey))],
       [`idle ${poolId}`]: [2, ifValidator(() => Object.assign(validator ?? {}, { isOffline: true }))],
       [`veto ${poolId}`]: [2, async () => keeper.vetoed.add(poolId)],
       'mass slashing': [2, () => this.#slashMany()],
@@ -175,12 +175,12 @@ export class FuzzRun {
     const large = views
       .filter(({ pool }) => pool.stage === STAGE.indexed)
       .map((view) => beacon.validators.get(view[2].publicKey) ?? assert.fail())
-    const struck = large
+    const victims = large
       .filter(({ balance, active }) => balance > 200e9 && active <= beacon.epoch)
       .slice(0, pick([3, 4, 5]))
-    if (struck.length < 3) return
+    if (victims.length < 3) return
     beacon.slashStrangers(pick([0.01, 0.1, 0.3]))
-    for (const { publicKey } of struck) {
+    for (const { publicKey } of victims) {
       beacon.slash(publicKey)
       this.invariants.massSlashed.set(publicKey, net.ethereum.now)
       await net.wait({ epochs: 1 })
@@ -191,7 +191,7 @@ export class FuzzRun {
     await this.keeper.count()
     if (randomInt(2) === 0) return
     // It counts again after each single penalty.
-    const penalties = struck.map(({ withdrawable }) => withdrawable - beacon.rules.epochsPerSlashingsVector / 2 + 1)
+    const penalties = victims.map(({ withdrawable }) => withdrawable - beacon.rules.epochsPerSlashingsVector / 2 + 1)
     if (Math.min(...penalties) > beacon.epoch + 20 * 225) return
     this.#open = []
     for (const epoch of penalties) {

@@ -45,7 +45,7 @@ export const NO_SEED = {
 export const NO_BALANCE = { timestamp: 0, state: NO_STATE, proof: { leaves: [], siblings: [] } }
 export const NO_PARTICIPATION = { participation: [], signers: 0n, signatures: [] }
 
-/** What is signed of a ceremony, if it is not the truth, and the places that sign, if not all do. */
+/** Overrides of what is signed of a ceremony, and the indices of the signers, if not all members sign. */
 export type ResultOptions = Partial<Outcome> & {
   readonly members?: readonly number[]
   readonly dealers?: readonly number[]
@@ -57,7 +57,7 @@ export type ParticipationOptions = {
   readonly termStart?: bigint
 }
 
-const listIndices = (length: number) => Array.from({ length }, (_, place) => place)
+const listIndices = (length: number) => Array.from({ length }, (_, i) => i)
 
 /** Steps in the life of a pool and its clusters. */
 export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Member) {
@@ -124,8 +124,8 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     return signResult(
       verifier(ceremonies),
       outcome,
-      { cluster: drawn, places: signers },
-      { cluster: old, places: signingDealers },
+      { cluster: drawn, indices: signers },
+      { cluster: old, indices: signingDealers },
     )
   }
 
@@ -185,7 +185,7 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     const { participation = members.map(() => 10_000), signers = listIndices(Math.ceil((2 * members.length) / 3)) } =
       choices
     const sheet = { poolId, termStart: choices.termStart ?? termStart, participation }
-    return signParticipation(verifier(payroll), sheet, { cluster: members.map(getMember), places: signers })
+    return signParticipation(verifier(payroll), sheet, { cluster: members.map(getMember), indices: signers })
   }
 
   /** Returns the arguments of `endTerm`. */
@@ -214,8 +214,8 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
       await clusters.draw(await seedProof(), 1_000)
     }
   }
-  const completeDkg = async (...given: Parameters<typeof buildDkgArgs>) =>
-    ceremonies.completeDkg(...(await buildDkgArgs(...given)))
+  const completeDkg = async (...params: Parameters<typeof buildDkgArgs>) =>
+    ceremonies.completeDkg(...(await buildDkgArgs(...params)))
   const deposit = async (poolId: number) => pools.deposit(...(await buildDepositArgs(poolId)).call)
   /** Takes so many pools from their request into the entry queue. Returns their ids. */
   async function makePools(count = 1): Promise<number[]> {
@@ -231,13 +231,13 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
   const report = async (poolId: number, anchored?: Anchored) => pools.report(poolId, await provePool(poolId, anchored))
   const exitPool = async (poolId: number) =>
     poolWithdrawals.exitPool(poolId, await provePool(poolId), { value: REQUEST_FEE })
-  const endTerm = async (...given: Parameters<typeof buildEndTermArgs>) =>
-    ceremonies.endTerm(...(await buildEndTermArgs(...given)))
+  const endTerm = async (...params: Parameters<typeof buildEndTermArgs>) =>
+    ceremonies.endTerm(...(await buildEndTermArgs(...params)))
   /** Requests the draw for a pool whose term is over, draws, and ends the term. */
-  async function rotate(...given: Parameters<typeof buildEndTermArgs>) {
-    await clusters.requestDraw(given[0])
+  async function rotate(...params: Parameters<typeof buildEndTermArgs>) {
+    await clusters.requestDraw(params[0])
     await draw()
-    return endTerm(...given)
+    return endTerm(...params)
   }
 
   /** Reports all that the state before the last block shows, and that the contracts do not know. Returns the pools. */

@@ -6,7 +6,7 @@ import { EarlyMessages } from '#operator/ceremonies/early-messages.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { sha } from '#test/simulation/crypto.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
-import { deriveFaultyKey } from '#test/stress/keygen/support/world.ts'
+import { deriveFaultyKey } from '#test/stress/keygen/support/simulation.ts'
 
 const REPEAT_MS = 1_000
 type Kinds = { readonly vote: string; readonly note: string }

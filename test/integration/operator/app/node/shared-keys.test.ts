@@ -14,7 +14,7 @@ it('processes that share a signer never sign conflicting messages while they are
   assertSound(outcome)
   for (const kind of ['attestation', 'block', 'message'])
     assert.ok(
-      outcome.signatures.some((signature) => signature.said === kind),
+      outcome.signatures.some((signature) => signature.kind === kind),
       kind,
     )
 })

@@ -23,7 +23,7 @@ import { Member, type Tamper } from './member.ts'
 export const CALM: NetworkConditions = { drop: 0, duplicate: 0, maxDelayMs: 50, partitions: 0 }
 export const STORM: NetworkConditions = { drop: 0.3, duplicate: 0.2, maxDelayMs: 3_000, partitions: 2 }
 
-export type World = Environment & {
+export type Simulation = Environment & {
   readonly members: readonly Member[]
   /** Runs until the condition holds; fails when it does not within so many milliseconds of virtual time. */
   until(what: string, isDone: () => boolean, withinMs?: number): Promise<void>
@@ -31,7 +31,7 @@ export type World = Environment & {
   pass(ms: number): Promise<void>
 }
 
-export type WorldOptions = {
+export type SimulationOptions = {
   readonly size: number
   readonly seed?: number
   readonly networkConditions?: NetworkConditions
@@ -53,7 +53,7 @@ export const deriveFaultyKey = (id: number): Uint8Array => hexToBytes(sha('fault
  * Creates members with real signers and the real ceremony service, on a simulated network and chain. No cluster is
  * drawn yet.
  */
-export async function createWorld(test: TestContext, options: WorldOptions): Promise<World> {
+export async function createSimulation(test: TestContext, options: SimulationOptions): Promise<Simulation> {
   const { size, seed = 1, networkConditions = CALM, healAfterMs = 20_000 } = options
   const random = new Random(seed)
   const start = options.periods === undefined ? HALF_TIME_MS : GENESIS_MS
@@ -85,7 +85,7 @@ export async function createWorld(test: TestContext, options: WorldOptions): Pro
   const chain = new CeremonyChain({ scheduler, random: random.fork(), producers, sendFailure, periods })
   const members: Member[] = []
   const pass = (ms: number): Promise<void> => scheduler.run(scheduler.now + ms, () => false)
-  const world: World = {
+  const sim: Simulation = {
     scheduler,
     network,
     chain,
@@ -104,13 +104,13 @@ export async function createWorld(test: TestContext, options: WorldOptions): Pro
     },
   }
   for (const { id, dataDir } of setups) {
-    members.push(new Member(world, { id, dataDir, tamper: options.faulty?.get(id) ?? (() => ({})) }))
+    members.push(new Member(sim, { id, dataDir, tamper: options.faulty?.get(id) ?? (() => ({})) }))
   }
   test.after(() => {
     for (const member of members) member.kill()
   })
   for (const member of members) if (!options.absent?.includes(member.id)) await member.start()
-  return world
+  return sim
 }
 
 export const joinWords = (words: readonly Hex[]): Hex => `0x${words.map((word) => word.slice(2)).join('')}`
