@@ -18,7 +18,7 @@ import { computeMessageDigest } from '#operator/protocol/messages/operator-messa
 import { NEWEST_PROTOCOL } from '#operator/protocol/state/protocols.ts'
 import { Random } from '#test/simulation/random.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
-import { rootToSign } from '#test/support/duty-messages.ts'
+import { getRequestRoot } from '#test/support/duty-messages.ts'
 import { type BenchChain, benchBeaconServer, benchChain, FIRST_MS, SLOT_MS } from './beacon.ts'
 import { ADDRESSES, DRAW_ID } from './names.ts'
 import { type BenchPool, OWN } from './pools.ts'
@@ -182,7 +182,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
     bytesToHex(
       secrets
         .get(request.poolId)
-        ?.sign(hexToBytes(rootToSign(request)))
+        ?.sign(hexToBytes(getRequestRoot(request)))
         .toBytes(false) ?? new Uint8Array(),
     ) as PartialSignature
   new DutyService({

@@ -9,7 +9,7 @@ import { at } from '../support/at.ts'
 import type { Validator } from '../support/ethereum/beacon-epoch.ts'
 import { NEVER } from '../support/ethereum/beacon-rules.ts'
 import { type Network, SMALL, STAGE, startNetwork } from '../support/network/network.ts'
-import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
+import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
 const GWEI = 480e9
@@ -87,7 +87,7 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
   })
   beforeEach(async () => {
     await restore()
-    upkeep = await upkeepOn(net)
+    upkeep = await createUpkeep(net)
   })
 
   it('proves their balances in several transactions, because one would be too large', async () => {

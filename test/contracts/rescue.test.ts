@@ -3,7 +3,7 @@ import { network } from 'hardhat'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
 import { exitAll } from '#upkeep/tasks/wind-down.ts'
 import { type Network, type Period, SMALL, startNetwork } from '../support/network/network.ts'
-import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
+import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
 const DATE = String.raw`in about \d+ \w+, on 20\d\d-\d\d-\d\d \d\d:\d\d UTC$`
@@ -27,7 +27,7 @@ describe('The rescue of a staker without any operator', function () {
   })
 
   async function begin(): Promise<void> {
-    upkeep = await upkeepOn(net)
+    upkeep = await createUpkeep(net)
     keeper = new Keeper()
   }
 

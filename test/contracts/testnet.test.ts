@@ -4,7 +4,7 @@ import { network } from 'hardhat'
 import { KNOWN_CHAINS } from '#deploy/known-chains.ts'
 import { createLaunchReader } from '#operator/app/status/launch.ts'
 import { type Period, STAGE, startNetwork } from '../support/network/network.ts'
-import { upkeepOn } from '../support/network/upkeep.ts'
+import { createUpkeep } from '../support/network/upkeep.ts'
 
 const HOODI = 560_048
 const HOUR = 3_600
@@ -24,7 +24,7 @@ describe('The unchanged testnet.json, with Hoodi’s constants and the shipped u
       // The simulated chain begins now, and has the deposit contract at another address. All else is as on Hoodi.
       const { genesisTime, depositContract } = net.facts
       assert.deepEqual(net.facts, { ...hoodi, genesisTime, depositContract })
-      const upkeep = await upkeepOn(net)
+      const upkeep = await createUpkeep(net)
       const readWait = createLaunchReader(upkeep.contracts, () => net.ethereum.now * 1_000)
       /** Lets time pass in steps, with upkeep after each, until `isDone`. */
       async function runUntil(step: Period, isDone: () => Promise<boolean>): Promise<void> {

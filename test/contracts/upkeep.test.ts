@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import { type Network, NO_QUEUE, type Period, SMALL, STAGE, startNetwork } from '../support/network/network.ts'
-import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
+import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
 const ROUTINE = ['takeSnapshot', 'proveBalances', 'claimUpkeep']
@@ -31,7 +31,7 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
 
   it('carries pools from their request to their closing', async () => {
     net = await startNetwork(await network.create())
-    upkeep = await upkeepOn(net)
+    upkeep = await createUpkeep(net)
     await net.register(32)
     await net.stake(832n * ETH)
     assert.deepEqual(await live(13), [], 'no producer is old enough')
@@ -85,7 +85,7 @@ describe('The shipped upkeep', function () {
   })
   beforeEach(async () => {
     await restore()
-    upkeep = await upkeepOn(net)
+    upkeep = await createUpkeep(net)
   })
 
   /** Goes on until all terms are over. Nobody does upkeep. */

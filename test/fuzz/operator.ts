@@ -8,8 +8,8 @@ import type { RunningChain } from '#devnet/chain/start-chain.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import type { Random } from '../simulation/random.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
-import { folderWithPassword } from '../support/passwords.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
+import { createPasswordFolder } from '../support/passwords.ts'
 import { OperatorProcess, openpools } from '../support/processes/operator-process.ts'
 import { CorruptingProxy } from './relay.ts'
 
@@ -21,12 +21,12 @@ export async function fuzzOperatorEndpoints(
   chain: RunningChain,
   { random, ms }: { readonly random: Random; readonly ms: number },
 ): Promise<number> {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   const keys = ['--data-dir', join(folder, 'operator'), '--password-file', passwordFile]
   const [port = 0, httpPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 2 })
   const address = `/ip4/127.0.0.1/tcp/${port}`
   const provider = await connectProvider(chain.executionUrl)
-  const signer = deployerOn(provider)
+  const signer = connectDeployer(provider)
   const facts = await readChainFacts(chain.beaconUrl)
   const { addresses } = await deployNetwork({ signer, chain: facts, parameters: readParameters('devnet') })
   provider.destroy()

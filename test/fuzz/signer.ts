@@ -9,7 +9,7 @@ import { connectSigner } from '#operator/adapters/remote-signer/connect.ts'
 import type { DutyToSign } from '#operator/core/ports/signer.ts'
 import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import { DOMAIN } from '../simulation/deposit/chain.ts'
-import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '../support/duty-messages.ts'
+import { attestationRequest, blockRequest, getRequestRoot, randaoRequest } from '../support/duty-messages.ts'
 import { NETWORK, startSigner } from '../support/processes/signer-process.ts'
 import { createPrepare } from '../support/signer-chain.ts'
 import { filledRoot } from '../unit/operator/signer/support.ts'
@@ -114,7 +114,7 @@ const requests: Target = {
         const [duty] = JSON.parse(String(line).split('\n')[0] ?? '').args as [DutyToSign]
         const isRival = duty.message?.type === 'attestation' && duty.message.data.target.epoch === 2
         assert.ok(
-          !isRival || rootToSign(duty) === rootToSign(attestationRequest(1, 2)),
+          !isRival || getRequestRoot(duty) === getRequestRoot(attestationRequest(1, 2)),
           `the signer attests twice: ${line}`,
         )
       }

@@ -7,7 +7,7 @@ import { type BaseWallet, JsonRpcProvider, parseEther, Wallet } from 'ethers'
 import { CHROMIUM } from '../browser/support/browser.ts'
 import { openVisit, type Visit } from '../browser/support/visit.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { deployLive } from '../support/network/live-network.ts'
 
 const skip = CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"'
@@ -27,7 +27,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     // Without a bond there is no capacity for deposits.
     await network.register()
     user = new Wallet(Wallet.createRandom().privateKey, provider)
-    await (await deployerOn(provider).sendTransaction({ to: user.address, value: parseEther('10') })).wait()
+    await (await connectDeployer(provider).sendTransaction({ to: user.address, value: parseEther('10') })).wait()
     const { registry } = network.addresses
     visit = await openVisit({ chainId: network.chainId, registry, rpcUrl, beaconUrl, user })
   })

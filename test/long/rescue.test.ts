@@ -20,7 +20,7 @@ import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 import { sendJson, TestServer } from '../support/adapters/http.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { deployLive } from '../support/network/live-network.ts'
 
 const PRODUCERS = 7
@@ -98,7 +98,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       requestProof: createProverThread({ urls: [chain.beaconUrl], spec }, ended.signal),
     })
     writeFileSync(join(folder, 'key'), staker.privateKey)
-    await (await deployerOn(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
+    await (await connectDeployer(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
     network = await deployLive({
       provider,
       beaconUrl: chain.beaconUrl,

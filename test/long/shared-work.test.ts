@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { it } from 'node:test'
 import { LEASE_MS } from '#operator/adapters/lease/redis-lease.ts'
 import { WITHOUT_REDIS } from '../support/processes/redis.ts'
-import { assertSound, longestIdle, shareWork } from '../support/processes/shared-work.ts'
+import { assertSound, longestIdle, runSharedWork } from '../support/processes/shared-work.ts'
 
 const SLOT_MS = 1_000
 
@@ -17,7 +17,7 @@ it('no slot is signed twice, and no seat is idle for longer than its lease', {
   test.after(() => silent.close())
   await once(silent, 'listening')
   const silentPort = (silent.address() as AddressInfo).port
-  const outcome = await shareWork({ slots: 1_000, slotMs: SLOT_MS, leaseMs: LEASE_MS, silentPort })
+  const outcome = await runSharedWork({ slots: 1_000, slotMs: SLOT_MS, leaseMs: LEASE_MS, silentPort })
   const { signatures, kills, pauses } = outcome
   const idle = longestIdle(outcome)
   test.diagnostic(`${signatures.length} signatures, ${kills} kills, ${pauses} pauses, idle for at most ${idle} ms`)

@@ -18,7 +18,7 @@ import { computeLagrangeCoefficients } from '#operator/protocol/bls/polynomials.
 import { readKeystore } from '#operator/signer/keys/keystore.ts'
 import { at } from '../support/at.ts'
 import { slashProposer } from '../support/chain/slashings.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { ORDER, toSecretKey } from '../support/network/signing.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
@@ -39,7 +39,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
 
   async function connect(registry: string) {
     const [addresses] = await BINDINGS.registry.connect(registry, provider).deployment()
-    const staker = new NonceManager(deployerOn(provider))
+    const staker = new NonceManager(connectDeployer(provider))
     return {
       stakingPool: BINDINGS.stakingPool.connect(addresses.stakingPool, staker),
       queue: BINDINGS.withdrawalQueue.connect(addresses.withdrawalQueue, staker),

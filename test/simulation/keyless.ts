@@ -19,7 +19,7 @@ import type { DutyMetrics } from '#operator/duties/metrics.ts'
 import { DutyService } from '#operator/duties/service.ts'
 import type { DutyPool } from '#operator/duties/types.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
-import { rootToSign } from '../support/duty-messages.ts'
+import { getRequestRoot } from '../support/duty-messages.ts'
 import { POOLS } from './spec.ts'
 
 export const sha = (...parts: readonly (string | number)[]): Hex => `0x${hash('sha256', parts.join('|'))}`
@@ -84,7 +84,7 @@ export function startKeyless(
     network,
     signer: {
       pools: () => [],
-      sign: async (request) => mockPartial(hashToLength(48, 'group', request.poolId - 1), rootToSign(request)),
+      sign: async (request) => mockPartial(hashToLength(48, 'group', request.poolId - 1), getRequestRoot(request)),
     },
     operatorKey: {
       address: getOperatorAddress(self),

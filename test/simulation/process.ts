@@ -231,7 +231,8 @@ function createBeacon(
       const planned =
         plan.pools.find(({ validatorIndex }) => validatorIndex === duty.validatorIndex)?.attestations ?? []
       const fits = planned.some(({ slot, movedTo }) => data.slot === slot || data.slot === movedTo)
-      const isConsistent = data.target.epoch === toEpoch(data.slot) && data.source.root === sha('checkpoint', data.source.epoch)
+      const isConsistent =
+        data.target.epoch === toEpoch(data.slot) && data.source.root === sha('checkpoint', data.source.epoch)
       if (!fits || !isConsistent || !chain.existed(data.beaconBlockRoot))
         invariants.addViolation('validity', `member ${producer} attests ${JSON.stringify(data)}`)
       return beacon.publishAttestation(attestation, signal)

@@ -3,7 +3,7 @@ import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
 import type { DutyToSign, OperatorKey, RecordedMessage, ShareSigner } from '#operator/core/ports/signer.ts'
 import { computeMessageDigest, getSignOnceKey } from '#operator/protocol/messages/operator-messages.ts'
 import type { Announced } from '#operator/signer/protection/announcements.ts'
-import { rootToSign } from '../support/duty-messages.ts'
+import { getRequestRoot } from '../support/duty-messages.ts'
 import type { SimCrypto, SimPoolKeys } from './crypto.ts'
 import type { Attestation } from './invariants.ts'
 
@@ -150,7 +150,7 @@ export function createProtectedSigner(options: {
     pools: () => [],
     async sign(request) {
       const { poolId, message } = request
-      const root = rootToSign(request)
+      const root = getRequestRoot(request)
       const broken = check(request, root)
       if (broken !== undefined) throw new Error(broken)
       if (message.type === 'attestation') {
@@ -179,7 +179,7 @@ export function createUnprotectedSigner(getShare: (poolId: PoolId) => Share, twi
     pools: () => [],
     async sign(request) {
       const { keys, member } = getShare(request.poolId)
-      return keys.sign(member, twist(rootToSign(request)))
+      return keys.sign(member, twist(getRequestRoot(request)))
     },
   }
 }

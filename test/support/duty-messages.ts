@@ -14,7 +14,7 @@ export const forkAt = (): Fork => FORK
 export const getMessageRoot = (message: DutyMessage): Root => computeSigningRoot(message, FORK)
 export const getAttestationRoot = (data: AttestationDataValue): Root => getMessageRoot({ type: 'attestation', data })
 /** Returns the signing root of a request. */
-export const rootToSign = ({ message, fork }: DutyToSign): Root => computeSigningRoot(message, fork)
+export const getRequestRoot = ({ message, fork }: DutyToSign): Root => computeSigningRoot(message, fork)
 /** Returns the signing root of a message, by the fork schedule of a beacon node. */
 export const rootAt = (node: Pick<BeaconNode, 'spec' | 'getForkAt'>, message: DutyMessage): Root =>
   computeSigningRoot(message, node.getForkAt(getMessageEpoch(message, node.spec.slotsPerEpoch)))
@@ -26,7 +26,7 @@ export const HEADER_ROOTS = { stateRoot: filled(1), bodyRoot: filled(2) }
 type RequestOptions = { readonly poolId?: number; readonly drawId?: number; readonly mark?: number }
 
 /** Returns a request to sign a message. */
-export const requestFor = (message: DutyMessage, { poolId = 1, drawId = 0 }: RequestOptions = {}): DutyToSign => ({
+export const dutyRequest = (message: DutyMessage, { poolId = 1, drawId = 0 }: RequestOptions = {}): DutyToSign => ({
   poolId: poolId as PoolId,
   drawId,
   message,
@@ -49,13 +49,13 @@ export function blockHeader(slot: number, mark = 1): BlockHeader {
 }
 
 export const attestationRequest = (source: number, target: number, options: RequestOptions = {}): DutyToSign =>
-  requestFor({ type: 'attestation', data: attestationData(source, target, options.mark) }, options)
+  dutyRequest({ type: 'attestation', data: attestationData(source, target, options.mark) }, options)
 
 export const blockRequest = (slot: number, options: RequestOptions = {}): DutyToSign =>
-  requestFor({ type: 'block', header: blockHeader(slot, options.mark) }, options)
+  dutyRequest({ type: 'block', header: blockHeader(slot, options.mark) }, options)
 
 export const randaoRequest = (epoch: number, options: RequestOptions = {}): DutyToSign =>
-  requestFor({ type: 'randao', epoch: epoch as Epoch }, options)
+  dutyRequest({ type: 'randao', epoch: epoch as Epoch }, options)
 
 /** Returns the message of an aggregator, for a stand-in whose aggregates are no SSZ. `root` stands for the aggregate. */
 export function aggregatorMessage(

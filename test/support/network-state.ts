@@ -2,7 +2,7 @@ import type { Address, Epoch, Gwei, PoolId, ProducerId, PublicKey } from '#commo
 import { isEligible, type NetworkState, type Pool, type Producer } from '#upkeep/state/network.ts'
 
 /** Returns a pool that was just requested, with these changes. */
-export const poolWith = (changes: Partial<Pool> = {}): Pool => ({
+export const mockPool = (changes: Partial<Pool> = {}): Pool => ({
   id: 1 as PoolId,
   stage: 'requested',
   clusterStage: 'drawing',
@@ -22,7 +22,7 @@ export const poolWith = (changes: Partial<Pool> = {}): Pool => ({
 })
 
 /** Returns a producer that has just registered, with these changes. */
-export const producerWith = (changes: Partial<Producer> = {}): Producer => ({
+export const mockProducer = (changes: Partial<Producer> = {}): Producer => ({
   id: 1 as ProducerId,
   owner: `0x${'11'.repeat(20)}` as Address,
   operator: `0x${'22'.repeat(20)}` as Address,
@@ -38,7 +38,7 @@ export const producerWith = (changes: Partial<Producer> = {}): Producer => ({
 })
 
 /** Answers as `Producers.turnout` does, for producers that are old enough and stay. */
-export function turnoutAmong(producers: NetworkState['producers'], args: readonly unknown[]) {
+export function mockTurnout(producers: NetworkState['producers'], args: readonly unknown[]) {
   const [from = 0, until = 0, first = 0, count = 0] = args as readonly number[]
   const page = [...producers.values()].filter(({ id }) => id >= first && id < first + count)
   const present = page.filter((candidate) => isEligible(candidate, from) && isEligible(candidate, until))

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /** A new temporary folder, and a file in it with a password. */
-export function folderWithPassword(password = 'correct horse battery'): {
+export function createPasswordFolder(password = 'correct horse battery'): {
   readonly folder: string
   readonly passwordFile: string
 } {

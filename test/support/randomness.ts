@@ -36,7 +36,7 @@ export function randomInt(first: number, second?: number): number {
 export const randomWallet = (): Wallet => new Wallet(hexlify(randomBytes(32)))
 
 /** Uniform integers from a seed (xorshift, 64 bits): a failing run can be had again. */
-export function randomFrom(seed: bigint): (below: bigint) => bigint {
+export function createBigIntRandom(seed: bigint): (below: bigint) => bigint {
   let state = seed | 1n
   return (below) => {
     state ^= (state << 13n) & 0xffffffffffffffffn

@@ -51,7 +51,7 @@ export class FakeSignerChain implements SignerChain {
   /** The client has forgotten the final state. */
   isPruned = false
   /** The pools of each call. */
-  readonly asked: (readonly PoolId[])[] = []
+  readonly calls: (readonly PoolId[])[] = []
   readonly #deployment: SignerDeployment
   #blocks = 0
   #states: { readonly head: State; readonly finalized: State }
@@ -79,7 +79,7 @@ export class FakeSignerChain implements SignerChain {
   async getPools(ids: readonly PoolId[], { hash }: SignerBlock): Promise<readonly Pool[] | undefined> {
     this.#answer()
     if (ids.length === 0) return []
-    this.asked.push(ids)
+    this.calls.push(ids)
     const { head, finalized } = this.#states
     return (this.isPruned ? [head] : [head, finalized])
       .find(({ block }) => block.hash === hash)

@@ -7,7 +7,7 @@ import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
 import { assertAtMost, assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
 import { finalizeRequests, getSharePrice, shared, slash, tenPools } from '#test/support/network/fixtures.ts'
 import { getEvents, getReceipt, type Network, NO_QUEUE, SMALL } from '#test/support/network/network.ts'
-import { upkeepOn } from '#test/support/network/upkeep.ts'
+import { createUpkeep } from '#test/support/network/upkeep.ts'
 import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
 import { balanceProofTask, getNextProofCall, proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 
@@ -104,7 +104,7 @@ describe('The expected penalty, with mainnet.json', () => {
 
   it('pauses from the slashed stake at which it exceeds the bonds, and the upkeep predicts that', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await slashAndReport(net, [1])
     await net.proveBalances()
     const bonds = await net.stakingPool.balanceOf(net.producers)
@@ -223,7 +223,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('comes first in a staker’s balance proof, which then leaves its half-proven snapshot', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     const target = { since: net.ethereum.now + 1 }
     await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 1, 9)))
     assert.equal((await getNextProofCall(await upkeep.work(), target))?.method, 'proveBalances')
@@ -237,7 +237,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('makes an operator send all calls that start a pause in one turn', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await net.wait({ epochs: 11 })
     net.beacon.slashStrangers(0.1)
     await slashAndReport(net, [1])
@@ -247,7 +247,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('A62 costs a prover one attempt and no backoff, each time that it front-runs the last call', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     const target = { since: net.ethereum.now + 1 }
     const victims = [1, 2, 3, 4]
     for (let attempt = 0; attempt < 5; attempt++) {

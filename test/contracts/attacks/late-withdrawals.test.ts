@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
 import { tenPools } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
-import { upkeepOn } from '#test/support/network/upkeep.ts'
+import { createUpkeep } from '#test/support/network/upkeep.ts'
 
 const GRACE_EPOCHS = 15
 /** Eight in each block. */
@@ -58,7 +58,7 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
 
   it('is not asked for again by the upkeep after the grace period either', async () => {
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await net.toEpoch(due + GRACE_EPOCHS + 1)
     assert.ok((await net.stakingPool.freeEther()) < 0n)
     await upkeep.settle()

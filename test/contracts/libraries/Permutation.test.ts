@@ -18,7 +18,10 @@ function assertFair(
   const all = counts.reduce((sum, count) => sum + count, 0)
   const sum = counts.reduce((squares, count, cell) => squares + (count - all * odds(cell)) ** 2 / (all * odds(cell)), 0)
   const degreesOfFreedom = counts.length - 1
-  assert.ok(sum < degreesOfFreedom + 4 * Math.sqrt(2 * degreesOfFreedom), `${what}: ${sum} with ${degreesOfFreedom} degrees of freedom`)
+  assert.ok(
+    sum < degreesOfFreedom + 4 * Math.sqrt(2 * degreesOfFreedom),
+    `${what}: ${sum} with ${degreesOfFreedom} degrees of freedom`,
+  )
 }
 
 function tally(cells: number, values: readonly number[]): number[] {

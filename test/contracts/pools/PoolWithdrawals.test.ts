@@ -42,7 +42,10 @@ describe('Withdrawals from pools', () => {
     )
     const mayHaveWithdrawn = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
     const last = until + parameters.sweepTime
-    assert.deepEqual([await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)], [true, false, false])
+    assert.deepEqual(
+      [await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)],
+      [true, false, false],
+    )
     await net.toEpoch(until + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     assert.deepEqual(

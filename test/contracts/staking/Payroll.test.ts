@@ -12,7 +12,7 @@ import {
   SMALL,
   startNetwork,
 } from '#test/support/network/network.ts'
-import { randomFrom } from '#test/support/randomness.ts'
+import { createBigIntRandom } from '#test/support/randomness.ts'
 import { Payroll__factory } from '#typechain/index.ts'
 
 const ETH = parseEther('1')
@@ -291,7 +291,7 @@ describe('The payroll', () => {
   })
 
   it('A09 A73 whatever is done, upkeep costs no more than its part of the fee, and all pay is there', async () => {
-    const random = randomFrom(41n)
+    const random = createBigIntRandom(41n)
     const helpers = [net.deployer, net.stranger, net.thief]
     const caller = net.payroll.connect(await net.as(net.pools))
     let fees = 0n

@@ -6,7 +6,7 @@ import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
 import { noPools } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
-import { randomFrom } from '#test/support/randomness.ts'
+import { createBigIntRandom } from '#test/support/randomness.ts'
 
 const CDT = ETH
 const MIN_LOCK = 7
@@ -181,7 +181,7 @@ describe('Locked CDT', () => {
   it('A09 A30 does what a model does that divides each payment at once', async () => {
     const run = await staked()
     const { cdtStaking, stakingPool } = run
-    const random = randomFrom(7n * 0x9e3779b97f4a7c15n)
+    const random = createBigIntRandom(7n * 0x9e3779b97f4a7c15n)
     const model = new CdtStakingModel()
     let day = 0
     for (let i = 0; i < 70; i++) {

@@ -3,7 +3,7 @@ import { expect } from 'chai'
 import { signPermit } from '#test/support/contracts/permit.ts'
 import { ETH } from '#test/support/network/checks.ts'
 import { gain, noPools } from '#test/support/network/fixtures.ts'
-import { randomFrom } from '#test/support/randomness.ts'
+import { createBigIntRandom } from '#test/support/randomness.ts'
 
 const STAKERS = ['alice', 'bob', 'carol'] as const
 
@@ -99,7 +99,7 @@ describe('wbETH', () => {
   it('A09 A67 wrapping and unwrapping, in any order and at any price, gains nobody a share', async () => {
     const run = await staked()
     const { wrapped, stakingPool } = run
-    const random = randomFrom(77n)
+    const random = createBigIntRandom(77n)
     const min = (a: bigint, b: bigint) => (a < b ? a : b)
     for (let i = 0; i < 60; i++) {
       if (i % 20 === 0) await gain(run, random(ETH / 10n))

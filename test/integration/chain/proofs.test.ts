@@ -19,7 +19,7 @@ import { hexToBytes, toEpoch, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { ForkingChain } from '#test/support/chain/forking-chain.ts'
 import { StateRecord } from '#test/support/chain/state-record.ts'
-import { deployerOn } from '#test/support/contracts/deployer.ts'
+import { connectDeployer } from '#test/support/contracts/deployer.ts'
 import { g1, g2, newKey } from '#test/support/contracts/signatures.ts'
 import { BeaconRootsHarness__factory } from '#typechain/factories/test/contracts/harness/BeaconRootsHarness__factory.ts'
 import { BeaconStatesHarness__factory } from '#typechain/factories/test/contracts/harness/BeaconStatesHarness__factory.ts'
@@ -97,7 +97,7 @@ describe('proofs on the local chain in Fulu', () => {
       log: recordingLog(),
     })
     record = new StateRecord(beacon, stop.signal)
-    const signer = deployerOn(provider)
+    const signer = connectDeployer(provider)
     states = await new BeaconStatesHarness__factory(signer).deploy()
     await states.waitForDeployment()
     roots = await new BeaconRootsHarness__factory(signer).deploy()
@@ -177,7 +177,7 @@ describe('proofs on the local chain in Fulu', () => {
       requestProof: createProverThread({ urls: [chain.beaconUrl], spec: beacon.spec }, stop.signal),
     })
     const validator = toValidatorIndex(5)
-    const [proven, { state }] = await chain.standingStill(async () => {
+    const [proven, { state }] = await chain.withClockStopped(async () => {
       const proven = (await proofs.proveValidatorBalance(validator)) ?? assert.fail('no proof')
       return [proven, await record.before(proven.timestamp)] as const
     })
@@ -241,7 +241,7 @@ describe('proofs on the local chain in Fulu', () => {
 
   // A chain that runs on would forget the state with the committees of the older block.
   it('verify the signatures of the chain’s own blocks and attestations, and only as they are', () =>
-    chain.standingStill(verifyLastBlocks))
+    chain.withClockStopped(verifyLastBlocks))
 })
 
 async function connect(baseUrl: string): Promise<{ readonly api: ApiClient; readonly config: BeaconConfig }> {

@@ -10,7 +10,7 @@ import { listProducerDirs, mapProducerDirs } from '#operator/app/producer-dirs.t
 import { backUp } from '#operator/signer/backup.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
 import { rpcServer } from '#test/support/adapters/json-rpc.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 import { openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const NOWHERE = 'http://127.0.0.1:9'
@@ -25,7 +25,7 @@ const getFiles = (folder: string): string[] =>
 const ADDRESS = ['--address', '/ip4/127.0.0.1/tcp/9000']
 
 describe('openpools', { concurrency: 2 }, () => {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   after(() => rmSync(folder, { recursive: true, force: true }))
   const getKeys = (name: string): string[] => ['--data-dir', join(folder, name), '--password-file', passwordFile]
   const getInit = (name: string): string[] => [
@@ -207,7 +207,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const more = await make(3, '--recover')
     assert.deepEqual([more.slice(0, 2), more.length, operatorsIn(dataDir)], [two, 3, more])
     assert.deepEqual(await make(1), more)
-    const other = folderWithPassword('another password')
+    const other = createPasswordFolder('another password')
     const refused = await openpools([
       'init',
       '--data-dir',
@@ -247,12 +247,12 @@ describe('openpools', { concurrency: 2 }, () => {
   })
 
   it('refuses passwords that are short or wrong', async () => {
-    const short = folderWithPassword('short')
+    const short = createPasswordFolder('short')
     const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
     assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
     rmSync(short.folder, { recursive: true })
     await openpools([...getInit('d'), '--light-kdf'])
-    const other = folderWithPassword('another password')
+    const other = createPasswordFolder('another password')
     const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
     rmSync(other.folder, { recursive: true })

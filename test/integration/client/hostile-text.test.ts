@@ -15,14 +15,14 @@ import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
 import { HOSTILE_TEXTS, setRawPeerAddress } from '#test/support/hostile-text.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 import { createReader } from '#upkeep/contracts/contracts.ts'
 import { decodeEvent } from '#upkeep/contracts/events.ts'
 import { explain } from '#upkeep/contracts/revert.ts'
 import type { ContractAddresses } from '#upkeep/ports/chain.ts'
 
 describe('a peer address', () => {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   const keys = { dataDir: join(folder, 'keys'), passwordFile }
   let chain: ActiveNetwork
   let owner: Awaited<ReturnType<ActiveNetwork['createUser']>>

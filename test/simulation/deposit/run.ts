@@ -4,7 +4,7 @@ import type { MemberIndex, PoolId, ProducerId, PublicKey, Root } from '#common/i
 import { silentLog } from '#common/log.ts'
 import type { ParentBlock } from '#operator/core/ports/deposit.ts'
 import type { MessageHandler, Network } from '#operator/core/ports/network.ts'
-import type { DepositOutcome, DepositPorts } from '#operator/deposit/pipeline.ts'
+import type { DepositOutcome } from '#operator/deposit/pipeline.ts'
 import { DepositService } from '#operator/deposit/service.ts'
 import { selectSenders } from '#operator/deposit/turns.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
@@ -14,7 +14,7 @@ import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { createDepositSigner } from '#operator/signer/bound-shares.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Call, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 import { interceptDeposit } from '../adversary/deposit.ts'
@@ -88,7 +88,7 @@ export async function runDeposits(plan: Plan) {
     const members = random
       .shuffle(producers)
       .map((producer) => (id > livePoolCount ? producer + size : producer) as ProducerId)
-    return poolWith({
+    return mockPool({
       id,
       clusterStage: 'serving',
       members,

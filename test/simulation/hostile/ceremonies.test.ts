@@ -33,7 +33,7 @@ import { MAX_COMPLAINTS } from '#operator/signer/ceremonies/ceremony-secrets.ts'
 import { signRootWith } from '#operator/signer/keys/signing-key.ts'
 import { at } from '#test/support/at.ts'
 import { attestationRequest } from '#test/support/duty-messages.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { createPrepare, DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot, TWEAK } from '#test/unit/operator/signer/support.ts'
 import type { Pool } from '#upkeep/state/network.ts'
@@ -66,7 +66,7 @@ const KEYGEN: AttemptId = {
   attempt: 2,
 }
 const drawn = (id: PoolId): Pool =>
-  poolWith({
+  mockPool({
     id,
     clusterStage: 'ceremony',
     ceremony: { drawId: 1, isRotation: false, members: CURRENT, since: 0 as Epoch },
@@ -294,7 +294,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
   })
 
   const first = { drawId: 1, from: 0 as Epoch }
-  const serving = poolWith({
+  const serving = mockPool({
     id: POOL,
     stage: 'indexed',
     clusterStage: 'serving',

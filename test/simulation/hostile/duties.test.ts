@@ -23,12 +23,12 @@ import { BYTES_PER_SECOND, MAX_BURST_BYTES } from '#operator/signer/protection/r
 import {
   attestationRequest,
   blockRequest,
+  dutyRequest,
   FORK,
+  getRequestRoot,
   randaoRequest,
-  requestFor,
-  rootToSign,
 } from '#test/support/duty-messages.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { createPrepare, DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { bound, filledRoot, TWEAK } from '#test/unit/operator/signer/support.ts'
 import { createDataDir, createSharing, type HostileOperator, QUORUM, type Sharing, SIZE, takeOver } from './cluster.ts'
@@ -64,7 +64,7 @@ async function begin(epoch: number): Promise<void> {
   nowMs = (genesisTime + epoch * 32 * 12) * 1_000
   const rotation = epoch < TAKEOVER - 2 ? [] : [{ drawId: 1, from: TAKEOVER as Epoch }]
   const createPool = ({ poolId, groupKey, publicShares }: Sharing) =>
-    poolWith({
+    mockPool({
       id: poolId as PoolId,
       clusterStage: 'serving',
       groupKey,
@@ -113,7 +113,7 @@ async function canObtain(
 
 /** Returns whether the attacker gets the validator's signature for a duty. */
 async function canObtainDuty(request: DutyToSign, attempt: Attempt = {}): Promise<boolean> {
-  const root = rootToSign(request)
+  const root = getRequestRoot(request)
   const isSigned = await canObtain(
     root,
     ['shares.sign', { ...request, drawId: (attempt.cluster ?? OLD).drawId }],
@@ -255,7 +255,7 @@ describe('hostile operators on all machines of a cluster', () => {
       const root = computeLodestarRoot(objectRoot, type)
       const head = bytesToHex(objectRoot) as Root
       // A sync message has any 32 bytes as its object.
-      const request = requestFor({ type: 'sync-message', slot, head })
+      const request = dutyRequest({ type: 'sync-message', slot, head })
       const domainType = bytesToHex(type)
       assert.ok(
         !(await canObtainFresh(root, {
@@ -274,7 +274,7 @@ describe('hostile operators on all machines of a cluster', () => {
       assert.ok(!(await canObtainFresh(root, { ...request, message: { type: 'exit', epoch: 112, validatorIndex: 7 } })))
     }
     // This has the same object root as the exit, so the domain alone keeps them apart.
-    const twin = requestFor({ type: 'sync-selection', slot: 112 as Slot, subcommitteeIndex: 7 })
+    const twin = dutyRequest({ type: 'sync-selection', slot: 112 as Slot, subcommitteeIndex: 7 })
     assert.ok(await canObtainFresh(computeLodestarRoot(exit, params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF), twin))
     assert.ok(!(await canObtainFresh(computeLodestarRoot(exit, params.DOMAIN_VOLUNTARY_EXIT), twin)))
   })
@@ -308,7 +308,7 @@ describe('hostile operators on all machines of a cluster', () => {
     await begin(112)
     const slot = (112 * 32) as Slot
     const preferences = (feeRecipient: Hex) =>
-      requestFor({
+      dutyRequest({
         type: 'preferences',
         preferences: { dependentRoot: filledRoot(1), slot, validatorIndex: 7 as never, feeRecipient, gasLimit: 1n },
       })

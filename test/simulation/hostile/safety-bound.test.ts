@@ -11,8 +11,8 @@ import { blst, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
-import { attestationRequest, rootToSign } from '#test/support/duty-messages.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { attestationRequest, getRequestRoot } from '#test/support/duty-messages.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { bound, TWEAK } from '#test/unit/operator/signer/support.ts'
 import { createDataDir, createSharing, QUORUM, SIZE, takeOver } from './cluster.ts'
@@ -25,14 +25,14 @@ const EPOCH = 100
 function signWithStolenShare(member: MemberIndex, request: DutyToSign): BlsSignature {
   const share = (BigInt(KEY.secretAt(member).toHex()) + BigInt(TWEAK)) % GROUP_ORDER
   const secret = blst.SecretKey.fromHex(share.toString(16).padStart(64, '0'))
-  return bytesToHex(secret.sign(hexToBytes(rootToSign(request))).toBytes()) as BlsSignature
+  return bytesToHex(secret.sign(hexToBytes(getRequestRoot(request))).toBytes()) as BlsSignature
 }
 
 it('hostile operators get a double vote from honest signers with six own seats of 16, and not with five', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'open-pools-bound-'))
   t.after(() => rmSync(directory, { recursive: true }))
   t.mock.timers.enable({ apis: ['Date'], now: (DEPLOYMENT.genesisTime + EPOCH * 32 * 12) * 1_000 })
-  const pool = poolWith({
+  const pool = mockPool({
     stage: 'indexed',
     clusterStage: 'serving',
     groupKey: KEY.groupKey,
@@ -65,7 +65,7 @@ it('hostile operators get a double vote from honest signers with six own seats o
     }
     return (
       partials.length === QUORUM &&
-      verifySignature(bound(KEY.groupKey), rootToSign(request), combinePartials(partials, QUORUM))
+      verifySignature(bound(KEY.groupKey), getRequestRoot(request), combinePartials(partials, QUORUM))
     )
   }
 

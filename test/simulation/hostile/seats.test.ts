@@ -18,7 +18,7 @@ import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
 import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import { signRootWith } from '#operator/signer/keys/signing-key.ts'
 import { at } from '#test/support/at.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { field } from '#test/unit/operator/protocol/bls/support.ts'
 import { createScalarSource, listMembers } from '#test/unit/operator/protocol/dkg/support.ts'
@@ -53,7 +53,7 @@ const deriveJoinKey = (member: number) => g1ToEip2537(multiply(G, scalar(0, memb
 async function withSeats(test: TestContext, seats: number) {
   const ceremony = { drawId: 1, isRotation: false, members: IDS, since: 0 as Epoch }
   const chain = new FakeSignerChain({
-    finalized: [poolWith({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
+    finalized: [mockPool({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
   })
   for (const id of IDS) chain.producers.set(id, privateKeyToAddress(deriveOperatorKey(id)))
   const honest = await createMember(test, chain, THRESHOLD)

@@ -1,6 +1,7 @@
 import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
 import type { Epoch, ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
+import type { ValidatorBalanceProof } from '#ethereum/spec/proof-arguments.ts'
 import type { Network } from '#operator/core/ports/network.ts'
 import type { TermEvidence } from '#operator/core/ports/term.ts'
 import { ParticipationTracker } from '#operator/pay/participation-tracker.ts'
@@ -9,10 +10,9 @@ import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { FULL_PARTICIPATION } from '#operator/protocol/messages/pay.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
-import type { ValidatorBalanceProof } from '#ethereum/spec/proof-arguments.ts'
 import { interceptPay } from '../adversary/participation.ts'
 import { createByzantineNetwork, type Strategy } from '../adversary/strategy.ts'
 import { sha } from '../crypto.ts'
@@ -98,7 +98,7 @@ export async function runPay(options: {
   const dutiesDone = new Map(
     members.map((id) => [id, id === shareless ? 0 : random.chance(0.6) ? TERM : random.int(0, TERM)] as const),
   )
-  const pool = poolWith({
+  const pool = mockPool({
     id: term.poolId,
     members,
     termStart: term.termStart,
@@ -134,7 +134,7 @@ export async function runPay(options: {
   // The execution chain has a block in most slots.
   const listeners = new Set<(view: ChainView) => void>()
   const producers = new Map(
-    everybody.map((id) => [id, producerWith({ id, operator: privateKeyToAddress(getOperatorKey(id)) })]),
+    everybody.map((id) => [id, mockProducer({ id, operator: privateKeyToAddress(getOperatorKey(id)) })]),
   )
   const state = { producers, pools: new Map([[pool.id, pool]]) }
   let view: ChainView = { head: state, finalized: state, headBlock: 1_000, finalizedBlock: 900, finalizedTimestamp: 0 }
@@ -159,8 +159,7 @@ export async function runPay(options: {
 
   const wrapNetwork = (port: Network): Network => {
     const fault = faults.get(port.self)
-    if (strategy === undefined || fault === undefined)
-      return createFaultyNetwork(port, { fault, random, payCase })
+    if (strategy === undefined || fault === undefined) return createFaultyNetwork(port, { fault, random, payCase })
     const intercept = (bytes: Uint8Array) =>
       interceptPay(bytes, start, (name) => forge(bytes, port, { fault: name as Fault, random, payCase }))
     return createByzantineNetwork(port, { strategy, scheduler, honest, intercept })

@@ -2,7 +2,7 @@ import { computeThreshold } from '#client/cluster.ts'
 import type { Epoch, ProducerId } from '#common/ids.ts'
 import { findTerm } from '#operator/protocol/state/terms.ts'
 import { POOL, type PoolSnapshot } from '#test/stress/keygen/support/chain.ts'
-import { attestationRequest, rootToSign } from '#test/support/duty-messages.ts'
+import { attestationRequest, getRequestRoot } from '#test/support/duty-messages.ts'
 import type { Node } from './node.ts'
 
 type Attestation = {
@@ -51,13 +51,13 @@ export class RotationInvariants {
         } catch {
           continue
         }
-        const attestation = this.#attestations.get(rootToSign(request)) ?? {
+        const attestation = this.#attestations.get(getRequestRoot(request)) ?? {
           drawId,
           source,
           target,
           signers: new Set(),
         }
-        this.#attestations.set(rootToSign(request), attestation)
+        this.#attestations.set(getRequestRoot(request), attestation)
         attestation.signers.add(id)
       }
     }
@@ -70,7 +70,7 @@ export class RotationInvariants {
       this.addViolation('liveness', `no cluster has epoch ${target}`)
       return
     }
-    const attestation = this.#attestations.get(rootToSign(createAttestation(term.drawId, target)))
+    const attestation = this.#attestations.get(getRequestRoot(createAttestation(term.drawId, target)))
     if (attestation === undefined || !this.#isComplete(attestation)) {
       this.addViolation(
         'liveness',

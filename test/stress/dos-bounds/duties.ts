@@ -22,7 +22,7 @@ import { MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
 import { encodeOfferFrame, encodePartialFrame, encodeQbftFrame } from '#operator/protocol/messages/duty.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
-import { forkAt, getMessageRoot, rootToSign } from '#test/support/duty-messages.ts'
+import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
 import {
   attestationDuty,
   recordingLog,
@@ -110,8 +110,12 @@ export async function openDuties() {
     graceMs: 1_000,
   })
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} } as ChainSpec
-  const beacon = { spec, getForkAt: forkAt, hasSeparatePayloads: () => false } satisfies Partial<BeaconNode> as unknown as BeaconNode
-  const signer = { sign: async (request) => signPartial(SELF, rootToSign(request)) } as ShareSigner
+  const beacon = {
+    spec,
+    getForkAt: forkAt,
+    hasSeparatePayloads: () => false,
+  } satisfies Partial<BeaconNode> as unknown as BeaconNode
+  const signer = { sign: async (request) => signPartial(SELF, getRequestRoot(request)) } as ShareSigner
   const time = new SlotClock(clock, spec)
   const view = new BeaconView({ beacon, time })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })

@@ -11,7 +11,7 @@ import {
   type ParticipationReport,
   type PayMessage,
 } from '#operator/protocol/messages/pay.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { recordingLog, settle } from '#test/unit/operator/duties/support.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
 import { deriveFaultyKey } from '../keygen/support/simulation.ts'
@@ -31,11 +31,11 @@ const termAt = (at: number) => ({ poolId: (1 + (at % POOLS)) as PoolId, termStar
 export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array) => void }> {
   let handler: MessageHandler = () => {}
   const producers = new Map(
-    members.map((id) => [id, producerWith({ id, operator: privateKeyToAddress(deriveFaultyKey(id)) })]),
+    members.map((id) => [id, mockProducer({ id, operator: privateKeyToAddress(deriveFaultyKey(id)) })]),
   )
   const ceremony = { drawId: 2, isRotation: true, members, since: NOW }
   const pools = Array.from({ length: POOLS }, (_, at) =>
-    poolWith({ id: termAt(at).poolId, members, termStart: START, ceremony }),
+    mockPool({ id: termAt(at).poolId, members, termStart: START, ceremony }),
   )
   const state = { producers, pools: new Map(pools.map((pool) => [pool.id, pool])) }
   const contracts = {

@@ -25,7 +25,7 @@ type Answers = { [Name in keyof BeaconNode]?: unknown }
 /** A fake beacon node. It has only the blocks and duties that the test gives it. */
 export class FakeNode {
   readonly name: string
-  readonly asked: string[] = []
+  readonly calls: string[] = []
   answers: Answers = {}
   #state: EndpointState = 'up'
   readonly #listeners: (() => void)[] = []
@@ -39,7 +39,7 @@ export class FakeNode {
     const answer =
       (method: keyof BeaconNode) =>
       async (...args: readonly unknown[]): Promise<unknown> => {
-        this.asked.push(method)
+        this.calls.push(method)
         if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
         const stub = this.answers[method]
         return typeof stub === 'function' ? stub(...args) : stub
@@ -63,7 +63,7 @@ export class FakeNode {
     }) as BeaconNodeClient
   }
 
-  become(state: EndpointState): void {
+  setState(state: EndpointState): void {
     this.#state = state
     for (const listener of this.#listeners) listener()
   }

@@ -36,7 +36,7 @@ export const getSlotSchedule = ({ chain }: Deployment) => ({
 export class SimulatedChain {
   readonly log = recordingLog()
   /** Requests so far, by method. */
-  readonly asked = new Map<string, number>()
+  readonly callCounts = new Map<string, number>()
   /** Pools of which the operator holds a share. */
   held: ReturnType<NonNullable<OperatorIdentity['held']>> = []
   /** The operator keys of the node. */
@@ -112,7 +112,7 @@ export class SimulatedChain {
   }
 
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
-    this.asked.set(method, (this.asked.get(method) ?? 0) + 1)
+    this.callCounts.set(method, (this.callCounts.get(method) ?? 0) + 1)
     const answer = this.answer(method, params)
     if (answer !== undefined) return answer
     try {

@@ -233,7 +233,7 @@ export class ForkingChain {
   }
 
   /** Makes no block until the work is done. So the beacon node forgets no state, however long the work takes. */
-  standingStill<T>(work: () => Promise<T>): Promise<T> {
+  withClockStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#serially(work)
   }
 

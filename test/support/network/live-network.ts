@@ -22,7 +22,7 @@ import { StakingPool__factory } from '#typechain/factories/contracts/staking/Sta
 import { WindDown__factory } from '#typechain/factories/contracts/staking/WindDown__factory.ts'
 import { WithdrawalQueue__factory } from '#typechain/factories/contracts/staking/WithdrawalQueue__factory.ts'
 import { at } from '../at.ts'
-import { deployerOn } from '../contracts/deployer.ts'
+import { connectDeployer } from '../contracts/deployer.ts'
 import { compressed } from '../contracts/deposits.ts'
 import { g1, g2, newKey } from '../contracts/signatures.ts'
 import { boundSecret, type Member, newProducer, randomShares, signCheckIn, signDeposit, signResult } from './signing.ts'
@@ -42,7 +42,7 @@ export async function deployLive({
   readonly choices?: Partial<ProtocolParameters>
 }) {
   const chain = await readChainFacts(beaconUrl)
-  const deployer = deployerOn(provider)
+  const deployer = connectDeployer(provider)
   const parameters = { ...readParameters('devnet'), ...choices }
   const { addresses } = await deployNetwork({ signer: deployer, chain, parameters })
   const signer = new NonceManager(deployer)

@@ -38,13 +38,13 @@ const TURN = 8
 const GAS_PRICE = 10n ** 9n
 
 export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
-export type Upkeep = Awaited<ReturnType<typeof upkeepOn>>
+export type Upkeep = Awaited<ReturnType<typeof createUpkeep>>
 
 /**
  * Lets the shipped upkeep work on the real contracts. One operator has the turns of all producers.
  * A transaction fails the test if a client would not take it, or if it reverts.
  */
-export async function upkeepOn(net: Network) {
+export async function createUpkeep(net: Network) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []

@@ -79,7 +79,7 @@ class Worker {
  * Runs a signer process, a Redis and three work processes for some slots. Kills the processes, or
  * pauses them past their lease, at random. At least one is always left in peace.
  */
-export async function shareWork(plan: Plan): Promise<Outcome> {
+export async function runSharedWork(plan: Plan): Promise<Outcome> {
   const { slots, slotMs, leaseMs, silentPort } = plan
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-shared-'))
   const signer = await startSigner(folder)

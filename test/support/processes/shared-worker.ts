@@ -15,7 +15,7 @@ import { runService } from '#operator/app/node/lifecycle.ts'
 import { openSharedKeys } from '#operator/app/node/shared-keys.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { oneCluster, registeredAt } from '../adapters/peers.ts'
-import { attestationRequest, blockRequest, rootToSign } from '../duty-messages.ts'
+import { attestationRequest, blockRequest, getRequestRoot } from '../duty-messages.ts'
 import { createPrepare } from '../signer-chain.ts'
 import { NETWORK } from './signer-process.ts'
 
@@ -71,8 +71,8 @@ await runService(createLog('warn'), async ({ log, lifecycle }) => {
     const mark = randomInt(2 ** 47)
     const attestation = attestationRequest(0, slot, { mark })
     const block = blockRequest(slot, { mark })
-    await sign('attestation', rootToSign(attestation), () => keys.shares.sign(attestation))
-    await sign('block', rootToSign(block), () => keys.shares.sign(block))
+    await sign('attestation', getRequestRoot(attestation), () => keys.shares.sign(attestation))
+    await sign('block', getRequestRoot(block), () => keys.shares.sign(block))
     await sleep(Math.max(1, genesis + (slot + 1) * slotMs - Date.now()))
   }
 })

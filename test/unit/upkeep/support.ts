@@ -13,7 +13,7 @@ import {
   toValidatorIndex,
 } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { Backoff } from '#upkeep/backoff.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
@@ -30,7 +30,7 @@ export const RULES = { ...MAINNET.epochs, ...MAINNET.genesisEpochs, clusterSize:
 
 /** A producer that can be drawn. */
 export const createProducer = (id: number): Producer =>
-  producerWith({
+  mockProducer({
     id: toProducerId(id),
     operator: toAddress(`0x${id.toString(16).padStart(40, '0')}`),
     eligible: { from: 0, until: Number.POSITIVE_INFINITY },
@@ -40,7 +40,7 @@ const getKey = (id: number) => toPublicKey(`0x${id.toString(16).padStart(96, '0'
 
 /** A pool that earns. Its validator has the same number. */
 export const createPool = (id: number, changes: Partial<Pool> = {}): Pool =>
-  poolWith({
+  mockPool({
     id: toPoolId(id),
     stage: 'indexed',
     clusterStage: 'serving',
@@ -171,7 +171,7 @@ export class UpkeepWorld {
       }),
       'pools.pools': (first: number, count: number) =>
         [...this.network.pools.values()].slice(first - 1, first - 1 + count).map(packPool),
-      'producers.turnout': (...args: readonly unknown[]) => turnoutAmong(this.network.producers, args),
+      'producers.turnout': (...args: readonly unknown[]) => mockTurnout(this.network.producers, args),
     }
     this.answers = { ...QUIET, ...ofNetwork, ...answers }
   }

@@ -11,14 +11,14 @@ import { backUp } from '#operator/signer/backup.ts'
 import { bindKeysToNetwork, type KeysNetwork, readKeysNetwork } from '#operator/signer/network.ts'
 import { openSigner } from '#operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 import { openpools } from '#test/support/processes/operator-process.ts'
 import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { startMainnet } from '#test/unit/cli/account/support.ts'
 
 describe('the network of the keys', () => {
   const password = 'correct horse battery'
-  const { folder, passwordFile } = folderWithPassword(password)
+  const { folder, passwordFile } = createPasswordFolder(password)
   const registered = join(folder, 'registered')
   let chain: ActiveNetwork
   let network: KeysNetwork

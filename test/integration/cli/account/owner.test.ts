@@ -10,10 +10,10 @@ import { formatNextSteps } from '#cli/producer/register.ts'
 import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 
 describe("the owner's commands", () => {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   const keyFile = join(folder, 'wallet')
   const asked: string[] = []
   const approve = async (summary: readonly string[]) => void asked.push(summary.join('\n'))

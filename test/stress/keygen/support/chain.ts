@@ -12,7 +12,7 @@ import { ChainListeners } from '#test/simulation/listeners.ts'
 import type { Random } from '#test/simulation/random.ts'
 import type { Scheduler } from '#test/simulation/scheduler.ts'
 import { aggregateKeys, verifyWords } from '#test/simulation/signatures.ts'
-import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type {
@@ -129,7 +129,7 @@ export class CeremonyChain {
   /** When each draw was requested (seconds), by its number. */
   readonly #requests = new Map<unknown, number>()
   readonly #listeners = new ChainListeners()
-  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
+  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: mockPool({ id: POOL }), terms: [] }]
   #finalizedEpoch = 0
   #announced = 0
 
@@ -274,7 +274,7 @@ export class CeremonyChain {
     const read = async ({ method, args }: Call) =>
       method === 'getDraw'
         ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) }
-        : turnoutAmong(this.#producers, args)
+        : mockTurnout(this.#producers, args)
     const unused = (): never => {
       throw new Error('ceremonies do not ask this')
     }
@@ -382,7 +382,7 @@ export class CeremonyChain {
   }
 
   #begin(pool: Partial<Pool>, terms: readonly FullTerm[]): void {
-    this.#history = [{ time: GENESIS_MS, pool: poolWith({ id: POOL, ...pool }), terms }]
+    this.#history = [{ time: GENESIS_MS, pool: mockPool({ id: POOL, ...pool }), terms }]
     this.#announce()
   }
 
@@ -430,7 +430,7 @@ export class CeremonyChain {
 }
 
 export const createProducer = (id: number, operator: Address, signingKey: PublicKey): Producer =>
-  producerWith({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
+  mockProducer({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
 
 const selectByBitmap = (members: readonly ProducerId[], bits: bigint): readonly ProducerId[] =>
   decodeMemberBitmap(bits).flatMap((memberIndex) => members[memberIndex - 1] ?? [])

@@ -6,7 +6,7 @@ import { hexToBytes } from '#ethereum/spec/parse.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
-import { randaoRequest, rootToSign } from '#test/support/duty-messages.ts'
+import { getRequestRoot, randaoRequest } from '#test/support/duty-messages.ts'
 import { ANY_TIME } from '#test/unit/operator/signer/support.ts'
 import { FIRST_ATTEMPT, POOL, SLOTS_PER_EPOCH } from './chain.ts'
 import type { Member } from './member.ts'
@@ -63,7 +63,7 @@ export function assertCompleted(
   )
 
   const request = randaoRequest(0, { poolId: POOL, drawId })
-  const message = rootToSign(request)
+  const message = getRequestRoot(request)
   const partials = new Map(
     holders.map(({ id, signer }) => {
       assert.deepEqual(signer.shares.pools(), [

@@ -3,14 +3,14 @@ import type { TestContext } from 'node:test'
 import { bindKeysToNetwork } from '#operator/signer/network.ts'
 import { createSigner } from '#operator/signer/open.ts'
 import { MAINNET_NETWORK, presentMainnet } from '#test/support/chain/spec-server.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 
 /** Starts a beacon node of mainnet, and makes a folder with a password. Both are gone after the test. */
 export async function startMainnet(
   t: TestContext,
   network = MAINNET_NETWORK,
-): Promise<ReturnType<typeof folderWithPassword> & { readonly beaconUrl: string }> {
-  const made = folderWithPassword()
+): Promise<ReturnType<typeof createPasswordFolder> & { readonly beaconUrl: string }> {
+  const made = createPasswordFolder()
   const beacon = presentMainnet(network)
   await beacon.start()
   t.after(async () => {

@@ -6,7 +6,7 @@ import devnet from '#deploy/parameters/devnet.json' with { type: 'json' }
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import { getRequiredMemberCount, getSpan, getWaits } from '#operator/ceremonies/attempts.ts'
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const { deadline, ceremonyDeadline } = mainnet.epochs
@@ -15,7 +15,7 @@ const ceremony = { drawId: 7, isRotation: true, members: [], since: epoch(1_000)
 
 describe('getRequiredMemberCount', () => {
   it('requires all 16 at first, one fewer after each tenth of the deadline, and never fewer than t', () => {
-    const span = getSpan(poolWith(), ceremony, { deadline })
+    const span = getSpan(mockPool(), ceremony, { deadline })
     const needed = [0, 157, 158, 314, 315, 787, 788, deadline, 10 * deadline].map((after) =>
       getRequiredMemberCount(16, span, 1_000 + after),
     )
@@ -54,7 +54,7 @@ describe('getWaits', () => {
 
 describe('isAttemptOver', () => {
   const isOver = (changes: Partial<Pool>, final: number, attempt = 1): boolean =>
-    isAttemptOver({ pool: poolWith(changes), epoch: epoch(final) }, { drawId: 7, attempt }, ceremonyDeadline)
+    isAttemptOver({ pool: mockPool(changes), epoch: epoch(final) }, { drawId: 7, attempt }, ceremonyDeadline)
   const end = 1_000 + 2 * ceremonyDeadline
 
   it('is true if a finalized block of a later attempt shows no result', () => {

@@ -8,7 +8,7 @@ import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts
 import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { producerWith } from '#test/support/network-state.ts'
+import { mockProducer } from '#test/support/network-state.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
@@ -25,13 +25,13 @@ const createKey = (id: number): Uint8Array => Buffer.alloc(32, id)
 function setUp(count: number) {
   const ids = Array.from({ length: count }, (_, at) => (at + 1) as ProducerId)
   const producers = new Map(
-    ids.map((id) => [id, producerWith({ id, operator: privateKeyToAddress(createKey(id)), registered: START })]),
+    ids.map((id) => [id, mockProducer({ id, operator: privateKeyToAddress(createKey(id)), registered: START })]),
   )
   const world = { now: START, isReady: true, isIsolated: false, isGasDear: false, oldestRequest: 2n ** 256n - 1n }
   const digests = new Set<string>()
   const tries: { readonly day: number; readonly who: string; readonly urgency: number | undefined }[] = []
   const change = (id: number, changes: Partial<Producer>): void =>
-    void producers.set(id as ProducerId, producerWith({ ...producers.get(id as ProducerId), ...changes }))
+    void producers.set(id as ProducerId, mockProducer({ ...producers.get(id as ProducerId), ...changes }))
   const state = { producers, pools: new Map() }
   const view = (): ChainView => ({
     head: state,

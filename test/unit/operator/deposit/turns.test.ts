@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Epoch, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 import { getBackoffSlots, listWaitingPools, selectPool, selectSenders } from '#operator/deposit/turns.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const upTo = <Id extends number>(count: number): readonly Id[] =>
@@ -10,7 +10,7 @@ const upTo = <Id extends number>(count: number): readonly Id[] =>
 
 describe('the selection of pools and senders for deposits', () => {
   it('lists a pool from its finalized key until the head shows its deposit, or its deadline passes', () => {
-    const keyed = poolWith({ groupKey: '0x01' as PublicKey, requested: 5 as Epoch })
+    const keyed = mockPool({ groupKey: '0x01' as PublicKey, requested: 5 as Epoch })
     const createState = (pool: Pool) => ({ producers: new Map(), pools: new Map([[pool.id, pool]]) })
     const waits = (head: Pool, finalized: Pool, epoch = 15): boolean => {
       const view = {

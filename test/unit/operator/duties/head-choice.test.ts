@@ -12,7 +12,7 @@ import { SlotClock, withDeadline } from '#operator/duties/time.ts'
 import type { SyncMessageDuty } from '#operator/duties/types.ts'
 import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operator/protocol/messages/duty.ts'
 import { Random } from '#test/simulation/random.ts'
-import { forkAt, getMessageRoot, rootToSign } from '#test/support/duty-messages.ts'
+import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
 import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
 
 const SLOT_MS = 12_000
@@ -78,7 +78,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const signer = {
       async sign(request) {
         signatures.set(self, (signatures.get(self) ?? 0) + 1)
-        return keys.sign(member(self), rootToSign(request))
+        return keys.sign(member(self), getRequestRoot(request))
       },
     } as Pick<ShareSigner, 'sign'> as ShareSigner
     return { duty, heads: new HeadChoice({ beacon, signer, partials, view, time }), view }

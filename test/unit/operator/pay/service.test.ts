@@ -13,7 +13,7 @@ import { computeParticipationDigest } from '#operator/protocol/messages/particip
 import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/protocol/messages/pay.ts'
 import { createPayCase, findRevertReason, type ParticipationArgs } from '#test/simulation/pay/payroll.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainView, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
@@ -49,7 +49,7 @@ function signedBy(places: readonly number[], of = term): PayMessage {
 /** Returns a producer's pay service on a mock chain. */
 function setUp(own: number, change: Partial<Pool> = {}) {
   const self = own as ProducerId
-  const pool = poolWith({
+  const pool = mockPool({
     stage: 'indexed',
     members,
     termStart: term.termStart,
@@ -65,7 +65,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
   const producers = new Map(
     ids(1, 2, 3, 4, 5, 6, 7, 8).map((id) => [
       id,
-      producerWith({ id, operator: privateKeyToAddress(getOperatorKey(id)) }),
+      mockProducer({ id, operator: privateKeyToAddress(getOperatorKey(id)) }),
     ]),
   )
   const view = (): ChainView => ({

@@ -8,7 +8,7 @@ import { STATE_FILE } from '#operator/app/config.ts'
 import { ParticipationTracker } from '#operator/pay/participation-tracker.ts'
 import { createSigner } from '#operator/signer/open.ts'
 import { attestationRequest, blockRequest } from '#test/support/duty-messages.ts'
-import { producerWith } from '#test/support/network-state.ts'
+import { mockProducer } from '#test/support/network-state.ts'
 import { EMPTY_NETWORK, type NetworkState } from '#upkeep/state/network.ts'
 import { type PendingTransaction, PendingTransactions } from '#upkeep/transactions/pending.ts'
 import { filledRoot, openDeposited, password, scryptCost, withCode, withShare } from '../signer/support.ts'
@@ -63,7 +63,7 @@ export async function createDataDir(dataDir: string): Promise<void> {
   const store = openStore(join(dataDir, STATE_FILE))
   const state: NetworkState = {
     ...EMPTY_NETWORK,
-    producers: new Map([[toProducerId(1), producerWith({ operator: address, penalties: 3n })]]),
+    producers: new Map([[toProducerId(1), mockProducer({ operator: address, penalties: 3n })]]),
   }
   new NetworkStore({ store, identity, registry: address }).save({ block, state })
   new PendingTransactions({ store, chainId: 7n, address }).put(transaction)

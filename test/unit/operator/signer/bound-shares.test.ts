@@ -5,7 +5,7 @@ import { computeBoundDeposit } from '#operator/protocol/bls/deposit.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { openSigner } from '#operator/signer/open.ts'
 import { DOMAIN } from '#test/simulation/deposit/chain.ts'
-import { attestationRequest, blockRequest, randaoRequest, rootToSign } from '#test/support/duty-messages.ts'
+import { attestationRequest, blockRequest, getRequestRoot, randaoRequest } from '#test/support/duty-messages.ts'
 import { bound, deposited, filledRoot, newSigner, password, withCode, withShare } from './support.ts'
 
 const POOL = { poolId: 1 as PoolId, drawId: 0 }
@@ -37,7 +37,7 @@ describe('tweaked shares', () => {
     shares.updateTerms(deposited())
     for (const request of [randaoRequest(5), block(1), attestation(1)]) {
       assert.deepEqual(
-        [bound(groupKey), groupKey].map((key) => verifySignature(key, rootToSign(request), shares.sign(request))),
+        [bound(groupKey), groupKey].map((key) => verifySignature(key, getRequestRoot(request), shares.sign(request))),
         [true, false],
       )
     }
@@ -53,7 +53,7 @@ describe('tweaked shares', () => {
     assert.throws(() => shares.sign(attestation(2)), withCode('DOUBLE_VOTE'))
     assert.throws(() => shares.sign(block(2)), withCode('DOUBLE_BLOCK'))
     const key = bound(groupKey, OTHER_TWEAK)
-    assert.ok(verifySignature(key, rootToSign(attestation(1)), shares.sign(attestation(1))))
+    assert.ok(verifySignature(key, getRequestRoot(attestation(1)), shares.sign(attestation(1))))
     assert.deepEqual(
       JSON.parse(interchange.export(filledRoot(9))).data.map(({ pubkey }: { pubkey: string }) => pubkey),
       [key],

@@ -23,7 +23,7 @@ import { createSigner, FILES, SIGNER_DIR } from '#operator/signer/open.ts'
 import { createMember } from '#test/simulation/hostile/members.ts'
 import { createInitialShares, deriveSecretKey } from '#test/simulation/rotation/crypto.ts'
 import { at } from '#test/support/at.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { recordRandomBytes } from '#test/support/random-generator.ts'
 import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { createTempDir, openTestDatabase, password, scryptCost } from './support.ts'
@@ -55,7 +55,7 @@ describe('the signer draws fresh randomness', () => {
         terms: [{ drawId: 0, from: 0 as Epoch }],
       }
       const ceremony = { drawId: 1, isRotation, members, since: 0 as Epoch }
-      const pool = poolWith({ id: poolId, clusterStage: 'ceremony', ceremony, ...(isRotation && term) })
+      const pool = mockPool({ id: poolId, clusterStage: 'ceremony', ceremony, ...(isRotation && term) })
       const chain = new FakeSignerChain()
       const member = await createMember(test, chain, 1)
       if (isRotation) await member.signer.inner.shareStore.add(share)

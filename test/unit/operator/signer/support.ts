@@ -11,7 +11,7 @@ import { openShareStore } from '#operator/signer/keys/share-store.ts'
 import { createSigner, openSigner, type Signer } from '#operator/signer/open.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
 import { DOMAIN } from '#test/simulation/deposit/chain.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 export const password = 'correct horse battery staple'
@@ -70,7 +70,7 @@ export const bound = (key: PublicKey, tweak = TWEAK): PublicKey =>
 
 /** Returns the pool of `withShare` after its deposit. */
 export const depositedPool = (changes: Partial<Pool> = {}): Pool =>
-  poolWith({
+  mockPool({
     stage: 'indexed',
     clusterStage: 'serving',
     terms: [{ drawId: 0, from: 0 as Epoch }],

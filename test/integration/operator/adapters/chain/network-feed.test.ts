@@ -365,11 +365,11 @@ test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousan
       transactionIndex: '0x0',
     }))
   }
-  chain.asked.clear()
+  chain.callCounts.clear()
   await feed.poll()
   assert.equal(feed.head.state.producers.get(toProducerId(1))?.peerAddress, '')
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.peerAddress, '/ip4/127.0.0.1/tcp/9000')
-  assert.deepEqual([chain.asked.get('eth_getLogs'), chain.asked.get('eth_call')], [1, 2])
+  assert.deepEqual([chain.callCounts.get('eth_getLogs'), chain.callCounts.get('eth_call')], [1, 2])
 })
 
 test('NetworkFeed does not blame the client if the finalized block is any of the deployment’s', async (t) => {

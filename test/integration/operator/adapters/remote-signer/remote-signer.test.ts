@@ -18,7 +18,7 @@ import { computeMessageDigest, getSignOnceKey } from '#operator/protocol/message
 import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import { executionClient } from '#test/support/adapters/signer-client.ts'
 import { attestationRequest } from '#test/support/duty-messages.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { NETWORK, type SignerProcess, startSigner } from '#test/support/processes/signer-process.ts'
 import { createPrepare, DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { depositedPool, filledRoot, newSigner, withCode } from '#test/unit/operator/signer/support.ts'
@@ -233,7 +233,7 @@ describe('a signer process', () => {
     while (standby.backups().sharesWithoutBackup > 0) await createKeys(working).hasClockJumped()
     const backedUp = () => readdirSync(join(folder, 'backup', 'signer', 'shares'))
     assert.equal(backedUp().length, 2)
-    pools = [poolWith({ stage: 'closed' })]
+    pools = [mockPool({ stage: 'closed' })]
     await createKeys(working).shares.sync()
     assert.deepEqual(createKeys(working).shares.pools(), [])
     while (createKeys(standby).shares.pools().length > 0 || backedUp().length > 0) await settle()

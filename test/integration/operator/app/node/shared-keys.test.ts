@@ -3,14 +3,14 @@ import { it, type TestContext } from 'node:test'
 import { openSharedKeys } from '#operator/app/node/shared-keys.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { WITHOUT_REDIS } from '#test/support/processes/redis.ts'
-import { assertSound, shareWork } from '#test/support/processes/shared-work.ts'
+import { assertSound, runSharedWork } from '#test/support/processes/shared-work.ts'
 import { NETWORK, startSigner } from '#test/support/processes/signer-process.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 it('processes that share a signer never sign conflicting messages while they are killed and paused', {
   skip: WITHOUT_REDIS,
 }, async () => {
-  const outcome = await shareWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
+  const outcome = await runSharedWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
   assertSound(outcome)
   for (const kind of ['attestation', 'block', 'message'])
     assert.ok(

@@ -77,7 +77,7 @@ describe('joinBeaconNodes in a chain split', () => {
       // Blocks of the other chain are unknown now, and nothing is built on it.
       assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
       await all.produceBlock(NOW, '0x' as BlsSignature)
-      assert.ok(!node(lone).asked.includes('produceBlock'))
+      assert.ok(!node(lone).calls.includes('produceBlock'))
     }
   })
 
@@ -110,7 +110,7 @@ describe('joinBeaconNodes in a chain split', () => {
   it('does not follow an outvoted node if the others fail, but ends a tie if a node is down', async () => {
     const three = nodesOn(INVALID, VALID, VALID)
     await three.source()
-    for (const at of [1, 2]) three.node(at).become('down')
+    for (const at of [1, 2]) three.node(at).setState('down')
     assert.equal(await three.source(), 'CHAIN_SPLIT')
 
     const two = nodesOn(INVALID, VALID)
@@ -119,7 +119,7 @@ describe('joinBeaconNodes in a chain split', () => {
       Promise.reject(new BeaconError('NOT_FOUND', 'no block of the epoch yet'))
     assert.equal(await two.source(), 'CHAIN_SPLIT')
     follow(two.node(1), VALID)
-    two.node(0).become('down')
+    two.node(0).setState('down')
     await two.source()
     assert.equal(await two.source(), VALID.source)
   })

@@ -57,7 +57,7 @@ describe('joinBeaconNodes: requests', () => {
     heads(NOW)
     first.answers.getFinality = 'of the first'
     assert.equal(await both.getFinality(), 'of the first')
-    assert.deepEqual(second.asked, [])
+    assert.deepEqual(second.calls, [])
   })
 
   it('go to the next node if the first has a new head, but fails the sync check', async () => {
@@ -79,10 +79,10 @@ describe('joinBeaconNodes: requests', () => {
       assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
     }
     // The first was late. So the second is asked first now.
-    first.asked.length = 0
+    first.calls.length = 0
     assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
-    assert.deepEqual(first.asked, [])
-    first.become('down')
+    assert.deepEqual(first.calls, [])
+    first.setState('down')
     assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
   })
 
@@ -97,13 +97,13 @@ describe('joinBeaconNodes: requests', () => {
     await assert.rejects(publish(), /unknown dependent root/)
     first.answers.publishPreferences = refuseWith('ALREADY_KNOWN')
     await publish()
-    first.become('down')
+    first.setState('down')
     await publish()
   })
 
   it('fail with one node’s error response rather than with another’s connection error', async () => {
     const { both, first, second } = pair()
-    first.become('down')
+    first.setState('down')
     second.answers.getProposerDuties = () => {
       throw new BeaconError('REFUSED', 'the epoch is too far ahead', { status: 400 })
     }
@@ -127,11 +127,11 @@ describe('joinBeaconNodes: requests', () => {
     await publish()
     first.answers.publishBlock = refuse
     await publish()
-    assert.deepEqual([first.asked, second.asked], [Array(2).fill('publishBlock'), Array(2).fill('publishBlock')])
+    assert.deepEqual([first.calls, second.calls], [Array(2).fill('publishBlock'), Array(2).fill('publishBlock')])
     // A refusal is final, unless the node that is well does not answer.
-    second.become('down')
+    second.setState('down')
     await assert.rejects(publish(), { code: 'REFUSED' })
-    first.become('down')
+    first.setState('down')
     await assert.rejects(publish(), { code: 'UNREACHABLE' })
   })
 })
@@ -200,10 +200,10 @@ describe('joinBeaconNodes: events', () => {
     heads(start)
     for (const node of [first, second]) node.finalize(10)
     second.head(start + 1)
-    first.become('down')
+    first.setState('down')
     second.head(start + 2)
     second.finalize(11)
-    first.become('up')
+    first.setState('up')
     first.head(start + 1)
     first.finalize(10)
     second.head(start + 3)

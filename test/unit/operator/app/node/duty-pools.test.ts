@@ -5,7 +5,7 @@ import { createDutyPools } from '#operator/app/node/duty-pools.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
-import { poolWith as requested } from '#test/support/network-state.ts'
+import { mockPool as requested } from '#test/support/network-state.ts'
 import { TWEAK } from '#test/unit/operator/signer/support.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
 import type { NetworkState, Pool } from '#upkeep/state/network.ts'
@@ -33,7 +33,7 @@ const usual = {
   publicKey: boundKey(1),
   validatorIndex: 17,
 }
-const poolWith = (change: object): Pool => requested({ ...usual, ...change } as unknown as Pool)
+const mockPool = (change: object): Pool => requested({ ...usual, ...change } as unknown as Pool)
 const share = {
   poolId: 1,
   drawId: 5,
@@ -84,7 +84,7 @@ describe('createDutyPools', () => {
     sources(state, shares.length === 0 ? undefined : shares).pools.at(EPOCH)
 
   it('returns the pools for which this node holds the current share', () => {
-    assert.deepEqual(listPools(stateWith(poolWith({}))), [
+    assert.deepEqual(listPools(stateWith(mockPool({}))), [
       {
         poolId: 1,
         drawId: 5,
@@ -100,7 +100,7 @@ describe('createDutyPools', () => {
       },
     ])
     assert.equal(
-      listPools(stateWith(poolWith({ stage: 'exiting' }))).length,
+      listPools(stateWith(mockPool({ stage: 'exiting' }))).length,
       1,
       'an exiting validator has duties until it has exited',
     )
@@ -117,20 +117,20 @@ describe('createDutyPools', () => {
       { terms: [] },
       { id: 2 },
     ]) {
-      assert.deepEqual(listPools(stateWith(poolWith(change))), [], JSON.stringify(change))
+      assert.deepEqual(listPools(stateWith(mockPool(change))), [], JSON.stringify(change))
     }
     const outsider = { ...share, members: [4, 2, 3, 7] }
-    assert.deepEqual(listPools(stateWith(poolWith({})), outsider), [], 'a member that is not registered')
+    assert.deepEqual(listPools(stateWith(mockPool({})), outsider), [], 'a member that is not registered')
   })
 
   it('omits a pool whose validator index is not finalized, for which a beacon node would reject the whole request', () => {
-    const { pools, become } = sources(stateWith(poolWith({})))
-    become({ finalized: stateWith(poolWith({ validatorIndex: undefined })) })
+    const { pools, become } = sources(stateWith(mockPool({})))
+    become({ finalized: stateWith(mockPool({ validatorIndex: undefined })) })
     assert.deepEqual(pools.at(EPOCH), [])
   })
 
   it('includes an unreported validator as soon as it has an activation epoch', () => {
-    const { pools, activate } = sources(stateWith(poolWith({ stage: 'deposited', validatorIndex: undefined })))
+    const { pools, activate } = sources(stateWith(mockPool({ stage: 'deposited', validatorIndex: undefined })))
     assert.deepEqual(pools.at(EPOCH), [])
     activate(key(1), 8)
     assert.deepEqual(pools.at(EPOCH), [], 'a validator of the group key is a stranger')
@@ -139,22 +139,22 @@ describe('createDutyPools', () => {
   })
 
   it('recomputes the list only when the chain or the shares change', () => {
-    const { pools, become, hold } = sources(stateWith(poolWith({})))
+    const { pools, become, hold } = sources(stateWith(mockPool({})))
     const before = pools.at(EPOCH)
     assert.equal(pools.at(EPOCH), before)
     hold()
     assert.deepEqual(pools.at(EPOCH), [])
     hold(share)
-    become({ head: stateWith(poolWith({ stage: 'closed' })) })
+    become({ head: stateWith(mockPool({ stage: 'closed' })) })
     assert.deepEqual(pools.at(EPOCH), [])
   })
 })
 
 describe('createDutyPools during a rotation', () => {
   const next = { ...share, drawId: 6, members: [1, 2, 3, 4], publicShares: [key(4), key(5)] }
-  const old = stateWith(poolWith({}))
+  const old = stateWith(mockPool({}))
   const rotated = stateWith(
-    poolWith({
+    mockPool({
       members: next.members,
       publicSharesHash: hashPublicShares(next.publicShares),
       terms: [

@@ -4,7 +4,7 @@ import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { ChainFacts } from '#upkeep/ports/chain.ts'
 import { EMPTY_NETWORK, type NetworkState } from '#upkeep/state/network.ts'
 
@@ -42,8 +42,8 @@ describe('findRegistered and toPeerView', () => {
     const [one, two, three] = [1, 2, 3] as [ProducerId, ProducerId, ProducerId]
     const ceremony = { drawId: 2, isRotation: true, members: [one, two], since: 0 as Epoch }
     const pools = [
-      poolWith({ id: 1 as PoolId, members: [three], ceremony }),
-      poolWith({ id: 2 as PoolId, members: [two, three] }),
+      mockPool({ id: 1 as PoolId, members: [three], ceremony }),
+      mockPool({ id: 2 as PoolId, members: [two, three] }),
     ]
     const { clusters } = toPeerView({ ...state, pools: new Map(pools.map((pool) => [pool.id, pool])) }, [one])
     assert.deepEqual(clusters, [{ pool: 1, members: [3, 1, 2] }])
@@ -53,7 +53,7 @@ describe('findRegistered and toPeerView', () => {
 
   it('keep a producer whose seat outlasts its bond, until its pool is closed', () => {
     const peersAt = (stage: 'exiting' | 'closed') => {
-      const pool = poolWith({ stage, members: [4 as ProducerId] })
+      const pool = mockPool({ stage, members: [4 as ProducerId] })
       return toPeerView({ ...state, pools: new Map([[pool.id, pool]]) }, []).registered.length
     }
     assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])

@@ -5,14 +5,14 @@ import { silentLog } from '#common/log.ts'
 import type { BeaconNode, ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const self = 1 as ProducerId
 const SLOT_MS = 12_000
 const key = (id: number) => `0x${String(id).repeat(96)}` as PublicKey
 const pool = (id: number, changes: Partial<Pool> = {}) =>
-  poolWith({ id: id as PoolId, stage: 'deposited', members: [self], publicKey: key(id), ...changes })
+  mockPool({ id: id as PoolId, stage: 'deposited', members: [self], publicKey: key(id), ...changes })
 
 it('watchValidatorIndices finds an unreported validator once it has an activation epoch, and requests no other', async () => {
   const pools = [

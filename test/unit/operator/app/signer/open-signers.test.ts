@@ -6,11 +6,11 @@ import { getProducerDir } from '#operator/app/producer-dirs.ts'
 import { openSigners } from '#operator/app/signer/open-signers.ts'
 import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { createSigner } from '#operator/signer/open.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 
 it('openSigners opens the other producers if one has damaged slashing protection records', async (t) => {
   const password = 'correct horse battery'
-  const { folder: dataDir, passwordFile } = folderWithPassword(password)
+  const { folder: dataDir, passwordFile } = createPasswordFolder(password)
   t.after(() => rmSync(dataDir, { recursive: true }))
   await createPeerIdentity({ dataDir, password, scryptCost: 1_024 })
   const folders = [1, 2, 3].map((number) => getProducerDir(dataDir, number))

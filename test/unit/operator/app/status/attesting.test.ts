@@ -5,7 +5,7 @@ import { toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
 import { watchAttesting } from '#operator/app/status/attesting.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const EPOCH_MS = 32 * 12_000
@@ -24,7 +24,7 @@ async function watch({
   const terms = [{ drawId: 1, from: takeoverEpoch as Epoch }]
   const state = {
     producers: new Map(),
-    pools: new Map([[POOL, poolWith({ id: POOL, members: [SELF], publicKey: PUBLIC_KEY, terms })]]),
+    pools: new Map([[POOL, mockPool({ id: POOL, members: [SELF], publicKey: PUBLIC_KEY, terms })]]),
   }
   const records: DutyRecord[] = []
   const sources = {

@@ -6,7 +6,7 @@ import { findStall, logStalls } from '#operator/app/status/stalls.ts'
 import type { CeremonyRecord } from '#operator/app/status.ts'
 import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
@@ -17,7 +17,7 @@ const TERM_END = parameters.term
 const DRAWN = (TERM_END + 3) as Epoch
 const ids = (...numbers: number[]) => numbers as ProducerId[]
 
-const serving = poolWith({ stage: 'indexed', clusterStage: 'serving', members: ids(1, 2, 3, 4), termStart: 0 as Epoch })
+const serving = mockPool({ stage: 'indexed', clusterStage: 'serving', members: ids(1, 2, 3, 4), termStart: 0 as Epoch })
 const rotating: Pool = {
   ...serving,
   clusterStage: 'ceremony',
@@ -92,7 +92,7 @@ describe('findStall', () => {
 
   it('finds a late key generation too, whose deadline counts from the request', () => {
     const ceremony = { drawId: 2, isRotation: false, members: ids(5, 6, 7, 8), since: 103 as Epoch }
-    const pool = poolWith({ requested: 100 as Epoch, clusterStage: 'ceremony', ceremony })
+    const pool = mockPool({ requested: 100 as Epoch, clusterStage: 'ceremony', ceremony })
     assert.equal(getStall(pool, { epoch: 100 + DAY }), undefined)
     assert.equal(getStall(pool, { epoch: 101 + DAY })?.deadline, 100 + 7 * DAY)
   })

@@ -4,11 +4,11 @@ import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '#ethereum/spec/
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
 import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts'
 import { findSigningTerm, isCeremonyOver } from '#operator/protocol/state/terms.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { EMPTY_NETWORK, isClosed, type NetworkState, type Pool } from '#upkeep/state/network.ts'
 
 const first = { drawId: 1, from: toEpoch(0) }
-const serving = poolWith({
+const serving = mockPool({
   stage: 'indexed',
   clusterStage: 'serving',
   validatorIndex: toValidatorIndex(9),
@@ -19,7 +19,7 @@ const rotated = {
   terms: [first, { drawId: 5, from: toEpoch(104) }],
   publicSharesHash: toRoot(`0x${'55'.repeat(32)}`),
 }
-const generating = poolWith({
+const generating = mockPool({
   clusterStage: 'ceremony',
   ceremony: { drawId: 1, isRotation: false, members: [], since: toEpoch(10) },
 })
@@ -46,12 +46,12 @@ describe('inferFinalizedState', () => {
 
   it('closes a ceremony of the earlier state, whose result may be finalized by now', () => {
     const pool =
-      finalAt(500, poolWith({ clusterStage: 'serving', terms: [first] }), toNetworkState(generating)) ?? assert.fail()
+      finalAt(500, mockPool({ clusterStage: 'serving', terms: [first] }), toNetworkState(generating)) ?? assert.fail()
     assert.equal(isAttemptOver({ pool, epoch: toEpoch(500) }, { drawId: 1, attempt: 1 }, 24), false)
   })
 
   it('includes the producers registered up to the finalized block, and no term that began later', () => {
-    const producers = [499, 500, 501].map((registered, at) => producerWith({ id: toProducerId(at + 1), registered }))
+    const producers = [499, 500, 501].map((registered, at) => mockProducer({ id: toProducerId(at + 1), registered }))
     const head = { ...EMPTY_NETWORK, producers: new Map(producers.map((producer) => [producer.id, producer])) }
     assert.deepEqual(
       [...inferFinalizedState(head, { epoch: toEpoch(1), timestamp: 500 }, EMPTY_NETWORK).producers.keys()],

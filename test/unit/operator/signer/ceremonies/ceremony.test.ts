@@ -18,7 +18,7 @@ import {
 } from '#test/simulation/hostile/members.ts'
 import { at } from '#test/support/at.ts'
 import { attestationRequest } from '#test/support/duty-messages.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot } from '../support.ts'
 
@@ -34,7 +34,7 @@ const KEYGEN: AttemptId = {
 it('the signer of a ceremony', async (test) => {
   const ceremony = { drawId: 1, isRotation: false, members: IDS, since: 0 as Epoch }
   const chain = new FakeSignerChain({
-    finalized: [poolWith({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
+    finalized: [mockPool({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
   })
   const members = await Promise.all(IDS.map((id) => createMember(test, chain, id)))
   const joins = await joinAll(members, KEYGEN)

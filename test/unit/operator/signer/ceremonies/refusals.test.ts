@@ -15,7 +15,7 @@ import {
   createShareStore,
 } from '#test/simulation/rotation/disk.ts'
 import { at } from '#test/support/at.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot } from '../support.ts'
 
@@ -29,7 +29,7 @@ const ENDORSEMENT = '0x01' as BlsSignature
 const nextShares = createInitialShares(1, { members: NEXT, threshold: THRESHOLD })
 const { poolId, groupKey, publicShares } = at(nextShares, 0).info
 const ROTATION = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId: 1, attempt: 1 }
-const pool = poolWith({
+const pool = mockPool({
   id: poolId,
   clusterStage: 'ceremony',
   members: CURRENT,

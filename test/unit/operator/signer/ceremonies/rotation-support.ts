@@ -110,7 +110,7 @@ type Known = {
 
 /** What the chain shows: terms at the head and final, how far it is final, and which rotation goes on. */
 export function terms({ head, finalized = head, finalizedEpoch, open, isRetired }: Known): KnownTerms {
-  const poolWith = (known: readonly KnownTerm[]) =>
+  const mockPool = (known: readonly KnownTerm[]) =>
     ({
       stage: 'indexed',
       clusterStage: isRetired ? 'retired' : open === undefined ? 'serving' : 'ceremony',
@@ -120,8 +120,8 @@ export function terms({ head, finalized = head, finalizedEpoch, open, isRetired 
       publicSharesHash: known.at(-1)?.publicSharesHash,
     }) as const
   return {
-    head: new Map([[POOL, poolWith(head)]]),
-    finalized: new Map([[POOL, poolWith(finalized)]]),
+    head: new Map([[POOL, mockPool(head)]]),
+    finalized: new Map([[POOL, mockPool(finalized)]]),
     finalizedEpoch: finalizedEpoch as Epoch,
     slotsPerEpoch: SLOTS_PER_EPOCH,
     ...ANY_TIME,

@@ -7,7 +7,7 @@ import { toSlot } from '#ethereum/spec/parse.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { openSigner } from '#operator/signer/open.ts'
-import { getMessageRoot, randaoRequest, requestFor } from '#test/support/duty-messages.ts'
+import { dutyRequest, getMessageRoot, randaoRequest } from '#test/support/duty-messages.ts'
 import { filledRoot, password, withCode } from '../support.ts'
 import {
   attestationFor,
@@ -42,7 +42,7 @@ describe('the shares of a rotation', () => {
       signer.shares.updateTerms(known)
       return {
         index: place,
-        signature: signer.shares.sign(requestFor(messageIn(epoch), { poolId: POOL, drawId: cluster.drawId })),
+        signature: signer.shares.sign(dutyRequest(messageIn(epoch), { poolId: POOL, drawId: cluster.drawId })),
       }
     }
     const holds = (partials: readonly ReturnType<typeof partial>[]) =>

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Epoch, PoolId, Slot, ValidatorIndex } from '#common/ids.ts'
 import { createChainTracker, toKnownTerms } from '#operator/signer/chain/tracker.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { withCode } from '../support.ts'
 
 const ONE = 1 as PoolId
 const TWO = 2 as PoolId
 const createTerm = (drawId: number, from: number) => ({ drawId, from: from as Epoch })
-const serving = poolWith({
+const serving = mockPool({
   stage: 'indexed',
   clusterStage: 'serving',
   validatorIndex: 7 as ValidatorIndex,
@@ -46,17 +46,17 @@ describe('createChainTracker', () => {
   })
 
   it('shares one sync among all calls while throttled, and reads no pool twice at one block', async () => {
-    const chain = new FakeSignerChain({ finalized: [serving, poolWith({ id: TWO })] })
+    const chain = new FakeSignerChain({ finalized: [serving, mockPool({ id: TWO })] })
     const pause = Promise.withResolvers<void>()
     const tracker = createDataDir()(chain, () => pause.promise)
     await tracker.sync()
     const syncs = Array.from({ length: 1_000 }, (_, at) => tracker.sync([(at + 1) as PoolId]))
     await new Promise(setImmediate)
-    assert.deepEqual(chain.asked, [[ONE], [ONE]])
+    assert.deepEqual(chain.calls, [[ONE], [ONE]])
     pause.resolve()
     assert.equal(new Set(await Promise.all(syncs)).size, 1)
     assert.deepEqual(
-      chain.asked.slice(2).map((ids) => [ids[0], ids.length]),
+      chain.calls.slice(2).map((ids) => [ids[0], ids.length]),
       [
         [TWO, 255],
         [TWO, 255],

@@ -7,7 +7,7 @@ import { openAnnouncements } from '#operator/signer/protection/announcements.ts'
 import type { ProtectionDatabase } from '#operator/signer/protection/database.ts'
 import { openGate } from '#operator/signer/protection/gate.ts'
 import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
-import { attestationRequest, blockRequest, rootToSign } from '#test/support/duty-messages.ts'
+import { attestationRequest, blockRequest, getRequestRoot } from '#test/support/duty-messages.ts'
 import {
   bound,
   deposited,
@@ -228,7 +228,7 @@ describe('announced attestations', () => {
       assert.equal(entry.pubkey, bound(groupKey))
       assert.deepEqual(entry.signed_attestations, [
         { source_epoch: '4', target_epoch: '6' },
-        { source_epoch: '4', target_epoch: '5', signing_root: rootToSign(request) },
+        { source_epoch: '4', target_epoch: '5', signing_root: getRequestRoot(request) },
       ])
       signer.close()
     }

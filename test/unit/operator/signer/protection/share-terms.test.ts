@@ -5,7 +5,7 @@ import type { KnownTerms } from '#operator/core/ports/signer.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
 import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
 import { checkAcrossClusters, type Vote } from '#operator/signer/protection/slashing-rule.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const FINALIZED_EPOCH = 100
@@ -14,7 +14,7 @@ const HEAD_SLOT = FINALIZED_SLOT + 64
 /** The first epoch that a rotation which is not final yet could give to the next cluster. */
 const UNCERTAIN = FINALIZED_EPOCH + 4
 
-const serving = poolWith({ clusterStage: 'serving', terms: [{ drawId: 1, from: 0 as Epoch }] })
+const serving = mockPool({ clusterStage: 'serving', terms: [{ drawId: 1, from: 0 as Epoch }] })
 const rotating: Pool = {
   ...serving,
   clusterStage: 'ceremony',
