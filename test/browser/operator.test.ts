@@ -10,6 +10,7 @@ import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { builtPage, CHROMIUM, newPage, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const up = {
   name: 'http://127.0.0.1:5052',
@@ -32,7 +33,7 @@ const producer = {
 const seat = { producerId: 2, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
 const ceremony = { attempt: 1, waitingFor: [], blocker: null, members: [4, 2, 1, 3], oldMembers: [] }
 /** What an operator told in the life of a network, as far as the page reads it. */
-const STATUS = {
+const STATUS = partialMock<OperatorStatus>({
   state: 'running',
   ready: true,
   notReady: [],
@@ -83,7 +84,7 @@ const STATUS = {
       },
     ],
   },
-} as unknown as OperatorStatus
+})
 const NOT_READY: OperatorStatus = {
   ...STATUS,
   ready: false,

@@ -8,6 +8,7 @@ import { getInterface } from '#client/contracts.ts'
 import type { ClientError } from '#client/errors.ts'
 import { openNetwork, toBoundedCount } from '#client/network.ts'
 import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const REGISTRY = '0x5FbDB2315678afecb367f032d93F642f64180aa3'
 
@@ -87,7 +88,7 @@ test('openNetwork throws NO_NETWORK if the registry lists another address as its
     const data = getInterface('registry').getFunction('deployment')?.selector
     const call = async (transaction: { readonly data: string }) =>
       transaction.data === data ? encodeDeployment(address) : `0x${'1'.padStart(64, '0')}`
-    return openNetwork({ getNetwork: async () => ({ chainId: 1n }), call } as unknown as AbstractProvider, REGISTRY)
+    return openNetwork(partialMock<AbstractProvider>({ getNetwork: async () => ({ chainId: 1n }), call }), REGISTRY)
   }
   assert.equal((await openWithListed(REGISTRY)).deploymentBlock, 1)
   await assert.rejects(openWithListed(`0x${'ab'.repeat(20)}`), { code: 'NO_NETWORK' })

@@ -4,10 +4,11 @@ import type { Network } from '#client/network.ts'
 import type { Producer } from '#client/pool-lifecycle.ts'
 import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '#client/producers.ts'
 import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const here = `0x${'ab'.repeat(20)}`
 const elsewhere = `0x${'cd'.repeat(20)}`
-const network = { chainId: 1n, addresses: { producers: here } } as unknown as Network
+const network = partialMock<Network>({ chainId: 1n, addresses: { producers: here } })
 const contract = IProducers__factory.createInterface()
 const leaving = contract.encodeFunctionData('leaveNetwork', [3])
 const moving = contract.encodeFunctionData('setPeerAddress', [3, '/ip4/203.0.113.9/tcp/9000/p2p/12D3#proof'])
@@ -41,7 +42,7 @@ it('findDrawObstacle tells why a producer cannot be drawn', () => {
   const obstacle = (time: number, changes: Partial<Producer> = {}) =>
     findDrawObstacle(
       { bond: 400n },
-      { standing: 'active', eligible: { from: 10, until: 20 }, penalties: 0n, ...changes } as Producer,
+      partialMock<Producer>({ standing: 'active', eligible: { from: 10, until: 20 }, penalties: 0n, ...changes }),
       time,
     )
   assert.deepEqual(

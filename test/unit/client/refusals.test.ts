@@ -6,6 +6,7 @@ import type { Network } from '#client/network.ts'
 import { getStalePriceWarning } from '#client/notices.ts'
 import type { Overview } from '#client/queries.ts'
 import { checkDeposit, checkWithdrawal, explainError } from '#client/refusals.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** A revert as ethers reports it. */
 const createRevert = (data: string): Error =>
@@ -65,11 +66,11 @@ it('explainError has a sentence with the error’s arguments for each custom err
 })
 
 it('checkDeposit tells why a deposit would revert', () => {
-  const network = { minDeposit: parseEther('0.01') } as Network
+  const network = partialMock<Network>({ minDeposit: parseEther('0.01') })
   const reason = (amount: string, overview: Partial<Overview> = {}) =>
     checkDeposit(
       network,
-      { maxDeposit: parseEther('5'), isWoundDown: false, isStale: false, ...overview } as Overview,
+      partialMock<Overview>({ maxDeposit: parseEther('5'), isWoundDown: false, isStale: false, ...overview }),
       parseEther(amount),
     )
   assert.equal(reason('5'), undefined)
@@ -84,7 +85,7 @@ it('checkDeposit tells why a deposit would revert', () => {
 
 it('checkWithdrawal compares the minimum with the amount after the exit fee, as the contract does', () => {
   const reason = (amount: bigint) =>
-    checkWithdrawal({ minRequest: 9_995n, exitFee: 5 } as Network, { isWoundDown: false } as Overview, {
+    checkWithdrawal(partialMock<Network>({ minRequest: 9_995n, exitFee: 5 }), partialMock<Overview>({ isWoundDown: false }), {
       amount,
       balance: 10_000n,
     })
@@ -94,7 +95,7 @@ it('checkWithdrawal compares the minimum with the amount after the exit fee, as 
 
 it('checkWithdrawal accepts the deposited amount although rounding has taken a wei', () => {
   const reason = (amount: bigint) =>
-    checkWithdrawal({ minRequest: 1n, exitFee: 5 } as Network, { isWoundDown: false } as Overview, {
+    checkWithdrawal(partialMock<Network>({ minRequest: 1n, exitFee: 5 }), partialMock<Overview>({ isWoundDown: false }), {
       amount,
       balance: 9_999n,
     })

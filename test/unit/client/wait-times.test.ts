@@ -7,12 +7,13 @@ import { getWithdrawalNotices } from '#client/notices.ts'
 import type { Overview } from '#client/queries.ts'
 import { POOL_STAGES, type PoolStage } from '#client/stages.ts'
 import { estimateClaimPeriod, estimateProofPeriod, estimateWaits } from '#client/wait-times.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const HOUR = 3_600
 const DAY = 86_400
 const EPOCH = 384
 const NOW = 1_000 * EPOCH
-const network = { balanceProofInterval: DAY, minRequestAge: HOUR, exitDelay: 256, exitFee: 5 } as unknown as Network
+const network = partialMock<Network>({ balanceProofInterval: DAY, minRequestAge: HOUR, exitDelay: 256, exitFee: 5 })
 const anchor = { epoch: 1_000, time: NOW, secondsPerEpoch: EPOCH }
 const BASE = {
   time: NOW,
@@ -24,7 +25,7 @@ const BASE = {
   isSlashingPaused: false,
 }
 const createOverview = (free: string, more: Partial<Overview> = {}) =>
-  ({ ...BASE, freeEther: parseEther(free), ...more }) as Overview
+  partialMock<Overview>({ ...BASE, freeEther: parseEther(free), ...more })
 
 /** A pool of 100 ETH, and its last withdrawal request. */
 type Entry = { readonly stage?: PoolStage; readonly until?: number; readonly eth?: number; readonly isExit?: true }
@@ -39,7 +40,7 @@ function createView(pools: readonly Entry[], balance = '0'): BlockView {
   }
   const readWords = async () =>
     pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
-  return { read, readWords } as unknown as BlockView
+  return partialMock<BlockView>({ read, readWords })
 }
 
 describe('the estimated wait of a withdrawal', () => {

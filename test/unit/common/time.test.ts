@@ -4,12 +4,13 @@ import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { waitForBlocks } from '#operator/core/wait-for-blocks.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
 import { TestClock } from '../operator/duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 test('waitForBlocks waits for new heads, however much time passes', async () => {
   const clock = new TestClock()
   let headBlock = 10
-  const chain = { view: () => ({ headBlock }) } as unknown as ChainFollower
-  const ports = { clock, chain, beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode }
+  const chain = partialMock<ChainFollower>({ view: () => ({ headBlock }) })
+  const ports = { clock, chain, beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: 1_000 } }) }
   const stop = new AbortController()
   let hasPassed = false
   const passing = waitForBlocks(ports, 2, stop.signal).then(() => {

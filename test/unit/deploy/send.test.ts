@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { dataLength, getCreateAddress, type Provider, Transaction, Wallet } from 'ethers'
 import type { NetworkAddresses } from '#deploy/plan.ts'
 import { type CreationsRequest, prepareCreations, sendCreations } from '#deploy/send.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** What geth 1.17.11 takes with Amsterdam's rules for a byte of code, and about what it takes besides. */
 const getGas = (data: string): bigint => 1_530n * BigInt(dataLength(data)) + 600_000n
@@ -11,7 +12,7 @@ const SMALL = { data: '0x60', value: 0n }
 
 /** Deploys a small contract and the largest one, on a client that estimates up to `allowance`. */
 async function deploy(sent: Transaction[], allowance: bigint) {
-  const provider = {
+  const provider = partialMock<Provider>({
     getNetwork: async () => ({ chainId: 1n }),
     getFeeData: async () => ({ maxFeePerGas: 2n, maxPriorityFeePerGas: 1n }),
     getBalance: async () => 10n ** 18n,
@@ -30,17 +31,17 @@ async function deploy(sent: Transaction[], allowance: bigint) {
         contractAddress: addressAt(nonce),
       }
     },
-  }
-  const signer = Wallet.createRandom(provider as unknown as Provider)
+  })
+  const signer = Wallet.createRandom(provider)
   const addressAt = (nonce: number) => getCreateAddress({ from: signer.address, nonce })
-  const request = {
+  const request = partialMock<CreationsRequest>({
     provider,
     deployer: signer.address,
     firstNonce: 0,
     creations: { registry: SMALL, payroll: LARGEST },
-  }
-  const addresses = { registry: addressAt(0), payroll: addressAt(1) } as NetworkAddresses
-  return sendCreations({ signer, addresses, creations: await prepareCreations(request as unknown as CreationsRequest) })
+  })
+  const addresses = partialMock<NetworkAddresses>({ registry: addressAt(0), payroll: addressAt(1) })
+  return sendCreations({ signer, addresses, creations: await prepareCreations(request) })
 }
 
 describe('prepareCreations and sendCreations after Glamsterdam', () => {

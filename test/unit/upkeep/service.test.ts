@@ -6,6 +6,7 @@ import { listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'
 import { pickIdRange } from '#upkeep/task.ts'
 import { createLaneTasks, MAX_POOLS_PER_LANE } from '#upkeep/tasks/lanes.ts'
 import { createNetworkState, createProducer, UpkeepWorld } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const PRODUCERS = 9
 const all = Array.from({ length: PRODUCERS }, (_, at) => at + 1)
@@ -98,7 +99,7 @@ describe('startUpkeep', () => {
       const lanes: (readonly number[])[] = []
       const pools = async (ids: readonly number[]) => Promise.reject(lanes.push(ids))
       await Promise.allSettled(
-        createLaneTasks(last).map(({ run }) => run({ networkReader: { getPools: pools } } as never)),
+        createLaneTasks(last).map(({ run }) => run(partialMock({ networkReader: { getPools: pools } }))),
       )
       assert.ok(lanes.every(({ length }) => length <= MAX_POOLS_PER_LANE))
       assert.deepEqual(

@@ -21,6 +21,7 @@ import { startUpkeep } from '#upkeep/service.ts'
 import type { NetworkState, Pool, Producer } from '#upkeep/state/network.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import type { TaskContext } from '#upkeep/task.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 export const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
@@ -56,7 +57,7 @@ export const createNetworkState = (producers: readonly Producer[], pools: readon
 })
 
 export const createValidator = (index: number, changes: Partial<ValidatorInfo> = {}): ValidatorInfo =>
-  ({
+  partialMock<ValidatorInfo>({
     index: toValidatorIndex(index),
     publicKey: getKey(index),
     status: 'active_ongoing',
@@ -66,7 +67,7 @@ export const createValidator = (index: number, changes: Partial<ValidatorInfo> =
     exitEpoch: Number.POSITIVE_INFINITY,
     withdrawableEpoch: Number.POSITIVE_INFINITY,
     ...changes,
-  }) as ValidatorInfo
+  })
 
 const PENALTY_EPOCH = 5_000n
 
@@ -236,7 +237,7 @@ export class UpkeepWorld {
   #createPorts(producers: readonly [number, ...number[]]): Parameters<typeof startUpkeep>[0] {
     const [id] = producers
     const slot = () => this.epoch * SLOTS_PER_EPOCH + 1
-    const contracts = {
+    const contracts = partialMock<Contracts>({
       parameters: RULES,
       chain: { shardCommitteePeriod: 256, slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: 12 },
       addresses: { stakingPool: STAKING_POOL },
@@ -258,7 +259,7 @@ export class UpkeepWorld {
         happen(call)
         return INCLUDED
       },
-    } as unknown as Contracts
+    })
     return {
       ownProducerIds: producers.map(toProducerId),
       payer: createProducer(id).operator,
@@ -272,12 +273,12 @@ export class UpkeepWorld {
         },
       },
       contracts,
-      beacon: {
+      beacon: partialMock({
         spec: { slotsPerEpoch: SLOTS_PER_EPOCH, genesisTimeMs: 0, slotDurationMs: 12_000 },
         getHeader: async () => ({ slot: slot(), parentRoot: 'parent' }),
         getFinality: async () => ({ finalized: { epoch: this.epoch - 2 } }),
         getValidators: async () => this.validators,
-      } as never,
+      }),
       proofs: {
         prove: async (call) => {
           this.proven.push(call.kind)

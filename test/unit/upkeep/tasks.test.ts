@@ -16,6 +16,7 @@ import {
   SECONDS_PER_EPOCH,
   UpkeepWorld,
 } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const GWEI = 10n ** 9n
 
@@ -217,7 +218,7 @@ describe('createUpkeepPayTask', () => {
 
 it('reportChanges reports a slashing even if this turn has already sent a transaction', async () => {
   const proven: string[] = []
-  const context = {
+  const context = partialMock<Parameters<typeof reportChanges>[0]>({
     epoch: 1_000,
     hasSent: () => true,
     pools: [createPool(1, { stage: 'indexed' })],
@@ -226,7 +227,7 @@ it('reportChanges reports a slashing even if this turn has already sent a transa
     },
     backoff: { isDelayed: () => false, begin() {} },
     proofs: { prove: async ({ kind }: { readonly kind: string }) => void proven.push(kind) },
-  }
-  await reportChanges(context as unknown as Parameters<typeof reportChanges>[0])
+  })
+  await reportChanges(context)
   assert.deepEqual(proven, ['report'])
 })

@@ -12,6 +12,8 @@ import { createWalletSender } from '#upkeep/rescue/context.ts'
 import { isFatal } from '#upkeep/rescue/rescue.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import type { TaskContext } from '#upkeep/task.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const REQUEST = {
   to: toAddress(`0x${'aa'.repeat(20)}`),
@@ -35,7 +37,7 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
   /** Sends a step. `statuses` are those of its receipts. */
   async function send(statuses: readonly number[], isRefusedThen: boolean) {
     let sent = 0
-    const provider = {
+    const provider = partialMock<JsonRpcProvider>({
       getBalance: async () => 0n,
       getBlock: async () => ({ gasLimit: 60_000_000n }),
       getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
@@ -55,10 +57,10 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
       send: async (method: string) => {
         if (method === 'eth_sendRawTransaction') sent += 1
       },
-    }
-    const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet
+    })
+    const wallet = Wallet.createRandom(provider) as unknown as Wallet
     const noted: string[] = []
-    const account = { send: (call) => sendWithRetry(wallet, call, {}) } as Account
+    const account = partialMock<Account>({ send: (call) => sendWithRetry(wallet, call, {}) })
     const outcome = await createWalletSender(account, (label) => noted.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)
@@ -103,19 +105,19 @@ describe('a balance proof that a staker sends', () => {
       getProofTargets: () => ({ poolIds: [], validators: [], queued: [] }),
       withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
     }
-    const work = {
+    const work = partialMock<TaskContext>({
       epoch: 1_000,
       slot: 32_001,
       snapshots: new SnapshotSelector(),
       signal: new AbortController().signal,
       beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
       contracts: {
-        read: async ({ method, args }: { method: string; args: bigint[] }) => answers[method]?.(...args),
+        read: async ({ method, args }) => answers[method]?.(...args),
         getCalldataSize: () => 1,
         estimate: async () => 1n,
       },
       proofs: {
-        prove: async ({ snapshotId, first, size }: Readonly<Record<string, number>>) => ({
+        prove: async ({ snapshotId, first, size }: Extract<ProofCall, { kind: 'proveBalances' }>) => ({
           contract: 'accounting',
           method: 'proveBalances',
           args: [snapshotId, first, size],
@@ -125,7 +127,7 @@ describe('a balance proof that a staker sends', () => {
         sent.push(call)
         return { status: onSend(chain), error: 'NothingToProve', args: { nextPoolId: chain.nextPoolId } }
       },
-    } as unknown as TaskContext
+    })
     return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
   }
   const need = { since: 384_000 }

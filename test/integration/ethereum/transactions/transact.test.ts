@@ -12,13 +12,14 @@ import { startTestExecution, type TestExecution } from '#test/support/adapters/e
 import { createFaultyProxy, type RpcFault } from '#test/support/adapters/faulty-proxy.ts'
 import type { TestServer } from '#test/support/adapters/http.ts'
 import { explain } from '#upkeep/contracts/revert.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
 const value = parseEther('1')
 
 it('assertBalance refuses the public test account unless the chain is local', async () => {
   const check = (chainId: bigint) => {
-    const provider = { getNetwork: async () => ({ chainId }), getBalance: async () => value } as unknown as Provider
+    const provider = partialMock<Provider>({ getNetwork: async () => ({ chainId }), getBalance: async () => value })
     return assertBalance({ provider, address: computeAddress(TEST_KEY), value })
   }
   await check(31_337n)

@@ -3,15 +3,16 @@ import { it } from 'node:test'
 import { describeExpectedCustody } from '#cli/account/custody.ts'
 import { computeColumns } from '#client/economics/custody.ts'
 import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const ETH = 10n ** 18n
-const MAINNET = {
+const MAINNET = partialMock<DeploymentParameters>({
   bond: 4n * ETH,
   maxPoolSize: 480n * ETH,
   clusterSize: 16,
   term: 12_600,
   maxLeverage: 24,
-} as DeploymentParameters
+})
 
 it('computeColumns returns one column for each 32 ETH, from 8 to 128', () => {
   assert.deepEqual([32, 287, 288, 480, 5_000].map(computeColumns), [8, 8, 9, 15, 128])

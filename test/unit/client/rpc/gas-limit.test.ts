@@ -13,6 +13,7 @@ import { getAccount } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
 import { TransactionSender } from '#upkeep/transactions/sender.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const BLOCK_GAS = 60_000_000n
 const to = toAddress(`0x${'aa'.repeat(20)}`)
@@ -31,11 +32,11 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
     eth_sendRawTransaction: (raw) => void sent.push(Transaction.from(String(raw)).gasLimit),
     eth_getTransactionReceipt: () => ({ status: '0x1', blockNumber: '0x1', gasUsed: '0x1' }),
   }
-  const rpc = {
+  const rpc = partialMock<ChainRpc>({
     identity: { chainId: 1n, genesis: '0x00' },
     getBlock: async () => ({ number: 1, baseFeePerGas: 1n, gasLimit: BLOCK_GAS }),
     request: async (method: string, [parameter]: readonly unknown[]) => answers[method]?.(parameter),
-  } as unknown as ChainRpc
+  })
   const options = {
     rpc,
     signer: getAccount(0),
@@ -66,7 +67,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
 /** The same for a user's transaction. */
 async function getUserGasLimit(estimate: bigint): Promise<bigint> {
   let sent = 0n
-  const provider = {
+  const provider = partialMock<JsonRpcProvider>({
     getBalance: async () => 0n,
     getBlock: async () => ({ gasLimit: BLOCK_GAS }),
     getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
@@ -78,8 +79,8 @@ async function getUserGasLimit(estimate: bigint): Promise<bigint> {
     send: async (_: string, [raw]: readonly string[]) => {
       sent = Transaction.from(raw ?? '').gasLimit
     },
-  }
-  await transact(Wallet.createRandom(provider as unknown as JsonRpcProvider), { to })
+  })
+  await transact(Wallet.createRandom(provider), { to })
   return sent
 }
 

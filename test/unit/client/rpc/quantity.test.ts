@@ -7,6 +7,7 @@ import { toAddress } from '#ethereum/spec/parse.ts'
 import { suggestFees } from '#ethereum/transactions/fees.ts'
 import { rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { createContracts } from '#upkeep/contracts/contracts.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const MALFORMED_QUANTITIES = [null, '0x', '', 5, '5', '0xzz', {}, `0x${'f'.repeat(65)}`]
 const operator = toAddress(`0x${'11'.repeat(20)}`)
@@ -43,7 +44,7 @@ test('an operator’s reads throw MALFORMED for any malformed quantity', async (
   const contracts = createContracts({ rpc, deployment: {} as never, sender: {} as never })
   for (answer of MALFORMED_QUANTITIES) {
     await assert.rejects(contracts.getBalance(operator), { code: 'MALFORMED' })
-    await assert.rejects(suggestFees(rpc, { baseFeePerGas: 1n } as never), { code: 'MALFORMED' })
+    await assert.rejects(suggestFees(rpc, partialMock({ baseFeePerGas: 1n })), { code: 'MALFORMED' })
   }
 })
 

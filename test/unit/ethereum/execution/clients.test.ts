@@ -5,6 +5,7 @@ import type { TestServer } from '#test/support/adapters/http.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const hash = (byte: string): string => `0x${byte.repeat(32)}`
 const TRANSACTION = '0x02'
@@ -17,7 +18,7 @@ async function startClient(t: TestContext, { genesis = 'aa' } = {}) {
     asked.push(method)
     return state.refusal ?? value()
   }
-  const server: TestServer = rpcServer({
+  const server: TestServer = rpcServer(partialMock<Parameters<typeof rpcServer>[0]>({
     eth_chainId: () => '0x1',
     eth_getBlockByNumber: (id: string) => {
       const number = id === '0x0' ? id : `0x${state.head.toString(16)}`
@@ -25,7 +26,7 @@ async function startClient(t: TestContext, { genesis = 'aa' } = {}) {
     },
     eth_call: answer('eth_call', () => '0x01'),
     eth_sendRawTransaction: answer('eth_sendRawTransaction', () => hash('bb')),
-  } as Parameters<typeof rpcServer>[0])
+  }))
   await server.start()
   t.after(() => server.stop())
   return { server, asked, state }

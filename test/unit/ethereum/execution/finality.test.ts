@@ -5,6 +5,7 @@ import type { Root } from '#common/ids.ts'
 import type { BlockRef } from '#ethereum/execution/blocks.ts'
 import { getFinalizedBlock } from '#ethereum/execution/finality.ts'
 import { toRoot } from '#ethereum/spec/parse.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const hash = (number: number): Root => toRoot(`0x${number.toString(16).padStart(64, '0')}`)
 
@@ -13,7 +14,7 @@ async function finalAmong(payload: number | undefined, named: number | 'unknown'
   const getBlock = async (id: number | string): Promise<BlockRef | undefined> => {
     const number = id === 'finalized' ? named : Number(id)
     if (number === 'unknown') throw new ChainError('REFUSED', 'finalized block not found')
-    return number > head ? undefined : ({ number, hash: hash(number + branch) } as BlockRef)
+    return number > head ? undefined : (partialMock<BlockRef>({ number, hash: hash(number + branch) }))
   }
   const finalPayload = async () => (payload === undefined ? undefined : hash(payload))
   return (await getFinalizedBlock({ rpc: { getBlock }, finalPayload }))?.number

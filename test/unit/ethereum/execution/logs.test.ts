@@ -6,6 +6,7 @@ import { LogRangeReader, readBlockLogs } from '#ethereum/execution/logs.ts'
 import { ChainRpc, type Rpc } from '#ethereum/execution/rpc.ts'
 import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Finalized blocks, with one event each. */
 const BLOCKS = 400
@@ -72,7 +73,7 @@ test('LogRangeReader reads all logs from a client that limits request rate and b
 
 test('readBlockLogs retries only for a head whose bloom indicates missing events', async () => {
   let asked = 0
-  const rpc = { request: async () => (++asked < 3 ? [] : [createLog(1)]) } as unknown as Rpc
+  const rpc = partialMock<Rpc>({ request: async () => (++asked < 3 ? [] : [createLog(1)]) })
   const wanted = new Map([[contract, [word(7)]]])
   const full = { hash: word(1), logsBloom: `0x${'ff'.repeat(256)}` } as const
   assert.equal((await readBlockLogs(rpc, { wanted, block: full, isHead: false })).length, 0)
@@ -87,7 +88,7 @@ test('readBlockLogs reads a head with a full bloom twice if it has no events, an
   const block = { hash: word(1), logsBloom: `0x${'ff'.repeat(256)}` } as const
   const countReads = async (logs: readonly unknown[]): Promise<number> => {
     const request = mock.fn(async () => logs)
-    await readBlockLogs({ request } as unknown as Rpc, { wanted, block, isHead: true })
+    await readBlockLogs(partialMock<Rpc>({ request }), { wanted, block, isHead: true })
     return request.mock.callCount()
   }
   assert.deepEqual([await countReads([]), await countReads([createLog(1)])], [2, 1])

@@ -11,6 +11,8 @@ import { until } from '#test/support/adapters/wait.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC } from '#test/support/chain/spec-server.ts'
 import { createTempDir } from '../signer/support.ts'
 import '#test/support/steady-time.ts'
+import type { EndpointState } from '#ethereum/ports/health.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const registry = toAddress(`0x${'11'.repeat(20)}`)
 const spec = { genesisTimeMs: Number(MAINNET_GENESIS.genesis_time) * 1_000, slotDurationMs: 1_000, slotsPerEpoch: 32 }
@@ -48,19 +50,18 @@ async function startNode(t: TestContext, fault: string) {
 }
 
 /** Returns why an operator with these nodes is not ready, as far as the checks tell. */
-function operatorWith(t: TestContext, beaconUrls: readonly string[], states = beaconUrls.map(() => 'up')) {
+function operatorWith(t: TestContext, beaconUrls: readonly string[], states = beaconUrls.map((): EndpointState => 'up')) {
   const stop = new AbortController()
   const log = recordingLog()
   t.after(() => stop.abort())
   const readiness = new Readiness({ clock, dataDir: createTempDir(t) }, stop.signal)
-  const beacon = {
+  readiness.add({
+    beacon: partialMock({
     spec,
     follow() {},
     latest: () => ({}),
     health: () => beaconUrls.map((name, at) => ({ name, state: states[at] })),
-  }
-  readiness.add({
-    beacon: beacon as never,
+  }),
     faults: watchNodes({ beaconUrls, rpcUrls: [], registry, spec, log }, stop.signal),
   })
   readiness.enter(STANDING_BY)

@@ -9,6 +9,7 @@ import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { startHttp } from '#operator/app/http.ts'
 import type { NodeMetrics } from '#operator/app/metrics.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it('startHttp names the flags to change if it cannot listen', async () => {
   const other = createServer().listen(0, '127.0.0.1')
@@ -35,7 +36,7 @@ it('startHttp serves the status page, which is built on its first request', asyn
   })
   const page = createStatusPageHandler(files)
   const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
-  const status = () => ({ state: 'running' }) as OperatorStatus
+  const status = () => partialMock<OperatorStatus>({ state: 'running' })
   const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page })
   const read = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text()
   assert.equal(await read('/status?now'), '{"state":"running"}')
@@ -67,10 +68,10 @@ it('a port that Docker publishes serves the status page, but not the page with a
 
 it('startHttp reports readiness in the status code, and survives a status that throws', async (test) => {
   const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
-  let notReady: readonly string[] | undefined
+  let notReady: OperatorStatus['notReady'] | undefined
   const status = () =>
-    ({ ready: notReady?.length === 0, notReady: notReady ?? assert.fail('no status') }) as unknown as OperatorStatus
-  const metrics = { expose: async () => 'up 1' } as unknown as NodeMetrics
+    partialMock<OperatorStatus>({ ready: notReady?.length === 0, notReady: notReady ?? assert.fail('no status') })
+  const metrics = partialMock<NodeMetrics>({ expose: async () => 'up 1' })
   const http = await startHttp({ host: '127.0.0.1', port, status, metrics, page: () => assert.fail('nobody looks') })
   test.after(() => http.close())
   const ask = async (path: string, method = 'GET') => {
@@ -79,8 +80,8 @@ it('startHttp reports readiness in the status code, and survives a status that t
   }
   for (const path of ['/health', '/ready', '/status', '/metrics'])
     assert.deepEqual(await ask(path), [500, 'application/json', '{"error":"no status"}'])
-  notReady = ['no peers']
-  assert.deepEqual(await ask('/ready'), [503, 'application/json', '{"ready":false,"notReady":["no peers"]}'])
+  notReady = [{ code: 'NO_PEERS', reason: 'no peers' }]
+  assert.deepEqual(await ask('/ready'), [503, 'application/json', '{"ready":false,"notReady":[{"code":"NO_PEERS","reason":"no peers"}]}'])
   notReady = []
   assert.deepEqual(await ask('/ready', 'HEAD'), [200, 'application/json', ''])
   assert.deepEqual(await ask('/metrics'), [200, 'text/plain', 'up 1'])

@@ -9,6 +9,7 @@ import { Random } from '#test/simulation/random.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { FIRST_ATTEMPT, GENESIS_MS, SLOT_MS, SPEC } from '#test/stress/keygen/support/chain.ts'
 import { recordingLog } from '../duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SIZE = 16
 const THRESHOLD = 11
@@ -39,7 +40,7 @@ async function decided(seed: number): Promise<number> {
         scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
       }
     }
-    const run = { ports, ceremony } as unknown as AgreementOptions['run']
+    const run = partialMock<AgreementOptions['run']>({ ports, ceremony })
     const rules = { input: () => Uint8Array.of(self), isValid: () => true }
     agreements.set(self, new Agreement({ run, maxValueBytes: 1, send, ...rules }))
   }
@@ -57,7 +58,7 @@ it('Agreement takes a decision before it has started, but only for the value tha
   const clock = new ProcessClock(new Scheduler(GENESIS_MS))
   const ports = { clock, beacon: { spec: SPEC }, verifyEcdsa: () => true, ...recordingLog() }
   const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self: 1 } }
-  const agreement = new Agreement({ run: { ports, ceremony } } as unknown as AgreementOptions)
+  const agreement = new Agreement(partialMock<AgreementOptions>({ run: { ports, ceremony } }))
   const value = Uint8Array.of(1)
   const commit = {
     type: 'commit',

@@ -11,6 +11,7 @@ import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createProducer } from '#test/stress/keygen/support/chain.ts'
 import { memoryStore } from '../pay/support.ts'
 import { createCeremony } from '../protocol/dkg/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 1_000
 const WAIT_SLOTS = 10
@@ -23,7 +24,7 @@ function createMachine() {
   const scheduler = new Scheduler(0)
   const store = memoryStore()
   const warnings: string[] = []
-  const ports = {
+  const ports = partialMock<CeremonyPorts>({
     self: 1,
     clock: new ProcessClock(scheduler),
     beacon: { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 1 } },
@@ -32,7 +33,7 @@ function createMachine() {
     log: { debug() {}, warn: (message: string) => warnings.push(message) },
     store,
     verifyEcdsa,
-  } as unknown as CeremonyPorts
+  })
 
   async function start(joins: readonly JoinMessage[], attempt = 1) {
     const from = 0 as Epoch

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { checkDraw } from '#operator/protocol/state/fair-draw.ts'
 import type { Call } from '#upkeep/ports/chain.ts'
 import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const REQUEST = 10_000
 
@@ -15,7 +16,7 @@ function check(last: number, away: number, timestamp = REQUEST): Promise<void> {
     const upTo = (id: number) => BigInt(Math.max(0, Math.min(count, id + 1 - first)))
     return { expected: upTo(last), present: upTo(last - away), lastId: BigInt(last) }
   }
-  return checkDraw({ read } as never, 3)
+  return checkDraw(partialMock({ read }), 3)
 }
 
 // test/contracts/producers/Producers.test.ts says who counts.

@@ -15,6 +15,7 @@ import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createProducer } from '#test/stress/keygen/support/chain.ts'
 import { recordingLog } from '../duties/support.ts'
 import { createCeremony, noSignature } from '../protocol/dkg/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const ceremony = createCeremony(21n, 4, 4)
 const { context, deal, join, sign, complain, getJoinSecret, joinKeys } = ceremony
@@ -43,7 +44,7 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
         onMessage: () => () => {},
       },
       clock: new ProcessClock(scheduler),
-      beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode,
+      beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: 1_000 } }),
       verifyEcdsa: (question) => {
         checks.count += 1
         return verifyEcdsa(question)

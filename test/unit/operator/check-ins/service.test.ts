@@ -12,6 +12,7 @@ import { producerWith } from '#test/support/network-state.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const HOUR = 3_600
 const DAY = 86_400
@@ -72,14 +73,14 @@ function setUp(count: number) {
         return () => {}
       },
     },
-    contracts: {
+    contracts: partialMock<CheckInPorts['contracts']>({
       chainId: 1n,
       addresses: { producers: DOMAIN.verifyingContract },
       chain: { slotsPerEpoch: 32, secondsPerSlot: 12 },
       parameters: { ...mainnet.genesisEpochs, bond: BOND },
       read: async () => world.oldestRequest,
       send,
-    } as unknown as CheckInPorts['contracts'],
+    }),
     readiness: { canWork: () => world.isReady, isIsolated: () => world.isIsolated },
     log: recordingLog(),
   }

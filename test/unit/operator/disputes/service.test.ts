@@ -10,6 +10,7 @@ import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainFollower, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 1_000
 const MEMBERS = [7, 3, 9, 5].map((id) => id as ProducerId)
@@ -67,11 +68,11 @@ function createServices(send: Send) {
     return startDisputes({
       self,
       clock: new ProcessClock(scheduler),
-      chain: {
+      chain: partialMock<ChainFollower>({
         view: () => ({ headBlock: Math.floor(scheduler.now / SLOT_MS) }),
-      } as Partial<ChainFollower> as ChainFollower,
-      beacon: { spec: { slotDurationMs: SLOT_MS } } as BeaconNode,
-      contracts: { send: async (call: Call) => send(self, call) } as unknown as Contracts,
+      }),
+      beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: SLOT_MS } }),
+      contracts: partialMock<Contracts>({ send: async (call: Call) => send(self, call) }),
       queue: createJobQueue({ scheduler, disk, signal }),
       log,
     })

@@ -5,6 +5,7 @@ import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { attestationData, root, settle, slot, TestClock } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Milliseconds into a slot at which attestations are due. */
 const DUE = 4_000
@@ -15,7 +16,7 @@ async function setUp(afterMs = 0) {
   const asked: string[] = []
   const node = { fails: false }
   let data = attestationData(100)
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { values: {} },
     hasSeparatePayloads: (of: Slot) => of >= 200,
     getHeader: async (id: Root) => {
@@ -28,7 +29,7 @@ async function setUp(afterMs = 0) {
       if (node.fails) throw new BeaconError('REFUSED', 'the beacon node answered 503')
       return data
     },
-  } as unknown as BeaconNode
+  })
   const view = new BeaconView({
     beacon,
     time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }),

@@ -18,6 +18,7 @@ import {
   TestClock,
   testPool,
 } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const START = 100 * 12_000
 /** Milliseconds into a slot of Gloas. */
@@ -52,7 +53,7 @@ function block(change: Partial<Facts> = {}): ProducedBlock {
     ...change,
   }
   const ssz = Buffer.from(JSON.stringify(facts))
-  return { ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', ssz } as unknown as ProducedBlock
+  return partialMock<ProducedBlock>({ ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', ssz })
 }
 
 /** Returns the member of four whose turn is the last, at the beginning of the slot. */
@@ -62,14 +63,14 @@ async function setUp({ headAfterMs = 1_000, hasParent = true } = {}) {
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
   const time = new SlotClock(clock, spec)
   const reads: ProducedBlock[] = []
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec,
     hasSeparatePayloads: () => true,
     async readBlock(summary: ProducedBlock) {
       reads.push(summary)
       return block(JSON.parse(Buffer.from(summary.ssz).toString()))
     },
-  } as unknown as BeaconNode
+  })
   const view = new BeaconView({ beacon, time })
   view.onHead({ slot: slot(98), block: root('grandparent') })
   await clock.advanceTo(START - 12_000 + headAfterMs)

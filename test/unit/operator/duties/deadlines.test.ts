@@ -3,9 +3,10 @@ import { it } from 'node:test'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toSlot } from '#ethereum/spec/parse.ts'
 import { getDueTimes } from '#operator/duties/deadlines.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const dueWith = (values: ChainSpec['values'], isGloas: boolean) =>
-  getDueTimes({ spec: { values } as ChainSpec, hasSeparatePayloads: () => isGloas }, toSlot(0))
+  getDueTimes({ spec: partialMock<ChainSpec>({ values }), hasSeparatePayloads: () => isGloas }, toSlot(0))
 
 it('getDueTimes reads the times from the chain’s configuration', () => {
   const values = {

@@ -5,6 +5,7 @@ import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { DutyTable } from '#operator/duties/duty-table.ts'
 import { attestationDuty, recordingLog, root, slot, testPool } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { signal } = new AbortController()
 const epoch = (value: number): Epoch => value as Epoch
@@ -20,7 +21,7 @@ function setUp() {
     fails: undefined as Error | undefined,
     head: { root: root('head'), slot: slot(98) },
   }
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32, values: { FULU_FORK_EPOCH: '5' } },
     hasSeparatePayloads: (of: Slot) => of >= 32 * 9,
     getHeader: async (id: string) => {
@@ -40,11 +41,11 @@ function setUp() {
         duties: [stranger, { ...stranger, validatorIndex: pool.validatorIndex, slot: slot(98) }],
       }
     },
-  } as unknown as BeaconNode
+  })
   const table = new DutyTable({ beacon, pools: { at: () => pools }, log })
   const head = (current: string, previous: string, of = 3) =>
     table.onHead(
-      { currentDutyDependentRoot: root(current), previousDutyDependentRoot: root(previous) } as HeadEvent,
+      partialMock<HeadEvent>({ currentDutyDependentRoot: root(current), previousDutyDependentRoot: root(previous) }),
       epoch(of),
       signal,
     )

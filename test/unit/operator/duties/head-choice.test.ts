@@ -14,6 +14,7 @@ import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operato
 import { Random } from '#test/simulation/random.ts'
 import { forkAt, getMessageRoot, rootToSign } from '#test/support/duty-messages.ts'
 import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 12_000
 const SLOT = 100
@@ -28,12 +29,12 @@ type Block = keyof typeof BLOCKS
 const ALL = Object.keys(BLOCKS) as Block[]
 
 const spec = { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32, values: {} }
-const beacon = {
+const beacon = partialMock<BeaconNode>({
   spec,
   hasSeparatePayloads: () => false,
   getForkAt: forkAt,
   getHeader: async () => undefined,
-} as unknown as BeaconNode
+})
 
 const signingRootFor = (head: Root): Root => getMessageRoot({ type: 'sync-message', slot: slot(SLOT), head })
 
@@ -75,12 +76,12 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
       ...times,
     })
     const view = new BeaconView({ beacon, time })
-    const signer = {
+    const signer = partialMock<ShareSigner>({
       async sign(request) {
         signatures.set(self, (signatures.get(self) ?? 0) + 1)
         return keys.sign(member(self), rootToSign(request))
       },
-    } as Pick<ShareSigner, 'sign'> as ShareSigner
+    })
     return { duty, heads: new HeadChoice({ beacon, signer, partials, view, time }), view }
   }
 

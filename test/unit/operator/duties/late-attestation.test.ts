@@ -4,6 +4,7 @@ import type { Epoch } from '#common/ids.ts'
 import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
 import { root, slot } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: root(`checkpoint ${epoch}`) })
 const isNotFound = (reason: RegExp) => (error: unknown) =>
@@ -22,7 +23,7 @@ function createChain({
   const asked: string[] = []
   const chain = { head }
   const epochNow = (): number => Math.floor(chain.head / 32)
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     getHeader: async (id: string) => {
       asked.push(id)
@@ -35,7 +36,7 @@ function createChain({
       const previousJustified = checkpoint(epochNow() - 2)
       return { justified, previousJustified, finalized: previousJustified, isOptimistic }
     },
-  } as unknown as BeaconNode
+  })
   return { beacon, asked, chain }
 }
 

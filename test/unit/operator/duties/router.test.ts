@@ -17,6 +17,7 @@ import {
 } from '#operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '#operator/protocol/qbft/types.ts'
 import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { pool } = testPool()
 const signature = `0x${'11'.repeat(192)}` as PartialSignature
@@ -33,18 +34,18 @@ function setUp() {
   const { metrics, events } = recordingMetrics()
   const { log, lines } = recordingLog()
   const delivered: string[] = []
-  const consensus = {
+  const consensus = partialMock<Consensus>({
     receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`qbft ${slot} ${from}`),
-  } as unknown as Consensus
-  const partials = {
+  })
+  const partials = partialMock<Partials>({
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
-  } as unknown as Partials
-  const offers = {
+  })
+  const offers = partialMock<BlockOffers>({
     receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`offer ${slot} ${from}`),
-  } as unknown as BlockOffers
-  const heads = {
+  })
+  const heads = partialMock<HeadChoice>({
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
-  } as unknown as HeadChoice
+  })
   const searched: Epoch[] = []
   const at = (epoch: Epoch) => {
     searched.push(epoch)

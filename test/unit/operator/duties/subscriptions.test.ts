@@ -9,10 +9,11 @@ import {
   subscribeToSyncSubnets,
 } from '#operator/duties/subscriptions.ts'
 import type { DutyPool } from '#operator/duties/types.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { signal } = new AbortController()
 const createPool = (index: number) =>
-  ({ validatorIndex: index as ValidatorIndex, feeRecipient: `0x${'fe'.repeat(20)}` }) as DutyPool
+  partialMock<DutyPool>({ validatorIndex: index as ValidatorIndex, feeRecipient: `0x${'fe'.repeat(20)}` })
 const [FULU, GLOAS] = [1, 2] as [Slot, Slot]
 
 /** A mock beacon node that records requests, or rejects them. */
@@ -24,12 +25,12 @@ function setUp({ refuses = false, status = 404 } = {}) {
     if (refuses) throw new BeaconError('REFUSED', 'no', { status })
     events.push(entries)
   }
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     hasSeparatePayloads: (slot) => slot >= GLOAS,
     prepareProposers: take,
     subscribeToCommittees: take,
     subscribeToSyncCommittee: take,
-  } as Partial<BeaconNode> as BeaconNode
+  })
   return { ports: { beacon, log }, events, warnings }
 }
 
@@ -42,14 +43,14 @@ describe('subscriptions at the beacon node', () => {
 
   it('subscribeToAttestationSubnets sends the committees of the duties', async () => {
     const { ports, events } = setUp()
-    const attester = { validatorIndex: 3, committeeIndex: 7, committeesAtSlot: 64, slot: 9 } as AttesterDuty
+    const attester = partialMock<AttesterDuty>({ validatorIndex: 3, committeeIndex: 7, committeesAtSlot: 64, slot: 9 })
     await subscribeToAttestationSubnets(ports, [{ attester, isAggregator: true }], signal)
     assert.deepEqual(events, [[{ ...attester, isAggregator: true }]])
   })
 
   it('subscribeToSyncSubnets sends the validators of the sync committee', async () => {
     const { ports, events } = setUp()
-    const period = { from: 0, until: 255, duties: [{ validatorIndex: 3, positions: [7] }] } as unknown as SyncPeriod
+    const period = partialMock<SyncPeriod>({ from: 0, until: 255, duties: [{ validatorIndex: 3, positions: [7] }] })
     await subscribeToSyncSubnets(ports, [period], signal)
     assert.deepEqual(events, [period])
   })

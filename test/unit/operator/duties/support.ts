@@ -149,7 +149,7 @@ export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly ev
     'chainSplit',
     'doubleVoteSuspected',
     'messageDropped',
-  ] as const
+  ] satisfies (keyof DutyMetrics)[]
   const metrics = Object.fromEntries(names.map((name) => [name, tell(name)])) as unknown as DutyMetrics
   return { metrics, events }
 }

@@ -4,6 +4,7 @@ import type { Epoch, ValidatorIndex } from '#common/ids.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { SyncPeriods } from '#operator/duties/sync-periods.ts'
 import { recordingLog, slot, testPool } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { signal } = new AbortController()
 const epoch = (value: number): Epoch => value as Epoch
@@ -16,7 +17,7 @@ function setUp() {
   const pools = [pool]
   const asked: number[] = []
   const answer = { fails: false }
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     getSyncPeriod: async (of: Epoch, indices: readonly ValidatorIndex[]) => {
       asked.push(of)
@@ -25,7 +26,7 @@ function setUp() {
       const duties = from === PERIOD ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
       return { from: epoch(from), until: epoch(from + PERIOD - 1), duties }
     },
-  } as unknown as BeaconNode
+  })
   const { log, lines } = recordingLog()
   return { periods: new SyncPeriods({ beacon, pools: { at: () => pools }, log }), pool, pools, asked, answer, lines }
 }

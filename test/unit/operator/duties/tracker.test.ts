@@ -6,6 +6,7 @@ import { DutyError } from '#operator/duties/reasons.ts'
 import { DutyTracker } from '#operator/duties/tracker.ts'
 import type { BlockWithPayload, Duty } from '#operator/duties/types.ts'
 import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, slot, testPool } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { pool } = testPool()
 const attestation = attestationDuty(pool, 100)
@@ -16,7 +17,7 @@ const payload = {
   type: 'payload',
   pool,
   slot: slot(100),
-  block: { blockRoot: '99 100+' as Root } as BlockWithPayload,
+  block: partialMock<BlockWithPayload>({ blockRoot: '99 100+' as Root }),
 } as const
 const refusal = new DutyError('BROADCAST_REFUSED', 'known already')
 
@@ -32,7 +33,7 @@ function track(duty: Duty) {
     return id.endsWith('+')
   }
   const { committeeIndex, validatorCommitteeIndex } = attestation.attester
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     async getHeader(id: string) {
       if (id === '') return undefined
@@ -48,7 +49,7 @@ function track(duty: Duty) {
       hasDuty(id) ? [{ slot: 100, committeeIndex, positions: [validatorCommitteeIndex] }] : [],
     getIncludedSyncPositions: async (id: string) => (hasDuty(id) ? [1, 9] : [1]),
     hasParentPayload: async (id: string) => hasDuty(id),
-  } as unknown as BeaconNode
+  })
   const { metrics, events } = recordingMetrics()
   const { log, lines } = recordingLog()
   const tracker = new DutyTracker({

@@ -19,6 +19,7 @@ import type { Call, ChainView, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
 import { memoryStore } from './support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOTS = 8
 const TERM = 32
@@ -75,7 +76,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
     finalizedBlock: world.block - 2 * SLOTS,
     finalizedTimestamp: 0,
   })
-  const contracts = {
+  const contracts = partialMock<Contracts>({
     chainId: KNOWN.chainId,
     addresses: { payroll: KNOWN.payroll },
     parameters: { term: TERM, maxProofAge: PROOF_AGE },
@@ -89,7 +90,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
       if (call.method === 'endLastTerm') world.earned = 0n
       return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
     },
-  } as unknown as Contracts
+  })
   const listen =
     <Name extends keyof typeof handlers>(name: Name) =>
     (handler: (typeof handlers)[Name]) => {
@@ -117,7 +118,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
         shares: { pools: () => (world.hasShare ? [term] : []) },
         proofs: {
           proveValidatorBalance: async () =>
-            ({ state: { header: { slot: world.block - world.maxProofAge * SLOTS } } }) as never,
+            partialMock({ state: { header: { slot: world.block - world.maxProofAge * SLOTS } } }),
         },
         participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => world.pool }),
       },

@@ -7,18 +7,19 @@ import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread, type ProverRequest, type RequestProof } from '#upkeep/proofs/prover.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOTS_PER_EPOCH = 8
 const SLOT_SECONDS = 12
 const root = (value: number) => toRoot(`0x${value.toString(16).padStart(64, '0')}`)
-const spec = {
+const spec = partialMock<ChainSpec>({
   presetBase: 'minimal',
   genesisValidatorsRoot: root(0xab),
   genesisTimeMs: 1_000_000,
   slotDurationMs: SLOT_SECONDS * 1_000,
   slotsPerEpoch: SLOTS_PER_EPOCH,
   values: { PRESET_BASE: 'minimal', ELECTRA_FORK_EPOCH: '0' },
-} as unknown as ChainSpec
+})
 const VALIDATOR = toValidatorIndex(4)
 const call: ProofCall = { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(1) }
 
@@ -152,8 +153,8 @@ describe('createProofs', () => {
   let answerOf: (slot: number) => Awaited<ReturnType<RequestProof>>
 
   const createBlock = (slot: number, parent: number, own = slot) =>
-    ({ root: root(own), slot, parentRoot: root(parent), stateRoot: root(1_000 + own) }) as BeaconHeaderInfo
-  const beacon = {
+    partialMock<BeaconHeaderInfo>({ root: root(own), slot, parentRoot: root(parent), stateRoot: root(1_000 + own) })
+  const beacon = partialMock<BeaconNode>({
     spec,
     async getHeader(id: string) {
       const all = [...blocks.values()]
@@ -166,7 +167,7 @@ describe('createProofs', () => {
       )
       return block && { timestamp: 1_000 + SLOT_SECONDS * block.slot }
     },
-  } as unknown as BeaconNode
+  })
   const createTested = () =>
     createProofs({
       beacon,

@@ -4,6 +4,7 @@ import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { describeWait } from '#upkeep/rescue/waiting-reason.ts'
 import type { PoolTaskContext } from '#upkeep/task.ts'
 import { createPool, createValidator, ETHER, RULES } from '../support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const EPOCH = 1_000
 
@@ -18,7 +19,7 @@ function createContext({ until, validator }: Situation): PoolTaskContext {
     waitingSince: 86_400n,
     lastPausedAt: 0n,
   }
-  return {
+  return partialMock<PoolTaskContext>({
     epoch: EPOCH,
     slot: 32 * EPOCH,
     pools: [createPool(1)],
@@ -32,7 +33,7 @@ function createContext({ until, validator }: Situation): PoolTaskContext {
       spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 },
       getValidators: async () => [createValidator(1, validator)],
     },
-  } as unknown as PoolTaskContext
+  })
 }
 
 // test/contracts/rescue.test.ts has the other reasons.

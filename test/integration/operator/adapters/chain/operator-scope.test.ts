@@ -14,6 +14,7 @@ import { plantPools, plantProducers } from '#test/support/network/planted.ts'
 import { newProducer } from '#test/support/network/signing.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { listIds } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const PRODUCERS = 320
 const POOLS = 20
@@ -55,10 +56,10 @@ describe('NetworkFeed in a large network', () => {
   beforeEach(async () => {
     await restore()
     const rows = new Map<string, string>()
-    store = {
+    store = partialMock({
       get: (_: string, key: string) => rows.get(key),
       put: (_: string, key: string, text: string) => rows.set(key, text),
-    } as never
+    })
     chain = new SimulatedChain(connection, net.addresses.registry)
     chain.operators.push(getOperator(SELF))
     chain.final = await net.networkHelpers.time.latestBlock()

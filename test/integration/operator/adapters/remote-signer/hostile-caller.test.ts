@@ -8,6 +8,7 @@ import { bytes, list, record, text } from '#common/schema.ts'
 import { CALLS, type Call, type Response } from '#operator/adapters/remote-signer/calls.ts'
 import { decodeLine, encodeLine } from '#operator/adapters/remote-signer/codec.ts'
 import { type SignerServerOptions, serveKeys } from '#operator/adapters/remote-signer/serve.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const NETWORK = { chainId: '1', registry: `0x${'11'.repeat(20)}` }
 const LISTED = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls]) =>
@@ -25,17 +26,17 @@ function connect(act: () => unknown = () => 'done') {
     interchange: anyFunction,
     signingKey: {},
   }
-  const served = {
+  const served = partialMock<SignerServerOptions>({
     seed: new Uint8Array(),
     producers: new Map([[1, keys]]),
     lost: [],
     log: silentLog,
-    backups() {},
+    backups: () => ({}),
     admit() {},
     onError() {},
-  }
+  })
   const [near, far] = duplexPair()
-  serveKeys(served as unknown as SignerServerOptions)(far)
+  serveKeys(served)(far)
   const send = (call: string, args: readonly unknown[] = []) =>
     near.write(`${encodeLine({ id: 1, producer: 1, call, args })}\n`)
   near.write(`${encodeLine({ id: 1, call: 'claim', args: [0, NETWORK] })}\n`)

@@ -15,6 +15,7 @@ import { createTransactionSigner } from '#operator/signer/keys/transactions.ts'
 import { deploy, EMITTER, getAccount, startTestExecution } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import type { Deployment } from '#upkeep/contracts/deployment.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it("createPayer pays from one account, and funds another producer's key for a call that only that key may send", async (t) => {
   const execution = await startTestExecution()
@@ -32,9 +33,9 @@ it("createPayer pays from one account, and funds another producer's key for a ca
   tip = await execution.build(tip)
 
   const createKeys = (transactionSigner: TransactionSigner) =>
-    ({ operator: toAddress(transactionSigner.address), signer: { transactionSigner } }) as unknown as OwnKeys
+    partialMock<OwnKeys>({ operator: toAddress(transactionSigner.address), signer: { transactionSigner } })
   const rpc = await ChainRpc.connect({ url: execution.url })
-  const deployment = { addresses: { producers } } as unknown as Deployment
+  const deployment = partialMock<Deployment>({ addresses: { producers } })
   const sources = {
     getDeployment: () => ({ ...deployment, chainId: rpc.identity.chainId }),
     isOwn: () => false,

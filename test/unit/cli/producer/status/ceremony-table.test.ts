@@ -5,10 +5,11 @@ import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toCeremonyStatus } from '#operator/app/status/ceremony-status.ts'
 import type { CeremonyRecord, OperatorStatus } from '#operator/app/status.ts'
 import type { NetworkState } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const formatTable = (ceremonies: readonly object[], pools: readonly object[] = []): string =>
-  formatCeremonyTable({ ceremonies, pools } as unknown as OperatorStatus, NOW).join('\n')
+  formatCeremonyTable(partialMock<OperatorStatus>({ ceremonies, pools }), NOW).join('\n')
 
 describe('formatCeremonyTable', () => {
   const open = {
@@ -107,8 +108,8 @@ describe('formatCeremonyTable', () => {
 })
 
 describe('toCeremonyStatus', () => {
-  const spec = { genesisTimeMs: 1_000, slotsPerEpoch: 4, slotDurationMs: 500 } as ChainSpec
-  const record = {
+  const spec = partialMock<ChainSpec>({ genesisTimeMs: 1_000, slotsPerEpoch: 4, slotDurationMs: 500 })
+  const record = partialMock<CeremonyRecord>({
     poolId: 7,
     drawId: 2,
     attempt: 1,
@@ -116,9 +117,9 @@ describe('toCeremonyStatus', () => {
     waitingFor: [],
     blocker: null,
     deadline: 10,
-  } as unknown as CeremonyRecord
+  })
   const known = (pool: object) => ({
-    state: { pools: new Map([[7, { id: 7, terms: [], members: [], ...pool }]]) } as unknown as NetworkState,
+    state: partialMock<NetworkState>({ pools: new Map([[7, { id: 7, terms: [], members: [], ...pool }]]) }),
     spec,
   })
   const nothing = { members: [], oldMembers: [], isRegistered: false, deadlineAt: null }

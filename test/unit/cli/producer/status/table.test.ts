@@ -3,6 +3,7 @@ import { after, before, describe, it } from 'node:test'
 import { formatStatusTable, readStatus } from '#cli/producer/status/table.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const counts = { due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 }
 const KEY = `0x${'8a'.repeat(24)}${'01'.repeat(24)}`
@@ -22,7 +23,7 @@ const PRODUCER = {
 
 /** A status as it comes over the wire. */
 function statusWith(change: object): OperatorStatus {
-  return {
+  return partialMock<OperatorStatus>({
     state: 'running',
     ready: true,
     notReady: [],
@@ -59,7 +60,7 @@ function statusWith(change: object): OperatorStatus {
     roundChanges: 0,
     lastProofAt: NOW - 80_000,
     ...change,
-  } as unknown as OperatorStatus
+  })
 }
 
 describe('formatStatusTable', () => {

@@ -6,6 +6,8 @@ import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { Serial } from '#devnet/chain/beacon/serial.ts'
 import { runSlots } from '#devnet/chain/beacon/slots.ts'
+import { ForkName } from '@lodestar/params'
+import { partialMock } from '#test/support/mock.ts'
 
 it('runSlots finishes a payload in the slot before its block, so that the block is not late', async () => {
   const end = new AbortController()
@@ -17,23 +19,18 @@ it('runSlots finishes a payload in the slot before its block, so that the block 
       while (now < slot + fraction) await turn(undefined, { signal: end.signal })
     },
   }
-  const config = { getForkSeq: () => 0, getForkName: () => 'electra' }
-  const chain = { clock, config, serial: new Serial(), emitter: new EventEmitter(), head: { slot: 0 } }
-  const duties = { propose: async (slot: number) => void steps.push(`block ${slot}`), attest() {}, attestPayload() {} }
-  const producer = { async prepare() {}, finish: async () => void steps.push(`payload in slot ${clock.slot}`) }
   const pool = { prune() {} }
-  const log = { verbose() {}, error: (what: string) => steps.push(what) }
-  const parts = {
-    chain,
-    duties,
-    producer,
+  const parts = partialMock<Parameters<typeof runSlots>[0]>({
+    chain: { clock, config: { getForkSeq: () => 0, getForkName: () => ForkName.electra }, serial: new Serial(), emitter: new EventEmitter(), head: { slot: 0 } },
+    duties: { propose: async (slot: number) => void steps.push(`block ${slot}`), attest() {}, attestPayload() {} },
+    producer: { async prepare() {}, finish: async () => void steps.push(`payload in slot ${clock.slot}`) },
     attestations: pool,
     sync: pool,
     payloadAttestations: pool,
-    log,
+    log: { verbose() {}, error: (what: string) => steps.push(what) },
     signal: end.signal,
-  }
-  const running = runSlots(parts as unknown as Parameters<typeof runSlots>[0])
+  })
+  const running = runSlots(parts)
   for (; now < 2.5; now += 1 / 16) {
     clock.slot = Math.floor(now)
     await turn()

@@ -4,9 +4,10 @@ import { describe, it } from 'node:test'
 import { SLOTS_PER_EPOCH } from '@lodestar/params'
 import type { CachedBeaconStateElectra } from '@lodestar/state-transition'
 import { Store, type StoredBlock } from '#devnet/chain/beacon/store.ts'
+import { partialMock } from '#test/support/mock.ts'
 
-const block = (slot: number): StoredBlock => ({ slot, rootHex: `root ${slot}` }) as StoredBlock
-const state = (slot: number): CachedBeaconStateElectra => ({ slot }) as CachedBeaconStateElectra
+const block = (slot: number): StoredBlock => partialMock<StoredBlock>({ slot, rootHex: `root ${slot}` })
+const state = (slot: number): CachedBeaconStateElectra => partialMock<CachedBeaconStateElectra>({ slot })
 
 describe('Store.prune', () => {
   it('keeps all recent states, the first and the last of each older epoch, and none of the oldest', () => {

@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import { POOL_STAGES } from '#client/stages.ts'
 import { BalanceProofWatch } from '#devnet/scenario/watch/balance-proof-watch.ts'
 import type { Header } from '#devnet/scenario/watch/beacon-api.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const ETH = 10n ** 18n
 const SLOT = 10
@@ -22,25 +23,20 @@ async function check(assets: bigint, more: Record<string, readonly object[]>): P
   }
   const contract = {
     filters: new Proxy({}, { get: (_, name) => () => name }),
-    queryFilter: async (name: string) => events[name] ?? [],
-    getSnapshot: async () => ({ balance: 100n * ETH }),
+    queryFilter: async (name: unknown) => events[String(name)] ?? [],
   }
-  const beacon = {
+  const watch = new BalanceProofWatch(partialMock<ConstructorParameters<typeof BalanceProofWatch>[0]>({
+    beacon: {
     header: async () => ({}),
     validators: async (_: string, keys: readonly string[]) => (keys.includes('0x01') ? [{ balance: 10n ** 9n }] : []),
     pendingDeposits: async () => new Map(),
-  }
-  const sources = {
-    beacon,
+  },
     provider: { getBlockNumber: async () => 0 },
-    contracts: { accounting: contract, pools: contract },
-  }
-  const watch = new BalanceProofWatch({
-    ...sources,
+    contracts: { accounting: { ...contract, getSnapshot: async () => ({ balance: 100n * ETH }) }, pools: contract },
     genesisTime: 0,
     slotSeconds: 1,
-  } as unknown as ConstructorParameters<typeof BalanceProofWatch>[0])
-  await watch.catchUp({ slot: SLOT } as Header)
+  }))
+  await watch.catchUp(partialMock<Header>({ slot: SLOT }))
   return (await watch.check()).length
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { listBlockLeaders } from '#devnet/scenario/watch/leaders.ts'
 import { listTurns } from '#operator/duties/block-offers.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 describe('listBlockLeaders', () => {
   it('returns the leaders that the operators choose, soonest first, and ignores other validators', () => {
@@ -19,7 +20,7 @@ describe('listBlockLeaders', () => {
       .flatMap(({ slot, index }) => {
         const pool = pools.find(({ validatorIndex }) => validatorIndex === index)
         if (pool === undefined) return []
-        const [leader = 0] = listTurns({ pool: pool as never, slot })
+        const [leader = 0] = listTurns({ pool: partialMock(pool), slot })
         return [pool.members[leader - 1]]
       })
     assert.equal(expected.length, 9)

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { OperatorStatus } from '#devnet/scenario/operators.ts'
 import { explainMissed, formatMissed } from '#devnet/scenario/watch/missed.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const POOLS = [{ poolId: 3, validatorIndex: 18 }]
 const createStatus = (slot: number, detail: string): OperatorStatus =>
-  ({ duties: { lastMissed: [{ type: 'proposal', poolId: 3, slot, detail }] } }) as unknown as OperatorStatus
+  partialMock<OperatorStatus>({ duties: { lastMissed: [{ type: 'proposal', poolId: 3, slot, detail }] } })
 
 it('explainMissed adds the members’ distinct reasons to a missed duty', () => {
   const statuses = [

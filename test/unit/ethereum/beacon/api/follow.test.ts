@@ -9,6 +9,7 @@ import { TestServer } from '#test/support/adapters/http.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const root = (byte: string) => toRoot(`0x${byte.repeat(32)}`)
 const headAt = (slot: number): HeadEvent => ({
@@ -45,7 +46,7 @@ describe('follow, with an event stream that sends only heartbeats', () => {
     const abort = new AbortController()
     const source = {
       url: server.url,
-      spec: { genesisTimeMs: Date.now() - 10_000, slotDurationMs: 50, slotsPerEpoch: 4 } as ChainSpec,
+      spec: partialMock<ChainSpec>({ genesisTimeMs: Date.now() - 10_000, slotDurationMs: 50, slotsPerEpoch: 4 }),
       log: recordingLog(),
       checkChain: async () => {},
       readHead: () => chain.head(),

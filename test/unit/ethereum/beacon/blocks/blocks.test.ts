@@ -8,6 +8,7 @@ import { encodeOffer, MAX_OFFER_BYTES } from '#operator/protocol/messages/block.
 import { mutate } from '#test/fuzz/mutations.ts'
 import { SUMMARY_BYTES } from '#test/simulation/lines/proposing.ts'
 import { Random } from '#test/simulation/random.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Nearly `MAX_PAYLOAD_SIZE` of the consensus specification: no larger block is passed on. */
 const TRANSACTIONS = Array.from({ length: 85 }, () => new Uint8Array(120_000).fill(1))
@@ -53,7 +54,7 @@ describe('summaries of blocks', () => {
   let blocks: typeof import('#ethereum/beacon/blocks/blocks.ts')
   let summaries: readonly Sample[]
   before(async () => {
-    applyPreset({ presetBase: 'mainnet', values: {} } as unknown as ChainSpec)
+    applyPreset(partialMock<ChainSpec>({ presetBase: 'mainnet', values: {} }))
     blocks = await import('#ethereum/beacon/blocks/blocks.ts')
     summaries = (await fullBlocks()).map((whole) => ({ ...whole, ssz: blocks.summarize(whole) }))
   })

@@ -8,6 +8,7 @@ import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 describe('joinBeaconNodes in a chain split', () => {
   const FORK = 70
@@ -39,11 +40,11 @@ describe('joinBeaconNodes in a chain split', () => {
   }
 
   function nodesOn(...chains: readonly Chain[]) {
-    const spec = {
+    const spec = partialMock<ChainSpec>({
       genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
       slotDurationMs: SLOT_MS,
       slotsPerEpoch: SLOTS_PER_EPOCH,
-    } as ChainSpec
+    })
     const nodes = chains.map((_, at) => new FakeNode(`http://node-${at}`))
     const all = joinBeaconNodes({ nodes: nodes.map(({ client }) => client), spec, log: recordingLog() })
     all.follow({ onHead: () => {}, onFinalized: () => {} }, new AbortController().signal)

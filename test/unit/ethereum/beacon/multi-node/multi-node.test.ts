@@ -15,6 +15,7 @@ import { toEpoch, toSlot } from '#ethereum/spec/parse.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 
@@ -25,11 +26,11 @@ function attestationFor(block: Root, { slot = NOW, source = 11, target = 12 } = 
 
 /** Two nodes as one, with what a follower of it sees. */
 function pair(syncFaults: readonly string[] = []) {
-  const spec = {
+  const spec = partialMock<ChainSpec>({
     genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
     slotDurationMs: SLOT_MS,
     slotsPerEpoch: SLOTS_PER_EPOCH,
-  } as ChainSpec
+  })
   const first = new FakeNode('http://first')
   const second = new FakeNode('http://second')
   const both = joinBeaconNodes({

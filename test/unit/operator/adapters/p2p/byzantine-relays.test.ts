@@ -10,6 +10,7 @@ import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 import type { Connection } from '#operator/adapters/p2p/types.ts'
 import { CHANNELS } from '#operator/core/ports/network.ts'
 import { stopClock } from './mock-clock.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const BYZANTINE_RELAYS = ['byzantine 1', 'byzantine 2', 'byzantine 3', 'byzantine 4', 'byzantine 5']
 const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(1) }
@@ -18,17 +19,19 @@ const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(
 function hiddenMember(t: TestContext) {
   stopClock(t, { timers: ['setTimeout'] })
   t.mock.method(performance, 'now', () => Date.now())
-  const peer = new Peer({ peerId: 'b', producers: [], endpoints: [] }, {
+  const peer = new Peer({ peerId: 'b', producers: [], endpoints: [] }, partialMock({
     inboundBudget: new InboundPeerBudget(),
-  } as never)
+  }))
   Object.assign(peer, { isMember: true, isWanted: true })
 
   /** Adds a circuit. `delayOf` returns the milliseconds until a ping is answered. */
   function circuit(relay: string, direction: 'inbound' | 'outbound', delayOf = (): number => 100): void {
     const answers = new EventTarget()
-    const send = (): unknown =>
+    const send = (): boolean => {
       setTimeout(() => answers.dispatchEvent(new MessageEvent('message', { data: Uint8Array.of(1) })), delayOf())
-    const connection = {
+      return true
+    }
+    const connection = partialMock<Connection>({
       direction,
       direct: false,
       status: 'open',
@@ -38,9 +41,9 @@ function hiddenMember(t: TestContext) {
           ? Promise.resolve({ writeStatus: 'writable', writeBufferLength: 0, send })
           : new Promise(() => {}),
       abort: () => peer.removeConnection(connection),
-    } as unknown as Connection
+    })
     peer.addConnection(connection)
-    peer.receiveFrom(connection, answers as never)
+    peer.receiveFrom(connection, partialMock(answers))
   }
 
   async function pass(seconds: number, onTick: () => unknown): Promise<void> {
@@ -54,7 +57,7 @@ function hiddenMember(t: TestContext) {
   return { peer, circuit, pass }
 }
 
-const relayNamed = (peerId: string) => ({ node: { peerId }, direct: { id: peerId } }) as unknown as Peer
+const relayNamed = (peerId: string) => partialMock<Peer>({ node: { peerId }, direct: { id: peerId } })
 
 /** Returns what asks relays for circuits to a peer in each tick. */
 function asking(peer: Peer, relays: readonly Peer[], ask: (relay: Peer) => unknown): () => void {

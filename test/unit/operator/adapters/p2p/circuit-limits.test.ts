@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { limitSending, Relay, type RelayedPeer } from '#operator/adapters/p2p/patches/relay.ts'
 import { stopClock } from './mock-clock.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { circuitsPerPeer, requestsPerPair, toPeer, guaranteedPerCircuit } = RELAY_LIMITS
 /** A larger piece is cut into several messages of Noise. */
@@ -18,7 +19,7 @@ function endAt(peer: RelayedPeer) {
     send: (_: Uint8Array) => ++end.sent > 0,
     abort: () => Object.assign(end, { isEnded: true }),
   }
-  limitSending(end as never, peer)
+  limitSending(partialMock(end), peer)
   return end
 }
 

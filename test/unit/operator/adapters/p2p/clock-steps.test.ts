@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { monotonicClock } from '#operator/adapters/clock.ts'
 import { Peer } from '#operator/adapters/p2p/peer.ts'
 import { FloodError, InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -11,8 +12,7 @@ describe('Peer', () => {
     let elapsedMs = HOUR_MS
     t.mock.method(monotonicClock, 'now', () => elapsedMs)
     t.mock.timers.enable({ apis: ['Date'], now: 10 * HOUR_MS })
-    const host = { inboundBudget: new InboundPeerBudget(), onOffence() {} }
-    const peer = new Peer({ peerId: 'offender', producers: [], endpoints: [] }, host as never)
+    const peer = new Peer({ peerId: 'offender', producers: [], endpoints: [] }, partialMock({ inboundBudget: new InboundPeerBudget(), onOffence() {} }))
     peer.budget.guard({ abort() {} }, () => {
       throw new FloodError('BAD_FRAME', 'garbage')
     })

@@ -7,6 +7,7 @@ import type { Stream } from '#operator/adapters/p2p/types.ts'
 import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { fc } from '#test/support/properties.ts'
 import { stopClock } from './mock-clock.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 describe('FrameReader', () => {
   it('yields the original frames, however the stream is split', () => {
@@ -65,7 +66,7 @@ describe('rate limits of a channel', () => {
       )
       for (let streams = 0; streams < 3; streams++) {
         const stream = Object.assign(new EventTarget(), { abort: () => undefined })
-        inbox.attach(stream as unknown as Stream)
+        inbox.attach(partialMock<Stream>(stream))
         stream.dispatchEvent(Object.assign(new Event('message'), { data }))
       }
       assert.deepEqual([got.length, inbox.dropped], [passing, 2 * passing])
@@ -82,7 +83,7 @@ describe('rate limits of a channel', () => {
     })
     const send = (count: number): void => {
       const stream = Object.assign(new EventTarget(), { abort: () => undefined })
-      inbox.attach(stream as unknown as Stream)
+      inbox.attach(partialMock<Stream>(stream))
       const frame = Buffer.concat([encodeFrameHeader(1), Buffer.of(1)])
       stream.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(count * frame.length, frame) }))
     }

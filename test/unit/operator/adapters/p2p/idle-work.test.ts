@@ -20,6 +20,7 @@ import { getOperatorAddress } from '#test/support/adapters/peers.ts'
 import { listIds } from '#upkeep/state/network.ts'
 import { stopClock } from './mock-clock.ts'
 import { createPeerView } from './test-network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const POOLS = 20
 const SELF = 1 as ProducerId
@@ -40,10 +41,11 @@ const REGISTERED = await Promise.all(
 function connect(peer: Peer): () => void {
   const inbound = new EventTarget()
   let isAnswering = true
-  const send = (): void => {
+  const send = (): boolean => {
     if (isAnswering) inbound.dispatchEvent(Object.assign(new Event('message'), { data: Uint8Array.of(1) }))
+    return true
   }
-  const connection = {
+  const connection = partialMock<Connection>({
     id: peer.node.peerId,
     direct: true,
     direction: 'outbound',
@@ -51,9 +53,9 @@ function connect(peer: Peer): () => void {
     remoteAddr: multiaddr('/ip4/203.0.113.7/tcp/1'),
     newStream: async () => ({ writeStatus: 'writable', writeBufferLength: 0, send }),
     abort: () => peer.removeConnection(connection),
-  } as unknown as Connection
+  })
   peer.addConnection(connection)
-  peer.receiveFrom(connection, inbound as unknown as Stream)
+  peer.receiveFrom(connection, partialMock<Stream>(inbound))
   return () => {
     isAnswering = false
   }

@@ -15,6 +15,8 @@ import {
 import { BLS, ECDSA, G1, HASH, PUBLIC_KEY, SCALAR } from '#operator/protocol/messages/lengths.ts'
 import { encodePayMessage, FULL_PARTICIPATION, type PayBody } from '#operator/protocol/messages/pay.ts'
 import type { QbftMessage, SignedStatement, StatementType } from '#operator/protocol/qbft/types.ts'
+import type { DutyAddress } from '#operator/protocol/messages/duty.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const filled = <T extends Hex = never>(bytes: number): T => `0x${'11'.repeat(bytes)}` as T
 const each = <T>(size: number, make: (member: MemberIndex) => T): T[] =>
@@ -60,7 +62,7 @@ function round(size: number, valueBytes: number): Record<'proposal' | 'vote' | '
 }
 
 export function dutyMessages(size: number, type: ConsensusType) {
-  const endpoint = { poolId, height: 1, duty: 1, protocol: 1 } as never
+  const endpoint = partialMock<DutyAddress>({ poolId, height: 1, duty: 1, protocol: 1 })
   const value = new Uint8Array(MAX_VALUE_BYTES[type])
   const others: Record<Exclude<DutyFrame['kind'], 'qbft'>, Uint8Array> = {
     partial: encodePartialFrame(endpoint, { root, signature: filled(2 * BLS), wanted: true }),

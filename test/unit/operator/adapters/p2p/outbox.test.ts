@@ -5,15 +5,19 @@ import { toProducerId } from '#ethereum/spec/parse.ts'
 import { CHANNEL_LIMITS, STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
 import { Outbox } from '#operator/adapters/p2p/outbox.ts'
 import { stopClock } from './mock-clock.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it('Outbox sends a whole window of messages in one write', async (t) => {
   stopClock(t)
   const stream = Object.assign(new EventTarget(), {
-    writeStatus: 'writable',
+    writeStatus: 'writable' as const,
     writableNeedsDrain: false,
-    send: () => Object.assign(stream, { writableNeedsDrain: true }),
+    send(): boolean {
+      stream.writableNeedsDrain = true
+      return false
+    },
   })
-  const outbox = new Outbox({ limits: CHANNEL_LIMITS.duty, open: async () => stream as never })
+  const outbox = new Outbox({ limits: CHANNEL_LIMITS.duty, open: async () => partialMock(stream) })
   const vote = { from: toProducerId(1), to: toProducerId(2), bytes: new Uint8Array(512) }
   for (let times = 0; times < 1_000; times++) outbox.push(vote)
   await nextTurn()

@@ -22,6 +22,7 @@ import { derivePeerId, getOperatorAddress } from '#test/support/adapters/peers.t
 import { until } from '#test/support/adapters/wait.ts'
 import { stopClock } from './mock-clock.ts'
 import { createPeerView } from './test-network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const createSeed = (producer: number): Uint8Array => Buffer.from(String(producer).padStart(32))
 const upTo = (count: number, first = 1): readonly number[] => Array.from({ length: count }, (_, at) => first + at)
@@ -164,7 +165,7 @@ describe('PeerSet among 10,000 producers', () => {
     const connect = (peer: Peer | undefined = assert.fail('refused')): void => {
       peer.links = Array.from(
         { length: 4 },
-        () => ({ connection: { abort: () => Object.assign(peer, { links: [] }) } }) as unknown as Link,
+        () => partialMock<Link>({ connection: { abort: () => Object.assign(peer, { links: [] }) } }),
       )
     }
     inboundPeers.forEach((inboundPeer) => void connect(inboundPeer))
@@ -249,7 +250,7 @@ it('PendingPeers evicts the oldest unknown peers beyond MAX_WAITING', async () =
   const ended: number[] = []
   for (const id of upTo(MAX_WAITING + 2)) {
     lobby.getBudget(String(id))
-    assert.ok(lobby.addConnection({ remotePeer: id, abort: () => ended.push(id) } as never))
+    assert.ok(lobby.addConnection(partialMock({ remotePeer: id, abort: () => ended.push(id) })))
   }
   await nextTurn()
   assert.deepEqual(ended, [1, 2])

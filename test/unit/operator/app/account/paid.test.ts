@@ -6,6 +6,7 @@ import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
 import { readPaid } from '#operator/app/account/paid.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SELF = toProducerId(1)
 const PAYROLL = toAddress(`0x${'11'.repeat(20)}`)
@@ -19,7 +20,7 @@ const claim = (blockNumber: number, producer: number, shares: bigint) => ({
 function createReader(getLogs: () => readonly ReturnType<typeof claim>[]) {
   const store = memoryStore()
   return async (finalizedBlock: number, headBlock: number) => {
-    const sources = {
+    const sources = partialMock<Parameters<typeof readPaid>[0]>({
       ownProducerIds: [SELF],
       payroll: PAYROLL,
       store,
@@ -36,8 +37,8 @@ function createReader(getLogs: () => readonly ReturnType<typeof claim>[]) {
             )
             .filter(({ topics }) => filter.topics[1].includes(topics[1] ?? '')),
       },
-    }
-    return (await readPaid(sources as unknown as Parameters<typeof readPaid>[0])).get(SELF)
+    })
+    return (await readPaid(sources)).get(SELF)
   }
 }
 

@@ -10,6 +10,8 @@ import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '#operator/app/account/registered-address.ts'
 import { getClusterProtocol } from '#operator/protocol/state/protocols.ts'
 import type { Call, ChainFollower } from '#upkeep/ports/chain.ts'
+import type { TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const here = '/dns4/a.example.org/tcp/9000'
 const there = '/dns4/b.example.org/tcp/9000'
@@ -22,11 +24,11 @@ function registry(addresses: string[]) {
   const producers = addresses.map((_, at) => ({ self: toProducerId(at + 1) }))
   const all = () =>
     addresses.map((peerAddress, at) => [at + 1, { id: at + 1, operator: getOperator(at + 1), peerAddress }] as const)
-  const chain = { view: () => ({ head: { producers: new Map(all()) } }) } as unknown as ChainFollower
+  const chain = partialMock<ChainFollower>({ view: () => ({ head: { producers: new Map(all()) } }) })
   const sendAs = async ({ self }: (typeof producers)[number], call: Call) => {
     sent.push([self, call])
     addresses[Number(call.args[0]) - 1] = String(call.args[1])
-    return { status: 'included' } as never
+    return partialMock<TransactionOutcome>({ status: 'included' })
   }
   const start = (address?: string) =>
     updatePeerAddresses(
@@ -82,7 +84,12 @@ it('retryUntilRegistered retries each minute while the execution client or the s
     if (tries.length === 1) throw new ChainError('TIMEOUT', 'no answer')
     if (tries.length === 2) throw new RemoteSignerError('BUSY', 'too many calls')
   }
-  const chain = { onChange: (listener: () => void) => listeners.push(listener) } as never
+  const chain = partialMock<ChainFollower>({
+ onChange(listener: () => void) {
+ listeners.push(listener)
+ return () => {}
+ },
+ })
   retryUntilRegistered({ chain, clock: { now: () => now } }, register, () => {})
   for (; now < 300_000; now = (now + 12_000) as Milliseconds) {
     for (const listener of listeners) listener()

@@ -5,16 +5,17 @@ import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import type { FinalizedEvent, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { createBeaconHub } from '#operator/app/node/beacon-hub.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 
-const headAt = (slot: number) => ({ slot }) as HeadEvent
-const finalAt = (epoch: number) => ({ epoch }) as FinalizedEvent
+const headAt = (slot: number) => partialMock<HeadEvent>({ slot })
+const finalAt = (epoch: number) => partialMock<FinalizedEvent>({ epoch })
 
 /** A hub over an event stream that the test speaks through. */
 function hub() {
   const streams: Parameters<BeaconNodeClient['follow']>[0][] = []
-  const node = {
+  const node = partialMock<BeaconNodeClient>({
     follow: (handlers: (typeof streams)[number]) => void streams.push(handlers),
-  } as unknown as BeaconNodeClient
+  })
   const log = recordingLog()
   const made = createBeaconHub({ node, log }, new AbortController().signal)
   const [stream] = streams

@@ -10,6 +10,7 @@ import { getPeerSeed, oneCluster, registeredAt } from '#test/support/adapters/pe
 import { until } from '#test/support/adapters/wait.ts'
 import { recordingLog as dutyLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const LISTEN = '/ip4/127.0.0.1/tcp/0'
 const createHeartbeats = async (producer: number, since: number) =>
@@ -79,10 +80,6 @@ describe('watchDoppelgangers', () => {
         ...answers[told.push(at) - 1],
       }),
     }
-    const beacon = {
-      spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
-      latest: () => ({ head: { slot: head } }),
-    }
     let doubts = 0 - failures
     const assumeSigned = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
     const signers = [{ recordHeartbeat: async (at: number) => void noted.push(at) }]
@@ -95,7 +92,10 @@ describe('watchDoppelgangers', () => {
       heartbeats: { owner: { since: SINCE } },
       log: dutyLog().log,
     }
-    watchDoppelgangers({ ...running, beacon: beacon as never, end: (why) => ends.push(why) }, -1, abort.signal).catch(
+    watchDoppelgangers({ ...running, beacon: partialMock({
+      spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
+      latest: () => ({ head: { slot: head } }),
+    }), end: (why) => ends.push(why) }, -1, abort.signal).catch(
       () => undefined,
     )
     for (const _ of answers) {

@@ -9,6 +9,7 @@ import { poolWith as requested } from '#test/support/network-state.ts'
 import { TWEAK } from '#test/unit/operator/signer/support.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
 import type { NetworkState, Pool } from '#upkeep/state/network.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 
 const EPOCH = 10 as Epoch
 /** Returns the key whose secret is `at`, plus a tweak. */
@@ -22,7 +23,7 @@ const addresses = { feeRecipient: operator(8) }
 
 const MEMBERS = [4, 2, 3, 1]
 const SHARES = [key(2), key(3)]
-const usual = {
+const usual = partialMock<Pool>({
   id: 1,
   members: MEMBERS,
   groupKey: key(1),
@@ -32,8 +33,8 @@ const usual = {
   tweak: TWEAK,
   publicKey: boundKey(1),
   validatorIndex: 17,
-}
-const poolWith = (change: object): Pool => requested({ ...usual, ...change } as unknown as Pool)
+})
+const poolWith = (change: DeepPartial<Pool>): Pool => requested(partialMock<Pool>({ ...usual, ...change }))
 const share = {
   poolId: 1,
   drawId: 5,
@@ -45,8 +46,8 @@ const share = {
 }
 
 function stateWith(...pools: readonly Pool[]): NetworkState {
-  const producers = [1, 2, 3, 4].map((id) => [id, { id, operator: operator(id), signingKey: key(id), peerAddress: '' }])
-  return { producers: new Map(producers as never), pools: new Map(pools.map((pool) => [pool.id, pool])) }
+  const producers = [1, 2, 3, 4].map((id) => partialMock<Producer>({ id, operator: operator(id), signingKey: key(id), peerAddress: '' }))
+  return { producers: new Map(producers.map((producer) => [producer.id, producer])), pools: new Map(pools.map((pool) => [pool.id, pool])) }
 }
 
 /** A chain whose views are what the test says, and a signer that holds the shares it says. */

@@ -6,14 +6,12 @@ import { assertSameChain, assertSameClock } from '#operator/app/node/execution.t
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { ChainFacts } from '#upkeep/ports/chain.ts'
-import { EMPTY_NETWORK, type NetworkState } from '#upkeep/state/network.ts'
+import { EMPTY_NETWORK, type NetworkState, type Producer } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
-const producers = [1, 2, 3, 4].map((id) => [
-  id,
-  { id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, isBondWithdrawn: id === 4 },
-])
-const state: NetworkState = { ...EMPTY_NETWORK, producers: new Map(producers as never) }
+const producers = [1, 2, 3, 4].map((id) => partialMock<Producer>({ id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, isBondWithdrawn: id === 4 }))
+const state: NetworkState = { ...EMPTY_NETWORK, producers: new Map(producers.map((producer) => [producer.id, producer])) }
 
 describe('findRegistered and toPeerView', () => {
   it('find own producers by operator key, and omit unregistered keys', () => {
@@ -61,13 +59,13 @@ describe('findRegistered and toPeerView', () => {
 })
 
 describe('the check of the endpoints', () => {
-  const spec = {
+  const spec = partialMock<ChainSpec>({
     depositChainId: 1n,
     genesisTimeMs: 1_606_824_023_000,
     slotDurationMs: 12_000,
     slotsPerEpoch: 32,
-  } as ChainSpec
-  const chain = { genesisTime: 1_606_824_023, secondsPerSlot: 12, slotsPerEpoch: 32 } as ChainFacts
+  })
+  const chain = partialMock<ChainFacts>({ genesisTime: 1_606_824_023, secondsPerSlot: 12, slotsPerEpoch: 32 })
 
   it('throws if they are on different chains', () => {
     assertSameChain({ spec, chainId: 1n })

@@ -7,6 +7,8 @@ import type { StatusBoard } from '#operator/app/status/board.ts'
 import { rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const genesis = {
   number: '0x0',
@@ -34,8 +36,8 @@ test('waitFor retries after malformed responses, and throws only for a definite 
   t.after(() => server.stop())
   const { signal } = new AbortController()
   const entered: string[] = []
-  const board = { enter: (state: string) => void entered.push(state) } as unknown as StatusBoard
-  const spec = { depositChainId: 1n } as never
+  const board = partialMock<StatusBoard>({ enter: (state: string) => void entered.push(state) })
+  const spec = partialMock<ChainSpec>({ depositChainId: 1n })
   const connect = () =>
     connectExecution({ urls: [server.url], registry, spec, store: memoryStore(), log: recordingLog() }, signal)
   await assert.rejects(waitFor({ what: 'the execution client', board, log: recordingLog() }, connect, signal), {

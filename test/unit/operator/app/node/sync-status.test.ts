@@ -6,16 +6,17 @@ import { assumeSigned, readChainTime, resume, resumeAfterClockJumps } from '#ope
 import type { ExpectedRecords } from '#operator/core/ports/keys.ts'
 import type { SigningScope } from '#operator/core/ports/signer.ts'
 import { recordingLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 12_000
 
 /** A chain of mainnet's times whose head is at a slot. */
 const beaconAt = (head: number, justified = 30): BeaconNode =>
-  ({
+  partialMock<BeaconNode>({
     spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
     getHeader: async () => ({ slot: slot(head) }),
     getFinality: async () => ({ justified: { epoch: justified } }),
-  }) as unknown as BeaconNode
+  })
 
 describe('readChainTime and resume', () => {
   it("use the clock's slot, or the head's if that is later", async () => {
@@ -107,7 +108,7 @@ describe('readChainTime and resume', () => {
     await clock.jumpTo(200_000 * SLOT_MS)
     await clock.advanceTo(clock.now() + 5_000)
     assert.equal(told.length, 1, 'the head is still that of before')
-    records.beacon.getHeader = async () => ({ slot: slot(200_000) }) as Awaited<ReturnType<BeaconNode['getHeader']>>
+    records.beacon.getHeader = async () => partialMock<Awaited<ReturnType<BeaconNode['getHeader']>>>({ slot: slot(200_000) })
     await clock.advanceTo(clock.now() + 5_000)
     await settle()
     assert.deepEqual(

@@ -7,6 +7,7 @@ import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const self = 1 as ProducerId
 const SLOT_MS = 12_000
@@ -24,11 +25,11 @@ it('watchValidatorIndices finds an unreported validator once it has an activatio
   const state = { producers: new Map(), pools: new Map(pools.map((pool) => [pool.id, pool])) }
   const scheduler = new Scheduler(0)
   const record = (id: number, activationEpoch: number) =>
-    ({ publicKey: key(id), index: 70 + id, activationEpoch }) as ValidatorInfo
+    partialMock<ValidatorInfo>({ publicKey: key(id), index: 70 + id, activationEpoch })
   const answers = [[], undefined, [record(1, Number.POSITIVE_INFINITY)], [record(1, 9), record(3, 9)]]
   const asked: unknown[] = []
   const beacon = {
-    spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 } as BeaconNode['spec'],
+    spec: partialMock<BeaconNode['spec']>({ genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }),
     async getValidators(keys: readonly unknown[]) {
       asked.push([scheduler.now / SLOT_MS, ...keys])
       return answers.shift() ?? Promise.reject(new Error('down'))

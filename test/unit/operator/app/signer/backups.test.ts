@@ -8,6 +8,7 @@ import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { recordingLog } from '#test/unit/operator/duties/support.ts'
 import { createTempDir, newSigner, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it('startBackups copies a new share, reports a failure, and catches up when the disk is back', async (test) => {
   const { dataDir, signer } = await newSigner(test)
@@ -31,7 +32,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   rmSync(backupDir, { recursive: true })
   writeFileSync(backupDir, 'no folder')
   await withShare(dataDir)
-  held.push({ poolId: 1, drawId: 0 } as PoolShareInfo)
+  held.push(partialMock<PoolShareInfo>({ poolId: 1, drawId: 0 }))
   backups.update()
   await until('the failure', () => lines.length > 1)
   assert.equal(backups.status().sharesWithoutBackup, 1)

@@ -7,6 +7,7 @@ import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const EPOCH_MS = 32 * 12_000
 const POOL = toPoolId(1)
@@ -27,7 +28,7 @@ async function watch({
     pools: new Map([[POOL, poolWith({ id: POOL, members: [SELF], publicKey: PUBLIC_KEY, terms })]]),
   }
   const records: DutyRecord[] = []
-  const sources = {
+  const sources = partialMock<Parameters<typeof watchAttesting>[0]>({
     self: SELF,
     clock,
     log: recordingLog(),
@@ -38,8 +39,8 @@ async function watch({
     },
     records: () => records,
     shares: async () => (hasShare ? [{ poolId: POOL, drawId: 1 }] : []),
-  }
-  const read = watchAttesting(sources as unknown as Parameters<typeof watchAttesting>[0], new AbortController().signal)
+  })
+  const read = watchAttesting(sources, new AbortController().signal)
   await settle()
   let epoch = 0
   /** Lets epochs pass, each with this result. Returns the state after each. */

@@ -21,6 +21,8 @@ import { createTempDir } from '#test/unit/operator/signer/support.ts'
 import { createReader } from '#upkeep/contracts/contracts.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 
 const POOL = toPoolId(1)
 const DAY_MS = 86_400_000
@@ -47,9 +49,9 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
   const earnings = await readEarnings({ contracts, self })
 
   const dataDir = createTempDir(t)
-  const records = [
-    ...['missed', 'missed', 'missed', 'completed', 'running'].map((state) => ({
-      type: 'attestation',
+  const records: DeepPartial<DutyRecord>[] = [
+    ...(['missed', 'missed', 'missed', 'completed', 'running'] as const).map((state) => ({
+      type: 'attestation' as const,
       state,
       included: true,
     })),
@@ -57,7 +59,12 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
     { type: 'selection', state: 'completed' },
   ]
   const read = (shares: readonly object[] = []): OperatorStatus => {
-    const producer = {
+    const sources = partialMock<StatusSources>({
+      clock: { now: () => net.ethereum.now * 1_000 },
+      backups: () => ({ backedUpAt: 0, sharesWithoutBackup: 2 }),
+      dataDir,
+      statistics: createDutyStatistics(),
+      producers: [{
       self,
       shares: { pools: () => shares },
       earnings: () => earnings,
@@ -67,25 +74,19 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       checkInObstacle: () => undefined,
       deposits: { getProgress: () => undefined },
       nextDuty: () => undefined,
-    }
-    const sources = {
-      clock: { now: () => net.ethereum.now * 1_000 },
-      backups: () => ({ backedUpAt: 0 as never, sharesWithoutBackup: 2 }),
-      dataDir,
-      statistics: createDutyStatistics(),
-      producers: [producer],
+    }],
       chain: { view },
       parameters: deployment.parameters,
       beacon: { spec: getSlotSchedule(deployment), latest: () => ({}) },
       versions: () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] }),
-    }
-    const readiness = {
+    })
+    const readiness = partialMock<Readiness>({
       getIssues: () => [],
       state: 'running',
       getHealth: () => [{ state: 'up' }, { state: 'down' }],
       add() {},
-    } as unknown as Readiness
-    return createStatusBoard(sources as unknown as StatusSources, { readiness }).read()
+    })
+    return createStatusBoard(sources, { readiness }).read()
   }
   const gauge = async (name: string): Promise<number> => {
     const line = (await createMetrics().expose(read()))
@@ -113,12 +114,12 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       head = before
       return [changed?.phase, changed?.termEndsAt, changed?.rotationDeadlineAt]
     }
-    const ceremony = {
+    const ceremony = partialMock<Pool['ceremony']>({
       drawId: 2,
       isRotation: true,
       members: [self],
       since: (held.termStart ?? 0) + 12_599,
-    } as unknown as Pool['ceremony']
+    })
     assert.deepEqual(seatWith({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
     assert.deepEqual(seatWith({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
     assert.deepEqual(seatWith({ clusterStage: 'retired' }), ['ending', null, null])
@@ -148,11 +149,11 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       const producers = [other, self].map((id) => ({
         self: id,
         operatorKey: {
-          sign: (message: OperatorMessage) =>
+          sign: async (message: OperatorMessage) =>
             signEcdsa(computeMessageDigest(message), hexToBytes(net.getMember(id).operatorKey)),
         },
       }))
-      const ports = {
+      const ports = partialMock<CheckInPorts>({
         producers,
         readiness: { canWork: () => true, isIsolated: () => false },
         log: recordingLog(),
@@ -164,8 +165,8 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
           },
         },
         contracts: { ...contracts, send: (sent: Call) => new Promise(() => send(sent)) },
-      }
-      startCheckIns(ports as unknown as CheckInPorts, t.signal)
+      })
+      startCheckIns(ports, t.signal)
     })
     await net.producers.getFunction(call.method)(...call.args)
     head = await chain.all('latest')

@@ -3,9 +3,12 @@ import { test } from 'node:test'
 import type { PoolId } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { createCeremonyStatistics } from '#operator/app/status/ceremony-statistics.ts'
+import type { CeremonyContext } from '#operator/core/ports/ceremony.ts'
+import type { CeremonyProgress } from '#operator/ceremonies/types.ts'
+import { partialMock } from '#test/support/mock.ts'
 
-const context = (attempt: number) => ({ poolId: 7 as PoolId, drawId: 1, attempt }) as never
-const progress = { stage: 'publish' } as never
+const context = (attempt: number) => partialMock<CeremonyContext>({ poolId: 7, drawId: 1, attempt })
+const progress = partialMock<CeremonyProgress>({ stage: 'publish' })
 
 test('createCeremonyStatistics keeps a ceremony registered while its attempt still reports progress', () => {
   const { observer, ceremonies } = createCeremonyStatistics(silentLog)

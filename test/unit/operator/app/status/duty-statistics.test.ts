@@ -4,6 +4,7 @@ import { Counter, Histogram, Registry } from 'prom-client'
 import { toPoolId, toProducerId, toSlot } from '#ethereum/spec/parse.ts'
 import { combineDutyMetrics, createMetrics } from '#operator/app/metrics.ts'
 import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 describe('duty statistics and metrics', () => {
   it('count the outcomes of duties, and the reasons for missed ones', () => {
@@ -51,7 +52,7 @@ describe('duty statistics and metrics', () => {
     both.latency('proposal', 40)
     both.messageDropped('not-now')
     metrics.upkeepSent('count')
-    const text = await metrics.expose({
+    const text = await metrics.expose(partialMock({
       ready: true,
       peersConnected: 3,
       peersKnown: 6,
@@ -87,7 +88,7 @@ describe('duty statistics and metrics', () => {
       lastProofAt: 1_800_000_000_000,
       head: { block: 5 },
       finalized: { block: null },
-    } as never)
+    }))
     for (const line of [
       'openpools_operator_balance_eth 0.5',
       'openpools_gas_spent_eth 0.02',

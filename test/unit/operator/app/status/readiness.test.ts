@@ -15,6 +15,7 @@ import { watchDiskSpace } from '#operator/app/status/disk-space.ts'
 import { Readiness, type ReadinessSources, RUNNING, STANDING_BY } from '#operator/app/status/readiness.ts'
 import { getPeerSeed } from '#test/support/adapters/peers.ts'
 import { recordingLog, slot, TestClock } from '#test/unit/operator/duties/support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const FIRST = toProducerId(1)
 const SLOT_MS = 12_000
@@ -42,28 +43,28 @@ describe('Readiness', () => {
     }
     let head: HeadEvent | undefined
     let onHead = (_: HeadEvent): void => {}
-    const beacon = {
+    const beacon = partialMock<BeaconHub>({
       spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
       health: () => [health],
       latest: () => ({ head, finalized: undefined }),
       follow: (handlers: { onHead: (event: HeadEvent) => void }) => {
         onHead = handlers.onHead
       },
-    } as unknown as BeaconHub
+    })
     let moved = (): void => {}
-    const chain = {
+    const parts = partialMock<ReadinessSources>({ beacon, chain: {
       view: () => ({ head: { producers: new Map() } }),
       onChange: (listener: () => void) => {
         moved = listener
+        return () => {}
       },
-    }
-    const parts = { beacon, chain, execution: { health: () => [up] }, network: { hasEndpoint: () => true } }
-    readiness.add(parts as unknown as Partial<ReadinessSources>)
+    }, execution: { health: () => [up] }, network: { hasEndpoint: () => true } })
+    readiness.add(parts)
     readiness.enter(RUNNING)
     /** A head comes two seconds into its slot, by the beacon node's clock. */
     const arrive = async (at: number): Promise<void> => {
       await clock.advanceTo(at * SLOT_MS + 2_000 + aheadMs)
-      head = { slot: slot(at) } as HeadEvent
+      head = partialMock<HeadEvent>({ slot: slot(at) })
       onHead(head)
       moved()
     }
@@ -137,13 +138,11 @@ describe('Readiness', () => {
         producer,
       ]),
     )
-    const network = {
+    readiness.add(partialMock({ ownProducerIds: [1], network: {
       peerId: tryParsePeerAddress(served)[0]?.peerId,
       hasEndpoint: () => true,
       load: () => ({ connections: 1 }),
-    }
-    const chain = { view: () => ({ head: { producers } }), onChange() {} }
-    readiness.add({ ownProducerIds: [1], network, chain } as unknown as Partial<ReadinessSources>)
+    }, chain: { view: () => ({ head: { producers } }), onChange: () => () => {} } }))
     const reason = 'producer 2 is registered for this node, but not served: restart the operator'
     assert.deepEqual(readiness.getIssues(), [{ code: 'NOT_SERVED', reason }])
   })
@@ -154,12 +153,11 @@ describe('Readiness', () => {
       [1, { id: 1, isBondWithdrawn: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/old' }],
       [2, { id: 2, isBondWithdrawn: true, peerAddress: '/p2p/old' }],
     ])
-    const chain = { view: () => ({ head: { producers, pools: new Map() } }), onChange() {} }
-    readiness.add({
+    readiness.add(partialMock({
       ownProducerIds: [1, 2],
       network: { peerId: 'new', hasEndpoint: () => true },
-      chain,
-    } as unknown as Partial<ReadinessSources>)
+      chain: { view: () => ({ head: { producers, pools: new Map() } }), onChange: () => () => {} },
+    }))
     assert.deepEqual([codes(), readiness.canWork(FIRST)], [['NOT_REGISTERED'], false])
     producers.set(1, { id: 1, isBondWithdrawn: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/new' })
     assert.deepEqual(codes(), [])
@@ -182,7 +180,7 @@ describe('Readiness', () => {
     ] as const) {
       const { readiness, codes } = await running({ beacon: health })
       readiness.enter(STANDING_BY)
-      readiness.add({ network: { hasEndpoint: () => false, hasRelay: () => false } as never })
+      readiness.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
       assert.deepEqual(codes(), expected)
     }
   })
@@ -190,7 +188,7 @@ describe('Readiness', () => {
   it('requires a relay if the operator has registered no endpoint', async () => {
     for (const hasRelay of [true, false]) {
       const { readiness, codes } = await running({})
-      readiness.add({ network: { hasEndpoint: () => false, hasRelay: () => hasRelay } as never })
+      readiness.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
       assert.deepEqual(codes(), hasRelay ? [] : ['NO_RELAY'])
     }
   })
@@ -199,9 +197,7 @@ describe('Readiness', () => {
     const { readiness, arrive, codes } = await running()
     const producers = new Map([[1, { id: 1, isBondWithdrawn: false, peerAddress: 'own' }]])
     let connections = 0
-    const network = { peerId: 'own', hasEndpoint: () => true, load: () => ({ connections }) }
-    const chain = { view: () => ({ head: { producers } }), onChange() {} }
-    readiness.add({ ownProducerIds: [1], network, chain } as unknown as Partial<ReadinessSources>)
+    readiness.add(partialMock({ ownProducerIds: [1], network: { peerId: 'own', hasEndpoint: () => true, load: () => ({ connections }) }, chain: { view: () => ({ head: { producers } }), onChange: () => () => {} } }))
     assert.equal(readiness.isIsolated(), false)
     producers.set(2, { id: 2, isBondWithdrawn: false, peerAddress: '' })
     assert.deepEqual([codes(), readiness.isIsolated()], [[], true])
@@ -228,7 +224,7 @@ describe('Readiness', () => {
 
   it('times missing blocks and relays by the monotonic clock, whatever the wall clock is set to', async () => {
     const { readiness, clock, stepClock, codes } = await running()
-    readiness.add({ network: { hasEndpoint: () => false, hasRelay: () => false } as never })
+    readiness.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
     const relayReason = () => readiness.getIssues().find(({ code }) => code === 'NO_RELAY')?.reason
     const atFirst = relayReason()
     await stepClock(3_600_000)
@@ -243,7 +239,7 @@ describe('Readiness', () => {
     const { readiness, arrive } = await running()
     const { log, lines } = recordingLog()
     let hasRelay = false
-    readiness.add({ network: { hasEndpoint: () => false, hasRelay: () => hasRelay } as never })
+    readiness.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
     readiness.report(log)
     for (let at = 110; at < 116; at++) {
       await arrive(at)
@@ -279,7 +275,7 @@ describe('Readiness', () => {
   it('detects a broken disk after the clock was set back, even if the test file cannot be removed', () => {
     const folder = mkdtempSync(join(tmpdir(), 'readiness-'))
     let now = 3_600_000
-    const look = watchDiskSpace(folder, { now: () => now } as unknown as Clock)
+    const look = watchDiskSpace(folder, partialMock<Clock>({ now: () => now }))
     assert.equal(look(), undefined)
     // It can neither be written nor removed as a file: like one on a disk that became read-only.
     mkdirSync(join(folder, '.disk-space'))

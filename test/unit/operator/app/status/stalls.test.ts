@@ -9,6 +9,7 @@ import { recordingLog } from '#test/support/adapters/log.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const DAY = 225
 const spec = { genesisTimeMs: 1_606_824_023_000, slotsPerEpoch: 32, slotDurationMs: 12_000 }
@@ -25,7 +26,7 @@ const rotating: Pool = {
 }
 
 const recordWith = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
-  ({
+  partialMock<CeremonyRecord>({
     poolId: 1,
     drawId: 2,
     attempt: 5,
@@ -34,7 +35,7 @@ const recordWith = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
     waitingFor: [],
     blocker: null,
     ...changes,
-  }) as CeremonyRecord
+  })
 
 /** The execution client's finalized block after Gloas, `lag` epochs behind. */
 const finalizedTimestampIn = (epoch: number, lag = 2): number =>

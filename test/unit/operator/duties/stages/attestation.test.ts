@@ -13,12 +13,13 @@ import type { StagePorts } from '#operator/duties/stages/ports.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { forkAt } from '#test/support/duty-messages.ts'
 import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Returns the request that the stage passes to `Consensus`, with a view that supports `own`. */
 async function captureRequest({ own }: { readonly own: AttestationDataValue }): Promise<ConsensusRequest> {
   let asked: ConsensusRequest | undefined
   const time = new SlotClock(new TestClock(), { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 })
-  const ports = {
+  const ports = partialMock<StagePorts>({
     time,
     view: {
       supports: (data: AttestationDataValue) => JSON.stringify(data) === JSON.stringify(own),
@@ -32,7 +33,7 @@ async function captureRequest({ own }: { readonly own: AttestationDataValue }): 
         return { round: 1, root: root('value'), value: encodeAttestationData(own), proof: [] }
       },
     },
-  } as unknown as StagePorts
+  })
   await createAttestationStages(ports).agree(
     attestationDuty(testPool().pool),
     async () => own,

@@ -5,9 +5,10 @@ import { DutyError } from '#operator/duties/reasons.ts'
 import { publishWithRetry } from '#operator/duties/stages/ports.ts'
 import type { SlotClock } from '#operator/duties/time.ts'
 import { settle, TestClock } from '../support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it('publishWithRetry treats "already known" as success', async () => {
-  const time = { clock: new TestClock(), slotMs: 800 } as unknown as SlotClock
+  const time = partialMock<SlotClock>({ clock: new TestClock(), slotMs: 800 })
   const refusedWith = (reason: string) =>
     publishWithRetry(
       () => Promise.reject(new BeaconError('REFUSED', reason, { status: 400 })),
@@ -26,7 +27,7 @@ it('publishWithRetry treats "already known" as success', async () => {
 
 it('publishWithRetry retries if the beacon node is unreachable or syncing, but not after a rejection', async () => {
   const clock = new TestClock()
-  const time = { clock, slotMs: 800 } as unknown as SlotClock
+  const time = partialMock<SlotClock>({ clock, slotMs: 800 })
   const failures = [
     new BeaconError('UNREACHABLE', 'nobody answers'),
     new BeaconError('REFUSED', 'syncing', { status: 503 }),

@@ -6,11 +6,12 @@ import type { ProposedBlock } from '#operator/duties/metrics.ts'
 import { createProposalStages } from '#operator/duties/stages/proposal.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { member, proposalDuty, recordingLog, root, settle, TestClock, testPool } from '../support.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const { pool } = testPool()
 const duty = proposalDuty(pool)
 const ETH = 10n ** 18n
-const OTHERS = { blockRoot: root('block') } as ProducedBlock
+const OTHERS = partialMock<ProducedBlock>({ blockRoot: root('block') })
 const OWN = { ...OTHERS, fullSsz: new Uint8Array(1) }
 
 /** Has member 1 choose a block of member 3, who claims 2 ETH, and publish it until the slot ends. */
@@ -21,7 +22,7 @@ async function propose(block: ProducedBlock, { isKnown = false, refusal = '' } =
   const published: ProducedBlock[] = []
   const exported: ProposedBlock[] = []
   const building = Promise.withResolvers<Partial<ProducedBlock>>()
-  const stages = createProposalStages({
+  const stages = createProposalStages(partialMock<Parameters<typeof createProposalStages>[0]>({
     time,
     log,
     metrics: { proposed: (proposed: ProposedBlock) => exported.push(proposed) },
@@ -38,7 +39,7 @@ async function propose(block: ProducedBlock, { isKnown = false, refusal = '' } =
         published.push(signed)
       },
     },
-  } as unknown as Parameters<typeof createProposalStages>[0])
+  }))
   const end = new AbortController()
   const { round } = await stages.agree(duty, () => building.promise as Promise<ProducedBlock>, end.signal)
   const done = stages.broadcast(duty, block, '0x' as never, end.signal)

@@ -6,18 +6,19 @@ import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'
 import { createQbftIdentity, type QbftIdentityOptions } from '#operator/protocol/qbft/identity.ts'
 import { type QbftInstance, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { sha } from '#test/simulation/crypto.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it('QbftIdentity.verify rejects a statement with any field changed, also after it has seen the signed one', () => {
   const key = new Uint8Array(32).fill(1)
   const domainSeparator = sha('domain') as Root
-  const instance = { poolId: 1, height: 1, duty: 1 } as QbftInstance
+  const instance = partialMock<QbftInstance>({ poolId: 1, height: 1, duty: 1 })
   const members = [key, new Uint8Array(32).fill(2)].map(privateKeyToAddress)
-  const { verify } = createQbftIdentity({
+  const { verify } = createQbftIdentity(partialMock<QbftIdentityOptions>({
     instance,
     domainSeparator,
     members,
     verifyEcdsa,
-  } as unknown as QbftIdentityOptions)
+  }))
   const other = sha('other') as Root
   const statement = {
     type: 'round-change',
@@ -43,11 +44,11 @@ it('QbftIdentity.verify rejects a statement with any field changed, also after i
 
 it('QbftIdentity neither resumes nor signs if the signer fails, and reports why', async () => {
   const reasons: unknown[] = []
-  const identity = createQbftIdentity({
+  const identity = createQbftIdentity(partialMock<QbftIdentityOptions>({
     instance: { poolId: 1, height: 1, duty: 1 },
     key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
     onRefused: (reason: unknown) => reasons.push(reason),
-  } as unknown as QbftIdentityOptions)
+  }))
   const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
   assert.deepEqual([await identity.resume(), await identity.sign(prepare)], [undefined, undefined])
   assert.deepEqual(reasons, ['no records', 'refused'])

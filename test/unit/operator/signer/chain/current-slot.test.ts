@@ -4,6 +4,7 @@ import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import { type Blocks, estimateCurrentSlot } from '#operator/signer/chain/current-slot.ts'
 import { fc } from '#test/support/properties.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Slots of 12 s, of 10 s from slot 3,200 on, and of 6 s from slot 6,400 on. */
 const SCHEDULE = {
@@ -17,11 +18,11 @@ const SCHEDULE = {
 }
 const readingAt = (slot: number) => ({ block: { slot, timestamp: getSlotStartTime(SCHEDULE, slot) / 1_000 } })
 const knownAt = (head: number, finalized?: number) =>
-  ({
+  partialMock<Blocks>({
     deployment: DEPLOYMENT,
     head: readingAt(head),
     finalized: finalized === undefined ? undefined : readingAt(finalized),
-  }) as Blocks
+  })
 
 describe('estimateCurrentSlot', () => {
   it('stays correct for a month without an execution client, at each slot length', () => {

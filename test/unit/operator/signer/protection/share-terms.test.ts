@@ -7,6 +7,7 @@ import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
 import { checkAcrossClusters, type Vote } from '#operator/signer/protection/slashing-rule.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const FINALIZED_EPOCH = 100
 const FINALIZED_SLOT = 32 * FINALIZED_EPOCH
@@ -36,17 +37,17 @@ const USUAL = {
 /** Returns the rule by which a share is refused. Undefined if it may sign. */
 function findRule(change: Partial<typeof USUAL>): string | undefined {
   const { head, finalized, pledges, restoredIn, drawId, epoch, hasReadChain } = { ...USUAL, ...change }
-  const sources = { shares: { list: () => [] }, listPledges: () => pledges, restoredIn }
-  const terms = createShareTerms(sources as unknown as Parameters<typeof createShareTerms>[0])
-  const view = {
+  const sources = partialMock<Parameters<typeof createShareTerms>[0]>({ shares: { list: () => [] }, listPledges: () => pledges, restoredIn })
+  const terms = createShareTerms(sources)
+  const view = partialMock<KnownTerms>({
     head: new Map([[head.id, head]]),
     finalized: new Map([[finalized.id, finalized]]),
     headSlot: HEAD_SLOT,
     finalizedEpoch: FINALIZED_EPOCH,
     slotsPerEpoch: 32,
-  }
-  if (hasReadChain) terms.updateTerms(view as unknown as KnownTerms)
-  const share = { info: { poolId: serving.id, drawId }, origin: drawId === 1 ? 'generated' : 'rotated' } as Share
+  })
+  if (hasReadChain) terms.updateTerms(view)
+  const share = partialMock<Share>({ info: { poolId: serving.id, drawId }, origin: drawId === 1 ? 'generated' : 'rotated' })
   return terms.findRefusal(share, epoch as Epoch)?.rule
 }
 
@@ -86,7 +87,7 @@ describe('ShareTerms.findRefusal', () => {
 
 it('checkAcrossClusters refuses a source from before the takeover, and one that equals its target after genesis', () => {
   const check = (sourceEpoch: number, targetEpoch: number, takeover?: number) =>
-    checkAcrossClusters({ sourceEpoch, targetEpoch } as Vote, takeover)?.rule
+    checkAcrossClusters(partialMock<Vote>({ sourceEpoch, targetEpoch }), takeover)?.rule
   assert.deepEqual([check(7, 10, 10), check(8, 10, 10)], ['SOURCE_TOO_OLD', undefined])
   assert.deepEqual([check(1, 1), check(0, 0)], ['SOURCE_AFTER_TARGET', undefined])
 })
