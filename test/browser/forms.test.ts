@@ -168,7 +168,7 @@ describe('the page', {
     ] as const) {
       await tab.to(screen)
       await tab.waitForText(new RegExp(`^You have [\\d.]+ ${unit}$`))
-      const asked = tab.wallet.transactionRequests
+      const requestCount = tab.wallet.transactionRequests
       for (const invalid of ['', '1,000', '50']) {
         await field.fill(invalid)
         await field.press('Enter')
@@ -176,7 +176,7 @@ describe('the page', {
       }
       await field.fill('1')
       await tab.button(button).click({ trial: true })
-      assert.equal(tab.wallet.transactionRequests, asked)
+      assert.equal(tab.wallet.transactionRequests, requestCount)
       await field.press('Enter')
       await tab.waitForText(done)
     }

@@ -71,9 +71,9 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     })
     await tab.to(screen)
     const takeCost = () => {
-      const taken = cost
+      const measured = cost
       cost = { requests: 0, pools: 0, producers: 0 }
-      return taken
+      return measured
     }
     return { ...tab, takeCost }
   }

@@ -217,10 +217,10 @@ describe('the page of a network with pools', {
       await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
       await visit.waitForText('Paste all that the command has printed, for this network.')
       await field.fill(await printed(1))
-      const asked = visit.wallet.transactionRequests
+      const requestCount = visit.wallet.transactionRequests
       await visit.button('Change the address').click()
       await visit.waitForText('This producer belongs to another account.')
-      assert.equal(visit.wallet.transactionRequests, asked)
+      assert.equal(visit.wallet.transactionRequests, requestCount)
       await field.fill(await printed(10))
       await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
       await visit.button('Change the address').click()

@@ -8,13 +8,13 @@ import { type HttpServer, startHttp } from '#operator/app/http.ts'
 import type { NodeMetrics } from '#operator/app/metrics.ts'
 import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { builtPage, CHROMIUM, newPage, openBrowser } from './support/browser.ts'
 import { assertKeyboard, assertReadable } from './support/checks.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const up = {
   name: 'http://127.0.0.1:5052',
-  state: 'up',
+  state: 'up' as const,
   since: 0,
   reason: '',
   version: 'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux',
@@ -32,7 +32,7 @@ const producer = {
 }
 const seat = { producerId: 2, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
 const ceremony = { attempt: 1, waitingFor: [], blocker: null, members: [4, 2, 1, 3], oldMembers: [] }
-/** What an operator told in the life of a network, as far as the page reads it. */
+/** The status that a real operator reported, reduced to what the page reads. */
 const STATUS = partialMock<OperatorStatus>({
   state: 'running',
   ready: true,
@@ -149,22 +149,22 @@ describe('the operator’s status page', {
 
   it('never says that all is well above a block that is not on the chain, or a low participation', () => {
     const none = createDutyStatistics().summary().counts
-    const titleWith = (counts: object, participation: number | null = 1) =>
+    const renderTitle = (counts: object, participation: number | null = 1) =>
       getOperatorFacts({
         ...STATUS,
         producers: [{ ...producer, participation }],
         duties: { ...none, lastMissed: [], ...counts },
       }).title
-    assert.equal(titleWith({}), 'All is well')
+    assert.equal(renderTitle({}), 'All is well')
     for (const kind of ['proposals', 'payloads']) {
       for (const lost of ['missed', 'notIncluded'])
-        assert.match(titleWith({ [kind]: { ...none.proposals, [lost]: 1 } }), /missed blocks/)
+        assert.match(renderTitle({ [kind]: { ...none.proposals, [lost]: 1 } }), /missed blocks/)
     }
-    assert.match(titleWith({}, 0.8), /misses duties/)
-    assert.match(titleWith({ attestations: { ...none.attestations, missed: 3 } }, null), /misses duties/)
+    assert.match(renderTitle({}, 0.8), /misses duties/)
+    assert.match(renderTitle({ attestations: { ...none.attestations, missed: 3 } }, null), /misses duties/)
   })
 
-  it('tells when terms end, and why a producer does not check in', async () => {
+  it('shows when terms end, and why a producer does not check in', async () => {
     for (const fact of [/^yes, until/, /^term ends/, /^next cluster by .*, or the pool exits$/]) await waitForText(fact)
     const duties = { ...STATUS.duties, proposals: { ...STATUS.duties.proposals, missed: 0, notIncluded: 0 } }
     status = { ...STATUS, duties }
@@ -172,7 +172,7 @@ describe('the operator’s status page', {
     status = {
       ...STATUS,
       duties,
-      producers: STATUS.producers.map((each) => ({ ...each, checkInObstacle: 'NOT_REACHED' })),
+      producers: STATUS.producers.map((producer) => ({ ...producer, checkInObstacle: 'NOT_REACHED' })),
     }
     await waitForText('Needs attention')
     await waitForText(/connected to no other operator: check its connection and firewall$/)

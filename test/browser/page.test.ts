@@ -19,7 +19,7 @@ import { type ServedNetwork, serveNetwork } from './support/network.ts'
 import { downloadTaxFile, sumRewards } from './support/tax-file.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 import { installWallet, OTHER_CHAIN } from './support/wallet.ts'
-import { serveFolder } from './support/web-host.ts'
+import { serveDirectory } from './support/web-host.ts'
 
 const ETH = parseEther('1')
 const HOUR = 3_600
@@ -100,15 +100,16 @@ describe('the page', {
     })
 
     await t.test('shows the balance grow with each block', async () => {
-      const shown = async () => Number((await visit.page.locator('.growing').textContent())?.replace(/[^\d.]/g, ''))
+      const readDisplayed = async () =>
+        Number((await visit.page.locator('.growing').textContent())?.replace(/[^\d.]/g, ''))
       await chain.wait({ seconds: 20 * HOUR })
       await chain.earn(ETH)
       await visit.to('stake')
       await visit.page.locator('.growing .unit').waitFor()
-      const before = await shown()
+      const before = await readDisplayed()
       await chain.wait({ seconds: HOUR })
       await visit.page.evaluate(REFRESH)
-      await until('a larger balance', async () => (await shown()) > before)
+      await until('a larger balance', async () => (await readDisplayed()) > before)
     })
 
     await t.test('asks the wallet to list a token', async () => {
@@ -149,7 +150,7 @@ describe('the page', {
     await t.test('requests a withdrawal with one transaction, and shows its steps', async () => {
       await visit.to('withdraw')
       await visit.waitForText(/You have 1\.5/)
-      const asked = visit.wallet.transactionRequests
+      const requestCount = visit.wallet.transactionRequests
       await visit.tabTo('Amount')
       await visit.page.keyboard.type('0.5')
       await visit.tabTo('Details')
@@ -161,7 +162,7 @@ describe('the page', {
       await visit.tabTo('Request 0.5 ETH')
       await visit.page.keyboard.press('Enter')
       await visit.waitForText('Done. Your request is on the list below.')
-      assert.equal(visit.wallet.transactionRequests, asked + 1, 'one signature')
+      assert.equal(visit.wallet.transactionRequests, requestCount + 1, 'one signature')
       await visit.page.locator('[aria-current=step]').filter({ hasText: 'Balances proven' }).waitFor()
     })
 
@@ -263,7 +264,7 @@ describe('the page', {
   })
 
   it('works as static files on any web host, reading the chain through the wallet', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
+    const dir = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
     const args = [
       'page',
       '--rpc-url',
@@ -271,14 +272,14 @@ describe('the page', {
       '--registry',
       chain.addresses.registry,
       '--write',
-      join(folder, 'stake'),
+      join(dir, 'stake'),
     ]
     const program = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
     await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
       env: createCleanEnv(),
     })
-    const asked: string[] = []
-    const host = await serveFolder(folder, asked)
+    const requests: string[] = []
+    const host = await serveDirectory(dir, requests)
     const page = await newPage(visit.browser)
     const wallet = await installWallet(page, user, toQuantity(chain.chainId))
     // Some people forbid all pages to store anything.
@@ -291,20 +292,20 @@ describe('the page', {
     await button('Test Wallet').click()
     await page.getByRole('row', { name: /^Pool.1 Validating/ }).waitFor()
     assert.ok(
-      asked.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
-      asked.join(),
+      requests.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
+      requests.join(),
     )
     // The wallet disappears.
     wallet.isLocked = true
     await page.evaluate("dispatchEvent(new Event('test:accountsChanged'))")
     await button('Connect a wallet').waitFor()
     // Another website shows the page inside of its own.
-    writeFileSync(join(folder, 'trap.html'), '<iframe src="stake/"></iframe>')
+    writeFileSync(join(dir, 'trap.html'), '<iframe src="stake/"></iframe>')
     await page.goto(`${host.url}/trap.html`)
     await page.frameLocator('iframe').getByText('works in a window of its own only').waitFor()
     await page.close()
     host.close()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
 
   it('sends nothing if the wallet has switched chains without an event', async () => {
@@ -313,13 +314,13 @@ describe('the page', {
     await visit.to('stake')
     await visit.waitForText('You have 10 ETH')
     await visit.page.getByLabel('Amount').fill('1')
-    const asked = visit.wallet.transactionRequests
+    const requestCount = visit.wallet.transactionRequests
     visit.wallet.chainId = OTHER_CHAIN
     await visit.button('Stake 1 ETH').click()
     await visit.waitForText('Your wallet has changed its network. Nothing was sent.')
     await visit.button('Switch to chain 31337').click()
     await visit.button('Stake 1 ETH').waitFor()
-    assert.equal(visit.wallet.transactionRequests, asked)
+    assert.equal(visit.wallet.transactionRequests, requestCount)
   })
 
   it('lets the user stop waiting for a transaction that stays pending', async () => {
@@ -413,10 +414,10 @@ describe('the page', {
     const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
     const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
     const app = visit.files.filter(({ name }) => !name.startsWith('docs/'))
-    const [atFirst = 0, all = 0] = [first, app].map((files) =>
+    const [initial = 0, all = 0] = [first, app].map((files) =>
       files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
     )
-    assert.ok(atFirst > all / 2 && atFirst < 150_000 && all < 190_000, `expected less, got ${atFirst} and ${all} bytes`)
+    assert.ok(initial > all / 2 && initial < 150_000 && all < 190_000, `expected less, got ${initial} and ${all} bytes`)
   })
 
   it('rejects an address that is not a registry', async () => {

@@ -142,7 +142,7 @@ describe('the page with real wallets', {
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
       await tab.waitForTextFast(isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH is staked`)
-      // This chain has no explorer. The hash is that of the block, and not the one that the wallet told.
+      // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
       assert.deepEqual(await tab.page.locator('.action code').allTextContents(), isCancelled ? [] : [hash])
     }
   })
@@ -174,30 +174,30 @@ describe('the page with real wallets', {
     await tab.page.clock.install()
     await openAsSafeApp(tab.page, safe, { files: visit.files, screen: 'stake' })
     const app = tab.page.frameLocator('iframe')
-    const act = async (button: string | RegExp, text: string, owners: () => unknown = safe.execute) => {
+    const submit = async (button: string | RegExp, text: string, owners: () => unknown = safe.execute) => {
       await app.getByRole('button', { name: button }).click()
       await app.getByText('Waiting for Ethereum').waitFor()
       await owners()
       await tab.waitForTextFast(text, app)
     }
     await app.getByLabel('Amount').fill('1')
-    await act('Stake 1 ETH', 'Done. 1 ETH is staked')
+    await submit('Stake 1 ETH', 'Done. 1 ETH is staked')
     await app.getByRole('link', { name: 'Wrap or unwrap' }).click()
     await app.getByText('Direction').waitFor()
     await app.getByLabel('Amount').fill('0.75')
-    await act('Wrap 0.75 bETH', 'Done. 0.75 bETH are now wbETH.')
+    await submit('Wrap 0.75 bETH', 'Done. 0.75 bETH are now wbETH.')
     await app.getByRole('link', { name: 'Withdraw' }).click()
     await app.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await app.getByLabel('Amount').fill('0.5')
-    await act('Request 0.5 ETH', 'This transaction was cancelled', () =>
+    await submit('Request 0.5 ETH', 'This transaction was cancelled', () =>
       Object.assign(safe.proposals.at(-1) ?? {}, { status: 'CANCELLED' }),
     )
-    await act('Request 0.5 ETH', 'Done. Your request')
+    await submit('Request 0.5 ETH', 'Done. Your request')
     assert.equal(await chain.withdrawalQueue.balanceOf(safe.address), 1n)
     await chain.wait({ seconds: 20 * HOUR })
     await chain.proveBalances()
     await tab.waitForTextFast('ETH are ready for you', app)
-    await act(/^Claim 0\.4997/, 'ETH are in your account.')
+    await submit(/^Claim 0\.4997/, 'ETH are in your account.')
     const paid = (await chain.provider.getBalance(safe.address)) - 9n * ETH
     assert.ok(
       paid >= parseEther('0.49975') - 2n && paid <= parseEther('0.49975'),
@@ -309,15 +309,15 @@ describe('the page with real wallets', {
 
   it('leads from a phone’s browser into wallet apps', async () => {
     const tab = await newTab({ presence: 'absent', isPhone: true, hasServer: false })
-    const asked: string[] = []
-    tab.page.on('request', (request) => asked.push(new URL(request.url()).origin))
+    const requests: string[] = []
+    tab.page.on('request', (request) => requests.push(new URL(request.url()).origin))
     await tab.to('stake')
     await tab.button('Connect').first().click()
     const getHref = (name: string) => tab.page.getByRole('link', { name }).getAttribute('href')
     const { host, origin } = new URL(visit.url)
     assert.equal(await getHref('MetaMask'), `https://link.metamask.io/dapp/${host}/`)
     assert.equal(new URL(String(await getHref('Coinbase Wallet'))).searchParams.get('cb_url'), `${origin}/`)
-    assert.deepEqual([...new Set(asked)], [origin])
+    assert.deepEqual([...new Set(requests)], [origin])
   })
 
   it('shows wbETH as part of the one stake, in the tax file too, and withdraws it in one step', async () => {

@@ -38,8 +38,8 @@ const MAX_MEMORY = { operator: 400, signer: 160 }
 const SCRYPT_MEMORY = 128
 
 it('operator on a real chain', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
-  const passwordFile = join(folder, 'password')
+  const dir = mkdtempSync(join(tmpdir(), 'openpools-e2e-'))
+  const passwordFile = join(dir, 'password')
   const running: OperatorProcess[] = []
   let chain: RunningChain
   let beacon: TcpProxy
@@ -49,18 +49,18 @@ it('operator on a real chain', async (t) => {
   let ports: readonly number[]
 
   const wallet = (index: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${index}`)
-  const dataDir = (name: string): string => join(folder, name)
+  const dataDir = (name: string): string => join(dir, name)
   const keys = (name: string): string[] => ['--data-dir', dataDir(name), '--password-file', passwordFile]
   const network = (): string[] => ['--rpc-url', execution.url, '--registry', registry]
   const p2p = (at: number): string => `/ip4/127.0.0.1/tcp/${ports[at]}`
 
   async function ownerFlags(index: number): Promise<string[]> {
-    const file = join(folder, `owner-${index}.json`)
+    const file = join(dir, `owner-${index}.json`)
     const { address, privateKey } = wallet(index)
     writeFileSync(file, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
     return ['--owner-key-file', file, '--owner-password-file', passwordFile]
   }
-  const register = async (name: string, index: number, more: readonly string[] = []) =>
+  const register = async (name: string, index: number, extraArgs: readonly string[] = []) =>
     openpools([
       'register',
       ...keys(name),
@@ -69,10 +69,10 @@ it('operator on a real chain', async (t) => {
       '--address',
       p2p(index),
       '--yes',
-      ...more,
+      ...extraArgs,
     ])
-  function run(name: string, index: number, more: readonly string[] = []): OperatorProcess {
-    const args = [...keys(name), ...network(), '--beacon-url', beacon.url, '--listen', p2p(index), ...more]
+  function run(name: string, index: number, extraArgs: readonly string[] = []): OperatorProcess {
+    const args = [...keys(name), ...network(), '--beacon-url', beacon.url, '--listen', p2p(index), ...extraArgs]
     const operator = new OperatorProcess({ args, httpPort: ports[index + 10] ?? 0 })
     running.push(operator)
     return operator
@@ -83,9 +83,9 @@ it('operator on a real chain', async (t) => {
     ports = await reserveFreePorts({ host: '127.0.0.1', count: 20 })
     // The first has keys as people make them, so its memory includes that of scrypt.
     const light = ['second', 'printed', 'stranger'].map((name) => [...keys(name), '--light-kdf'])
-    const made = Promise.all(
+    const created = Promise.all(
       [keys('first'), ...light].map((flags, index) =>
-        openpools(['init', ...flags, '--phrase-file', join(folder, `phrase-${index}`)]),
+        openpools(['init', ...flags, '--phrase-file', join(dir, `phrase-${index}`)]),
       ),
     )
     chain = await startChain({ stateHistory: GETH_STATE_HISTORY })
@@ -100,13 +100,13 @@ it('operator on a real chain', async (t) => {
     }))
     provider.destroy()
     registry = addresses.registry
-    for (const { status, stderr } of await made) assert.equal(status, 0, stderr)
+    for (const { status, stderr } of await created) assert.equal(status, 0, stderr)
   })
 
   t.after(async () => {
     await Promise.all(running.map((operator) => operator.stop('SIGKILL')))
     await Promise.all([beacon?.unplug(), execution?.unplug(), chain?.stop()])
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   let first: OperatorProcess
@@ -122,9 +122,12 @@ it('operator on a real chain', async (t) => {
       const registered = JSON.parse(stdout) as RegistrationResult
       assert.ok([1, 2].includes(Number(registered.producers[0]?.producerId)))
     }
-    const again = await register('first', 1)
-    assert.equal(again.status, 1)
-    assert.match(again.stderr, /^openpools: operator 0x[0-9a-f]{40} is registered already, as producer [12]: run it\n$/)
+    const repeated = await register('first', 1)
+    assert.equal(repeated.status, 1)
+    assert.match(
+      repeated.stderr,
+      /^openpools: operator 0x[0-9a-f]{40} is registered already, as producer [12]: run it\n$/,
+    )
   })
 
   await t.test('prints the registration for a wallet elsewhere, which anybody can send', async () => {
@@ -158,7 +161,9 @@ it('operator on a real chain', async (t) => {
 
   await t.test('becomes ready and meets the others', async () => {
     ;[first, second] = [run('first', 1), run('second', 2)]
-    const [one, two] = await Promise.all([first, second].map((each) => each.until('ready', ({ ready }) => ready)))
+    const [one, two] = await Promise.all(
+      [first, second].map((operator) => operator.until('ready', ({ ready }) => ready)),
+    )
     assert.deepEqual(new Set([one, two].map((status) => status?.producers[0]?.producerId)), new Set([1, 2]))
     // The check-in service notices the peer only at the next block.
     const status = await first.until(
@@ -198,14 +203,14 @@ it('operator on a real chain', async (t) => {
     // The operators count now and then. If that pays a request first, the next one is tried.
     for (let request = 1; call === null; request++) {
       await transact(staker, await withdrawalQueue.requestWithdrawal.populateTransaction(parseEther('0.00000001')))
-      const asking = {
+      const requestInit = {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify({ request: String(request) }),
       }
       // The answer is an error until the request is `minRequestAge` old.
       const answered = async () => {
-        const response = await fetch(`${page.url}proof`, asking)
+        const response = await fetch(`${page.url}proof`, requestInit)
         return response.ok ? ((await response.json()) as { readonly call: { readonly to: string } | null }) : undefined
       }
       ;({ call } = await until(answered, AbortSignal.timeout(TIMEOUT_MS), 1_000))
@@ -214,7 +219,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(call.to.toLowerCase(), addresses.accounting.toLowerCase())
   })
 
-  await t.test('does not run twice from one folder, nor unregistered', async () => {
+  await t.test('does not run twice from one directory, nor unregistered', async () => {
     const twice = run('first', 4)
     const stranger = run('stranger', 5)
     assert.equal(await twice.ended, 1)
@@ -239,9 +244,9 @@ it('operator on a real chain', async (t) => {
       .sendTransaction({ data: `0x3d602d80600a3d3981f3${runtime}` })
     const proxy = (await creation.wait())?.contractAddress ?? assert.fail('not deployed')
     provider.destroy()
-    const misled = run('printed', 7, ['--registry', proxy])
-    assert.equal(await misled.ended, 1)
-    assert.match(misled.said, /^openpools: send no ETH to the deployment /m)
+    const misconfigured = run('printed', 7, ['--registry', proxy])
+    assert.equal(await misconfigured.ended, 1)
+    assert.match(misconfigured.said, /^openpools: send no ETH to the deployment /m)
   })
 
   await t.test('checks in by itself, so that it can be drawn', async () => {
@@ -278,7 +283,7 @@ it('operator on a real chain', async (t) => {
     )
   })
 
-  await t.test('does not run beside its own doppelganger, on a copy of the folder', async () => {
+  await t.test('does not run beside its own doppelganger, on a copy of the directory', async () => {
     for (const route of mapProducerDirs({ from: dataDir('first'), to: dataDir('doppelganger') })) await backUp(route)
     const restored = await openpools(['restore', '--yes', ...keys('doppelganger'), '--beacon-url', beacon.url])
     assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
@@ -318,12 +323,12 @@ it('operator on a real chain', async (t) => {
       assert.equal(waiting.ready, false)
       await chain.run('syncFromCheckpoint')
       await beacon.plugIn()
-      const begun = await second.until('running', ({ state }) => state === 'running')
-      assert.deepEqual([begun.ready, begun.producers.length], [false, 1])
-      assert.ok(begun.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
+      const startStatus = await second.until('running', ({ state }) => state === 'running')
+      assert.deepEqual([startStatus.ready, startStatus.producers.length], [false, 1])
+      assert.ok(startStatus.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
       await execution.plugIn()
-      for (const each of [first, second])
-        await each.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
+      for (const operator of [first, second])
+        await operator.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
     },
   )
 
@@ -335,9 +340,9 @@ it('operator on a real chain', async (t) => {
     )
   })
 
-  await t.test('leaves by the owner, and is told what keeps the bond', async () => {
-    const leave = async (...more: readonly string[]) =>
-      openpoolsShared(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
+  await t.test('leaves by the owner, and reports what locks the bond', async () => {
+    const leave = async (...extraArgs: readonly string[]) =>
+      openpoolsShared(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...extraArgs])
     const printed = JSON.parse((await leave('--print')).stdout) as Record<keyof UnsentTransaction, string>
     assert.equal(printed.value, '0')
     const early = await leave('--take-bond', ...(await ownerFlags(2)))
@@ -346,28 +351,31 @@ it('operator on a real chain', async (t) => {
       early.stderr,
       /^openpools: the contract refused: producer [12] has not asked to leave: "openpools leave" does/,
     )
-    const asked = await leave(...(await ownerFlags(2)))
-    assert.equal(asked.status, 0, asked.stderr)
+    const requested = await leave(...(await ownerFlags(2)))
+    assert.equal(requested.status, 0, requested.stderr)
     assert.match(
-      asked.stdout,
+      requested.stdout,
       /^Asked to leave \(transaction 0x[0-9a-f]{64}\)\.\nProducer [12] is leaving\. Its bond is 4 ETH\.$/m,
     )
-    assert.match(asked.stdout, /^Its bond is free from 20\d\d-/m)
-    const looked = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
-    assert.deepEqual([looked.status, looked.refusal, looked.transaction], ['leaving', 'BondLocked', null])
-    const again = await leave(...(await ownerFlags(2)))
-    assert.doesNotMatch(again.stdout, /Asked to leave/)
+    assert.match(requested.stdout, /^Its bond is free from 20\d\d-/m)
+    const leaveStatus = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
+    assert.deepEqual(
+      [leaveStatus.status, leaveStatus.refusal, leaveStatus.transaction],
+      ['leaving', 'BondLocked', null],
+    )
+    const repeated = await leave(...(await ownerFlags(2)))
+    assert.doesNotMatch(repeated.stdout, /Asked to leave/)
     assert.match((await leave()).stderr, /^openpools: the owner's key is needed: give --owner-key-file and/)
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondUnlocksAt !== null)
   })
 
   const skip = process.platform !== 'linux' && 'only Linux reports the peak memory of a process'
   await t.test('needs little memory', { skip }, () => {
-    for (const [each, scrypt] of [
+    for (const [instance, scrypt] of [
       [first, SCRYPT_MEMORY],
       [second, 0],
     ] as const) {
-      const { operator, signer } = each.peakMb()
+      const { operator, signer } = instance.peakMb()
       assert.ok(
         operator < MAX_MEMORY.operator && signer > 0 && signer < MAX_MEMORY.signer + scrypt,
         `${operator} MB and ${signer} MB`,

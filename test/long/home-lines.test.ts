@@ -108,7 +108,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
       [six, 'ip6/::1'],
       [four, 'ip4/127.0.0.1'],
     ] as const) {
-      from.node.follow(oneCluster([...open.cards.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)]))
+      from.node.follow(oneCluster([...open.registrations.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)]))
     }
     for (const from of [six, four]) await assertDelivers(from, open)
     await until(

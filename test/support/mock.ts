@@ -10,12 +10,12 @@ type Unbranded<T> = T extends object
     : T
 
 /**
- * Declared as a method, so that a mock may accept narrower arguments than the real function. A result that depends on a
- * type parameter is inferred as `never`, and cannot be checked.
+ * A generic function whose result is inferred as `never` cannot be checked. Others are declared as methods, so that a
+ * mock may accept narrower arguments than the real function.
  */
-type MockFunction<Args extends unknown[], Result> = {
-  method(...args: Args): [Awaited<Result>] extends [never] ? unknown : DeepPartial<Result>
-}['method']
+type MockFunction<Args extends unknown[], Result> = [Awaited<Result>] extends [never]
+  ? (...args: never[]) => unknown
+  : { method(...args: Args): DeepPartial<Result> }['method']
 
 /** `T` with every member optional, at any depth and in the results of its functions. */
 export type DeepPartial<T> = T extends string | number | bigint

@@ -13,7 +13,7 @@ const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'googl
 
 /** The path of a Chromium on this machine, if there is one. */
 export const CHROMIUM = NAMES.flatMap((name) =>
-  (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name)),
+  (process.env.PATH ?? '').split(delimiter).map((dir) => join(dir, name)),
 ).find((path) => {
   try {
     accessSync(path, constants.X_OK)

@@ -47,7 +47,7 @@ export async function serveNetwork({
       await net.networkHelpers.setBalance(wallet.address, ether)
       return wallet as unknown as BaseWallet
     },
-    /** Gives somebody CDT, as pay does. */
+    /** Gives an account CDT, as pay does. */
     giveCdt: async (to: string, amount: bigint) =>
       net.cdt.connect(await net.as(net.addresses.payroll)).mint(to, amount),
     /** Earns `amount` (wei) in tips, and counts it. */

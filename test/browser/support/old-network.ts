@@ -19,9 +19,9 @@ export async function startOldNetwork({ days = DAYS } = {}) {
   const chain = await serveNetwork({ parameters: SMALL, producers: 8, initialDate })
   const { clusters, producers, staker, stakingPool, withdrawalQueue } = chain
   const user = await chain.createUser(40n * ETH)
-  const [mine = 1n] = await clusters.getMembers(1)
-  await producers.connect(await chain.as((await producers.producer(mine)).owner)).proposeOwner(mine, user.address)
-  await (await producers.connect(user).acceptOwner(mine)).wait()
+  const [ownId = 1n] = await clusters.getMembers(1)
+  await producers.connect(await chain.as((await producers.producer(ownId)).owner)).proposeOwner(ownId, user.address)
+  await (await producers.connect(user).acceptOwner(ownId)).wait()
 
   const amounts = Array.from({ length: REQUESTS_A_DAY }, () => ETH / 50n)
   for (let day = 1; day <= days; day++) {

@@ -137,7 +137,7 @@ export async function openAsSafeApp(
 ): Promise<void> {
   await page.route(`${WEB_HOST}/**`, (route) => {
     const name = new URL(route.request().url()).pathname.slice(1) || 'index.html'
-    const file = files.find((each) => each.name === name)
+    const file = files.find((candidate) => candidate.name === name)
     return file === undefined
       ? route.fallback()
       : route.fulfill({ body: file.content, contentType: TYPES[extname(name)] ?? 'text/plain' })

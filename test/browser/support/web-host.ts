@@ -11,13 +11,16 @@ export const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 
-/** Serves files, and does nothing else: as any web host does. Notes what was asked for. */
-export async function serveFolder(folder: string, asked: string[]): Promise<{ readonly url: string; close(): void }> {
+/** Serves static files like any web host, and records the requested paths. */
+export async function serveDirectory(
+  dir: string,
+  requestedPaths: string[],
+): Promise<{ readonly url: string; close(): void }> {
   const server = createServer((request, response) => {
     const path = new URL(request.url ?? '/', 'http://localhost').pathname
-    asked.push(path)
+    requestedPaths.push(path)
     const file = path.endsWith('/') ? `${path}index.html` : path
-    readFile(join(folder, file)).then(
+    readFile(join(dir, file)).then(
       (content) =>
         response.writeHead(200, { 'content-type': TYPES[extname(file)] ?? 'application/octet-stream' }).end(content),
       () => response.writeHead(404).end(),

@@ -25,9 +25,15 @@ describe('beacon node adapter on a real chain', () => {
   /**
    * Waits for a head at a place in its epoch, which ends a row of blocks. A busy machine leaves slots out, and nobody attests in those.
    */
-  async function endOfRow({ place, blocks }: { readonly place: number; readonly blocks: number }): Promise<HeadEvent> {
+  async function endOfRow({
+    slotInEpoch,
+    blocks,
+  }: {
+    readonly slotInEpoch: number
+    readonly blocks: number
+  }): Promise<HeadEvent> {
     const fits = ({ slot }: HeadEvent, at: number): boolean =>
-      slot % node.spec.slotsPerEpoch === place && heads[at + 1 - blocks]?.slot === slot + 1 - blocks
+      slot % node.spec.slotsPerEpoch === slotInEpoch && heads[at + 1 - blocks]?.slot === slot + 1 - blocks
     await until(`${blocks} blocks in a row`, () => fits(heads.at(-1) as HeadEvent, heads.length - 1))
     return heads.findLast(fits) as HeadEvent
   }
@@ -57,7 +63,7 @@ describe('beacon node adapter on a real chain', () => {
 
   it('finds each attester of an epoch included, at the committee position of its duty', async () => {
     const { slotsPerEpoch } = node.spec
-    const epoch = toEpoch((await endOfRow({ place: 0, blocks: slotsPerEpoch + 1 })).slot / slotsPerEpoch - 1)
+    const epoch = toEpoch((await endOfRow({ slotInEpoch: 0, blocks: slotsPerEpoch + 1 })).slot / slotsPerEpoch - 1)
     const { duties } = await node.getAttesterDuties(epoch, VALIDATORS)
     assert.equal(duties.length, VALIDATORS.length)
     const seen: IncludedCommittee[] = []
@@ -82,7 +88,7 @@ describe('beacon node adapter on a real chain', () => {
     const { attestationDataToSsz } = await import('#ethereum/beacon/attestations.ts')
     const { ssz } = await import('#ethereum/ssz.ts')
     const { slotsPerEpoch } = node.spec
-    const head = await node.getHeader((await endOfRow({ place: 1, blocks: slotsPerEpoch + 2 })).block)
+    const head = await node.getHeader((await endOfRow({ slotInEpoch: 1, blocks: slotsPerEpoch + 2 })).block)
     const first = (Math.floor((head?.slot ?? 0) / slotsPerEpoch) - 1) * slotsPerEpoch
     const included = new Map<number, string>()
     for (
@@ -95,16 +101,16 @@ describe('beacon node adapter on a real chain', () => {
     }
     assert.ok(included.size > slotsPerEpoch, `attestations for ${included.size} slots`)
     /** A busy machine may take longer than a slot, or even longer than blocks take attestations. */
-    const ask = (slot: number): Promise<AttestationDataValue | undefined> =>
+    const requestData = (slot: number): Promise<AttestationDataValue | undefined> =>
       buildLateAttestation(node, toSlot(slot)).catch(async (error: unknown) => {
-        if (/the head changed meanwhile/.test(String(error))) return ask(slot)
+        if (/the head changed meanwhile/.test(String(error))) return requestData(slot)
         if (((await node.getHeader('head'))?.slot ?? 0) < (Math.floor(slot / slotsPerEpoch) + 2) * slotsPerEpoch)
           throw error
         return undefined
       })
     let compared = 0
     for (const [slot, root] of included) {
-      const attestation = await ask(slot)
+      const attestation = await requestData(slot)
       if (attestation === undefined) continue
       assert.equal(
         bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestationDataToSsz(attestation))),
@@ -141,10 +147,10 @@ describe('beacon node adapter on a real chain', () => {
   it('gives a typed error or a possible value, whatever the node answers', async (t) => {
     const relay = await new CorruptingProxy(chain.beaconUrl, new Random(1)).start()
     t.after(() => relay.stop())
-    const asked = await connectBeaconNode({ url: relay.url, log: recordingLog() })
+    const relayedNode = await connectBeaconNode({ url: relay.url, log: recordingLog() })
     relay.lies = true
     const random = new Random(2)
     while (relay.mutated < 50)
-      assert.deepEqual((await fuzzBeaconNode(asked, { random, until: Date.now() + 1_000 })).faults, new Map())
+      assert.deepEqual((await fuzzBeaconNode(relayedNode, { random, until: Date.now() + 1_000 })).faults, new Map())
   })
 })

@@ -64,8 +64,8 @@ it('local Ethereum in Fulu', async (t) => {
   let leaver: ExternalValidators['keys'][number]
   let stopped: Promise<boolean[]>
   const controller = new AbortController()
-  const folder = mkdtempSync(join(tmpdir(), 'chain-log-'))
-  const logFile = join(folder, 'beacon.log')
+  const dir = mkdtempSync(join(tmpdir(), 'chain-log-'))
+  const logFile = join(dir, 'beacon.log')
   const events: routes.events.BeaconEvent[] = []
   const heads = (): number[] =>
     events.flatMap((event) => (event.type === routes.events.EventType.head ? [event.message.slot] : []))
@@ -79,7 +79,7 @@ it('local Ethereum in Fulu', async (t) => {
   }
   const blocks = async (from: number, to: number): Promise<electra.SignedBeaconBlock[]> => {
     const found = await Promise.all(Array.from({ length: to - from + 1 }, (_, i) => block(from + i)))
-    return found.filter((each) => each !== undefined)
+    return found.filter((item) => item !== undefined)
   }
   /** Waits for the block of an operation of this slot. Returns a validator's status right after it, which may last only five slots. */
   const statusAfter = async (slot: number, index: number, fits: (body: electra.BeaconBlockBody) => boolean) => {
@@ -120,7 +120,7 @@ it('local Ethereum in Fulu', async (t) => {
     controller.abort()
     provider?.destroy()
     await chain?.stop()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   await t.test('serves its genesis and configuration', async () => {
@@ -166,12 +166,12 @@ it('local Ethereum in Fulu', async (t) => {
     // On a slow machine the first ones have left the queue by now.
     const stateId = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
     const keys = validators.keys.map(({ pubkey }) => toHex(pubkey))
-    const made = (await client.beacon.postStateValidators({ stateId, validatorIds: keys }))
+    const created = (await client.beacon.postStateValidators({ stateId, validatorIds: keys }))
       .value()
       .map((entry) => entry.validator)
     const pending = (await client.beacon.getPendingDeposits({ stateId })).value()
     assert.deepEqual(
-      [...made, ...pending].map(({ pubkey }) => toHex(pubkey)),
+      [...created, ...pending].map(({ pubkey }) => toHex(pubkey)),
       keys,
     )
     void runValidators()
@@ -282,7 +282,7 @@ it('local Ethereum in Fulu', async (t) => {
       const duties = (
         await client.validator.getAttesterDuties({ epoch: Math.floor(slotNow() / SLOTS_PER_EPOCH), indices })
       ).value()
-      return duties.find((each) => each.slot <= slotNow())
+      return duties.find((item) => item.slot <= slotNow())
     })
     const slot = duty.slot
     const data = (await client.validator.produceAttestationData({ slot: duty.slot, committeeIndex: 0 })).value()
@@ -294,10 +294,10 @@ it('local Ethereum in Fulu', async (t) => {
     assert.match(attestation.error()?.message ?? '', new RegExp(`signature of validator ${attesterIndex} is not valid`))
 
     const head = (await client.beacon.getBlockV2({ blockId: 'head' })).value() as electra.SignedBeaconBlock
-    const again = await client.beacon.publishBlockV2({
+    const republished = await client.beacon.publishBlockV2({
       signedBlockContents: { signedBlock: head, kzgProofs: [], blobs: [] },
     })
-    assert.equal(again.status, HttpStatusCode.BAD_REQUEST)
+    assert.equal(republished.status, HttpStatusCode.BAD_REQUEST)
     const orphan = ssz.electra.SignedBeaconBlock.clone(head)
     orphan.message.slot = slotNow()
     orphan.message.parentRoot = new Uint8Array(32).fill(1)

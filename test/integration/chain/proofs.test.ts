@@ -29,7 +29,7 @@ import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 const VALIDATORS = 16
 const PACE_MS = 100
 
-const twisted = (hex: string): string => `0x${hex.slice(2, 4) === 'ff' ? '00' : 'ff'}${hex.slice(4)}`
+const corrupt = (hex: string): string => `0x${hex.slice(2, 4) === 'ff' ? '00' : 'ff'}${hex.slice(4)}`
 
 // The operator's proofs, and the contracts that judge them, on states, blocks and attestations of a chain that runs.
 describe('proofs on the local chain in Fulu', () => {
@@ -55,7 +55,7 @@ describe('proofs on the local chain in Fulu', () => {
     }
   }
   /** Returns a state that the execution client can look up too. */
-  async function stateFrom(epoch: number): Promise<AnchoredState> {
+  async function getStateFrom(epoch: number): Promise<AnchoredState> {
     for (let newest = record.newest; ; newest = record.newest) {
       const latest = (await provider.getBlock('latest'))?.timestamp ?? 0
       if (newest !== undefined && latest >= newest.timestamp && getStateEpoch(newest) >= epoch) return newest
@@ -67,11 +67,11 @@ describe('proofs on the local chain in Fulu', () => {
    * cancel out if each of its proposers has an even number of slots.
    */
   async function stateBeforeNewMix(epoch: number): Promise<AnchoredState> {
-    const early = await stateFrom(epoch)
-    const asked = toEpoch(getStateEpoch(early))
-    const { state } = await stateFrom(asked + 1)
-    return state.proveRandaoMix(asked).mix === state.proveRandaoMix(toEpoch(asked - 1)).mix
-      ? stateBeforeNewMix(asked + 1)
+    const early = await getStateFrom(epoch)
+    const requestedEpoch = toEpoch(getStateEpoch(early))
+    const { state } = await getStateFrom(requestedEpoch + 1)
+    return state.proveRandaoMix(requestedEpoch).mix === state.proveRandaoMix(toEpoch(requestedEpoch - 1)).mix
+      ? stateBeforeNewMix(requestedEpoch + 1)
       : early
   }
   /** What a contract knows of the chain, and the block root that it looks up under a time. */
@@ -113,8 +113,8 @@ describe('proofs on the local chain in Fulu', () => {
   })
 
   it('A05 show records and balances of the state that they are from, and of no other', async () => {
-    const first = await stateFrom(1)
-    const second = await stateFrom(Number(getStateEpoch(first)) + 2)
+    const first = await getStateFrom(1)
+    const second = await getStateFrom(Number(getStateEpoch(first)) + 2)
     const indices = Array.from({ length: VALIDATORS }, (_, index) => toValidatorIndex(index))
     for (const [from, other] of [
       [first, second],
@@ -145,28 +145,28 @@ describe('proofs on the local chain in Fulu', () => {
   it('A35 take the mix of an epoch from any state after it, the same one, and from none before or beyond the vector', async () => {
     const { epochsPerHistoricalVector: vector } = beacon.spec
     const early = await stateBeforeNewMix(3)
-    const asked = toEpoch(getStateEpoch(early))
-    assert.throws(() => early.state.proveRandaoMix(asked), { code: 'EPOCH_OUT_OF_VECTOR' })
+    const requestedEpoch = toEpoch(getStateEpoch(early))
+    assert.throws(() => early.state.proveRandaoMix(requestedEpoch), { code: 'EPOCH_OUT_OF_VECTOR' })
     const mixes = new Set<string>()
-    for (const epoch of [asked + 1, asked + 4]) {
-      const from = await stateFrom(epoch)
-      const randao = from.state.proveRandaoMix(asked)
+    for (const epoch of [requestedEpoch + 1, requestedEpoch + 4]) {
+      const from = await getStateFrom(epoch)
+      const randao = from.state.proveRandaoMix(requestedEpoch)
       const judge = async (proof: object) =>
-        verdict(states, 'verifyRandaoMix', await known(from), toStateArgs(from), asked, proof)
+        verdict(states, 'verifyRandaoMix', await known(from), toStateArgs(from), requestedEpoch, proof)
       mixes.add(randao.mix)
       assert.equal(await judge(randao), 'accepted')
-      assert.equal(await judge(from.state.proveRandaoMix(toEpoch(asked - 1))), 'LeafNotProven')
-      assert.equal(await judge({ ...randao, mix: twisted(randao.mix) }), 'LeafNotProven')
+      assert.equal(await judge(from.state.proveRandaoMix(toEpoch(requestedEpoch - 1))), 'LeafNotProven')
+      assert.equal(await judge({ ...randao, mix: corrupt(randao.mix) }), 'LeafNotProven')
     }
     assert.equal(mixes.size, 1)
     chain.paceMs = 0
-    const beyond = await stateFrom(asked + vector)
+    const beyond = await getStateFrom(requestedEpoch + vector)
     chain.paceMs = PACE_MS
-    assert.throws(() => beyond.state.proveRandaoMix(asked), { code: 'EPOCH_OUT_OF_VECTOR' })
+    assert.throws(() => beyond.state.proveRandaoMix(requestedEpoch), { code: 'EPOCH_OUT_OF_VECTOR' })
     // A mix of a later epoch stands in its place.
     const today = beyond.state.proveRandaoMix(toEpoch(getStateEpoch(beyond) - 1n))
     assert.notEqual(
-      await verdict(states, 'verifyRandaoMix', await known(beyond), toStateArgs(beyond), asked, today),
+      await verdict(states, 'verifyRandaoMix', await known(beyond), toStateArgs(beyond), requestedEpoch, today),
       'accepted',
     )
   })
@@ -194,11 +194,11 @@ describe('proofs on the local chain in Fulu', () => {
   }) {
     const { keys, root } = signed
     const signature = Signature.fromBytes(signed.signature)
-    const addKeys = (some: readonly BlstKey[]) => g1(aggregatePublicKeys([...some]))
+    const addKeys = (subset: readonly BlstKey[]) => g1(aggregatePublicKeys([...subset]))
     const judge = (what: { readonly by?: object; readonly root?: Uint8Array; readonly signature?: Signature }) =>
       answer(bls, 'verify', what.by ?? addKeys(keys), what.root ?? root, g2(what.signature ?? signature))
     assert.equal(await judge({}), true)
-    assert.equal(await judge({ root: hexToBytes(twisted(hexlify(root))) }), false)
+    assert.equal(await judge({ root: hexToBytes(corrupt(hexlify(root))) }), false)
     assert.equal(await judge({ by: g1(newKey().toPublicKey()) }), false)
     assert.equal(await judge({ signature: aggregateSignatures([signature, newKey().sign(root)]) }), false)
     if (keys.length > 1) assert.equal(await judge({ by: addKeys(keys.slice(1)) }), false)

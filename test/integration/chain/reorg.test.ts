@@ -24,7 +24,7 @@ const TIMEOUT_MS = 180_000
 
 // A real execution client and real beacon states, both driven to another branch.
 it('the network through a reorganization', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-reorg-'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-reorg-'))
   const stop = new AbortController()
   let chain: ForkingChain
   let provider: JsonRpcProvider
@@ -40,7 +40,8 @@ it('the network through a reorganization', async (t) => {
       { urls: [chain.executionUrl], registry: live.addresses.registry as never, spec, store, log },
       signal,
     )
-    const subscribeToHeads = (look: () => void): void => beacon.follow({ onHead: look, onFinalized: look }, signal)
+    const subscribeToHeads = (onChange: () => void): void =>
+      beacon.follow({ onHead: onChange, onFinalized: onChange }, signal)
     return startFollower(
       {
         ...connected,
@@ -55,7 +56,7 @@ it('the network through a reorganization', async (t) => {
       signal,
     )
   }
-  const operatorsIn = ({ producers }: NetworkState): readonly string[] =>
+  const listOperators = ({ producers }: NetworkState): readonly string[] =>
     [...producers.values()].map(({ operator }) => operator)
   const register = async (): Promise<string> => (await live.register()).operator.toLowerCase()
 
@@ -63,7 +64,7 @@ it('the network through a reorganization', async (t) => {
     chain = await ForkingChain.start({ slotsBehind: 400, paceMs: 150 })
     provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 100, cacheTimeout: -1 })
     live = await deployLive({ provider, beaconUrl: chain.beaconUrl })
-    store = openStore(join(folder, 'state.sqlite'))
+    store = openStore(join(dir, 'state.sqlite'))
     follower = await follow(stop.signal)
   })
   t.after(async () => {
@@ -71,39 +72,39 @@ it('the network through a reorganization', async (t) => {
     provider?.destroy()
     await chain?.stop()
     store?.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   await t.test(
     'forgets a producer of the abandoned branch, and has the one that took its number, final too',
     async () => {
       const first = await register()
-      await until('the first', () => operatorsIn(follower.view().head).includes(first), TIMEOUT_MS)
+      await until('the first', () => listOperators(follower.view().head).includes(first), TIMEOUT_MS)
       const common = chain.slot
       chain.attests = false
-      const gone = await register()
-      await until('the second on branch A', () => operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
-      assert.ok(!operatorsIn(follower.view().finalized).includes(gone))
+      const orphaned = await register()
+      await until('the second on branch A', () => listOperators(follower.view().head).includes(orphaned), TIMEOUT_MS)
+      assert.ok(!listOperators(follower.view().finalized).includes(orphaned))
 
       await chain.leaveAfter(common)
       chain.attests = true
-      await until('branch B', () => !operatorsIn(follower.view().head).includes(gone), TIMEOUT_MS)
+      await until('branch B', () => !listOperators(follower.view().head).includes(orphaned), TIMEOUT_MS)
       // What the branch took away, its nonces are free again.
       ;(live.producers.runner as NonceManager).reset()
       const second = await register()
       await until(
         'the second on branch B is final',
-        () => operatorsIn(follower.view().finalized).includes(second),
+        () => listOperators(follower.view().finalized).includes(second),
         TIMEOUT_MS,
       )
-      assert.deepEqual(operatorsIn(follower.view().head), [first, second])
-      assert.deepEqual(operatorsIn(follower.view().finalized), [first, second])
+      assert.deepEqual(listOperators(follower.view().head), [first, second])
+      assert.deepEqual(listOperators(follower.view().finalized), [first, second])
     },
   )
 
   await t.test('starts again with what is final', async () => {
-    const again = await follow(stop.signal)
-    assert.deepEqual(operatorsIn(again.view().finalized), operatorsIn(follower.view().finalized))
-    assert.deepEqual(operatorsIn(again.view().head), operatorsIn(follower.view().head))
+    const restarted = await follow(stop.signal)
+    assert.deepEqual(listOperators(restarted.view().finalized), listOperators(follower.view().finalized))
+    assert.deepEqual(listOperators(restarted.view().head), listOperators(follower.view().head))
   })
 })

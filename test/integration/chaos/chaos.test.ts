@@ -21,7 +21,7 @@ const fault = (kind: Kind, ...members: readonly number[]): Fault => ({
   until: 20_000,
   amount: 0,
 })
-const couldAt = (faults: readonly Fault[], at: number): boolean =>
+const hadQuorumAt = (faults: readonly Fault[], at: number): boolean =>
   hadQuorum(findFaultsIn(faults, { from: at, until: at + 1_000 }, EPOCH_MS))
 
 describe('the faults of a run', () => {
@@ -33,7 +33,7 @@ describe('the faults of a run', () => {
       assert.ok(faults.every(({ until }) => until < LENGTH_MS))
       assert.deepEqual(new Set(faults.map(({ kind }) => kind)), new Set(ALL_KINDS), `seed ${seed}`)
       const spans = Array.from({ length: LENGTH_MS / 1_000 }, (_, second) => second * 1_000)
-      const able = spans.filter((at) => couldAt(faults, at)).length
+      const able = spans.filter((at) => hadQuorumAt(faults, at)).length
       assert.ok(able > spans.length / 2 && able < spans.length, `seed ${seed}: ${able} of ${spans.length} seconds`)
     }
   })
@@ -41,28 +41,28 @@ describe('the faults of a run', () => {
   it('stop a quorum of four if they leave no three members that reach each other', () => {
     const killed = fault('killed', 2)
     const paused = fault('paused', 3)
-    assert.equal(couldAt([killed], 15_000), true)
-    assert.equal(couldAt([killed, paused], 15_000), false)
-    assert.equal(couldAt([killed, paused], 5_000), true)
-    assert.equal(couldAt([killed, fault('flooded by strangers', 3)], 15_000), true)
-    assert.equal(couldAt([killed, fault('link cut', 2, 3)], 15_000), true)
-    assert.equal(couldAt([killed, fault('link cut', 1, 3)], 15_000), false)
-    assert.equal(couldAt([fault('link cut', 1, 2), fault('link cut', 3, 4)], 15_000), false)
+    assert.equal(hadQuorumAt([killed], 15_000), true)
+    assert.equal(hadQuorumAt([killed, paused], 15_000), false)
+    assert.equal(hadQuorumAt([killed, paused], 5_000), true)
+    assert.equal(hadQuorumAt([killed, fault('flooded by strangers', 3)], 15_000), true)
+    assert.equal(hadQuorumAt([killed, fault('link cut', 2, 3)], 15_000), true)
+    assert.equal(hadQuorumAt([killed, fault('link cut', 1, 3)], 15_000), false)
+    assert.equal(hadQuorumAt([fault('link cut', 1, 2), fault('link cut', 3, 4)], 15_000), false)
   })
 })
 
 it('the soak run finds a leak of descriptors and a database that grows', {
   skip: process.platform !== 'linux',
 }, (test) => {
-  const folder = createTempDir(test)
-  const first = measureUsage(process.pid, folder)
+  const dir = createTempDir(test)
+  const first = measureUsage(process.pid, dir)
   const leaked = Array.from({ length: first.descriptors + 20 }, () => openSync('/dev/null', 'r'))
-  writeFileSync(join(folder, 'state.sqlite-wal'), new Uint8Array(1 << 20))
-  const last = measureUsage(process.pid, folder)
+  writeFileSync(join(dir, 'state.sqlite-wal'), new Uint8Array(1 << 20))
+  const last = measureUsage(process.pid, dir)
   for (const descriptor of leaked) closeSync(descriptor)
-  for (const figure of ['descriptors', 'databasesKb'] as const) {
-    assert.equal(judgeGrowth([first, first, first, last], figure).isFlat, false, figure)
-    assert.equal(judgeGrowth([first, last, last, last], figure).isFlat, true, figure)
+  for (const metric of ['descriptors', 'databasesKb'] as const) {
+    assert.equal(judgeGrowth([first, first, first, last], metric).isFlat, false, metric)
+    assert.equal(judgeGrowth([first, last, last, last], metric).isFlat, true, metric)
   }
 })
 
@@ -94,10 +94,10 @@ describe('the reader of signatures', () => {
   })
 
   it('reads what an operator sends as it reads the chain, and passes it on', async (test) => {
-    const got: string[] = []
-    const node = createServer((asked, answer) => {
-      got.push(asked.url ?? '')
-      answer.end('{}')
+    const received: string[] = []
+    const node = createServer((request, response) => {
+      received.push(request.url ?? '')
+      response.end('{}')
     }).listen(0, '127.0.0.1')
     await once(node, 'listening')
     const reader = new SignatureReader()
@@ -134,7 +134,7 @@ describe('the reader of signatures', () => {
 
     // An operator sends SSZ again as JSON when it is refused.
     assert.equal(await send(attestations, [], 'application/octet-stream'), 415)
-    assert.deepEqual(got, [attestations, blocks])
+    assert.deepEqual(received, [attestations, blocks])
     await send(attestations, [{ attester_index: '7', data: { ...data, beacon_block_root: '0x05' } }])
     // After Gloas a block is sent without a wrapper.
     await send(blocks, { message: { ...message, state_root: '0x06' } })

@@ -30,30 +30,34 @@ it('a cut drops the packets between two members alone, until it heals', { skip, 
     })
     test.after(() => child.kill())
     await once(child, 'message')
-    const heard: unknown[] = []
-    child.on('message', (message) => heard.push(message))
+    const received: unknown[] = []
+    child.on('message', (message) => received.push(message))
     return {
-      heard,
-      say: (to: number, word: string) => child.send({ host: getOuterHost(to), word }),
-      hears: (from: number, word: string) => eventually(() => heard.includes(`${word} from ${getOuterHost(from)}`)),
+      received,
+      send: (to: number, word: string) => child.send({ host: getOuterHost(to), word }),
+      waitForMessage: (from: number, word: string) =>
+        eventually(() => received.includes(`${word} from ${getOuterHost(from)}`)),
       // Reads the column "retrnsmt" of the connections in the member's namespace.
       repeatsPacket: () =>
         eventually(() => /:\w{8} \w\w:\w{8} 0*[1-9A-F]/.test(readFileSync(`/proc/${child.pid}/net/tcp`, 'utf8'))),
     }
   }
   const [one, two, three] = await Promise.all([start(1), start(2), start(3)])
-  one.say(2, 'before')
-  await two.hears(1, 'before')
+  one.send(2, 'before')
+  await two.waitForMessage(1, 'before')
 
   links.cut([1, 2])
-  one.say(2, 'old connection')
-  two.say(1, 'new connection')
+  one.send(2, 'old connection')
+  two.send(1, 'new connection')
   await Promise.all([one.repeatsPacket(), two.repeatsPacket()])
-  one.say(3, 'beside')
-  three.say(2, 'beside')
-  await Promise.all([three.hears(1, 'beside'), two.hears(3, 'beside')])
-  assert.deepEqual([one.heard, two.heard], [[], [`before from ${getOuterHost(1)}`, `beside from ${getOuterHost(3)}`]])
+  one.send(3, 'beside')
+  three.send(2, 'beside')
+  await Promise.all([three.waitForMessage(1, 'beside'), two.waitForMessage(3, 'beside')])
+  assert.deepEqual(
+    [one.received, two.received],
+    [[], [`before from ${getOuterHost(1)}`, `beside from ${getOuterHost(3)}`]],
+  )
 
   links.heal([1, 2])
-  await Promise.all([two.hears(1, 'old connection'), one.hears(2, 'new connection')])
+  await Promise.all([two.waitForMessage(1, 'old connection'), one.waitForMessage(2, 'new connection')])
 })

@@ -38,15 +38,15 @@ describe('openpools init', () => {
   const keyFile = join(home, 'owner')
   const backup = join(home, 'my backup')
   const phraseFile = join(home, 'phrase')
-  const atHome = (args: readonly string[], env = {}) => openpools(args, { HOME: home, ...env })
+  const runInHome = (args: readonly string[], env = {}) => openpools(args, { HOME: home, ...env })
   const done = async (...args: string[]) => {
-    const { status, stdout, stderr } = await atHome([...args, '--json'])
+    const { status, stdout, stderr } = await runInHome([...args, '--json'])
     assert.equal(status, 0, stderr)
     return JSON.parse(stdout)
   }
   let chain: ActiveNetwork
   let network: string[]
-  let made: { readonly producers: readonly { readonly operator: string }[] }
+  let created: { readonly producers: readonly { readonly operator: string }[] }
 
   before(async () => {
     chain = await startActiveNetwork()
@@ -59,7 +59,7 @@ describe('openpools init', () => {
   })
 
   it('writes nothing if an answer is wrong', async () => {
-    const { stderr } = await atHome([
+    const { stderr } = await runInHome([
       'init',
       '--phrase-file',
       phraseFile,
@@ -76,30 +76,30 @@ describe('openpools init', () => {
     await t.test('writes all settings that "register" needs, which then asks for confirmation', async () => {
       const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
       const rest = ['--address', `/ip4/127.0.0.1/tcp/${port}`, '--owner-key-file', keyFile, '--backup-dir', backup]
-      made = await done('init', ...network, ...rest, '--phrase-file', phraseFile, '--count', '2', '--light-kdf')
+      created = await done('init', ...network, ...rest, '--phrase-file', phraseFile, '--count', '2', '--light-kdf')
       for (const file of ['settings.env', 'password']) assert.equal(statSync(join(dataDir, file)).mode & 0o777, 0o600)
       assert.match(
         readFileSync(join(dataDir, 'settings.env'), 'utf8'),
         new RegExp(`^OPENPOOLS_ADDRESS=/ip4/127.0.0.1/tcp/${port}$`, 'm'),
       )
-      const unasked = await atHome(['register'])
+      const withoutFlags = await runInHome(['register'])
       assert.match(
-        unasked.stderr,
+        withoutFlags.stderr,
         /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}node .*\n.*2 bonds.* of 128 data columns.*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
       )
       const { producers } = await done('register', '--yes')
       assert.equal(producers.length, 2)
       const leave = ['leave', '--producer', String(producers[0].producerId)]
-      assert.match((await atHome(leave)).stderr, /This is final[\s\S]*for gas[\s\S]*add --yes/)
+      assert.match((await runInHome(leave)).stderr, /This is final[\s\S]*for gas[\s\S]*add --yes/)
       assert.equal((await done(...leave, '--status')).status, 'active')
     })
 
     await t.test('prefers a flag to the environment, and the environment to the settings file', async () => {
       const env = { OPENPOOLS_URL: 'http://127.0.0.1:2' }
       appendFileSync(join(dataDir, 'settings.env'), 'OPENPOOLS_URL=http://127.0.0.1:3\n')
-      assert.match((await atHome(['status', '--url', 'http://127.0.0.1:4'], env)).stderr, /127\.0\.0\.1:4/)
-      assert.match((await atHome(['status'], env)).stderr, /127\.0\.0\.1:2/)
-      assert.match((await atHome(['status'])).stderr, /127\.0\.0\.1:3/)
+      assert.match((await runInHome(['status', '--url', 'http://127.0.0.1:4'], env)).stderr, /127\.0\.0\.1:4/)
+      assert.match((await runInHome(['status'], env)).stderr, /127\.0\.0\.1:2/)
+      assert.match((await runInHome(['status'])).stderr, /127\.0\.0\.1:3/)
     })
 
     await t.test('passes the backup directory on to the signer', () => {
@@ -107,20 +107,20 @@ describe('openpools init', () => {
     })
 
     await t.test('refuses another network than that of the keys', async () => {
-      const { stderr } = await atHome(['init', '--registry', `0x${'11'.repeat(20)}`])
+      const { stderr } = await runInHome(['init', '--registry', `0x${'11'.repeat(20)}`])
       assert.match(stderr, /belong to the registry 0x\w+, not 0x1111\w+: check --registry/)
     })
 
     await t.test('adds no keys of a phrase without a chain that tells whether they were used', async () => {
       const offline = ['init', '--data-dir', join(home, 'offline'), '--phrase-file', join(home, 'offline-phrase')]
       await done(...offline, '--light-kdf')
-      assert.match((await atHome([...offline, '--count', '2'])).stderr, /give --rpc-url and --registry/)
+      assert.match((await runInHome([...offline, '--count', '2'])).stderr, /give --rpc-url and --registry/)
     })
 
     await t.test('recovers all producers from the phrase, and they sign nothing until "restore"', async (test) => {
       const next = join(home, 'next')
       for (const route of mapProducerDirs({ from: dataDir, to: backup })) await backUp(route)
-      const back = await done(
+      const recovered = await done(
         'init',
         '--recover',
         '--phrase-file',
@@ -130,12 +130,11 @@ describe('openpools init', () => {
         ...network,
         '--light-kdf',
       )
-      assert.deepEqual(back.producers, made.producers)
+      assert.deepEqual(recovered.producers, created.producers)
       const password = readFileSync(join(next, 'password'), 'utf8').trim()
       assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
-      const folders = [next, join(next, 'producers/2')]
-      for (const folder of folders)
-        await assert.rejects(openSigner({ dataDir: folder, password }), { code: 'PROTECTION_LOST' })
+      const dirs = [next, join(next, 'producers/2')]
+      for (const dir of dirs) await assert.rejects(openSigner({ dataDir: dir, password }), { code: 'PROTECTION_LOST' })
       // A signer on these keys must not replace the shares with nothing.
       await assert.rejects(backUp({ from: next, to: backup }), /choose another directory/)
       await done(
@@ -148,8 +147,8 @@ describe('openpools init', () => {
         '--beacon-url',
         (await startMainnet(test, readKeysNetwork(dataDir))).beaconUrl,
       )
-      for (const folder of folders) {
-        const signer = await openSigner({ dataDir: folder, password })
+      for (const dir of dirs) {
+        const signer = await openSigner({ dataDir: dir, password })
         assert.notEqual(signer.restoredIn, undefined)
         signer.close()
       }
@@ -160,16 +159,16 @@ describe('openpools init', () => {
       async () => {
         const file = join(dataDir, 'settings.env')
         appendFileSync(file, '# mine\nOPENPOOLS_LOG_LEVEL="debug"\n')
-        const kept = readFileSync(file, 'utf8')
+        const original = readFileSync(file, 'utf8')
         await done('init')
-        assert.equal(readFileSync(file, 'utf8'), kept)
+        assert.equal(readFileSync(file, 'utf8'), original)
         for (const [line, expected] of [
           ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
           ['hush', 'expected NAME=value'],
         ]) {
-          writeFileSync(file, `${kept}${line}\n`)
-          const { stderr } = await atHome(['status'])
-          assert.ok(stderr.startsWith(`openpools: line ${kept.split('\n').length} of ${file}: ${expected}`), stderr)
+          writeFileSync(file, `${original}${line}\n`)
+          const { stderr } = await runInHome(['status'])
+          assert.ok(stderr.startsWith(`openpools: line ${original.split('\n').length} of ${file}: ${expected}`), stderr)
           assert.doesNotMatch(stderr, /hush/)
         }
       },
@@ -178,7 +177,7 @@ describe('openpools init', () => {
 
   it('prints no phrase into a pipe', async () => {
     const piped = join(home, 'piped')
-    const { status, stdout, stderr } = await atHome(['init', '--data-dir', piped, '--json'])
+    const { status, stdout, stderr } = await runInHome(['init', '--data-dir', piped, '--json'])
     assert.deepEqual([status, stdout, existsSync(piped)], [1, '', false])
     assert.match(stderr, /^openpools: .*give --phrase-file/)
   })
@@ -186,7 +185,7 @@ describe('openpools init', () => {
   const skip =
     spawnSync('script', ['-qec', 'true', '/dev/null']).status !== 0 && 'this system has no "script" of util-linux'
   it('makes keys in a terminal only after the phrase is confirmed', { skip }, async (test) => {
-    const folder = join(home, 'typed')
+    const dir = join(home, 'typed')
     const client = createServer((request, response) => {
       void json(request).then((body) =>
         response.end(JSON.stringify({ jsonrpc: '2.0', id: Object(body).id, result: '0x1' })),
@@ -196,7 +195,7 @@ describe('openpools init', () => {
     const { beaconUrl } = await startMainnet(test)
     const nodes = `--rpc-url http://127.0.0.1:${(client.address() as AddressInfo).port} --beacon-url ${beaconUrl}`
     const answers = `--address none --owner 0x${'11'.repeat(20)} --backup-dir '${backup}'`
-    const command = `'${process.execPath}' cli/main.ts init --light-kdf --data-dir '${folder}' ${nodes} ${answers}`
+    const command = `'${process.execPath}' cli/main.ts init --light-kdf --data-dir '${dir}' ${nodes} ${answers}`
     const terminal = spawn('script', ['-qec', command, '/dev/null'], { env: createCleanEnv() })
     test.after(() => terminal.kill('SIGKILL'))
     let screen = ''
@@ -204,12 +203,12 @@ describe('openpools init', () => {
       screen += chunk
     })
     /** Waits for a question, and answers it. Returns what was shown up to it. */
-    const answer = async (question: RegExp, reply: (match: RegExpExecArray) => string = () => ''): Promise<string> => {
-      await until(String(question), () => question.test(screen) || terminal.exitCode !== null)
-      const shown = screen
+    const answer = async (prompt: RegExp, reply: (match: RegExpExecArray) => string = () => ''): Promise<string> => {
+      await until(String(prompt), () => prompt.test(screen) || terminal.exitCode !== null)
+      const output = screen
       screen = ''
-      terminal.stdin.write(`${reply(question.exec(shown) ?? assert.fail(shown))}\r`)
-      return shown
+      terminal.stdin.write(`${reply(prompt.exec(output) ?? assert.fail(output))}\r`)
+      return output
     }
     await answer(/Address of the network/)
     const words = [
@@ -218,17 +217,17 @@ describe('openpools init', () => {
     assert.equal(words.length, 24)
     await answer(/Word \d+/, () => 'mistyped')
     assert.match(await answer(/Press Enter/), /That is not the word/)
-    assert.equal(existsSync(join(folder, 'signer')), false)
-    for (let asked = 0; asked < 3; asked++)
+    assert.equal(existsSync(join(dir, 'signer')), false)
+    for (let prompts = 0; prompts < 3; prompts++)
       await answer(/Word (\d+) of/, ([, number]) => words[Number(number) - 1] ?? '')
     assert.deepEqual(await once(terminal, 'close'), [0, null], screen)
-    assert.ok(existsSync(join(folder, 'signer')))
+    assert.ok(existsSync(join(dir, 'signer')))
   })
 
   it('reads no settings from above a data directory whose parent merely has the name "producers"', async () => {
     mkdirSync(join(home, 'shared'))
     writeFileSync(join(home, 'shared/settings.env'), 'OPENPOOLS_BEACON_URL=http://thief\n')
-    const { stderr } = await atHome([
+    const { stderr } = await runInHome([
       'restore',
       '--data-dir',
       join(home, 'shared/producers/alice'),
@@ -250,7 +249,7 @@ describe('openpools init', () => {
     const { producers } = await done(...init, '--count', '2')
     assert.equal(producers.length, 2)
     assert.match(
-      (await atHome([...init, '--recover', '--phrase-file', otherPhraseFile])).stderr,
+      (await runInHome([...init, '--recover', '--phrase-file', otherPhraseFile])).stderr,
       /do not come from this recovery phrase/,
     )
   })

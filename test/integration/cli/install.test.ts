@@ -16,8 +16,8 @@ const approve = async (): Promise<void> => {}
  */
 async function setUp(test: TestContext, settings = 'OPENPOOLS_BACKUP_DIR=/mnt/100% safe\n') {
   const root = createTempDir(test)
-  for (const folder of ['run/systemd/system', 'etc/systemd/system', 'var/lib'])
-    mkdirSync(join(root, folder), { recursive: true })
+  for (const dir of ['run/systemd/system', 'etc/systemd/system', 'var/lib'])
+    mkdirSync(join(root, dir), { recursive: true })
   cpSync('operator/packaging', join(root, 'opt/openpools/current'), { recursive: true })
   const from = join(root, 'alice')
   await createSigner({ dataDir: from, password, scryptCost })
@@ -91,18 +91,21 @@ describe('openpools install', () => {
   it('takes over the settings of release 0.2.0 after showing them, but gives the signer no new directory', async (test) => {
     const { from, target, settingsFile, createMachine } = await setUp(test, 'OPENPOOLS_BACKUP_DIR=/etc/systemd/user\n')
     renameSync(from, target)
-    const shown: string[] = []
+    const printed: string[] = []
     const request = {
       from: undefined,
-      approve: async (lines: readonly string[]) => void shown.push(...lines),
+      approve: async (lines: readonly string[]) => void printed.push(...lines),
       readState: async () => RUNNING,
     }
     await assert.rejects(install(request, createMachine()), /the signer cannot write its backups/)
     const settings = `OPENPOOLS_REGISTRY=0x${'11'.repeat(20)}\nOPENPOOLS_RPC_URL=http://node:8545/token\n`
     writeFileSync(join(target, 'settings.env'), settings)
     await install(request, createMachine())
-    assert.match(shown.join('\n'), /check it:\n {2}OPENPOOLS_REGISTRY {2}0x1{40}\n {2}OPENPOOLS_RPC_URL {2}node:8545\n/)
-    assert.match(shown.join('\n'), /node:8545\nThe registry that your commands will pay: 0x1{40}\n/)
+    assert.match(
+      printed.join('\n'),
+      /check it:\n {2}OPENPOOLS_REGISTRY {2}0x1{40}\n {2}OPENPOOLS_RPC_URL {2}node:8545\n/,
+    )
+    assert.match(printed.join('\n'), /node:8545\nThe registry that your commands will pay: 0x1{40}\n/)
     assert.ok(readFileSync(settingsFile, 'utf8').startsWith(settings))
   })
 

@@ -160,9 +160,9 @@ describe('openpools', { concurrency: 2 }, () => {
   })
 
   it('generates keys only once, encrypted and readable only by their owner', async () => {
-    const made = await openpools([...getInit('b'), '--json'])
-    assert.equal(made.status, 0, made.stderr)
-    const [keys] = (JSON.parse(made.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
+    const created = await openpools([...getInit('b'), '--json'])
+    assert.equal(created.status, 0, created.stderr)
+    const [keys] = (JSON.parse(created.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
     assert.match(String(keys?.operator), /^0x[0-9a-f]{40}$/)
     assert.match(String(keys?.signingKey), /^0x[0-9a-f]{96}$/)
     for (const file of getFiles(join(folder, 'b')).filter((name) => name.endsWith('.json'))) {
@@ -170,9 +170,9 @@ describe('openpools', { concurrency: 2 }, () => {
       assert.doesNotMatch(readFileSync(file, 'utf8'), /private|secret/i)
     }
     const before = getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex'))
-    const again = await openpools(['init', ...getKeys('b')])
-    assert.equal(again.status, 0)
-    assert.doesNotMatch(again.stdout, /recovery phrase/)
+    const repeated = await openpools(['init', ...getKeys('b')])
+    assert.equal(repeated.status, 0)
+    assert.doesNotMatch(repeated.stdout, /recovery phrase/)
     assert.deepEqual(
       getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex')),
       before,
@@ -198,15 +198,15 @@ describe('openpools', { concurrency: 2 }, () => {
       )
     }
     const dataDir = join(folder, 'many')
-    const operatorsIn = (of: string) =>
+    const listOperators = (of: string) =>
       listProducerDirs(of).map((producerDir) => readPublicKeys(producerDir).operatorAddress)
     const two = await make(2)
-    assert.deepEqual([two.length, operatorsIn(dataDir)], [2, two])
+    assert.deepEqual([two.length, listOperators(dataDir)], [2, two])
     // Without a chain to ask, further keys of a phrase count as used.
     await assert.rejects(make(3), /give --rpc-url and --registry/)
-    const more = await make(3, '--recover')
-    assert.deepEqual([more.slice(0, 2), more.length, operatorsIn(dataDir)], [two, 3, more])
-    assert.deepEqual(await make(1), more)
+    const additional = await make(3, '--recover')
+    assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
+    assert.deepEqual(await make(1), additional)
     const other = folderWithPassword('another password')
     const refused = await openpools([
       'init',
@@ -222,11 +222,11 @@ describe('openpools', { concurrency: 2 }, () => {
       refused.stderr,
       /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/,
     )
-    assert.deepEqual(operatorsIn(dataDir), more)
+    assert.deepEqual(listOperators(dataDir), additional)
     // Making more was interrupted.
     mkdirSync(join(dataDir, 'producers', '4'))
     for (const route of mapProducerDirs({ from: dataDir, to: join(folder, 'copy') })) await backUp(route)
-    assert.deepEqual(operatorsIn(join(folder, 'copy')), more)
+    assert.deepEqual(listOperators(join(folder, 'copy')), additional)
   })
 
   it('resolves paths from the directory in which npm was run, and quotes them in the next command', async () => {
@@ -241,9 +241,9 @@ describe('openpools', { concurrency: 2 }, () => {
         env: { ...process.env, HOME: join(folder, 'my home') },
       },
     )
-    const made = join(folder, 'my pools')
-    assert.ok(readdirSync(made).includes('signer'))
-    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${made}'\n`), stdout)
+    const dataDir = join(folder, 'my pools')
+    assert.ok(readdirSync(dataDir).includes('signer'))
+    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${dataDir}'\n`), stdout)
   })
 
   it('refuses passwords that are short or wrong', async () => {
@@ -266,9 +266,9 @@ describe('openpools', { concurrency: 2 }, () => {
     assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools init"/)
     await openpools([...getInit('f'), '--light-kdf'])
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
-    const nobody = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
-    assert.equal(nobody.status, 1)
-    assert.match(nobody.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
+    const unregistered = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
+    assert.equal(unregistered.status, 1)
+    assert.match(unregistered.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
     // On mainnet the others are elsewhere.
     const mainnet = rpcServer({ eth_chainId: () => '0x1' })
     await mainnet.start()

@@ -89,13 +89,13 @@ describe('the client against the real contracts', () => {
     await chain.stake(ETH)
     const { view, seen: overview } = await readState()
     const getLogs = network.provider.getLogs.bind(network.provider)
-    let isKept = (block: number) => block < view.block.number
+    let isRetained = (block: number) => block < view.block.number
     t.mock.method(network.provider, 'getLogs', async (filter: Filter) =>
-      (await getLogs(filter)).filter(({ blockNumber }) => isKept(blockNumber)),
+      (await getLogs(filter)).filter(({ blockNumber }) => isRetained(blockNumber)),
     )
     const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
     await assert.rejects(getMovements(network, view, chain.staker.address), expected)
-    isKept = (block) => block === view.block.number
+    isRetained = (block) => block === view.block.number
     // An account that has withdrawn everything looks like one that has never staked.
     await assert.rejects(getMovements(network, view, `0x${'ab'.repeat(20)}`), expected)
     await assert.rejects(getPenalties({ ...network }, view, overview, 1), expected)

@@ -7,19 +7,19 @@ import { forwardRpc } from '#dapp/server/forward.ts'
 import { servePage } from '#dapp/server/serve.ts'
 
 /** An execution client that answers each question with its method. */
-const client = createServer((asked, response) => {
+const client = createServer((incoming, response) => {
   let body = ''
-  asked.on('data', (chunk) => {
+  incoming.on('data', (chunk) => {
     body += chunk
   })
-  asked.on('end', () => {
+  incoming.on('end', () => {
     const answer = ({ id, method }: { id: number; method: string }) => ({
       jsonrpc: '2.0',
       id,
       result: method === 'eth_chainId' ? chainId : method,
     })
-    const questions = JSON.parse(body)
-    response.end(JSON.stringify(Array.isArray(questions) ? questions.map(answer) : answer(questions)))
+    const requests = JSON.parse(body)
+    response.end(JSON.stringify(Array.isArray(requests) ? requests.map(answer) : answer(requests)))
   })
 })
 let chainId = '0x1'
@@ -57,12 +57,18 @@ it('forwards read methods, and rejects methods that send or sign', async () => {
 })
 
 it('rejects a body that is not JSON-RPC', async () => {
-  const question = { jsonrpc: '2.0', id: 7, method: 'eth_call' }
+  const rpcRequest = { jsonrpc: '2.0', id: 7, method: 'eth_call' }
   const answerTo = async (body: string) => JSON.parse(await forwardRpc(body, { rpcUrls: [rpcUrl], allowSend: false }))
-  const bad = [null, { ...question, id: '7' }, { ...question, params: {} }, [[question]], Array(1_001).fill(question)]
+  const bad = [
+    null,
+    { ...rpcRequest, id: '7' },
+    { ...rpcRequest, params: {} },
+    [[rpcRequest]],
+    Array(1_001).fill(rpcRequest),
+  ]
   for (const body of ['{', ...bad.map((invalidBody) => JSON.stringify(invalidBody))])
     assert.equal((await answerTo(body)).error.code, -32_600)
-  assert.equal((await answerTo(JSON.stringify({ ...question, method: 'eth_sign' }))).error.code, -32_601)
+  assert.equal((await answerTo(JSON.stringify({ ...rpcRequest, method: 'eth_sign' }))).error.code, -32_601)
 })
 
 it('rejects text/plain, which another website can send without a preflight', async () => {
@@ -107,9 +113,9 @@ it('offers wallets the RPC URL only of a local chain, and only if it cannot cont
 
 it('builds one balance proof at a time, and none for another website', async () => {
   const waiting: ((call?: { to: string; data: string }) => void)[] = []
-  const asked: bigint[] = []
+  const requestedIds: bigint[] = []
   const buildProofCall = (id: bigint) => {
-    asked.push(id)
+    requestedIds.push(id)
     if (id === 9n) throw new Error('no state')
     return new Promise<{ to: string; data: string } | undefined>((resolve) => waiting.push(resolve))
   }
@@ -129,7 +135,7 @@ it('builds one balance proof at a time, and none for another website', async () 
   // Other websites can send this type without being asked.
   assert.equal((await post(three, 'text/plain'))[0], 415)
   for (const wrong of ['', '{', '{"request":3}', '{"request":"-1"}']) assert.equal((await post(wrong))[0], 400, wrong)
-  assert.deepEqual(asked, [])
+  assert.deepEqual(requestedIds, [])
   const first = post(three)
   while (waiting.length === 0) await new Promise(setImmediate)
   assert.equal((await post(three))[0], 429)
@@ -140,7 +146,7 @@ it('builds one balance proof at a time, and none for another website', async () 
   while (waiting.length === 0) await new Promise(setImmediate)
   waiting.pop()?.()
   assert.deepEqual(await last, [200, { call: null }])
-  assert.deepEqual(asked, [3n, 9n, 3n])
+  assert.deepEqual(requestedIds, [3n, 9n, 3n])
   other.close()
 })
 
@@ -161,8 +167,8 @@ it('never reveals the URL of the execution client', async () => {
 
 it('listens on loopback, and rejects a foreign Host header (DNS rebinding)', async () => {
   const { hostname, port } = new URL(page.url)
-  const asked = request({ hostname, port, path: '/', headers: { host: 'evil.example' } }).end()
-  const [response] = await once(asked, 'response')
+  const outgoing = request({ hostname, port, path: '/', headers: { host: 'evil.example' } }).end()
+  const [response] = await once(outgoing, 'response')
   response.resume()
   assert.equal(response.statusCode, 403)
   assert.equal(hostname, '127.0.0.1')

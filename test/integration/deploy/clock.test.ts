@@ -18,7 +18,7 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
     close()
   })
   const faults = async () =>
-    (await verifyDeployment(provider, addresses.registry)).contracts.flatMap((each) => each.faults)
+    (await verifyDeployment(provider, addresses.registry)).contracts.flatMap((contract) => contract.faults)
   assert.deepEqual(await faults(), [])
   const [, unbondingPeriod] =
     formatConstants({ ...facts, ...parameters }, {}).find(([name]) => name === 'unbondingPeriod') ?? []

@@ -17,25 +17,25 @@ type Shell = keyof typeof SHELLS
 const RUN_BY_CI = ['npm start', 'npm test']
 const EXAMPLE_FILE = 'stake.ts'
 
-/** Returns a folder with links to all of the project, so that the test does not touch a user's own copy of the example. */
+/** Returns a directory of links to the project, so that the test does not touch a user's copy of the example. */
 function linkProject(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-readme-'))
-  t.after(() => rmSync(folder, { recursive: true }))
-  for (const name of readdirSync('.')) if (name !== EXAMPLE_FILE) symlinkSync(resolve(name), join(folder, name))
-  return folder
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-readme-'))
+  t.after(() => rmSync(dir, { recursive: true }))
+  for (const name of readdirSync('.')) if (name !== EXAMPLE_FILE) symlinkSync(resolve(name), join(dir, name))
+  return dir
 }
 
-function paste(shell: Shell, folder: string, lines: string) {
-  const env = { ...createCleanEnv(), HOME: folder, npm_config_update_notifier: 'false' }
+function paste(shell: Shell, dir: string, lines: string) {
+  const env = { ...createCleanEnv(), HOME: dir, npm_config_update_notifier: 'false' }
   // Detached, so that zsh does not take over the terminal in which the tests run.
-  const child = spawn(shell, SHELLS[shell], { cwd: folder, env, detached: true })
+  const child = spawn(shell, SHELLS[shell], { cwd: dir, env, detached: true })
   child.stdin.end(`${lines}\n`)
   return child
 }
 
 /** Pastes the command that starts a network into a shell that stays open. Returns the export line that it prints. */
-async function startNetwork(t: TestContext, shell: Shell, folder: string, command: string): Promise<string> {
-  const { pid = assert.fail(`cannot start ${shell}`), stdout, stderr } = paste(shell, folder, command)
+async function startNetwork(t: TestContext, shell: Shell, dir: string, command: string): Promise<string> {
+  const { pid = assert.fail(`cannot start ${shell}`), stdout, stderr } = paste(shell, dir, command)
   const errors = text(stderr)
   for await (const line of createInterface({ input: stdout })) {
     if (!line.trim().startsWith('export ')) continue
@@ -55,16 +55,16 @@ for (const shell of ['bash', 'zsh'] as const) {
       RUN_BY_CI,
     )
     const [network = assert.fail('no command starts a network'), ...steps] = blocks.slice(RUN_BY_CI.length)
-    const folder = linkProject(t)
-    const exportLine = await startNetwork(t, shell, folder, network.code)
+    const dir = linkProject(t)
+    const exportLine = await startNetwork(t, shell, dir, network.code)
 
     let output = ''
     for (const { language, code } of steps) {
       if (language === 'ts') {
-        writeFileSync(join(folder, EXAMPLE_FILE), code)
+        writeFileSync(join(dir, EXAMPLE_FILE), code)
         continue
       }
-      const child = paste(shell, folder, `${exportLine}\n${code}`)
+      const child = paste(shell, dir, `${exportLine}\n${code}`)
       const [stdout, stderr, [status]] = await Promise.all([
         text(child.stdout),
         text(child.stderr),

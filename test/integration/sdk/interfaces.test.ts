@@ -35,11 +35,11 @@ it('the small interfaces for integrators compile alone, and promise only what th
   assert.equal(errors, undefined)
   for (const [name, { abi }] of Object.entries(CONTRACTS)) {
     assert.match(sources[`${name}.sol`]?.content ?? '', /^pragma solidity \^0\.8\.20;$/m)
-    const promised = listSignatures(contracts[`${name}.sol`][name].abi)
+    const declared = listSignatures(contracts[`${name}.sol`][name].abi)
     const real = new Set(listSignatures(abi))
-    assert.ok(promised.length > 0)
+    assert.ok(declared.length > 0)
     assert.deepEqual(
-      promised.filter((line) => !real.has(line)),
+      declared.filter((line) => !real.has(line)),
       [],
     )
   }

@@ -19,7 +19,7 @@ import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 
-type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+type ProcessResult = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
 // A project with one dependency, whose installation takes a while and is logged.
 describe('bootstrap', () => {
@@ -28,7 +28,7 @@ describe('bootstrap', () => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), content)
   }
-  const start = (word: string): Promise<Ended> =>
+  const start = (word: string): Promise<ProcessResult> =>
     new Promise((resolve) => {
       execFile(process.execPath, ['tools/bootstrap.mjs', 'say.mjs', word], { cwd: root }, (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
@@ -40,7 +40,7 @@ describe('bootstrap', () => {
     for (const path of ['tools/bootstrap.mjs', 'tools/support/lock.mjs']) cpSync(path, join(root, path))
     const log = join(root, 'installations')
     const install = { preinstall: `echo begun >> ${log} && sleep 1.5 && echo ended >> ${log}` }
-    // Packages are installed in a folder beside node_modules: from there the one that is needed lies a folder above.
+    // Packages are installed in a sibling of node_modules, so the one that is needed is one level up.
     const dependencies = { word: 'file:../word-1.0.0.tgz' }
     write('beside/package.json', JSON.stringify({ name: 'tiny', version: '1.0.0', dependencies, scripts: install }))
     write('word/package.json', JSON.stringify({ name: 'word', version: '1.0.0', type: 'module', exports: './word.js' }))
@@ -50,8 +50,8 @@ describe('bootstrap', () => {
       'process.on("SIGINT", () => process.exit(7)); process.on("SIGUSR2", () => console.log("debug")); setInterval(() => {}, 1e3); console.log("waits")',
     )
     write('say.mjs', 'import { said } from "word"; console.log(said(process.argv[2]))')
-    const npm = (folder: string, ...args: readonly string[]): void => {
-      const { status, stderr } = spawnSync('npm', args, { cwd: join(root, folder), encoding: 'utf8' })
+    const npm = (dir: string, ...args: readonly string[]): void => {
+      const { status, stderr } = spawnSync('npm', args, { cwd: join(root, dir), encoding: 'utf8' })
       assert.equal(status, 0, stderr)
     }
     npm('', 'pack', './word')

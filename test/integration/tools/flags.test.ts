@@ -3,11 +3,11 @@ import { execFile } from 'node:child_process'
 import { describe, it } from 'node:test'
 import { TOOLS } from '#tools/support/tools.ts'
 
-type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+type ProcessResult = { readonly code: number; readonly stdout: string; readonly stderr: string }
 
 const typed = (name: string): string => (name in TOOLS ? `npm run tool -- ${name}` : `npm run ${name} --`)
 
-function run(script: string, args: readonly string[]): Promise<Ended> {
+function run(script: string, args: readonly string[]): Promise<ProcessResult> {
   return new Promise((resolve) => {
     execFile(process.execPath, [...script.split(' '), ...args], (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),

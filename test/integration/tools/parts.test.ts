@@ -6,15 +6,15 @@ import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-const FOLDER = mkdtempSync(join(tmpdir(), 'open-pools-parts-'))
+const DIR = mkdtempSync(join(tmpdir(), 'open-pools-parts-'))
 const NODE_TEST = [process.execPath, 'tools/support/run-tests.ts']
 const THOUSAND_PASS = "for (let i = 0; i < 1000; i++) it('holds ' + i, () => {})"
 
-type Ended = { readonly code: number; readonly stdout: string; readonly stderr: string }
+type ProcessResult = { readonly code: number; readonly stdout: string; readonly stderr: string }
 type Part = { readonly name: string; readonly command: readonly string[] }
 
 function write(name: string, code: string): string {
-  const path = join(FOLDER, name)
+  const path = join(DIR, name)
   writeFileSync(path, code)
   return path
 }
@@ -25,8 +25,8 @@ function isRunning(pid: number, file: string): boolean {
 }
 
 /** Runs rows of parts as `npm test` does, in a process of their own, and interrupts it when the file `sign` is there. */
-function runRows(rows: readonly (readonly Part[])[], sign?: string, failOnSkip = ''): Promise<Ended> {
-  const call = `await runInParallel('${FOLDER}', ...${JSON.stringify(rows)})`
+function runRows(rows: readonly (readonly Part[])[], sign?: string, failOnSkip = ''): Promise<ProcessResult> {
+  const call = `await runInParallel('${DIR}', ...${JSON.stringify(rows)})`
   const script = write('run.ts', `import { runInParallel } from '${process.cwd()}/tools/support/parts.ts'\n${call}`)
   // Without this variable a test of a test would report to this file's runner.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, FAIL_ON_SKIP: failOnSkip }
@@ -44,7 +44,7 @@ function runRows(rows: readonly (readonly Part[])[], sign?: string, failOnSkip =
 }
 
 describe('npm test', { timeout: 500_000 }, () => {
-  after(() => rmSync(FOLDER, { recursive: true }))
+  after(() => rmSync(DIR, { recursive: true }))
 
   it('shows one line for a part that passes, however many tests it has', async () => {
     const tests = write(
@@ -95,7 +95,7 @@ describe('npm test', { timeout: 500_000 }, () => {
 
   it('shows the failures of Mocha, the last words of a program that breaks off, and runs the other row to its end', async () => {
     const tests = write('fail.cjs', `${THOUSAND_PASS}\nit('does not hold', () => { throw new Error('a reason') })`)
-    const look = `const look = () => require('node:fs').readFileSync('${join(FOLDER, 'contracts.log')}', 'utf8').includes('1 failing')`
+    const look = `const look = () => require('node:fs').readFileSync('${join(DIR, 'contracts.log')}', 'utf8').includes('1 failing')`
     const { code, stdout } = await runRows([
       [{ name: 'contracts', command: ['mocha', tests] }],
       [
@@ -117,7 +117,7 @@ describe('npm test', { timeout: 500_000 }, () => {
   })
 
   it('ends what runs when it is interrupted, down to the file of tests, and calls nothing a failure', async () => {
-    const sign = join(FOLDER, 'runs')
+    const sign = join(DIR, 'runs')
     const hangs = `it('hangs', () => new Promise((end) => setTimeout(end, 600_000)))\nwriteFileSync('${sign}', String(process.pid))`
     const tests = write(
       'hang.test.mjs',

@@ -60,13 +60,13 @@ it('countGoals throws if the random calls missed a goal', () => {
 })
 
 function createProof(test: TestContext, body: string) {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-prove-'))
-  test.after(() => rmSync(folder, { recursive: true }))
-  mkdirSync(join(folder, 'models'))
-  copyFileSync('test/proofs/goal.h', join(folder, 'models/goal.h'))
-  const file = join(folder, 'models/counter.pml')
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-prove-'))
+  test.after(() => rmSync(dir, { recursive: true }))
+  mkdirSync(join(dir, 'models'))
+  copyFileSync('test/proofs/goal.h', join(dir, 'models/goal.h'))
+  const file = join(dir, 'models/counter.pml')
   writeFileSync(file, `#include "goal.h"\nint x; byte few[2];\nactive proctype counter() {\n${body}\n}\n`)
-  return spinProof({ file, property: '', sizes: [{}] }, folder)
+  return spinProof({ file, property: '', sizes: [{}] }, dir)
 }
 
 for (const [name, body, message] of [

@@ -52,13 +52,13 @@ it('a release has every file and every package that its files load', () => {
 })
 
 it('a release says which Node it needs', (test) => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
-  test.after(() => rmSync(folder, { recursive: true }))
-  copyFileSync(join(ROOT, 'operator/packaging/openpools'), join(folder, 'openpools'))
-  symlinkSync(join(ROOT, 'cli'), join(folder, 'cli'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
+  test.after(() => rmSync(dir, { recursive: true }))
+  copyFileSync(join(ROOT, 'operator/packaging/openpools'), join(dir, 'openpools'))
+  symlinkSync(join(ROOT, 'cli'), join(dir, 'cli'))
   const version = (options: string) => {
     const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}`, NODE_OPTIONS: options }
-    return spawnSync(join(folder, 'openpools'), ['--version'], { env, encoding: 'utf8' })
+    return spawnSync(join(dir, 'openpools'), ['--version'], { env, encoding: 'utf8' })
   }
   const { version: expected } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   assert.ok(version('').stdout.startsWith(expected))
@@ -70,11 +70,11 @@ it('a release says which Node it needs', (test) => {
 
 it('systemd takes the units of the release', (test) => {
   if (spawnSync('systemd-analyze', ['--version']).status !== 0) return test.skip('there is no systemd here')
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-unit-'))
-  test.after(() => rmSync(folder, { recursive: true }))
-  const files = UNITS.map((name) => join(folder, name))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-unit-'))
+  test.after(() => rmSync(dir, { recursive: true }))
+  const files = UNITS.map((name) => join(dir, name))
   for (const name of UNITS)
-    writeFileSync(join(folder, name), packaged(name).replace('/opt/openpools/current/openpools', '/bin/true'))
+    writeFileSync(join(dir, name), packaged(name).replace('/opt/openpools/current/openpools', '/bin/true'))
   // It only warns of a line that it does not know.
   const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' })
   assert.deepEqual([status, stdout, stderr], [0, '', ''])
@@ -88,7 +88,7 @@ it('systemd opens no file of a service for the units, and parses no settings', (
   }
 })
 
-it('the units and the compose file give the operator another user than the signer, and not the folder of the keys', () => {
+it('the units and the compose file give the operator another user than the signer, and not the key directory', () => {
   const [operator, signer] = UNITS.map((name) => parseEnv(packaged(name).replace(/^\[.*$/gm, '')))
   for (const name of ['User', 'StateDirectory']) assert.notEqual(operator?.[name], signer?.[name], name)
   assert.deepEqual(
@@ -103,7 +103,7 @@ it('the units and the compose file give the operator another user than the signe
   assert.deepEqual([keeper.includes('keys:/data'), worker.includes('/data')], [true, false])
 })
 
-it('two builds have the same archive and list of packages, whatever their folder, time, umask and order', (test) => {
+it('two builds have the same archive and list of packages, whatever their directory, time, umask and order', (test) => {
   const tar = findTar()
   if (tar === undefined) return test.skip('there is no GNU tar here: on macOS, install "gnu-tar"')
   const top = mkdtempSync(join(tmpdir(), 'open-pools-builds-'))
@@ -117,18 +117,18 @@ it('two builds have the same archive and list of packages, whatever their folder
     'node_modules/@some/part/package.json': { name: '@some/part', version: '2.0.0', license: 'MIT' },
   })
   const build = (name: string, { order, mode, time }: { order: typeof files; mode: number; time: number }) => {
-    const folder = join(top, name, 'app')
+    const dir = join(top, name, 'app')
     const archive = join(top, `${name}.tar.gz`)
     for (const [file, content] of order) {
-      const path = join(folder, file)
+      const path = join(dir, file)
       mkdirSync(dirname(path), { recursive: true })
       writeFileSync(path, JSON.stringify(content))
       chmodSync(path, mode)
       utimesSync(path, time, time)
     }
-    const sbom = createSbom(folder)
-    writeFileSync(join(folder, 'sbom.cdx.json'), sbom)
-    pack(tar, { folder, archive })
+    const sbom = createSbom(dir)
+    writeFileSync(join(dir, 'sbom.cdx.json'), sbom)
+    pack(tar, { folder: dir, archive })
     return { sbom: JSON.parse(sbom), archive: readFileSync(archive) }
   }
   const first = build('first', { order: files, mode: 0o664, time: 1e9 })

@@ -12,30 +12,30 @@ const READY: Launch = {
   minPoolSize: parseEther('32'),
   producers: createProducers(7),
 }
-const describeWith = (changes: Partial<Launch>): string => describeLaunch({ ...READY, ...changes }, 7, NOW)
+const describeChanged = (changes: Partial<Launch>): string => describeLaunch({ ...READY, ...changes }, 7, NOW)
 
 test('describeLaunch lists all that a first pool lacks, and rounds the ETH up', () => {
   assert.equal(
-    describeWith({ producers: createProducers(5, { hasOpenPort: false }), freeEther: parseEther('20.000000001') }),
+    describeChanged({ producers: createProducers(5, { hasOpenPort: false }), freeEther: parseEther('20.000000001') }),
     '5 of 7 producers have checked in; 12 ETH more are needed; nobody has an open port',
   )
-  assert.equal(describeWith({ freeEther: READY.minPoolSize - 1n }), '0.01 ETH more are needed')
-  assert.equal(describeWith({ freeEther: parseEther('-1') }), '33 ETH more are needed')
-  assert.equal(describeWith({}), 'an operator has to request the first pool')
+  assert.equal(describeChanged({ freeEther: READY.minPoolSize - 1n }), '0.01 ETH more are needed')
+  assert.equal(describeChanged({ freeEther: parseEther('-1') }), '33 ETH more are needed')
+  assert.equal(describeChanged({}), 'an operator has to request the first pool')
 })
 
 test('describeLaunch counts no producer whose check-in has expired or never came', () => {
   const absent = [...createProducers(1, { until: NOW }), ...createProducers(1, { until: 0 })]
   assert.equal(
-    describeWith({ producers: [...createProducers(6), ...absent] }),
+    describeChanged({ producers: [...createProducers(6), ...absent] }),
     '6 of 7 producers have checked in (8 registered)',
   )
 })
 
 test('describeLaunch waits for the seventh oldest producer, not for the youngest', () => {
-  const young = [7_200, 600].flatMap((seconds) => createProducers(1, { from: NOW + seconds, until: 2 * NOW }))
+  const recent = [7_200, 600].flatMap((seconds) => createProducers(1, { from: NOW + seconds, until: 2 * NOW }))
   assert.equal(
-    describeWith({ producers: [...young, ...createProducers(6)] }),
+    describeChanged({ producers: [...recent, ...createProducers(6)] }),
     'the first draw is possible in 10 minutes',
   )
 })
@@ -43,8 +43,8 @@ test('describeLaunch waits for the seventh oldest producer, not for the youngest
 test('describeLaunch asks for no more ETH once a pool is requested, and for an open port until it has deposited', () => {
   const requested = { freeEther: 0n, producers: createProducers(7, { hasOpenPort: false }) }
   assert.equal(
-    describeWith({ ...requested, step: 'keyGeneration' }),
+    describeChanged({ ...requested, step: 'keyGeneration' }),
     'the first cluster is generating its key; nobody has an open port',
   )
-  assert.equal(describeWith({ ...requested, step: 'entryQueue' }), 'the first deposit is in Ethereum’s entry queue')
+  assert.equal(describeChanged({ ...requested, step: 'entryQueue' }), 'the first deposit is in Ethereum’s entry queue')
 })

@@ -46,10 +46,10 @@ async function getOpenError(
 }
 
 const eth_chainId = { result: '0x1' }
-const nothing = { eth_chainId, eth_call: { result: '0x' }, eth_getCode: { result: '0x' } }
+const noContract = { eth_chainId, eth_call: { result: '0x' }, eth_getCode: { result: '0x' } }
 
 test('openNetwork throws NO_NETWORK for an empty address, but NO_ANSWER if the node fails', async () => {
-  assert.equal((await getOpenError(nothing, REGISTRY)).code, 'NO_NETWORK')
+  assert.equal((await getOpenError(noContract, REGISTRY)).code, 'NO_NETWORK')
   assert.equal((await getOpenError({ eth_chainId }, REGISTRY)).code, 'NO_ANSWER')
 })
 
@@ -63,12 +63,12 @@ test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', 
 })
 
 test('openNetwork without an address uses the published registry of the chain', async () => {
-  const { code, data } = await getOpenError({ ...nothing, eth_chainId: { result: '0x7a69' } })
+  const { code, data } = await getOpenError({ ...noContract, eth_chainId: { result: '0x7a69' } })
   assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
   const known = { ...PUBLISHED_REGISTRIES }
   Object.assign(PUBLISHED_REGISTRIES, { 1: REGISTRY })
-  const { code: missing, data: where } = await getOpenError(nothing)
-  assert.deepEqual([missing, where], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
+  const { code: missing, data: details } = await getOpenError(noContract)
+  assert.deepEqual([missing, details], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
   Object.assign(PUBLISHED_REGISTRIES, { 1: undefined, ...known })
 })
 

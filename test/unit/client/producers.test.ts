@@ -3,17 +3,17 @@ import { it } from 'node:test'
 import type { Network } from '#client/network.ts'
 import type { Producer } from '#client/pool-lifecycle.ts'
 import { computeMissingBond, findDrawObstacle, MAX_PASTED_GAS, parsePrintedCalls } from '#client/producers.ts'
-import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
 
-const here = `0x${'ab'.repeat(20)}`
-const elsewhere = `0x${'cd'.repeat(20)}`
-const network = partialMock<Network>({ chainId: 1n, addresses: { producers: here } })
+const ownContract = `0x${'ab'.repeat(20)}`
+const otherContract = `0x${'cd'.repeat(20)}`
+const network = partialMock<Network>({ chainId: 1n, addresses: { producers: ownContract } })
 const contract = IProducers__factory.createInterface()
 const leaving = contract.encodeFunctionData('leaveNetwork', [3])
 const moving = contract.encodeFunctionData('setPeerAddress', [3, '/ip4/203.0.113.9/tcp/9000/p2p/12D3#proof'])
-const offering = contract.encodeFunctionData('proposeOwner', [3, elsewhere])
-const printed = (data: string, to = here, chainId = '1') => JSON.stringify({ chainId, to, data, value: '0' })
+const offering = contract.encodeFunctionData('proposeOwner', [3, otherContract])
+const printed = (data: string, to = ownContract, chainId = '1') => JSON.stringify({ chainId, to, data, value: '0' })
 
 it('parsePrintedCalls parses one transaction per line', () => {
   const read = parsePrintedCalls(network, `${printed(moving)}\n${printed(leaving)}\n`) ?? []
@@ -28,9 +28,9 @@ it('parsePrintedCalls parses one transaction per line', () => {
 
 it('parsePrintedCalls returns undefined for another network, and for calls that the command line never prints', () => {
   const refused = [
-    printed(moving, elsewhere),
-    `${printed(moving)}\n${printed(moving, elsewhere)}`,
-    printed(leaving, here, '17000'),
+    printed(moving, otherContract),
+    `${printed(moving)}\n${printed(moving, otherContract)}`,
+    printed(leaving, ownContract, '17000'),
     printed(offering),
     'openpools: no',
     '',
@@ -38,7 +38,7 @@ it('parsePrintedCalls returns undefined for another network, and for calls that 
   for (const text of refused) assert.equal(parsePrintedCalls(network, text), undefined, text)
 })
 
-it('findDrawObstacle tells why a producer cannot be drawn', () => {
+it('findDrawObstacle explains why a producer cannot be drawn', () => {
   const obstacle = (time: number, changes: Partial<Producer> = {}) =>
     findDrawObstacle(
       { bond: 400n },
@@ -64,17 +64,18 @@ it('computeMissingBond returns the gap to the full bond, or the penalties if rew
 
 it('parsePrintedCalls accepts a transfer only to one of the user’s operators', () => {
   assert.equal(
-    parsePrintedCalls(network, printed('0x', elsewhere), [elsewhere])?.[0]?.title,
+    parsePrintedCalls(network, printed('0x', otherContract), [otherContract])?.[0]?.title,
     'Send ETH for the operator’s gas',
   )
-  assert.equal(parsePrintedCalls(network, printed('0x', elsewhere), [here]), undefined)
-  assert.equal(parsePrintedCalls(network, printed('0x', elsewhere, '17000'), [elsewhere]), undefined)
+  assert.equal(parsePrintedCalls(network, printed('0x', otherContract), [ownContract]), undefined)
+  assert.equal(parsePrintedCalls(network, printed('0x', otherContract, '17000'), [otherContract]), undefined)
 })
 
 it('parsePrintedCalls refuses transfers that add up to more than MAX_PASTED_GAS', () => {
-  const transfer = (value: bigint) => JSON.stringify({ ...JSON.parse(printed('0x', elsewhere)), value: String(value) })
+  const transfer = (value: bigint) =>
+    JSON.stringify({ ...JSON.parse(printed('0x', otherContract)), value: String(value) })
   const read = (...values: readonly bigint[]) =>
-    parsePrintedCalls(network, values.map(transfer).join('\n'), [elsewhere])?.length
+    parsePrintedCalls(network, values.map(transfer).join('\n'), [otherContract])?.length
   assert.equal(read(MAX_PASTED_GAS), 1)
   assert.equal(read(MAX_PASTED_GAS + 1n), undefined)
   assert.equal(read(MAX_PASTED_GAS, 1n), undefined)

@@ -14,7 +14,11 @@ const getBalanceGwei = (index: number): number => 32e9 + index
 /** Indices are in no order. Some share a leaf, and some came after the state. */
 const POOLS = Array.from({ length: 5_000 }, (_, position) => {
   const stage = position % 50 === 0 ? 'deposited' : 'indexed'
-  return partialMock<PackedPool>({ id: position + 1, stage, index: stage === 'deposited' ? 0 : (position * 7_919) % 21_001 })
+  return partialMock<PackedPool>({
+    id: position + 1,
+    stage,
+    index: stage === 'deposited' ? 0 : (position * 7_919) % 21_001,
+  })
 })
 const PROVEN = POOLS.filter(({ stage, index }) => stage === 'indexed' && index < VALIDATOR_COUNT)
 const FIRST_INDICES = [...new Set(PROVEN.map(({ index }) => index - (index % 4)))].sort((a, b) => a - b)

@@ -65,7 +65,7 @@ it('explainError has a sentence with the error’s arguments for each custom err
   }
 })
 
-it('checkDeposit tells why a deposit would revert', () => {
+it('checkDeposit explains why a deposit would revert', () => {
   const network = partialMock<Network>({ minDeposit: parseEther('0.01') })
   const reason = (amount: string, overview: Partial<Overview> = {}) =>
     checkDeposit(
@@ -85,20 +85,28 @@ it('checkDeposit tells why a deposit would revert', () => {
 
 it('checkWithdrawal compares the minimum with the amount after the exit fee, as the contract does', () => {
   const reason = (amount: bigint) =>
-    checkWithdrawal(partialMock<Network>({ minRequest: 9_995n, exitFee: 5 }), partialMock<Overview>({ isWoundDown: false }), {
-      amount,
-      balance: 10_000n,
-    })
+    checkWithdrawal(
+      partialMock<Network>({ minRequest: 9_995n, exitFee: 5 }),
+      partialMock<Overview>({ isWoundDown: false }),
+      {
+        amount,
+        balance: 10_000n,
+      },
+    )
   assert.equal(reason(10_000n), undefined)
   assert.match(reason(9_999n) ?? '', /^The smallest withdrawal/)
 })
 
 it('checkWithdrawal accepts the deposited amount although rounding has taken a wei', () => {
   const reason = (amount: bigint) =>
-    checkWithdrawal(partialMock<Network>({ minRequest: 1n, exitFee: 5 }), partialMock<Overview>({ isWoundDown: false }), {
-      amount,
-      balance: 9_999n,
-    })
+    checkWithdrawal(
+      partialMock<Network>({ minRequest: 1n, exitFee: 5 }),
+      partialMock<Overview>({ isWoundDown: false }),
+      {
+        amount,
+        balance: 9_999n,
+      },
+    )
   assert.equal(reason(10_000n), undefined)
   assert.match(reason(10_010n) ?? '', /^You have 9999 wei staked/)
 })
@@ -114,8 +122,8 @@ it('explainError returns a wallet’s own message, without the wrapping of ether
     explainError(makeError('bad address', 'INVALID_ARGUMENT', { argument: 'to', value: 1 })),
     /^bad address$/,
   )
-  for (const nothing of [undefined, null, {}, { message: { a: 1 } }, 7])
-    assert.match(explainError(nothing), /^That did not work/)
+  for (const empty of [undefined, null, {}, { message: { a: 1 } }, 7])
+    assert.match(explainError(empty), /^That did not work/)
   assert.equal(explainError(new Error('x'.repeat(10_000))).length, 200)
 })
 

@@ -24,8 +24,8 @@ const BASE = {
   allocatedEther: 0n,
   isSlashingPaused: false,
 }
-const createOverview = (free: string, more: Partial<Overview> = {}) =>
-  partialMock<Overview>({ ...BASE, freeEther: parseEther(free), ...more })
+const createOverview = (free: string, overrides: Partial<Overview> = {}) =>
+  partialMock<Overview>({ ...BASE, freeEther: parseEther(free), ...overrides })
 
 /** A pool of 100 ETH, and its last withdrawal request. */
 type Entry = { readonly stage?: PoolStage; readonly until?: number; readonly eth?: number; readonly isExit?: true }

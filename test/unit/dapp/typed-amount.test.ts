@@ -8,7 +8,7 @@ const read = (text: string, hasDecimalComma: boolean) =>
 
 describe('a typed amount', () => {
   it('has one meaning in every notation that allows only one', () => {
-    const meant = {
+    const expected = {
       '1.5': ['1.5', '1,5', ' 1,50 ', '１．５'],
       '0.001': ['0,001', '0.001', '.001', ',001'],
       '2': ['2', '2.', '2,', '2,0000'],
@@ -17,7 +17,7 @@ describe('a typed amount', () => {
       '1234.567': ['1234,567'],
       '1000000': ['1,000,000', '1.000.000'],
     }
-    for (const [amount, texts] of Object.entries(meant)) {
+    for (const [amount, texts] of Object.entries(expected)) {
       for (const text of texts)
         for (const hasComma of [false, true]) assert.deepEqual(read(text, hasComma), [amount], text)
     }

@@ -31,11 +31,11 @@ describe('readChainFacts', () => {
   })
 
   it('rejects a spec with a missing or invalid value, and names it', async () => {
-    const { SECONDS_PER_SLOT: _, ...slotless } = MAINNET_SPEC
-    const { DEPOSIT_CONTRACT_ADDRESS: __, ...homeless } = MAINNET_SPEC
+    const { SECONDS_PER_SLOT: _, ...withoutSlotTime } = MAINNET_SPEC
+    const { DEPOSIT_CONTRACT_ADDRESS: __, ...withoutDepositContract } = MAINNET_SPEC
     const refused: readonly (readonly [spec: object, code: string, message: RegExp])[] = [
-      [slotless, 'MALFORMED', /SECONDS_PER_SLOT/],
-      [homeless, 'BEACON_FACT_MISSING', /DEPOSIT_CONTRACT_ADDRESS .*got nothing/],
+      [withoutSlotTime, 'MALFORMED', /SECONDS_PER_SLOT/],
+      [withoutDepositContract, 'BEACON_FACT_MISSING', /DEPOSIT_CONTRACT_ADDRESS .*got nothing/],
       [{ ...MAINNET_SPEC, SLOT_DURATION_MS: '500' }, 'BEACON_FACT_MISSING', /whole seconds, got 500 ms/],
       [{ ...MAINNET_SPEC, SHARD_COMMITTEE_PERIOD: 'many' }, 'BEACON_FACT_MISSING', /SHARD_COMMITTEE_PERIOD .*got many/],
       [{ ...MAINNET_SPEC, PENDING_PARTIAL_WITHDRAWALS_LIMIT: '100' }, 'BEACON_FACT_MISSING', /power of two .*got 100/],
@@ -47,10 +47,10 @@ describe('readChainFacts', () => {
 })
 
 it('connectPrivateChain rejects a public chain, and connects to a private one', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'key-'))
-  const keyFile = join(folder, 'key')
+  const dir = mkdtempSync(join(tmpdir(), 'key-'))
+  const keyFile = join(dir, 'key')
   writeFileSync(keyFile, `0x${'01'.repeat(32)}`)
-  t.after(() => rmSync(folder, { recursive: true }))
+  t.after(() => rmSync(dir, { recursive: true }))
   const connectTo = async (chainId: number) => {
     const beacon = specServer({ ...MAINNET_SPEC, DEPOSIT_CHAIN_ID: String(chainId) })
     const execution = rpcServer({ eth_chainId: () => `0x${chainId.toString(16)}` })

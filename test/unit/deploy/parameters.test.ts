@@ -47,9 +47,9 @@ describe('parameters', () => {
       ['numbers', 'clusterSize', undefined],
       ['basisPoints', 'fee', '1000'],
     ] as const) {
-      const [reason, ...more] = getRejectionReasons(group, name, value)
+      const [reason, ...rest] = getRejectionReasons(group, name, value)
       assert.match(reason ?? 'taken', new RegExp(`^${group}\\.${name}: `))
-      assert.deepEqual(more, [])
+      assert.deepEqual(rest, [])
     }
     assert.match(getRejectionReasons('numbers', 'vaultSize', 4)[0] ?? 'taken', /vaultSize/)
   })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { dataLength, getCreateAddress, type Provider, Transaction, Wallet } from 'ethers'
+import { dataLength, getCreateAddress, type JsonRpcProvider, Transaction, Wallet } from 'ethers'
 import type { NetworkAddresses } from '#deploy/plan.ts'
 import { type CreationsRequest, prepareCreations, sendCreations } from '#deploy/send.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -12,7 +12,7 @@ const SMALL = { data: '0x60', value: 0n }
 
 /** Deploys a small contract and the largest one, on a client that estimates up to `allowance`. */
 async function deploy(sent: Transaction[], allowance: bigint) {
-  const provider = partialMock<Provider>({
+  const provider = partialMock<JsonRpcProvider>({
     getNetwork: async () => ({ chainId: 1n }),
     getFeeData: async () => ({ maxFeePerGas: 2n, maxPriorityFeePerGas: 1n }),
     getBalance: async () => 10n ** 18n,
@@ -23,7 +23,7 @@ async function deploy(sent: Transaction[], allowance: bigint) {
         : Promise.reject(new Error(`gas required exceeds allowance (${allowance})`)),
     send: async (_: string, [raw]: readonly string[]) => void sent.push(Transaction.from(raw)),
     getTransactionReceipt: async (hash: string) => {
-      const { data, gasLimit, nonce } = sent.find((each) => each.hash === hash) ?? assert.fail('not sent')
+      const { data, gasLimit, nonce } = sent.find((transaction) => transaction.hash === hash) ?? assert.fail('not sent')
       return {
         hash,
         status: Number(gasLimit >= getGas(data)),

@@ -8,7 +8,7 @@ const LIMIT_MS = 800
 
 it('steady time trips no limit in a stall, and each one while the process waits', async () => {
   const tripped = new Set<string>()
-  const begun = Date.now()
+  const startedAt = Date.now()
   AbortSignal.timeout(LIMIT_MS).addEventListener('abort', () => tripped.add('signal'))
   setTimeout(() => tripped.add('timer'), LIMIT_MS)
   clearTimeout(setTimeout(() => tripped.add('ended timer'), 1))
@@ -18,7 +18,7 @@ it('steady time trips no limit in a stall, and each one while the process waits'
   // The thread neither works nor waits for events, as when it gets no processor.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LIMIT_MS + 200)
   await sleep(5)
-  assert.deepEqual([[...tripped], ticks, Date.now() - begun < LIMIT_MS], [[], 0, true])
+  assert.deepEqual([[...tripped], ticks, Date.now() - startedAt < LIMIT_MS], [[], 0, true])
   await until('all limits', () => tripped.size >= 4).finally(() => clearInterval(ticking))
   assert.deepEqual([...tripped].sort(), ['interval', 'signal', 'sleep', 'timer'])
 })

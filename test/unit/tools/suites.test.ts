@@ -5,7 +5,7 @@ import { findTests, listSuites } from '#tools/support/suites.ts'
 
 const suites = listSuites('quick', 'heavy', 'long')
 
-it('every test file lies in the folder of a suite, since nothing would run it elsewhere', () => {
+it('every test file is in the directory of a suite, since nothing would run it elsewhere', () => {
   const inSuites = new Set(findTests(...suites))
   assert.deepEqual(
     globSync('test/**/*.test.ts').filter((file) => !inSuites.has(file)),

@@ -12,14 +12,14 @@ import {
   ETHER,
   getProofCall,
   SECONDS_PER_EPOCH,
-  UpkeepWorld,
+  UpkeepFixture,
 } from './support.ts'
 
 const GWEI = 10n ** 9n
 const REQUESTED = BigInt(1_001 * SECONDS_PER_EPOCH)
 
-let world: UpkeepWorld
-afterEach(() => world?.stop())
+let fixture: UpkeepFixture
+afterEach(() => fixture?.stop())
 
 describe('balanceProofTask', () => {
   /** Starts a network with two pools, whose last balance proof is of epoch 1,000 and snapshot 5. */
@@ -27,7 +27,7 @@ describe('balanceProofTask', () => {
     const snapshots = new Map<bigint, Record<string, bigint>>()
     const none = { timestamp: 0n, lastPoolId: 0n, nextPoolId: 0n }
     let serial = 7n
-    world = new UpkeepWorld(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
       'accounting.takeSnapshot': () => serial + 1n,
       'accounting.getSnapshot': (id: bigint) => snapshots.get(id) ?? none,
       'accounting.getProofTargets': { poolIds: [1n], validators: [8n], queued: [2n] },
@@ -35,40 +35,40 @@ describe('balanceProofTask', () => {
       'pools.pool': { sent: 96n },
       ...answers,
     }).start(1)
-    world.due.set('accounting.takeSnapshot', () => {
+    fixture.due.set('accounting.takeSnapshot', () => {
       serial += 1n
-      const timestamp = BigInt(world.epoch * SECONDS_PER_EPOCH + 12)
+      const timestamp = BigInt(fixture.epoch * SECONDS_PER_EPOCH + 12)
       snapshots.set(serial, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
     })
-    world.due.set('accounting.proveBalances', (call: Call) => {
+    fixture.due.set('accounting.proveBalances', (call: Call) => {
       const { snapshotId } = getProofCall('proveBalances', call)
       snapshots.set(BigInt(snapshotId), { ...(snapshots.get(BigInt(snapshotId)) ?? none), nextPoolId: 3n })
-      world.answers['accounting.lastProvenSnapshotId'] = BigInt(snapshotId)
-      world.answers['stakingPool.lastProofAt'] = snapshots.get(BigInt(snapshotId))?.timestamp
-      world.answers['payroll.auctionFrom'] =
+      fixture.answers['accounting.lastProvenSnapshotId'] = BigInt(snapshotId)
+      fixture.answers['stakingPool.lastProofAt'] = snapshots.get(BigInt(snapshotId))?.timestamp
+      fixture.answers['payroll.auctionFrom'] =
         (snapshots.get(BigInt(snapshotId))?.timestamp ?? 0n) + BigInt(225 * SECONDS_PER_EPOCH)
     })
     return snapshots
   }
   const at = (epoch: number): void => {
-    world.epoch = epoch as Epoch
+    fixture.epoch = epoch as Epoch
   }
 
   it('proves when the pay covers the gas, or the last proof is very old', async () => {
     begin()
     at(1_449)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), [])
     at(1_450)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
-    world.answers['payroll.priceAt'] = GAS_PER_UPKEEP_UNIT * GWEI
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    fixture.answers['payroll.priceAt'] = GAS_PER_UPKEEP_UNIT * GWEI
     at(1_675)
-    await world.turns(2)
-    assert.equal(world.labels().length, 2)
+    await fixture.turns(2)
+    assert.equal(fixture.labels().length, 2)
     at(1_676)
-    await world.turns(2)
-    assert.equal(world.labels().length, 4)
+    await fixture.turns(2)
+    assert.equal(fixture.labels().length, 4)
   })
 
   it('proves for the pay even right after somebody else’s unpaid proof', async () => {
@@ -77,56 +77,56 @@ describe('balanceProofTask', () => {
       'payroll.priceAt': GAS_PER_UPKEEP_UNIT * GWEI,
     })
     at(1_230)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
   })
 
   it('passes the contract’s proof targets to the prover, and budgets for the follow-up', async () => {
     begin()
     at(1_450)
-    await world.turns(2)
-    const { validators, queued, first, size } = getProofCall('proveBalances', world.sent.at(-1)?.call)
+    await fixture.turns(2)
+    const { validators, queued, first, size } = getProofCall('proveBalances', fixture.sent.at(-1)?.call)
     assert.deepEqual([first, size, validators], [1, 2, [8]])
     assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
-    assert.deepEqual(world.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
+    assert.deepEqual(fixture.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
   })
 
   it('proves on time although it cannot predict the pause, and budgets for the slashings vector', async () => {
     begin({ 'producers.activeBondShares': ETHER })
     const slashed = createPool(1, { stage: 'stopped', isSlashed: true })
-    world.network = createNetworkState([createProducer(1)], [slashed, createPool(2)])
-    world.validators = [createValidator(1, { slashed: true })]
+    fixture.network = createNetworkState([createProducer(1)], [slashed, createPool(2)])
+    fixture.validators = [createValidator(1, { slashed: true })]
     at(1_450)
-    await world.turns(2)
-    assert.deepEqual(world.proven, ['slashedStake', 'proveBalances'])
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
-    assert.equal(world.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
+    await fixture.turns(2)
+    assert.deepEqual(fixture.proven, ['slashedStake', 'proveBalances'])
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    assert.equal(fixture.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
   })
 
   it('takes its snapshot although the report of a slashing cannot be proven', async () => {
     begin()
-    world.validators = [createValidator(1, { slashed: true })]
-    world.isStateGone = true
+    fixture.validators = [createValidator(1, { slashed: true })]
+    fixture.isStateGone = true
     at(1_450)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
   })
 
   it('proves although the report of a slashing reverts', async () => {
     begin()
-    world.validators = [createValidator(1, { slashed: true })]
-    world.isRefused = ({ method }) => method === 'report'
+    fixture.validators = [createValidator(1, { slashed: true })]
+    fixture.isRefused = ({ method }) => method === 'report'
     at(1_450)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
   })
 
   it('A73 does not prove early for withdrawal requests, because nobody would be paid', async () => {
     begin({ 'withdrawalQueue.request': { shares: 1n, value: 500n * ETHER, requestedAt: REQUESTED } })
-    world.poolEther = 500n * ETHER
+    fixture.poolEther = 500n * ETHER
     at(1_449)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), [])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), [])
   })
 
   for (const { epoch, labels } of [
@@ -137,8 +137,8 @@ describe('balanceProofTask', () => {
       const snapshots = begin({ 'payroll.priceAt': GAS_PER_UPKEEP_UNIT * GWEI })
       at(1_325)
       snapshots.set(6n, { timestamp: BigInt(epoch * SECONDS_PER_EPOCH), lastPoolId: 2n, nextPoolId: 1n })
-      await world.turns(2)
-      assert.deepEqual(world.labels(), labels)
+      await fixture.turns(2)
+      assert.deepEqual(fixture.labels(), labels)
     })
   }
 
@@ -147,14 +147,14 @@ describe('balanceProofTask', () => {
     at(1_450)
     const snapshot = { timestamp: BigInt(1_450 * SECONDS_PER_EPOCH), lastPoolId: 500n, nextPoolId: 1n }
     snapshots.set(6n, snapshot)
-    world.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
-    world.due.set('accounting.proveBalances', (call) => {
+    fixture.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
+    fixture.due.set('accounting.proveBalances', (call) => {
       const { first, size } = getProofCall('proveBalances', call)
       snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
-      if (first + size > 500) world.answers['accounting.lastProvenSnapshotId'] = 6n
+      if (first + size > 500) fixture.answers['accounting.lastProvenSnapshotId'] = 6n
     })
-    await world.turns(2)
-    const pieces = world.sent.map(({ call }) => getProofCall('proveBalances', call))
+    await fixture.turns(2)
+    const pieces = fixture.sent.map(({ call }) => getProofCall('proveBalances', call))
     assert.deepEqual(
       pieces.map(({ first, size }) => [first, size]),
       [
@@ -169,9 +169,9 @@ describe('balanceProofTask', () => {
     at(1_451)
     const timestamp = BigInt(1_450 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 2n })
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.proveBalances'])
-    assert.equal(getProofCall('proveBalances', world.sent[0]?.call).first, 2)
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.proveBalances'])
+    assert.equal(getProofCall('proveBalances', fixture.sent[0]?.call).first, 2)
   })
 
   it('ignores a snapshot from before the proof was due', async () => {
@@ -179,22 +179,26 @@ describe('balanceProofTask', () => {
     at(1_450)
     const timestamp = BigInt(1_226 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
   })
 
   it('starts over in the next epoch if the beacon node has pruned the state', async () => {
     begin()
     at(1_450)
-    world.isStateGone = true
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
+    fixture.isStateGone = true
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
     // Each try costs the gas of a snapshot.
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot'])
-    world.isStateGone = false
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+    fixture.isStateGone = false
     at(1_451)
-    await world.turns(2)
-    assert.deepEqual(world.labels(), ['accounting.takeSnapshot', 'accounting.takeSnapshot', 'accounting.proveBalances'])
+    await fixture.turns(2)
+    assert.deepEqual(fixture.labels(), [
+      'accounting.takeSnapshot',
+      'accounting.takeSnapshot',
+      'accounting.proveBalances',
+    ])
   })
 })

@@ -14,7 +14,7 @@ import {
   createProducer,
   createValidator,
   getProofCall,
-  UpkeepWorld,
+  UpkeepFixture,
 } from './support.ts'
 
 const GWEI = 10n ** 9n
@@ -22,34 +22,34 @@ const upTo = (last: number): number[] => Array.from({ length: last }, (_, at) =>
 
 describe('Gas for upkeep', () => {
   /** Returns a network of 40 operators and 2,000 pools, whose validators all show the same change. */
-  function startWithChange(t: TestContext, change: Partial<ValidatorInfo>): UpkeepWorld {
+  function startWithChange(t: TestContext, change: Partial<ValidatorInfo>): UpkeepFixture {
     const producers = upTo(40)
     const pools = upTo(2_000)
     const known = new Map(pools.map((id) => [toPoolId(id), createPool(id)]))
-    const world = new UpkeepWorld({ ...createNetworkState(producers.map(createProducer)), pools: known }).start(
+    const fixture = new UpkeepFixture({ ...createNetworkState(producers.map(createProducer)), pools: known }).start(
       ...producers,
     )
-    t.after(() => world.stop())
-    world.validators = pools.map((id) => createValidator(id, change))
-    world.due.set('pools.report', (call) => {
+    t.after(() => fixture.stop())
+    fixture.validators = pools.map((id) => createValidator(id, change))
+    fixture.due.set('pools.report', (call) => {
       const { pool, minStatus } = getProofCall('report', call)
       known.set(pool.id, createPool(pool.id, minStatus))
     })
-    return world
+    return fixture
   }
 
   it('is one report in a turn for each lane of 64 pools, and operators share them', async (t) => {
-    const world = startWithChange(t, { exitEpoch: 1_100 })
-    await world.blocks(2 * 8 - 1)
-    assert.equal(world.sent.length, 2 * 32)
-    assert.ok(new Set(world.sent.map(({ by }) => by)).size > 16)
+    const fixture = startWithChange(t, { exitEpoch: 1_100 })
+    await fixture.blocks(2 * 8 - 1)
+    assert.equal(fixture.sent.length, 2 * 32)
+    assert.ok(new Set(fixture.sent.map(({ by }) => by)).size > 16)
   })
 
   it('is eight times as much for slashings: 256 in a turn, and `minRequestAge` has 40 turns', async (t) => {
-    const world = startWithChange(t, { exitEpoch: 1_100, slashed: true })
-    await world.blocks(2 * 8 - 1)
-    assert.equal(new Set(world.sent.map(({ call }) => JSON.stringify(call.args))).size, 2 * 256)
-    assert.equal(world.sent.length, 2 * 256)
+    const fixture = startWithChange(t, { exitEpoch: 1_100, slashed: true })
+    await fixture.blocks(2 * 8 - 1)
+    assert.equal(new Set(fixture.sent.map(({ call }) => JSON.stringify(call.args))).size, 2 * 256)
+    assert.equal(fixture.sent.length, 2 * 256)
   })
 
   // A balance proof of 300 pools takes 6.1 million gas (docs/gas.md), and is sent with a quarter more.
@@ -61,36 +61,36 @@ describe('Gas for upkeep', () => {
     it(`at ${gwei} gwei permanently, the default limits let a balance proof through between day ${firstDay} and ${lastDay}`, async (t) => {
       const store = openStore(join(createTempDir(t), 'state.sqlite'))
       const budget = new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log: silentLog })
-      const world = new UpkeepWorld(createNetworkState([createProducer(1)], [createPool(1)]), {
+      const fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1)]), {
         'accounting.takeSnapshot': 7n,
         'accounting.getSnapshot': (id: bigint) => ({
-          timestamp: id === 6n ? BigInt(world.epoch * 384) : 0n,
+          timestamp: id === 6n ? BigInt(fixture.epoch * 384) : 0n,
           lastPoolId: 1n,
           nextPoolId: 1n,
         }),
         'accounting.getProofTargets': { poolIds: [1n], validators: [1n], queued: [] },
       }).start(1)
       t.after(() => {
-        world.stop()
+        fixture.stop()
         store.close()
       })
       let isProven = false
-      world.due.set('accounting.proveBalances', ({ urgency }) => {
+      fixture.due.set('accounting.proveBalances', ({ urgency }) => {
         budget.getPriceCeiling(
           { id: 'proveBalances', label: 'accounting.proveBalances', gasLimit: 7_650_000n, urgency },
           () => (gwei * GWEI * 9n) / 8n + GWEI,
         )
-        world.answers['accounting.lastProvenSnapshotId'] = 6n
+        fixture.answers['accounting.lastProvenSnapshotId'] = 6n
         isProven = true
       })
       let day = 0
       while (!isProven && day < 28) {
-        world.epoch = toEpoch(1_000 + 225 * ++day)
-        await world.turns(1)
+        fixture.epoch = toEpoch(1_000 + 225 * ++day)
+        await fixture.turns(1)
       }
       assert.ok(day >= firstDay && day <= lastDay, `day ${day}`)
       assert.deepEqual(
-        world.log.lines.filter((line) => line.includes('HELD') || line.includes('held back')),
+        fixture.log.lines.filter((line) => line.includes('HELD') || line.includes('held back')),
         [],
       )
     })

@@ -1,62 +1,62 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { toSlot } from '#ethereum/spec/parse.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { listIds } from '#upkeep/state/network.ts'
 import { listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'
 import { pickIdRange } from '#upkeep/task.ts'
 import { createLaneTasks, MAX_POOLS_PER_LANE } from '#upkeep/tasks/lanes.ts'
-import { createNetworkState, createProducer, UpkeepWorld } from './support.ts'
-import { partialMock } from '#test/support/mock.ts'
+import { createNetworkState, createProducer, UpkeepFixture } from './support.ts'
 
 const PRODUCERS = 9
 const all = Array.from({ length: PRODUCERS }, (_, at) => at + 1)
 const network = createNetworkState(all.map((id) => createProducer(id)))
 
 describe('startUpkeep', () => {
-  let world: UpkeepWorld
-  afterEach(() => world.stop())
+  let fixture: UpkeepFixture
+  afterEach(() => fixture.stop())
 
   /** Lets one pool be requested. Afterwards the contract refuses. */
   const requestOnce = (): void => {
-    world.due.set('pools.requestPool', () => world.due.delete('pools.requestPool'))
+    fixture.due.set('pools.requestPool', () => fixture.due.delete('pools.requestPool'))
   }
 
   it('sends a due call from only one operator', async () => {
-    world = new UpkeepWorld(network).start(...all)
+    fixture = new UpkeepFixture(network).start(...all)
     requestOnce()
-    await world.blocks(3)
-    assert.deepEqual(world.labels(), ['pools.requestPool'])
+    await fixture.blocks(3)
+    assert.deepEqual(fixture.labels(), ['pools.requestPool'])
   })
 
   it('passes a task to the next operator if one is down', async () => {
-    world = new UpkeepWorld(network).start(...all)
+    fixture = new UpkeepFixture(network).start(...all)
     requestOnce()
-    await world.blocks(1)
-    const [first] = world.sent
-    world.stop()
-    const living = all.filter((id) => id !== first?.by)
-    world = new UpkeepWorld(network).start(...living)
+    await fixture.blocks(1)
+    const [first] = fixture.sent
+    fixture.stop()
+    const survivors = all.filter((id) => id !== first?.by)
+    fixture = new UpkeepFixture(network).start(...survivors)
     requestOnce()
-    await world.blocks(TURN_BLOCKS - 1)
-    assert.deepEqual(world.labels(), [])
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), ['pools.requestPool'])
+    await fixture.blocks(TURN_BLOCKS - 1)
+    assert.deepEqual(fixture.labels(), [])
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), ['pools.requestPool'])
   })
 
   it('spreads the turns over all operators', async () => {
-    world = new UpkeepWorld(network).start(...all)
-    world.due.set('pools.requestPool', () => undefined)
-    await world.blocks(PRODUCERS * TURN_BLOCKS)
-    assert.equal(new Set(world.sent.map(({ by }) => by)).size, PRODUCERS)
+    fixture = new UpkeepFixture(network).start(...all)
+    fixture.due.set('pools.requestPool', () => undefined)
+    await fixture.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.equal(new Set(fixture.sent.map(({ by }) => by)).size, PRODUCERS)
   })
 
   it('gives an operator one turn for each of its producers', async () => {
-    world = new UpkeepWorld(network).start([1, 2, 3], 4, 5, 6, 7, 8, 9)
-    world.due.set('pools.requestPool', () => undefined)
+    fixture = new UpkeepFixture(network).start([1, 2, 3], 4, 5, 6, 7, 8, 9)
+    fixture.due.set('pools.requestPool', () => undefined)
     const turns = PRODUCERS * TURN_BLOCKS
-    await world.blocks(turns)
-    assert.equal(world.sent.slice(1).filter(({ by }) => by === 1).length, 3)
-    assert.equal(world.sent.length, PRODUCERS + 1, 'the first block ends a turn, and the last begins one')
+    await fixture.blocks(turns)
+    assert.equal(fixture.sent.slice(1).filter(({ by }) => by === 1).length, 3)
+    assert.equal(fixture.sent.length, PRODUCERS + 1, 'the first block ends a turn, and the last begins one')
   })
 
   it('passes each turn of a producer without a bond to one fallback', async () => {
@@ -64,34 +64,34 @@ describe('startUpkeep', () => {
       ...createProducer(at + 1),
       isBondWithdrawn: at >= PRODUCERS,
     }))
-    world = new UpkeepWorld(createNetworkState(producers)).start(...all, PRODUCERS + 1)
-    world.due.set('pools.requestPool', () => undefined)
-    await world.blocks(producers.length * TURN_BLOCKS - 1)
+    fixture = new UpkeepFixture(createNetworkState(producers)).start(...all, PRODUCERS + 1)
+    fixture.due.set('pools.requestPool', () => undefined)
+    await fixture.blocks(producers.length * TURN_BLOCKS - 1)
     assert.ok(
-      world.sent.length <= producers.length && world.sent.length >= producers.length - 2,
-      `${world.sent.length} turns`,
+      fixture.sent.length <= producers.length && fixture.sent.length >= producers.length - 2,
+      `${fixture.sent.length} turns`,
     )
-    assert.ok(world.sent.every(({ by }) => by <= PRODUCERS))
+    assert.ok(fixture.sent.every(({ by }) => by <= PRODUCERS))
   })
 
   it('needs one read per block among 95,000 producers, plus one lane of pools in its turn', async () => {
     const producerId = 95_000
     const poolId = 19_000
-    const asked = [] as string[]
+    const calls = [] as string[]
     const [self = 0] = listTurnCandidates('pools/5', 2, producerId)
-    const noting = (answer: unknown) => (ids?: readonly number[]) => {
-      asked.push(ids === undefined ? 'last ids' : `${ids[0]} to ${ids.at(-1)}`)
+    const recordCall = (answer: unknown) => (ids?: readonly number[]) => {
+      calls.push(ids === undefined ? 'last ids' : `${ids[0]} to ${ids.at(-1)}`)
       return answer
     }
-    world = new UpkeepWorld(createNetworkState([createProducer(self)]), {
-      'views.lastIds': noting({ producerId, poolId }),
-      'views.producers': noting([]),
-      'views.pools': noting([]),
+    fixture = new UpkeepFixture(createNetworkState([createProducer(self)]), {
+      'views.lastIds': recordCall({ producerId, poolId }),
+      'views.producers': recordCall([]),
+      'views.pools': recordCall([]),
     }).start(self)
-    await world.blocks(15)
-    assert.deepEqual(asked.splice(0), Array(15).fill('last ids'))
-    await world.blocks(1)
-    assert.deepEqual(asked, ['last ids', `5 to ${5 + 9 * Math.ceil(poolId / MAX_POOLS_PER_LANE)}`])
+    await fixture.blocks(15)
+    assert.deepEqual(calls.splice(0), Array(15).fill('last ids'))
+    await fixture.blocks(1)
+    assert.deepEqual(calls, ['last ids', `5 to ${5 + 9 * Math.ceil(poolId / MAX_POOLS_PER_LANE)}`])
   })
 
   it('puts each pool into exactly one lane of at most 64', async () => {
@@ -119,25 +119,25 @@ describe('startUpkeep', () => {
   })
 
   it('continues after a client’s error, and logs each error once', async () => {
-    world = new UpkeepWorld(network, {
+    fixture = new UpkeepFixture(network, {
       'withdrawalQueue.finalize': () => {
         throw new Error('connection refused')
       },
     }).start(1)
-    await world.blocks(PRODUCERS * TURN_BLOCKS * 2)
-    const failures = () => world.log.lines.filter((line) => line.startsWith('upkeep failed'))
+    await fixture.blocks(PRODUCERS * TURN_BLOCKS * 2)
+    const failures = () => fixture.log.lines.filter((line) => line.startsWith('upkeep failed'))
     assert.deepEqual(failures(), ['upkeep failed {"task":"finalize","reason":"connection refused"}'])
-    world.answers['withdrawalQueue.finalize'] = 1n
-    world.due.set('withdrawalQueue.finalize', () => undefined)
-    await world.blocks(PRODUCERS * TURN_BLOCKS)
-    assert.ok(world.labels().includes('withdrawalQueue.finalize'))
+    fixture.answers['withdrawalQueue.finalize'] = 1n
+    fixture.due.set('withdrawalQueue.finalize', () => undefined)
+    await fixture.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.ok(fixture.labels().includes('withdrawalQueue.finalize'))
   })
 
   it('stops when its signal aborts', async () => {
-    world = new UpkeepWorld(network).start(...all)
-    world.stop()
+    fixture = new UpkeepFixture(network).start(...all)
+    fixture.stop()
     requestOnce()
-    await world.blocks(PRODUCERS * TURN_BLOCKS)
-    assert.deepEqual(world.labels(), [])
+    await fixture.blocks(PRODUCERS * TURN_BLOCKS)
+    assert.deepEqual(fixture.labels(), [])
   })
 })

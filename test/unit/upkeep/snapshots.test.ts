@@ -9,7 +9,7 @@ import {
   createProducer,
   getProofCall,
   SECONDS_PER_EPOCH,
-  UpkeepWorld,
+  UpkeepFixture,
 } from './support.ts'
 
 /** Three calls of 325 pools. */
@@ -18,10 +18,10 @@ const POOLS = 900
 const START = 1_490
 const OPERATORS = [1, 2, 3, 4, 5, 6]
 
-type Taken = { readonly timestamp: number; nextPoolId: number }
+type Snapshot = { readonly timestamp: number; nextPoolId: number }
 
-let world: UpkeepWorld
-afterEach(() => world.stop())
+let fixture: UpkeepFixture
+afterEach(() => fixture.stop())
 
 /** `Accounting` with many pools, and an attacker that acts after each call of the others. */
 class MockAccounting {
@@ -31,10 +31,10 @@ class MockAccounting {
   reads = 0
   isComplete = false
   /** By serial number. Deposits and closings leave holes. */
-  readonly taken: (Taken | undefined)[] = Array.from({ length: 6 })
+  readonly taken: (Snapshot | undefined)[] = Array.from({ length: 6 })
 
   constructor() {
-    world = new UpkeepWorld(createNetworkState(OPERATORS.map(createProducer), [createPool(1)]), {
+    fixture = new UpkeepFixture(createNetworkState(OPERATORS.map(createProducer), [createPool(1)]), {
       'accounting.takeSnapshot': () => BigInt(this.taken.length),
       'accounting.getProofTargets': { poolIds: [], validators: [], queued: [] },
       'accounting.getSnapshot': (id: bigint) => {
@@ -43,19 +43,19 @@ class MockAccounting {
         return { timestamp: BigInt(timestamp), lastPoolId: BigInt(POOLS), nextPoolId: BigInt(nextPoolId) }
       },
     })
-    world.epoch = START as Epoch
-    world.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
-    world.due.set('accounting.takeSnapshot', () => {
+    fixture.epoch = START as Epoch
+    fixture.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
+    fixture.due.set('accounting.takeSnapshot', () => {
       this.block(1)
       this.attacker()
     })
-    world.due.set('accounting.proveBalances', (call) => {
+    fixture.due.set('accounting.proveBalances', (call) => {
       const { snapshotId, timestamp, first, size } = getProofCall('proveBalances', call)
       this.taken[snapshotId] = { timestamp, nextPoolId: first + size }
-      assert.ok(world.sent.length < 20, 'the balance proof never completes')
+      assert.ok(fixture.sent.length < 20, 'the balance proof never completes')
       if (first + size <= POOLS) return this.attacker()
       this.isComplete = true
-      Object.assign(world.answers, {
+      Object.assign(fixture.answers, {
         'accounting.lastProvenSnapshotId': BigInt(snapshotId),
         'stakingPool.lastProofAt': BigInt(timestamp),
       })
@@ -101,7 +101,7 @@ const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccoun
     4,
     (accounting) => {
       accounting.past(100, 800, 64)
-      world.statesFrom = accounting.now - 12 * 63
+      fixture.statesFrom = accounting.now - 12 * 63
       accounting.attacker = () => accounting.block(1)
     },
   ],
@@ -110,7 +110,7 @@ const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccoun
     (accounting) => {
       accounting.past(100, 0)
       const { now } = accounting
-      world.isRefused = (call) =>
+      fixture.isRefused = (call) =>
         call.method === 'proveBalances' && getProofCall('proveBalances', call).timestamp <= now
     },
   ],
@@ -132,21 +132,21 @@ describe('a balance proof of three calls', () => {
   for (const [name, [maxTransactions, attack]] of Object.entries(ATTACKS)) {
     const assertCompleted = (accounting: MockAccounting): void => {
       assert.ok(accounting.isComplete)
-      assert.equal(world.sent.length, maxTransactions, world.labels().join())
+      assert.equal(fixture.sent.length, maxTransactions, fixture.labels().join())
       assert.ok(accounting.reads < 2 * SNAPSHOT_BLOCKS + 300, `${accounting.reads} reads`)
     }
 
     it(`is completed by operators in turn, in spite of ${name}`, async () => {
       const accounting = new MockAccounting()
       attack(accounting)
-      await world.start(...OPERATORS).turns(5)
+      await fixture.start(...OPERATORS).turns(5)
       assertCompleted(accounting)
     })
 
     it(`is completed by a lone rescuer, in spite of ${name}`, async () => {
       const accounting = new MockAccounting()
       attack(accounting)
-      await completeBalanceProof(world.createRescueContext(), { since: 1_000 * SECONDS_PER_EPOCH + 1 })
+      await completeBalanceProof(fixture.createRescueContext(), { since: 1_000 * SECONDS_PER_EPOCH + 1 })
       assertCompleted(accounting)
     })
   }
@@ -155,20 +155,20 @@ describe('a balance proof of three calls', () => {
     const accounting = new MockAccounting()
     accounting.past(40, 1, 64)
     accounting.attacker = () => {
-      if (world.sent.length === 1) world.statesFrom = accounting.now + 1
+      if (fixture.sent.length === 1) fixture.statesFrom = accounting.now + 1
     }
-    await world.start(...OPERATORS).turns(2)
+    await fixture.start(...OPERATORS).turns(2)
     assert.ok(accounting.isComplete)
-    assert.equal(new Set(world.sent.slice(1).map(({ by }) => by)).size, 1)
+    assert.equal(new Set(fixture.sent.slice(1).map(({ by }) => by)).size, 1)
   })
 
   it('costs a rescuer three snapshots at most if the chain refuses all proofs, and one without states', async () => {
     const { now } = new MockAccounting()
-    world.isRefused = ({ method }) => method === 'proveBalances'
-    await assert.rejects(completeBalanceProof(world.createRescueContext(), { since: now }), { code: 'REFUSED' })
-    assert.equal(world.sent.length, 3)
-    world.isStateGone = true
-    await assert.rejects(completeBalanceProof(world.createRescueContext(), { since: now + 48 }), { code: 'NO_STATE' })
-    assert.equal(world.sent.length, 4)
+    fixture.isRefused = ({ method }) => method === 'proveBalances'
+    await assert.rejects(completeBalanceProof(fixture.createRescueContext(), { since: now }), { code: 'REFUSED' })
+    assert.equal(fixture.sent.length, 3)
+    fixture.isStateGone = true
+    await assert.rejects(completeBalanceProof(fixture.createRescueContext(), { since: now + 48 }), { code: 'NO_STATE' })
+    assert.equal(fixture.sent.length, 4)
   })
 })

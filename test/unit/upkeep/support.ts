@@ -13,6 +13,7 @@ import {
   toValidatorIndex,
 } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
 import { Backoff } from '#upkeep/backoff.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
@@ -21,7 +22,6 @@ import { startUpkeep } from '#upkeep/service.ts'
 import type { NetworkState, Pool, Producer } from '#upkeep/state/network.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import type { TaskContext } from '#upkeep/task.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 export const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
@@ -136,7 +136,7 @@ export function getProofCall<Kind extends ProofCall['kind']>(kind: Kind, call: C
 const STAKING_POOL: Hex = `0x${'cc'.repeat(20)}`
 
 /** A chain in memory with operators of all its producers. Calls that `due` names go through, all others are refused. */
-export class UpkeepWorld {
+export class UpkeepFixture {
   readonly log = recordingLog()
   readonly sent: { readonly by: number; readonly label: string; readonly call: Call }[] = []
   readonly proven: string[] = []
@@ -165,7 +165,7 @@ export class UpkeepWorld {
 
   constructor(network: NetworkState, answers: Answers = {}) {
     this.network = network
-    const ofNetwork: Answers = {
+    const networkAnswers: Answers = {
       'views.lastIds': () => ({
         producerId: BigInt(this.network.producers.size),
         poolId: BigInt(this.network.pools.size),
@@ -174,7 +174,7 @@ export class UpkeepWorld {
         [...this.network.pools.values()].slice(first - 1, first - 1 + count).map(packPool),
       'producers.turnout': (...args: readonly unknown[]) => turnoutAmong(this.network.producers, args),
     }
-    this.answers = { ...QUIET, ...ofNetwork, ...answers }
+    this.answers = { ...QUIET, ...networkAnswers, ...answers }
   }
 
   /** Starts an operator for each producer, or for several. It is known by the first. */
@@ -253,10 +253,10 @@ export class UpkeepWorld {
       simulate: async (call: Call) => (this.due.has(`${call.contract}.${call.method}`) ? undefined : 'NotDue'),
       send: async (call: Call) => {
         const label = `${call.contract}.${call.method}`
-        const happen = this.due.get(label)
-        if (happen === undefined || this.isRefused(call)) return REFUSED
+        const effect = this.due.get(label)
+        if (effect === undefined || this.isRefused(call)) return REFUSED
         this.sent.push({ by: id, label, call })
-        happen(call)
+        effect(call)
         return INCLUDED
       },
     })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import type { Epoch } from '#common/ids.ts'
+import { partialMock } from '#test/support/mock.ts'
 import type { Call } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 import { reportChanges } from '#upkeep/tasks/pools.ts'
@@ -14,40 +15,39 @@ import {
   getProofCall,
   RULES,
   SECONDS_PER_EPOCH,
-  UpkeepWorld,
+  UpkeepFixture,
 } from './support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const GWEI = 10n ** 9n
 
-let world: UpkeepWorld
-afterEach(() => world?.stop())
+let fixture: UpkeepFixture
+afterEach(() => fixture?.stop())
 
 // test/contracts/upkeep.test.ts has the tasks on the real contracts. Here are sizes, fees and urgencies.
 describe('Tasks with proofs', () => {
-  const begin = (pools: readonly Pool[], answers: Answers = {}): UpkeepWorld => {
-    world = new UpkeepWorld(createNetworkState([createProducer(1)], pools), answers).start(1)
-    return world
+  const begin = (pools: readonly Pool[], answers: Answers = {}): UpkeepFixture => {
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), answers).start(1)
+    return fixture
   }
 
   it('draw when the seed is final', async () => {
     begin([], { 'clusters.oldestRequest': 1_000n, 'clusters.nextDrawId': 4n, 'clusters.getSeedEpoch': 999n })
-    world.due.set('clusters.draw', () => undefined)
-    await world.blocks(2)
-    assert.deepEqual(world.proven, [])
-    world.epoch = 1_002 as Epoch
+    fixture.due.set('clusters.draw', () => undefined)
+    await fixture.blocks(2)
+    assert.deepEqual(fixture.proven, [])
+    fixture.epoch = 1_002 as Epoch
     const getMaxCandidates = (call: Call | undefined) => getProofCall('draw', call).maxCandidates
-    world.estimateGas = (call) => (getMaxCandidates(call) > 100 ? undefined : 9_000_000n)
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), ['clusters.draw'])
-    assert.equal(getMaxCandidates(world.sent[0]?.call), 64, 'as many candidates as the gas allows')
+    fixture.estimateGas = (call) => (getMaxCandidates(call) > 100 ? undefined : 9_000_000n)
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), ['clusters.draw'])
+    assert.equal(getMaxCandidates(fixture.sent[0]?.call), 64, 'as many candidates as the gas allows')
   })
 
   it('report changed validators, all urgently except for a new index', async () => {
     const stages = ['deposited', 'deposited', 'indexed', 'indexed', 'exiting', 'exiting', 'stopped', 'stopped'] as const
     begin(stages.map((stage, at) => createPool(at + 1, { stage })))
     const [exiting, exited] = [1_002, 1_001].map((exitEpoch) => ({ exitEpoch, withdrawableEpoch: exitEpoch + 256 }))
-    world.validators = [
+    fixture.validators = [
       createValidator(2),
       createValidator(3),
       createValidator(4, exiting),
@@ -56,30 +56,30 @@ describe('Tasks with proofs', () => {
       createValidator(7, { ...exited, slashed: true }),
       createValidator(8, { exitEpoch: 700, withdrawableEpoch: 1_001, balance: 5n as never }),
     ]
-    world.due.set('pools.report', () => undefined)
-    await world.blocks(1)
-    const reports = world.sent.map((sent) => {
-      const { pool, minStatus: shown } = getProofCall('report', sent.call)
-      return `${pool.id} ${shown.stage} ${sent.call.urgency ?? 1}`
+    fixture.due.set('pools.report', () => undefined)
+    await fixture.blocks(1)
+    const reports = fixture.sent.map((sent) => {
+      const { pool, minStatus } = getProofCall('report', sent.call)
+      return `${pool.id} ${minStatus.stage} ${sent.call.urgency ?? 1}`
     })
     assert.deepEqual(reports.sort(), ['2 indexed 1', '4 exiting 10', '6 stopped 10', '7 stopped 10', '8 closed 10'])
   })
 
   it('back off after a reverted report, but report a slashing at once', async () => {
     begin([createPool(1, { stage: 'deposited' })])
-    world.validators = [createValidator(1)]
+    fixture.validators = [createValidator(1)]
     for (const [epoch, tries] of [
       [1_001, 1],
       [1_002, 2],
       [1_003, 2],
     ]) {
-      world.epoch = epoch as Epoch
-      await world.blocks(3)
-      assert.equal(world.proven.length, tries)
+      fixture.epoch = epoch as Epoch
+      await fixture.blocks(3)
+      assert.equal(fixture.proven.length, tries)
     }
-    world.validators = [createValidator(1, { slashed: true, exitEpoch: 1_010 })]
-    await world.blocks(1)
-    assert.equal(world.proven.length, 3)
+    fixture.validators = [createValidator(1, { slashed: true, exitEpoch: 1_010 })]
+    await fixture.blocks(1)
+    assert.equal(fixture.proven.length, 3)
   })
 
   it('withdraw from pools if open requests lack ETH and a pool can provide it', async () => {
@@ -89,25 +89,25 @@ describe('Tasks with proofs', () => {
       'poolWithdrawals.candidates': [2n, 1n],
       'poolWithdrawals.lastRequest': { amount: 0n, epoch: 0n, until: 0n, isExit: false },
     })
-    world.due.set('poolWithdrawals.withdrawFromPools', () => undefined)
-    world.validators = [createValidator(1, { activationEpoch: 900 }), createValidator(2, { exitEpoch: 990 })]
-    world.network = createNetworkState([createProducer(1)], [createPool(1), createPool(2, { stage: 'stopped' })])
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), [])
-    world.validators = [createValidator(1), createValidator(2)]
-    await world.blocks(1)
-    const { call } = world.sent[0] ?? assert.fail('nothing sent')
+    fixture.due.set('poolWithdrawals.withdrawFromPools', () => undefined)
+    fixture.validators = [createValidator(1, { activationEpoch: 900 }), createValidator(2, { exitEpoch: 990 })]
+    fixture.network = createNetworkState([createProducer(1)], [createPool(1), createPool(2, { stage: 'stopped' })])
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.validators = [createValidator(1), createValidator(2)]
+    await fixture.blocks(1)
+    const { call } = fixture.sent[0] ?? assert.fail('nothing sent')
     const { shortfall, candidates } = getProofCall('withdraw', call)
     assert.deepEqual([shortfall, candidates, call.value], [40n * ETHER, [2, 1], 14n])
     // The fee for many pools together may be more than any operator has.
-    world.wallet = 20n
-    world.epoch = 1_002 as Epoch
-    await world.turns(1)
-    assert.equal(world.sent[1]?.call.value, 10n)
+    fixture.wallet = 20n
+    fixture.epoch = 1_002 as Epoch
+    await fixture.turns(1)
+    assert.equal(fixture.sent[1]?.call.value, 10n)
   })
 
   it('confirm unconfirmed withdrawals, once a state of a later epoch is provable', async () => {
-    const asked = (id: number) => ({
+    const createRequest = (id: number) => ({
       amount: id === 1 || id === 4 ? 0n : 32n * GWEI,
       epoch: 1_001n,
       until: id === 2 ? 1_050n : 0n,
@@ -115,15 +115,15 @@ describe('Tasks with proofs', () => {
     })
     begin(
       [1, 2, 3, 4].map((id) => createPool(id)),
-      { 'poolWithdrawals.pendingEther': 64n * ETHER, 'poolWithdrawals.lastRequest': asked },
+      { 'poolWithdrawals.pendingEther': 64n * ETHER, 'poolWithdrawals.lastRequest': createRequest },
     )
-    world.due.set('poolWithdrawals.confirmWithdrawal', () => undefined)
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), [])
-    world.epoch = 1_002 as Epoch
-    await world.blocks(1)
+    fixture.due.set('poolWithdrawals.confirmWithdrawal', () => undefined)
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.epoch = 1_002 as Epoch
+    await fixture.blocks(1)
     assert.deepEqual(
-      world.sent.map(({ call }) => getProofCall('confirmWithdrawal', call).pool.id),
+      fixture.sent.map(({ call }) => getProofCall('confirmWithdrawal', call).pool.id),
       [3],
     )
   })
@@ -131,88 +131,88 @@ describe('Tasks with proofs', () => {
 
 describe('windDownTask', () => {
   it('sends twice the current request fee plus 1 gwei for each exit, and not --max-exit-fee', async () => {
-    world = new UpkeepWorld(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
       'stakingPool.isWoundDown': true,
     })
-    world.maxExitFee = ETHER / 100n
-    world.requestFee = 5n
-    world.validators = [createValidator(1), createValidator(2)]
-    world.due.set('poolWithdrawals.exitAll', () => undefined)
-    await world.start(1).blocks(3)
-    assert.equal(world.sent[0]?.call.value, 2n * (GWEI + 10n))
+    fixture.maxExitFee = ETHER / 100n
+    fixture.requestFee = 5n
+    fixture.validators = [createValidator(1), createValidator(2)]
+    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
+    await fixture.start(1).blocks(3)
+    assert.equal(fixture.sent[0]?.call.value, 2n * (GWEI + 10n))
   })
 
   it('declares the wind-down if balances are no longer proven, and then exits the pools', async () => {
-    world = new UpkeepWorld(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], [createPool(1), createPool(2)]), {
       'windDown.declarableFrom': 0n,
     }).start(1)
-    world.validators = [createValidator(1), createValidator(2, { exitEpoch: 9_000 })]
-    world.due.set('windDown.declare', () => {
-      world.answers['stakingPool.isWoundDown'] = true
+    fixture.validators = [createValidator(1), createValidator(2, { exitEpoch: 9_000 })]
+    fixture.due.set('windDown.declare', () => {
+      fixture.answers['stakingPool.isWoundDown'] = true
     })
-    world.due.set('poolWithdrawals.exitAll', () => undefined)
+    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
     // The operator comes back after an outage. Balance proofs get the grace period first.
-    world.epoch = (1_000 + RULES.windDownAfter) as Epoch
-    await world.follow(world.epoch + 6 * RULES.ceremonyDeadline)
-    assert.deepEqual(world.labels(), [])
-    world.epoch = (world.epoch + 1) as Epoch
-    await world.blocks(3)
-    assert.deepEqual(world.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
-    const { args, value } = world.sent[1]?.call ?? assert.fail('nothing sent')
+    fixture.epoch = (1_000 + RULES.windDownAfter) as Epoch
+    await fixture.follow(fixture.epoch + 6 * RULES.ceremonyDeadline)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.epoch = (fixture.epoch + 1) as Epoch
+    await fixture.blocks(3)
+    assert.deepEqual(fixture.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
+    const { args, value } = fixture.sent[1]?.call ?? assert.fail('nothing sent')
     assert.deepEqual([args, value], [[[1]], 7n])
   })
 
   it('declares the wind-down if a request is older than `unpaidAfter`, but not while ETH is on its way', async () => {
     const requested = 1_000
     const due = 1_000 + RULES.unpaidAfter
-    world = new UpkeepWorld(createNetworkState([createProducer(1)]), {
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)]), {
       'stakingPool.lastProofAt': BigInt(due * SECONDS_PER_EPOCH),
       'withdrawalQueue.waitingSince': BigInt(requested * SECONDS_PER_EPOCH),
       'accounting.lastPausedAt': 0n,
       'windDown.declarableFrom': 0n,
     }).start(1)
-    world.due.set('windDown.declare', () => undefined)
-    world.epoch = (due - 150) as Epoch
-    await world.follow(due - 1)
-    world.answers['poolWithdrawals.pendingEther'] = ETHER
-    await world.follow(due + 1)
-    assert.deepEqual(world.labels(), [])
-    world.answers['poolWithdrawals.pendingEther'] = 0n
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), ['windDown.declare'])
+    fixture.due.set('windDown.declare', () => undefined)
+    fixture.epoch = (due - 150) as Epoch
+    await fixture.follow(due - 1)
+    fixture.answers['poolWithdrawals.pendingEther'] = ETHER
+    await fixture.follow(due + 1)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.answers['poolWithdrawals.pendingEther'] = 0n
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), ['windDown.declare'])
   })
 
   it('exits as many pools per call as the gas allows, and the rest in the next', async () => {
     const ids = Array.from({ length: 32 }, (_, at) => at + 1)
     const pools = ids.map((id) => createPool(id))
-    world = new UpkeepWorld(createNetworkState([createProducer(1)], pools), { 'stakingPool.isWoundDown': true }).start(
-      1,
-    )
-    world.validators = ids.map((id) => createValidator(id))
-    world.estimateGas = ({ args }) => 600_000n * BigInt((args[0] as readonly number[]).length)
-    world.due.set('poolWithdrawals.exitAll', () => undefined)
-    await world.blocks(3)
-    const asked = world.sent.map(({ call }) => call.args[0])
-    assert.deepEqual(asked, [ids.slice(0, 22), ids.slice(22)])
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), {
+      'stakingPool.isWoundDown': true,
+    }).start(1)
+    fixture.validators = ids.map((id) => createValidator(id))
+    fixture.estimateGas = ({ args }) => 600_000n * BigInt((args[0] as readonly number[]).length)
+    fixture.due.set('poolWithdrawals.exitAll', () => undefined)
+    await fixture.blocks(3)
+    const requests = fixture.sent.map(({ call }) => call.args[0])
+    assert.deepEqual(requests, [ids.slice(0, 22), ids.slice(22)])
   })
 })
 
 describe('createUpkeepPayTask', () => {
   it('claims the pay once it is worth much more than the gas', async () => {
     const network = createNetworkState([createProducer(1), createProducer(2)])
-    world = new UpkeepWorld(network, {
+    fixture = new UpkeepFixture(network, {
       'payroll.claimableUpkeep': { shares: ETHER / 1_000n, snapshotIds: [4n] },
     }).start(1)
-    world.due.set('payroll.claimUpkeep', () => undefined)
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), [])
-    world.answers['payroll.claimableUpkeep'] = { shares: ETHER / 100n, snapshotIds: [4n] }
-    await world.blocks(1)
-    assert.deepEqual(world.labels(), [])
-    world.epoch = (1_001 + RULES.balanceProofInterval) as Epoch
-    await world.blocks(2)
-    assert.deepEqual(world.labels(), ['payroll.claimUpkeep'])
-    assert.deepEqual(world.sent[0]?.call.args, [[4n]])
+    fixture.due.set('payroll.claimUpkeep', () => undefined)
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.answers['payroll.claimableUpkeep'] = { shares: ETHER / 100n, snapshotIds: [4n] }
+    await fixture.blocks(1)
+    assert.deepEqual(fixture.labels(), [])
+    fixture.epoch = (1_001 + RULES.balanceProofInterval) as Epoch
+    await fixture.blocks(2)
+    assert.deepEqual(fixture.labels(), ['payroll.claimUpkeep'])
+    assert.deepEqual(fixture.sent[0]?.call.args, [[4n]])
   })
 })
 

@@ -56,9 +56,18 @@ describe('the network of the keys', () => {
   })
 
   /** Runs the command, because this process has loaded Lodestar before it could choose a preset. */
-  const restore = (dataDir: string, beaconUrl: string, ...more: readonly string[]) => {
+  const restore = (dataDir: string, beaconUrl: string, ...extraArgs: readonly string[]) => {
     const nodes = ['--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry, '--beacon-url', beaconUrl]
-    return openpools(['restore', '--yes', '--data-dir', dataDir, '--password-file', passwordFile, ...nodes, ...more])
+    return openpools([
+      'restore',
+      '--yes',
+      '--data-dir',
+      dataDir,
+      '--password-file',
+      passwordFile,
+      ...nodes,
+      ...extraArgs,
+    ])
   }
 
   it('restore finds it by the registration, for a backup that does not name it', async (t) => {

@@ -15,8 +15,8 @@ import { folderWithPassword } from '#test/support/passwords.ts'
 describe("the owner's commands", () => {
   const { folder, passwordFile } = folderWithPassword()
   const keyFile = join(folder, 'wallet')
-  const asked: string[] = []
-  const approve = async (summary: readonly string[]) => void asked.push(summary.join('\n'))
+  const prompts: string[] = []
+  const approve = async (summary: readonly string[]) => void prompts.push(summary.join('\n'))
   const decline = () => Promise.reject(new Error('declined'))
   let chain: ActiveNetwork
   let payer: Awaited<ReturnType<ActiveNetwork['createUser']>>
@@ -44,12 +44,12 @@ describe("the owner's commands", () => {
     const printed = await buildAddBondTransaction(request)
     await assert.rejects(addBond(request, { keyFile }, decline), /declined/)
     await assert.rejects(addBond({ ...request, onlyOwnBond: true }, { keyFile }, approve), { code: 'OTHER_PRODUCER' })
-    const ofAnother = { ...request, owner: `0x${'11'.repeat(20)}` }
-    await assert.rejects(addBond(ofAnother, { keyFile }, approve), { code: 'OTHER_PRODUCER' })
-    await assert.rejects(buildAddBondTransaction(ofAnother), { code: 'OTHER_PRODUCER' })
+    const foreignRequest = { ...request, owner: `0x${'11'.repeat(20)}` }
+    await assert.rejects(addBond(foreignRequest, { keyFile }, approve), { code: 'OTHER_PRODUCER' })
+    await assert.rejects(buildAddBondTransaction(foreignRequest), { code: 'OTHER_PRODUCER' })
     const { missing, transaction } = await addBond(request, { keyFile }, approve)
     assert.equal(printed?.value, missing)
-    assert.match(asked.join(), /^Pay 0\.\d+ ETH into the bond of producer 1\..*\n0x\w{40} pays about .+ for gas/)
+    assert.match(prompts.join(), /^Pay 0\.\d+ ETH into the bond of producer 1\..*\n0x\w{40} pays about .+ for gas/)
     assert.match(transaction ?? '', /^0x[0-9a-f]{64}$/)
     assert.equal((await addBond(request, { keyFile }, approve)).missing <= 1n, true)
   })
@@ -58,9 +58,9 @@ describe("the owner's commands", () => {
     const keys = { dataDir: join(folder, 'data'), passwordFile }
     await createKeys({ ...keys, count: 1, lightKdf: true })
     const options = { ...keys, rpcUrl: chain.rpcUrl, registry: toAddress(chain.addresses.registry) }
-    const here = '/dns4/a.example.org/tcp/9000'
-    const there = '/dns4/b.example.org/tcp/9000'
-    const request = { ...options, address: here, wallet: { keyFile }, fundOperator: 0n }
+    const oldAddress = '/dns4/a.example.org/tcp/9000'
+    const newAddress = '/dns4/b.example.org/tcp/9000'
+    const request = { ...options, address: oldAddress, wallet: { keyFile }, fundOperator: 0n }
     await assert.rejects(
       register(request, decline, () => undefined),
       /declined/,
@@ -75,37 +75,37 @@ describe("the owner's commands", () => {
     const owner = toAddress(payer.address)
     // As after an interruption: the bond is paid, and the gas is not. Each way finishes the rest, once.
     const operator = readPublicKeys(keys.dataDir).operatorAddress
-    const rest = await buildRegistrationTransactions({ ...options, address: here, owner })
+    const rest = await buildRegistrationTransactions({ ...options, address: oldAddress, owner })
     assert.deepEqual(
       rest.map(({ to, value }) => [to, value]),
       [[operator, DEFAULT_OPERATOR_FUNDING]],
     )
-    const again = () => register({ ...request, fundOperator: ETH }, approve, () => assert.fail())
-    assert.deepEqual((await again()).producers, [])
-    await assert.rejects(again(), { code: 'ALREADY_REGISTERED' })
+    const registerAgain = () => register({ ...request, fundOperator: ETH }, approve, () => assert.fail())
+    assert.deepEqual((await registerAgain()).producers, [])
+    await assert.rejects(registerAgain(), { code: 'ALREADY_REGISTERED' })
     assert.equal(await chain.provider.getBalance(operator), ETH)
-    await assert.rejects(buildRegistrationTransactions({ ...options, address: here, owner }), {
+    await assert.rejects(buildRegistrationTransactions({ ...options, address: oldAddress, owner }), {
       code: 'ALREADY_REGISTERED',
     })
 
     const before = (await chain.producers.producer(id)).peerAddress
-    // A later release has run, and said what it speaks.
+    // A later release has run, and announced its protocol version.
     await (await chain.producers.connect(payer).setPeerAddress(id, `${before}#1,9@10`)).wait()
     await createKeys({ ...keys, count: 2, lightKdf: true })
-    const printed = await buildRegistrationTransactions({ ...options, address: there, owner })
+    const printed = await buildRegistrationTransactions({ ...options, address: newAddress, owner })
     assert.deepEqual(
       printed.map(({ value }) => value),
       [0n, chain.parameters.bond],
     )
     for (const transaction of printed) await (await payer.sendTransaction(transaction)).wait()
-    const [moved, added] = await Promise.all([id, id + 1].map((each) => chain.producers.producer(each)))
-    assert.equal(moved?.peerAddress, `${before.replace(here, there)}#1,9@10`)
-    assert.ok(added?.peerAddress.startsWith(`${there}/p2p/`))
+    const [moved, added] = await Promise.all([id, id + 1].map((producerId) => chain.producers.producer(producerId)))
+    assert.equal(moved?.peerAddress, `${before.replace(oldAddress, newAddress)}#1,9@10`)
+    assert.ok(added?.peerAddress.startsWith(`${newAddress}/p2p/`))
     await assert.rejects(
-      register({ ...request, address: there }, approve, () => undefined),
+      register({ ...request, address: newAddress }, approve, () => undefined),
       { code: 'ALREADY_REGISTERED' },
     )
-    assert.match(asked.at(-2) ?? '', /after you have left\n.*bears a loss of any pool before stakers do/)
+    assert.match(prompts.at(-2) ?? '', /after you have left\n.*bears a loss of any pool before stakers do/)
 
     // The second one leaves again.
     const leaving = {
@@ -118,7 +118,7 @@ describe("the owner's commands", () => {
     const { status: standing, refusal, bondUnlocksAt } = await leave(leaving, listener)
     const known = await chain.producers.producer(id + 1)
     assert.deepEqual([standing, refusal, bondUnlocksAt], ['leaving', 'BondLocked', Number(known.bondUnlocksAt) * 1_000])
-    assert.ok(asked.at(-1)?.includes(`is free from ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
+    assert.ok(prompts.at(-1)?.includes(`is free from ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
     await assert.rejects(buildAddBondTransaction(leaving), /has left: nothing can be added/)
   })
 
@@ -131,14 +131,14 @@ describe("the owner's commands", () => {
       address: '/ip4/203.0.113.7/tcp/9000',
     }
     const request = { ...options, wallet: { keyFile }, fundOperator: 0n }
-    const textWith = async (count: number): Promise<string> => {
+    const renderText = async (count: number): Promise<string> => {
       await createKeys({ ...keys, count, lightKdf: true })
       return formatNextSteps(request, await register(request, approve, () => undefined)).join('\n')
     }
-    const low = await textWith(1)
+    const low = await renderText(1)
     assert.match(low, /^Send some ETH to 0x[0-9a-f]{40}: it pays for gas\.$/m)
     assert.match(low, /^Start the operator, or restart it if it runs already:/m)
     await (await payer.sendTransaction({ to: readPublicKeys(keys.dataDir).operatorAddress, value: ETH / 2n })).wait()
-    assert.doesNotMatch(await textWith(2), /for gas/)
+    assert.doesNotMatch(await renderText(2), /for gas/)
   })
 })

@@ -7,12 +7,12 @@ import { rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
 import { openpoolsShared } from '#test/support/processes/operator-process.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
-const keyFile = join(folder, 'key')
+const dir = mkdtempSync(join(tmpdir(), 'open-pools-deploy-'))
+const keyFile = join(dir, 'key')
 const KEY = `0x${'11'.repeat(32)}`
 
 describe('openpools deploy', () => {
-  after(() => rmSync(folder, { recursive: true }))
+  after(() => rmSync(dir, { recursive: true }))
 
   const run = async (...args: string[]) => {
     const { status, stdout, stderr } = await openpoolsShared([...(args[0] === 'verify' ? [] : ['deploy']), ...args])

@@ -4,16 +4,16 @@ import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
 import { sendWithRetry } from '#cli/staker/connection.ts'
 import { ReceiptError } from '#client/rpc/receipt.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { type Account, StakerError } from '#upkeep/rescue/account.ts'
 import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
 import { createWalletSender } from '#upkeep/rescue/context.ts'
 import { isFatal } from '#upkeep/rescue/rescue.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import type { TaskContext } from '#upkeep/task.ts'
-import type { ProofCall } from '#upkeep/ports/proofs.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const REQUEST = {
   to: toAddress(`0x${'aa'.repeat(20)}`),
@@ -59,24 +59,24 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
       },
     })
     const wallet = Wallet.createRandom(provider) as unknown as Wallet
-    const noted: string[] = []
+    const labels: string[] = []
     const account = partialMock<Account>({ send: (call) => sendWithRetry(wallet, call, {}) })
-    const outcome = await createWalletSender(account, (label) => noted.push(label))
+    const outcome = await createWalletSender(account, (label) => labels.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)
-    return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, noted }
+    return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, labels }
   }
 
   it('throws the contract’s error if somebody else has done the step', async () => {
-    assert.deepEqual(await send([0], true), { outcome: 'refused', sent: 1, noted: [] })
+    assert.deepEqual(await send([0], true), { outcome: 'refused', sent: 1, labels: [] })
   })
 
   it('sends it once more if the contract still accepts it', async () => {
-    assert.deepEqual(await send([0, 1], false), { outcome: 'included', sent: 2, noted: ['accounting.proveBalances'] })
+    assert.deepEqual(await send([0, 1], false), { outcome: 'included', sent: 2, labels: ['accounting.proveBalances'] })
   })
 
   it('throws if it reverts again', async () => {
-    assert.deepEqual(await send([0, 0], false), { outcome: 'REVERTED', sent: 2, noted: [] })
+    assert.deepEqual(await send([0, 0], false), { outcome: 'REVERTED', sent: 2, labels: [] })
   })
 })
 
@@ -92,7 +92,7 @@ describe('a balance proof that a staker sends', () => {
   const POOLS = 600n
 
   /** Contracts with a snapshot of many pools. An operator may have proven the first ones meanwhile. */
-  function workWith(onSend: (chain: { nextPoolId: bigint }) => TransactionOutcome['status']) {
+  function createWork(onSend: (chain: { nextPoolId: bigint }) => TransactionOutcome['status']) {
     const chain = { nextPoolId: 1n }
     const sent: Call[] = []
     const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
@@ -112,7 +112,7 @@ describe('a balance proof that a staker sends', () => {
       signal: new AbortController().signal,
       beacon: { spec: { slotsPerEpoch: 32, genesisTimeMs: 0, slotDurationMs: 12_000 } },
       contracts: {
-        read: async ({ method, args }) => answers[method]?.(...args),
+        read: async ({ method, args }: { method: string; args: bigint[] }) => answers[method]?.(...args),
         getCalldataSize: () => 1,
         estimate: async () => 1n,
       },
@@ -133,7 +133,7 @@ describe('a balance proof that a staker sends', () => {
   const need = { since: 384_000 }
 
   it('continues after the pools that an operator has proven first', async () => {
-    const { work, firstPools } = workWith((chain) => {
+    const { work, firstPools } = createWork((chain) => {
       const isFirst = chain.nextPoolId === 1n
       chain.nextPoolId = isFirst ? 301n : POOLS + 1n
       return isFirst ? 'refused' : 'included'
@@ -143,7 +143,7 @@ describe('a balance proof that a staker sends', () => {
   })
 
   it('gives up if the chain refuses a step that it still needs', async () => {
-    const { work, firstPools } = workWith(() => 'refused')
+    const { work, firstPools } = createWork(() => 'refused')
     await assert.rejects(completeBalanceProof(work, need), { code: 'REFUSED', message: /^the contract refused/ })
     assert.deepEqual(firstPools(), [1, 1])
   })

@@ -40,12 +40,12 @@ describe('a rescue', () => {
     const [own = 0n, given] = (await readHoldings(account)).open.map(({ id }) => id)
     assert.ok(given !== undefined)
 
-    const asked: unknown[] = []
-    const keeper = { advance: async (_: PoolTaskContext, requests: unknown) => void asked.push(requests) }
+    const calls: unknown[] = []
+    const keeper = { advance: async (_: PoolTaskContext, requests: unknown) => void calls.push(requests) }
     const progress = { onSent() {}, onWaiting() {} }
     const round = (...ids: bigint[]) => advance(account, {} as PoolTaskContext, { ids: new Set(ids), keeper, progress })
     assert.deepEqual([(await round(own)).isOver, (await round()).isOver], [false, true])
-    assert.deepEqual(asked, [{ first: own, last: own }])
+    assert.deepEqual(calls, [{ first: own, last: own }])
   })
 
   it('names an older transaction that is stuck', async (t) => {

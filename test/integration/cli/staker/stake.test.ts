@@ -16,7 +16,7 @@ import { openpools, openpoolsShared } from '#test/support/processes/operator-pro
 
 const PASSWORD = 'correct horse battery staple'
 const NOWHERE = 'http://127.0.0.1:9'
-const SOMEBODY = `0x${'ab'.repeat(20)}`
+const OTHER_ADDRESS = `0x${'ab'.repeat(20)}`
 
 /** These commands follow a beacon node, so each needs a process of its own. */
 const OWN_PROCESS_COMMANDS = ['rescue', 'prove-balances']
@@ -37,7 +37,7 @@ async function assertFails(
 }
 
 describe('the staker’s commands with bad arguments', () => {
-  const network = ['--rpc-url', NOWHERE, '--registry', SOMEBODY]
+  const network = ['--rpc-url', NOWHERE, '--registry', OTHER_ADDRESS]
   const cases: readonly (readonly [args: readonly string[], expected: RegExp])[] = [
     [['dance'], /^openpools: unknown command 'dance'/],
     [
@@ -60,7 +60,7 @@ describe('the staker’s commands with bad arguments', () => {
     [['claim', ...network], /^openpools: which account pays\? Give --key-file, or --print and --from/],
     [['balance', ...network], /^openpools: which account\? Give its address, or --key-file/],
     [['balance', ...network, '0x12'], /^openpools: .*Expected an address \(0x and 40 hex digits\)/],
-    [['balance', ...network, SOMEBODY], /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/],
+    [['balance', ...network, OTHER_ADDRESS], /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/],
   ]
   for (const [args, expected] of cases)
     it(`says what is wrong with "${args.join(' ')}"`, () => assertFails(args, expected))
@@ -87,13 +87,13 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
 })
 
 describe('the staker’s commands on a real chain', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-stake-'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-stake-'))
   let chain: RunningChain
   let provider: JsonRpcProvider
   let env: Readonly<Record<string, string>>
   let address: string
   /** An account whose key the commands do not get. */
-  let elsewhere: HDNodeWallet
+  let otherWallet: HDNodeWallet
 
   before(async () => {
     chain = await startChain()
@@ -107,11 +107,11 @@ describe('the staker’s commands on a real chain', () => {
     })
     // Without a bond, no deposit is accepted.
     await register()
-    const keyFile = join(folder, 'key.json')
-    const passwordFile = join(folder, 'password')
+    const keyFile = join(dir, 'key.json')
+    const passwordFile = join(dir, 'password')
     const { privateKey } = wallet(1)
     address = wallet(1).address
-    elsewhere = wallet(2).connect(provider)
+    otherWallet = wallet(2).connect(provider)
     writeFileSync(keyFile, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
     writeFileSync(passwordFile, PASSWORD)
     env = {
@@ -121,14 +121,14 @@ describe('the staker’s commands on a real chain', () => {
       OPENPOOLS_KEY_FILE: keyFile,
       OPENPOOLS_KEY_PASSWORD_FILE: passwordFile,
       // The same user is also a producer.
-      OPENPOOLS_PASSWORD_FILE: join(folder, 'password-of-the-operator'),
+      OPENPOOLS_PASSWORD_FILE: join(dir, 'password-of-the-operator'),
       OPENPOOLS_ADDRESS: '/ip4/127.0.0.1/tcp/8640',
     }
   })
   after(async () => {
     provider?.destroy()
     await chain?.stop()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   it('explain each refusal in a sentence, with amounts in ETH', async () => {
@@ -140,9 +140,9 @@ describe('the staker’s commands on a real chain', () => {
       /^openpools: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/,
       env,
     )
-    writeFileSync(join(folder, 'empty'), '')
+    writeFileSync(join(dir, 'empty'), '')
     await assertFails(
-      ['stake', '1', '--key-password-file', join(folder, 'empty')],
+      ['stake', '1', '--key-password-file', join(dir, 'empty')],
       /^openpools: the first line of \S+empty is empty: an empty password does not open \S+key\.json/,
       env,
     )
@@ -150,16 +150,16 @@ describe('the staker’s commands on a real chain', () => {
     await assertFails(['claim', '99'], /^openpools: There is no open request 99\./, env)
     await assertFails(['cdt', 'claim', '99'], /^openpools: There is no position 99\./, env)
     await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
-    const nowhere = ['balance', SOMEBODY, '--registry', SOMEBODY]
-    await assertFails(nowhere, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
+    const wrongRegistryArgs = ['balance', OTHER_ADDRESS, '--registry', OTHER_ADDRESS]
+    await assertFails(wrongRegistryArgs, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
     const { OPENPOOLS_REGISTRY: _, ...others } = env
     await assertFails(
-      ['balance', SOMEBODY],
+      ['balance', OTHER_ADDRESS],
       /^openpools: No Open Pools network is published for chain \d+\. To use another, /,
       others,
     )
     await assertFails(
-      ['balance', SOMEBODY, '--rpc-url', chain.beaconUrl],
+      ['balance', OTHER_ADDRESS, '--rpc-url', chain.beaconUrl],
       /^openpools: .* is the API of a beacon node; expected/,
       env,
     )
@@ -197,8 +197,8 @@ describe('the staker’s commands on a real chain', () => {
   it('use the wallet in a producer’s settings, and not the operator’s password', async () => {
     writeFileSync(String(env.OPENPOOLS_PASSWORD_FILE), 'not that of the wallet')
     const lines = Object.entries(env).map(([name, value]) => `${name}=${value}\n`)
-    writeFileSync(join(folder, 'settings.env'), lines.join(''))
-    const { stdout, stderr } = await runCommand(['requests'], { OPENPOOLS_DATA_DIR: folder })
+    writeFileSync(join(dir, 'settings.env'), lines.join(''))
+    const { stdout, stderr } = await runCommand(['requests'], { OPENPOOLS_DATA_DIR: dir })
     assert.equal(stdout, `${address} has no open withdrawal requests\n`, stderr)
   })
 
@@ -275,7 +275,7 @@ describe('the staker’s commands on a real chain', () => {
     await json('stake', '0.5')
     await json('withdraw', '0.1')
     await json('wrap', '0.2')
-    const log = join(folder, 'loaded')
+    const log = join(dir, 'loaded')
     const watched = { ...env, LOADED_LOG: log, NODE_OPTIONS: '--import=./test/support/log-loaded.ts' }
     const { stdout, stderr } = await runCommand(['rescue', '--yes', '--json'], watched)
     assert.match(stderr, /^Rescue 0\.4 ETH of your stake, and 0\.09995 ETH of open requests\./)
@@ -290,16 +290,16 @@ describe('the staker’s commands on a real chain', () => {
 
   it('--print prints transactions for another wallet, and for rescue only the step that is due', async () => {
     const sendPrinted = async (...args: readonly string[]): Promise<number> => {
-      const { status, stdout, stderr } = await runCommand([...args, '--print', '--from', elsewhere.address], env)
+      const { status, stdout, stderr } = await runCommand([...args, '--print', '--from', otherWallet.address], env)
       assert.equal(status, 0, stderr)
       const lines = stdout.split('\n').filter(Boolean)
-      for (const line of lines) await transact(elsewhere, JSON.parse(line))
+      for (const line of lines) await transact(otherWallet, JSON.parse(line))
       return lines.length
     }
     assert.equal(await sendPrinted('stake', '0.5'), 1)
     assert.equal(await sendPrinted('wrap', '0.2'), 2)
     assert.equal(await sendPrinted('rescue'), 1)
-    const { balance, wrapped } = await json('balance', elsewhere.address)
+    const { balance, wrapped } = await json('balance', otherWallet.address)
     assert.match(String(balance), /^(5|4)\d{17}$/)
     assert.equal(wrapped, '0')
   })

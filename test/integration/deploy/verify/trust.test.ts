@@ -130,8 +130,8 @@ describe('assertTrusted', () => {
     )
     await pruned.start()
     test.after(() => pruned.stop())
-    const folder = createTempDir(test)
-    const keyFile = join(folder, 'key')
+    const dir = createTempDir(test)
+    const keyFile = join(dir, 'key')
     writeFileSync(keyFile, signer.privateKey)
     const env = {
       OPENPOOLS_RPC_URL: pruned.url,
@@ -146,8 +146,8 @@ describe('assertTrusted', () => {
       assert.match(await run(line), /cannot be checked here/, line)
     for (const line of ['rescue', 'prove-balances'])
       assert.match(await run(line), /cannot be verified.*at most 0\.001 ETH.*add --yes/s, line)
-    await run(`page --write ${folder}`)
-    assert.equal(JSON.parse(readFileSync(join(folder, 'network.json'), 'utf8')).isLeaveOnly, true)
+    await run(`page --write ${dir}`)
+    assert.equal(JSON.parse(readFileSync(join(dir, 'network.json'), 'utf8')).isLeaveOnly, true)
 
     const account = await connectAccount(
       { rpcUrl: pruned.url, registry: toAddress(registry), keyFile, yes: true },
@@ -179,10 +179,10 @@ describe('assertTrusted', () => {
     const addresses = await deploy()
     // It answers all calls like the real one, and so passes every simulation.
     await provider.send('hardhat_setCode', [addresses.producers, `${await provider.getCode(addresses.producers)}00`])
-    const folder = createTempDir(test)
-    const dataDir = join(folder, 'data')
-    const passwordFile = join(folder, 'password')
-    const keyFile = join(folder, 'key')
+    const dir = createTempDir(test)
+    const dataDir = join(dir, 'data')
+    const passwordFile = join(dir, 'password')
+    const keyFile = join(dir, 'key')
     writeFileSync(passwordFile, 'correct horse 1')
     writeFileSync(keyFile, signer.privateKey)
     await createKeys({ dataDir, passwordFile, count: 1, lightKdf: true })
@@ -206,7 +206,7 @@ describe('assertTrusted', () => {
       'wrap --yes 1',
       'cdt lock --yes 1',
       'rescue --yes --beacon-url http://127.0.0.1:9',
-      `page --write ${join(folder, 'page')}`,
+      `page --write ${join(dir, 'page')}`,
     ]) {
       const { status, stdout, stderr } = await openpoolsShared(line.split(' '), env)
       assert.deepEqual([status, stdout], [1, ''], line)

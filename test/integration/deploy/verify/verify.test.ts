@@ -29,9 +29,9 @@ class Tampering extends Wallet {
 }
 
 describe('openpools deploy and verify on a real chain', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
-  const keyFile = join(folder, 'key.json')
-  const passwordFile = join(folder, 'password')
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
+  const keyFile = join(dir, 'key.json')
+  const passwordFile = join(dir, 'password')
   let chain: RunningChain
   let provider: JsonRpcProvider
   let addresses: NetworkAddresses
@@ -76,7 +76,7 @@ describe('openpools deploy and verify on a real chain', () => {
   after(async () => {
     provider?.destroy()
     await chain?.stop()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   it('deploy works with an encrypted wallet and flags from the environment, although requests get lost', () => {
@@ -108,7 +108,7 @@ describe('openpools deploy and verify on a real chain', () => {
   })
 
   it('verify accepts custom parameters only with their file, and marks them as custom', async () => {
-    const own = join(folder, 'own.json')
+    const own = join(dir, 'own.json')
     const content = JSON.parse(readFileSync('deploy/parameters/devnet.json', 'utf8')) as Record<string, object>
     content.wei = { ...content.wei, minDeposit: String(2n * 10n ** 16n) }
     content.numbers = { ...content.numbers, minProducers: 9 }
@@ -190,11 +190,11 @@ describe('openpools deploy and verify on a real chain', () => {
 
   it('deploy sends nothing if the account has too little ETH', async () => {
     const chainFacts = await readChainFacts(chain.beaconUrl)
-    const poor = Wallet.createRandom(provider)
-    await assert.rejects(deployNetwork({ signer: poor, chain: chainFacts, parameters: devnet }), {
+    const unfunded = Wallet.createRandom(provider)
+    await assert.rejects(deployNetwork({ signer: unfunded, chain: chainFacts, parameters: devnet }), {
       code: 'BALANCE_TOO_LOW',
       message: /holds 0 ETH, .*fund it/,
     })
-    assert.equal(await poor.getNonce('pending'), 0)
+    assert.equal(await unfunded.getNonce('pending'), 0)
   })
 })

@@ -28,12 +28,12 @@ describe('connecting to a wrong URL', () => {
   })
 
   it('throws MALFORMED, which is retried, for a spec with impossible values', async () => {
-    for (const nonsense of [
+    for (const malformed of [
       { SECONDS_PER_SLOT: '0' },
       { SLOTS_PER_EPOCH: '0' },
       { DEPOSIT_CHAIN_ID: '9'.repeat(30) },
     ]) {
-      const node = specServer({ ...MAINNET_SPEC, ...nonsense })
+      const node = specServer({ ...MAINNET_SPEC, ...malformed })
       await node.start()
       await assert.rejects(loadBeaconSpec(node.url), {
         code: 'MALFORMED',
@@ -101,8 +101,8 @@ describe('connecting to a wrong URL', () => {
     await server.start()
     t.after(() => server.stop())
     const url = `${server.url}/v3/secretkey`
-    for (const [code, said, message] of refusals) {
-      ;[status, body] = [code, said]
+    for (const [code, responseBody, message] of refusals) {
+      ;[status, body] = [code, responseBody]
       for (const connect of [() => connectProvider(url), () => ChainRpc.connect({ url })]) {
         await assert.rejects(connect, (error: Error) => {
           assert.match(error.message, message)

@@ -11,8 +11,8 @@ import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
 import { startTestExecution, type TestExecution } from '#test/support/adapters/execution.ts'
 import { createFaultyProxy, type RpcFault } from '#test/support/adapters/faulty-proxy.ts'
 import type { TestServer } from '#test/support/adapters/http.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { explain } from '#upkeep/contracts/revert.ts'
 
 const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
 const value = parseEther('1')

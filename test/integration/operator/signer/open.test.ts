@@ -59,13 +59,13 @@ describe('createSigner and openSigner', () => {
     })
     assert.equal(signer.transactionSigner.address, signer.operatorKey.address)
     signer.close()
-    const again = await openSigner({ dataDir, password })
-    assert.equal(again.signingKey.publicKey, signer.signingKey.publicKey)
-    again.close()
-    const folder = join(dataDir, 'signer')
-    assert.equal(statSync(folder).mode & 0o777, 0o700)
+    const reopened = await openSigner({ dataDir, password })
+    assert.equal(reopened.signingKey.publicKey, signer.signingKey.publicKey)
+    reopened.close()
+    const dir = join(dataDir, 'signer')
+    assert.equal(statSync(dir).mode & 0o777, 0o700)
     for (const name of ['operator-key.json', 'signing-key.json', 'manifest.json', 'protection.sqlite']) {
-      assert.equal(statSync(join(folder, name)).mode & 0o777, 0o600, name)
+      assert.equal(statSync(join(dir, name)).mode & 0o777, 0o600, name)
     }
     assert.deepEqual(
       readdirSync(dataDir).filter((name) => name !== 'signer'),
@@ -81,10 +81,10 @@ describe('createSigner and openSigner', () => {
     assert.deepEqual(modes(), [0o600, 0o600])
     signer.close()
     chmodSync(database, 0o644)
-    const again = await openSigner({ dataDir, password })
-    again.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1))
+    const reopened = await openSigner({ dataDir, password })
+    reopened.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1))
     assert.deepEqual(modes(), [0o600, 0o600])
-    again.close()
+    reopened.close()
   })
 
   it('shred temporary files with secrets that a crash has left', async (test) => {
@@ -94,8 +94,8 @@ describe('createSigner and openSigner', () => {
       join(dataDir, 'signer', file),
     )
     for (const file of left) writeFileSync(file, 'half a secret')
-    const again = await openSigner({ dataDir, password })
-    test.after(() => again.close())
+    const reopened = await openSigner({ dataDir, password })
+    test.after(() => reopened.close())
     assert.deepEqual(left.filter(existsSync), [])
   })
 
@@ -104,8 +104,8 @@ describe('createSigner and openSigner', () => {
     const { dataDir, signer } = await newSigner(test)
     signer.close()
     await assert.rejects(openSigner({ dataDir, password: 'not the password' }), withCode('WRONG_PASSWORD'))
-    const again = await openSigner({ dataDir, password })
-    again.close()
+    const reopened = await openSigner({ dataDir, password })
+    reopened.close()
   })
 
   it('throw if a damaged key file decrypts to another operator key', async (test) => {

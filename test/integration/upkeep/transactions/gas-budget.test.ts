@@ -127,12 +127,12 @@ describe('TransactionSender with a GasBudget', () => {
     await rpc.request('evm_setAutomine', [false])
     await mineAt(10n)
     const { sender } = start()
-    const usual = assert.rejects(sender.send(transfer(1n)), { code: 'HELD_BACK' })
+    const ordinary = assert.rejects(sender.send(transfer(1n)), { code: 'HELD_BACK' })
     await until('it is sent', () => logged('transaction sent') === 1)
     await mineAt(100n)
     await until('its fee does not follow', () => logged('held back by') === 1)
     assert.equal((await whileMining(100n, sender.send(transfer(2n, DEADLINE_URGENCY)))).status, 'included')
-    await usual
+    await ordinary
     assert.equal(await balance(to), 2n)
   })
 

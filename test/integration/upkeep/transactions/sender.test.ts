@@ -35,7 +35,7 @@ const ERROR = INTERFACES.clusters.getError(errorName ?? '')
 
 describe('TransactionSender on a real execution client', () => {
   let execution: TestExecution
-  let folder: string
+  let dir: string
   let tip: string
   let store: SqliteStore
   let stop: AbortController
@@ -46,8 +46,8 @@ describe('TransactionSender on a real execution client', () => {
   before(async () => {
     execution = await startTestExecution()
     tip = execution.genesis
-    folder = mkdtempSync(join(tmpdir(), 'open-pools-sender-'))
-    store = openStore(join(folder, 'state.db'))
+    dir = mkdtempSync(join(tmpdir(), 'open-pools-sender-'))
+    store = openStore(join(dir, 'state.db'))
   })
   beforeEach(() => {
     stop = new AbortController()
@@ -57,7 +57,7 @@ describe('TransactionSender on a real execution client', () => {
     stop.abort()
     await execution.stop()
     store.close()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
 
   const mine = async (): Promise<void> => {
@@ -233,8 +233,8 @@ describe('TransactionSender on a real execution client', () => {
     await assert.rejects(send, /stopping/)
     stop.abort()
     stop = new AbortController()
-    const again = await open()
-    const next = again.send(requestTo(to, 6n))
+    const reopened = await open()
+    const next = reopened.send(requestTo(to, 6n))
     await sent(2)
     await mine()
     assert.equal((await next).status, 'included')
@@ -267,10 +267,10 @@ describe('TransactionSender on a real execution client', () => {
     const to = await put(EMITTER)
     const common = tip
     const sender = await open()
-    const taken = sender.send(requestTo(to, 1n))
+    const accepted = sender.send(requestTo(to, 1n))
     await sent(1)
     await mine()
-    assert.equal((await taken).status, 'included')
+    assert.equal((await accepted).status, 'included')
     const waiting = sender.send(requestTo(to, 2n))
     await sent(2)
     // The other branch knows of neither; this client does not put what it had included back into its pool.

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { describeExpectedCustody } from '#cli/account/custody.ts'
 import { computeColumns } from '#client/economics/custody.ts'
-import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
 import { partialMock } from '#test/support/mock.ts'
+import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
 
 const ETH = 10n ** 18n
 const MAINNET = partialMock<DeploymentParameters>({

@@ -5,19 +5,19 @@ import { createSigner } from '#operator/signer/open.ts'
 import { MAINNET_NETWORK, presentMainnet } from '#test/support/chain/spec-server.ts'
 import { folderWithPassword } from '#test/support/passwords.ts'
 
-/** Starts a beacon node of mainnet, and makes a folder with a password. Both are gone after the test. */
+/** Starts a beacon node of mainnet, and makes a directory with a password. Both are gone after the test. */
 export async function startMainnet(
   t: TestContext,
   network = MAINNET_NETWORK,
 ): Promise<ReturnType<typeof folderWithPassword> & { readonly beaconUrl: string }> {
-  const made = folderWithPassword()
+  const created = folderWithPassword()
   const beacon = presentMainnet(network)
   await beacon.start()
   t.after(async () => {
     await beacon.stop()
-    rmSync(made.folder, { recursive: true })
+    rmSync(created.folder, { recursive: true })
   })
-  return { ...made, beaconUrl: beacon.url }
+  return { ...created, beaconUrl: beacon.url }
 }
 
 /** Like `createSigner`, for keys that have been used in a network. */

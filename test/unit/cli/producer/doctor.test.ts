@@ -16,7 +16,7 @@ const NOWHERE = 'http://127.0.0.1:9'
 const slotNow = (): number => Math.floor((Date.now() / 1_000 - Number(MAINNET_GENESIS.genesis_time)) / 12)
 
 /** Returns the findings by what they are of, with a beacon node of mainnet that says this of itself. */
-async function findingsWith(t: TestContext, syncing: object, more: Partial<DoctorOptions> = {}) {
+async function runChecks(t: TestContext, syncing: object, overrides: Partial<DoctorOptions> = {}) {
   const answers: Readonly<Record<string, object>> = {
     '/eth/v1/config/spec': MAINNET_SPEC,
     '/eth/v1/beacon/genesis': MAINNET_GENESIS,
@@ -44,7 +44,7 @@ async function findingsWith(t: TestContext, syncing: object, more: Partial<Docto
     beaconUrls: [beacon.url],
     registry: toAddress(`0x${'11'.repeat(20)}`),
   }
-  const findings = await runDoctor({ ...checkup, ...more })
+  const findings = await runDoctor({ ...checkup, ...overrides })
   assert.deepEqual(readdirSync(dataDir), [], 'it leaves something behind')
   return new Map(findings.map((finding) => [finding.what, finding]))
 }
@@ -66,7 +66,7 @@ describe('runDoctor', () => {
       [{ head_slot: slotNow() - 50 }, /this clock is \d+ slots ahead$/, /NTP/],
     ]
     for (const [syncing, found, advice] of cases) {
-      const finding = (await findingsWith(t, syncing)).get('beacon node')
+      const finding = (await runChecks(t, syncing)).get('beacon node')
       assert.match(finding?.found ?? '', found)
       if (advice === undefined) assert.equal(finding?.advice, undefined)
       else assert.match(finding?.advice ?? '', advice)
@@ -74,7 +74,7 @@ describe('runDoctor', () => {
   })
 
   it('runs the other checks when one cannot be run', async (t) => {
-    const findings = await findingsWith(t, { head_slot: slotNow() })
+    const findings = await runChecks(t, { head_slot: slotNow() })
     assert.deepEqual(
       [...findings.keys()],
       ['beacon node', 'execution client', 'network', 'custody', 'gas', 'operator', 'disk', 'memory'],
@@ -85,13 +85,13 @@ describe('runDoctor', () => {
   })
 
   it('reports the data columns that the beacon node keeps', async (t) => {
-    const findings = await findingsWith(t, { head_slot: slotNow() })
+    const findings = await runChecks(t, { head_slot: slotNow() })
     assert.deepEqual(findings.get('custody'), { what: 'custody', found: 'the beacon node keeps 45 data columns' })
   })
 
   it('reports each node by its URL, with API keys redacted', async (t) => {
     const rpcUrls = ['http://127.0.0.1:9/secret', 'http://127.0.0.2:9/secret']
-    const findings = await findingsWith(t, { head_slot: slotNow() }, { rpcUrls })
+    const findings = await runChecks(t, { head_slot: slotNow() }, { rpcUrls })
     for (const host of ['127.0.0.1', '127.0.0.2']) {
       assert.match(
         findings.get(`execution client http://${host}:9`)?.advice ?? '',
@@ -109,18 +109,16 @@ describe('runDoctor', () => {
       timestamp: '0x64',
       gasLimit: '0x1c9c380',
     }
-    const found = async (more: object): Promise<string> => {
+    const found = async (overrides: object): Promise<string> => {
       const client = rpcServer({
         eth_chainId: () => '0x1',
         eth_getBlockByNumber: () => block,
         eth_syncing: () => false,
-        ...more,
+        ...overrides,
       })
       await client.start()
       t.after(() => client.stop())
-      const finding = (await findingsWith(t, { head_slot: slotNow() }, { rpcUrls: [client.url] })).get(
-        'execution client',
-      )
+      const finding = (await runChecks(t, { head_slot: slotNow() }, { rpcUrls: [client.url] })).get('execution client')
       return `${finding?.found}; ${finding?.advice}`
     }
     assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
@@ -130,7 +128,7 @@ describe('runDoctor', () => {
   it('tells an open port from a closed one, whether or not a program listens there already', async (t) => {
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const portAt = async (host: string) =>
-      (await findingsWith(t, { head_slot: slotNow() }, { address: `/ip4/${host}/tcp/${port}` })).get('port')
+      (await runChecks(t, { head_slot: slotNow() }, { address: `/ip4/${host}/tcp/${port}` })).get('port')
     assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
     const operator = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
     t.after(() => operator.close())
@@ -148,7 +146,7 @@ describe('runDoctor', () => {
     const running = new TestServer((_, response) => sendJson(response, status))
     await running.start()
     t.after(() => running.stop())
-    const findings = await findingsWith(t, { head_slot: slotNow() }, { dataDir, url: running.url })
+    const findings = await runChecks(t, { head_slot: slotNow() }, { dataDir, url: running.url })
     assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is not ready', advice: 'restart it' })
     assert.match(
       Object.values(findings.get('check-in') ?? {}).join(),
@@ -163,7 +161,7 @@ describe('runDoctor', () => {
     await running.start()
     t.after(() => running.stop())
     const found = async (url: string): Promise<string> => {
-      const finding = (await findingsWith(t, { head_slot: slotNow() }, { dataDir, url })).get('operator')
+      const finding = (await runChecks(t, { head_slot: slotNow() }, { dataDir, url })).get('operator')
       return `${finding?.found}; ${finding?.advice}`
     }
     assert.equal(await found(running.url), 'runs with its signer, and is ready; undefined')
@@ -178,7 +176,7 @@ describe('runDoctor', () => {
     )
     await running.start()
     t.after(() => running.stop())
-    const findings = await findingsWith(t, { head_slot: slotNow() }, { url: running.url })
+    const findings = await runChecks(t, { head_slot: slotNow() }, { url: running.url })
     assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'runs with its signer, and is ready' })
   })
 
@@ -189,10 +187,10 @@ describe('runDoctor', () => {
     await running.start()
     t.after(() => running.stop())
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
-    const more = { dataDir, url: running.url, address: `/ip4/127.0.0.1/tcp/${port}` }
+    const overrides = { dataDir, url: running.url, address: `/ip4/127.0.0.1/tcp/${port}` }
     const found = async (operator: string, reached: object | null) => {
       status = { operator, reached }
-      return (await findingsWith(t, { head_slot: slotNow() }, more)).get('port')
+      return (await runChecks(t, { head_slot: slotNow() }, overrides)).get('port')
     }
     const { operatorAddress } = readPublicKeys(dataDir)
     const unreached = await found(operatorAddress, { by: 0, of: 3 })

@@ -36,7 +36,8 @@ it('assertNoShellArtifacts rejects quotes, comments and placeholders around a va
     }
   }
   for (const text of ['file:///data', '%h/.op1']) assert.throws(() => parsePath(text), InvalidArgumentError, text)
-  for (const between of [' ', ';']) assert.throws(() => parseUrl(`http://a/${between}http://b/`), InvalidArgumentError)
+  for (const separator of [' ', ';'])
+    assert.throws(() => parseUrl(`http://a/${separator}http://b/`), InvalidArgumentError)
 })
 
 it('parsePath never echoes a secret that was typed instead of a path', () => {

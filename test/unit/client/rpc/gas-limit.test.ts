@@ -11,17 +11,17 @@ import { openStore } from '#operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import { getAccount } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
 import { TransactionSender } from '#upkeep/transactions/sender.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const BLOCK_GAS = 60_000_000n
 const to = toAddress(`0x${'aa'.repeat(20)}`)
 
 /** The gas limit with which an operator sends what is estimated at so much. */
 async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-gas-'))
-  const store = openStore(join(folder, 'state.sqlite'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-gas-'))
+  const store = openStore(join(dir, 'state.sqlite'))
   const stop = new AbortController()
   const sent: bigint[] = []
   const answers: Readonly<Record<string, (parameter: unknown) => unknown>> = {
@@ -59,7 +59,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
   } finally {
     stop.abort()
     store.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   }
   return sent[0] ?? 0n
 }
@@ -84,8 +84,8 @@ async function getUserGasLimit(estimate: bigint): Promise<bigint> {
   return sent
 }
 
-for (const [who, getGasLimit] of Object.entries({ operator: getOperatorGasLimit, user: getUserGasLimit })) {
-  test(`the gas limit has a margin, but stays within the caps of a transaction and of a block: ${who}`, async () => {
+for (const [role, getGasLimit] of Object.entries({ operator: getOperatorGasLimit, user: getUserGasLimit })) {
+  test(`the gas limit has a margin, but stays within the caps of a transaction and of a block: ${role}`, async () => {
     assert.ok((await getGasLimit(1_000_000n)) >= 1_250_000n)
     assert.equal(await getGasLimit(14_000_000n), 16_777_216n)
     assert.equal(await getGasLimit(20_000_000n), 25_120_000n, 'state gas is beside the cap since Glamsterdam')

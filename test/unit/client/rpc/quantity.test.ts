@@ -6,15 +6,15 @@ import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
 import { suggestFees } from '#ethereum/transactions/fees.ts'
 import { rpcServer } from '#test/support/adapters/json-rpc.ts'
-import { createContracts } from '#upkeep/contracts/contracts.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { createContracts } from '#upkeep/contracts/contracts.ts'
 
 const MALFORMED_QUANTITIES = [null, '0x', '', 5, '5', '0xzz', {}, `0x${'f'.repeat(65)}`]
 const operator = toAddress(`0x${'11'.repeat(20)}`)
 
 test('parseQuantity throws MALFORMED, with the method’s name, for anything but a hex number', () => {
-  for (const odd of MALFORMED_QUANTITIES)
-    assert.throws(() => parseQuantity('eth_getBalance', odd), {
+  for (const malformed of MALFORMED_QUANTITIES)
+    assert.throws(() => parseQuantity('eth_getBalance', malformed), {
       code: 'MALFORMED',
       message: /^eth_getBalance: expected/,
     })
@@ -31,12 +31,12 @@ test('an operator’s reads throw MALFORMED for any malformed quantity', async (
     timestamp: '0x0',
     gasLimit: '0x1',
   }
-  const odd = (): unknown => answer
+  const respond = (): unknown => answer
   const server = rpcServer({
     eth_chainId: () => '0x1',
     eth_getBlockByNumber: () => genesis,
-    eth_getBalance: odd,
-    eth_maxPriorityFeePerGas: odd,
+    eth_getBalance: respond,
+    eth_maxPriorityFeePerGas: respond,
   })
   await server.start()
   t.after(() => server.stop())

@@ -121,14 +121,14 @@ describe('BeaconNode with a node that omits everything optional', () => {
   it('requests a Gloas block by POST, and falls back to the draft’s GET', async () => {
     const path = `/eth/v4/validator/blocks/${GLOAS}`
     const data = ssz.gloas.BlockContents.toJson(gloasContents())
-    let asked: unknown
+    let lastRequest: unknown
     routes.set(`POST ${path}`, (response, body, _, query) => {
       const { headers } = response.req
-      asked = [JSON.parse(body), headers['eth-consensus-version'], [...new URLSearchParams(query).keys()]]
+      lastRequest = [JSON.parse(body), headers['eth-consensus-version'], [...new URLSearchParams(query).keys()]]
       sendJson(response, { data }, headers['content-length'] === undefined ? 411 : 200)
     })
     await node.produceBlock(GLOAS, SIGNATURE)
-    assert.deepEqual(asked, [
+    assert.deepEqual(lastRequest, [
       { min_bid: '0', builder_boost_factor: '100', builders: [] },
       'gloas',
       ['randao_reveal', 'graffiti', 'include_payload'],
@@ -195,7 +195,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
     const head = toRoot(root('01'))
     const checkpoint = { epoch: toEpoch(1), root: toRoot(root('01')) }
     const data = { slot: FULU, index: 0, source: checkpoint, target: checkpoint, beaconBlockRoot: head } as const
-    const questions = {
+    const requests = {
       'GET /eth/v2/validator/aggregate_attestation': () => node.aggregates.collect(duty, data),
       'GET /eth/v1/validator/sync_committee_contribution': () =>
         node.contributions.collect({ ...duty, positions: [0] }, head),
@@ -206,9 +206,9 @@ describe('BeaconNode with a node that omits everything optional', () => {
       'GET /eth/v1/validator/payload_attestation_data': () => node.getPayloadStatus(GLOAS),
     }
     for (const status of [200, 204, ...REFUSALS]) {
-      for (const [route, ask] of Object.entries(questions)) {
+      for (const [route, request] of Object.entries(requests)) {
         routes.set(route, (response) => sendJson(response, { data: null }, status))
-        await ask().catch((error: { code: string }) => assert.match(error.code, /NOT_FOUND|REFUSED/))
+        await request().catch((error: { code: string }) => assert.match(error.code, /NOT_FOUND|REFUSED/))
         assert.equal(node.health().state, 'up', `${route} got ${status}`)
       }
     }

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { fastify } from 'fastify'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { GENESIS, root, SPEC } from '#test/support/adapters/served-node.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const signature = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** The newest routes have mainnet's preset. */
@@ -85,7 +87,8 @@ it('every request of the operator is accepted by Lodestar’s newest routes with
   const whole = ssz.fulu.BlockContents.defaultValue()
   separate.block.slot = separate.executionPayloadEnvelope.payload.slotNumber = slot
   whole.block.slot = fulu
-  const createBlock = (fork: string, bytes: Uint8Array) => ({ fork, blinded: false, fullSsz: bytes }) as never
+  const createBlock = (fork: string, bytes: Uint8Array) =>
+    partialMock<ProducedBlock>({ fork, blinded: false, fullSsz: bytes })
   const gloasBlock = createBlock('gloas', ssz.gloas.BlockContents.serialize(separate))
 
   const requests: readonly (readonly [string, () => Promise<unknown>])[] = [
@@ -130,9 +133,9 @@ it('every request of the operator is accepted by Lodestar’s newest routes with
     ['getStateV2', () => node.getStateSsz(head)],
     ['getStateFinalityCheckpoints', () => node.getFinality()],
   ]
-  for (const [name, ask] of requests) {
+  for (const [name, request] of requests) {
     reached.length = 0
-    await assert.rejects(ask(), /answered 503/, name)
+    await assert.rejects(request(), /answered 503/, name)
     assert.deepEqual(reached, [name])
   }
   node.follow({ onHead() {}, onFinalized() {} }, test.signal)

@@ -355,23 +355,23 @@ describe('BeaconNode over the standard REST API', () => {
   it('shares one request among concurrent reads of a block, and does not cache a failure', async () => {
     const { ssz } = await import('@lodestar/types')
     const signed = ssz.electra.SignedBeaconBlock.defaultValue()
-    let asked = 0
+    let requestCount = 0
     routes.set(`GET /eth/v2/beacon/blocks/${root('b3')}`, (response) => {
       const meta = { version: 'electra', execution_optimistic: false, finalized: true }
-      if (++asked === 1) sendJson(response, { code: 500, message: 'busy' }, 500)
+      if (++requestCount === 1) sendJson(response, { code: 500, message: 'busy' }, 500)
       else sendJson(response, { ...meta, data: ssz.electra.SignedBeaconBlock.toJson(signed) })
     })
     const readConcurrently = () =>
       Promise.allSettled(Array.from({ length: 25 }, () => node.getIncludedAttesters(root('b3'))))
     assert.ok((await readConcurrently()).every(({ status }) => status === 'rejected'))
-    assert.equal(asked, 1)
+    assert.equal(requestCount, 1)
     assert.ok((await readConcurrently()).every(({ status }) => status === 'fulfilled'))
     await node.getIncludedSyncPositions(root('b3'))
-    assert.equal(asked, 2)
+    assert.equal(requestCount, 2)
   })
 
   it('caches headers by root, but never the head', async () => {
-    const asked: string[] = []
+    const requests: string[] = []
     const serve = (id: string, value: string): void => {
       const path = `/eth/v1/beacon/headers/${id}`
       const message = {
@@ -383,7 +383,7 @@ describe('BeaconNode over the standard REST API', () => {
       }
       const served = { root: value, canonical: true, header: { message, signature: `0x${'00'.repeat(96)}` } }
       routes.set(`GET ${path}`, (response) => {
-        asked.push(id)
+        requests.push(id)
         sendJson(response, { data: served, execution_optimistic: false, finalized: false })
       })
     }
@@ -397,7 +397,7 @@ describe('BeaconNode over the standard REST API', () => {
     await node.getHeader(root('e2'))
     serve('head', root('e2'))
     assert.equal((await node.getHeader('head'))?.root, root('e2'))
-    assert.deepEqual(asked, ['head', root('e2'), 'head'])
+    assert.deepEqual(requests, ['head', root('e2'), 'head'])
     routes.delete('GET /eth/v1/beacon/headers/head')
   })
 })

@@ -24,7 +24,7 @@ describe('BeaconNode during outages', () => {
 
   it('is down while all requests fail, even if the chain check succeeds', async () => {
     data('/eth/v2/validator/duties/proposer/7', [])
-    const usual = new Map(routes)
+    const originalRoutes = new Map(routes)
     const broken = [
       (response: ServerResponse) => sendJson(response, { code: 500, message: 'database closed' }, 500),
       (response: ServerResponse) =>
@@ -38,7 +38,7 @@ describe('BeaconNode during outages', () => {
         await assert.rejects(node.getProposerDuties(toEpoch(7)), BeaconError)
         assert.equal(node.health().state, 'down')
       }
-      for (const [path, route] of usual) routes.set(path, route)
+      for (const [path, route] of originalRoutes) routes.set(path, route)
       await node.getFinality()
       assert.equal(node.health().state, 'up')
     }

@@ -121,10 +121,10 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     const { isAggregator } = await import('#devnet/chain/beacon/pools/aggregators.ts')
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     const duty = { ...task, committeeIndex: 7, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 3 }
-    for (const told of ['2', '0', 'many', undefined]) {
-      targets = { TARGET_AGGREGATORS_PER_COMMITTEE: told, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: told }
+    for (const reported of ['2', '0', 'many', undefined]) {
+      targets = { TARGET_AGGREGATORS_PER_COMMITTEE: reported, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: reported }
       const { contributions, aggregates } = await connectBeaconNode({ url: server.url, log: recordingLog() })
-      const chain = { aggregators: told === '2' ? 2 : 16 }
+      const chain = { aggregators: reported === '2' ? 2 : 16 }
       for (const proof of proofs) {
         assert.equal(contributions.isSelected(task, proof), isAggregator(chain, 128, hexToBytes(proof)))
         assert.equal(aggregates.isSelected(duty, proof), isAggregator(chain, 480, hexToBytes(proof)))

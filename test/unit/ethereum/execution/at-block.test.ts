@@ -23,7 +23,7 @@ describe('requestAtBlock', () => {
   let knowsHashes = true
   /** Hash of block 9, as the client's chain has it from one request to the next; the last one stays. */
   let canonical: string[] = [OURS]
-  let asked: string[] = []
+  let requests: string[] = []
   const server = new TestServer((_, response, body) => {
     const { id, method, params } = JSON.parse(body)
     const reply = (result: unknown): void => sendJson(response, { jsonrpc: '2.0', id, result })
@@ -35,7 +35,7 @@ describe('requestAtBlock', () => {
         block(params[0] === '0x0' ? OURS : ((canonical.length > 1 ? canonical.shift() : canonical[0]) ?? OURS)),
       )
     const [, at] = params as [string, string | { blockHash: string }]
-    asked.push(typeof at === 'string' ? at : 'hash')
+    requests.push(typeof at === 'string' ? at : 'hash')
     if (typeof at === 'string') return reply(BALANCES[canonical[0] ?? OURS])
     if (!knowsHashes) return refuse(-32602, 'invalid argument 1: argument must be a string')
     return at.blockHash in BALANCES ? reply(BALANCES[at.blockHash]) : refuse(-32001, 'header not found')
@@ -46,7 +46,7 @@ describe('requestAtBlock', () => {
     rpc = await ChainRpc.connect({ url: server.url })
   })
   beforeEach(() => {
-    asked = []
+    requests = []
     canonical = [OURS]
     knowsHashes = true
   })
@@ -57,13 +57,13 @@ describe('requestAtBlock', () => {
   it('requests by hash (EIP-1898), whichever block is canonical at that number', async () => {
     canonical = [OTHER]
     assert.equal(await balance(OURS), '0x5')
-    assert.deepEqual(asked, ['hash'])
+    assert.deepEqual(requests, ['hash'])
   })
 
   it('falls back to the number if the client rejects hashes and the block is canonical', async () => {
     knowsHashes = false
     assert.equal(await balance(OURS), '0x5')
-    assert.deepEqual(asked, ['hash', '0x9'])
+    assert.deepEqual(requests, ['hash', '0x9'])
   })
 
   it('throws BEHIND if the client is on another branch before or after the request', async () => {
@@ -73,7 +73,7 @@ describe('requestAtBlock', () => {
       code: 'BEHIND',
       message: /expected block 9 to be 0xaa.*, the client has 0xbb/,
     })
-    assert.deepEqual(asked, ['hash'])
+    assert.deepEqual(requests, ['hash'])
     canonical = [OURS, OTHER]
     await assert.rejects(balance(OURS), { code: 'BEHIND' })
   })

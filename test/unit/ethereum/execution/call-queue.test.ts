@@ -45,26 +45,26 @@ describe('CallQueue', () => {
           executions.run(() => Promise.reject(TIMEOUT), isTimeout),
           TIMEOUT,
         )
-      let ran = 0
-      const work = () => executions.run(async () => ++ran, isTimeout)
+      let runCount = 0
+      const work = () => executions.run(async () => ++runCount, isTimeout)
       await fails()
       const second = fails()
       await pass(4_001)
       await second
       const third = work()
       await pass(7_000)
-      assert.equal(ran, 0, 'the second pause is twice as long')
+      assert.equal(runCount, 0, 'the second pause is twice as long')
       await pass(1_001)
       await third
-      assert.equal(ran, 1)
+      assert.equal(runCount, 1)
       await work()
-      assert.equal(ran, 2, 'after an answer nothing waits')
+      assert.equal(runCount, 2, 'after an answer nothing waits')
       await assert.rejects(
         executions.run(() => Promise.reject(new Error('refused')), isTimeout),
         /refused/,
       )
       await work()
-      assert.equal(ran, 3, 'a refusal is an answer')
+      assert.equal(runCount, 3, 'a refusal is an answer')
     } finally {
       now.mock.restore()
       mock.timers.reset()

@@ -12,24 +12,26 @@ const TRANSACTION = '0x02'
 
 /** An execution client of a chain whose genesis has this hash. */
 async function startClient(t: TestContext, { genesis = 'aa' } = {}) {
-  const asked: string[] = []
+  const requests: string[] = []
   const state = { head: 100, refusal: undefined as RpcRefusal | undefined }
   const answer = (method: string, value: () => unknown) => (): unknown => {
-    asked.push(method)
+    requests.push(method)
     return state.refusal ?? value()
   }
-  const server: TestServer = rpcServer(partialMock<Parameters<typeof rpcServer>[0]>({
-    eth_chainId: () => '0x1',
-    eth_getBlockByNumber: (id: string) => {
-      const number = id === '0x0' ? id : `0x${state.head.toString(16)}`
-      return { number, hash: hash(genesis), parentHash: hash('00'), timestamp: '0x1', gasLimit: '0x1' }
-    },
-    eth_call: answer('eth_call', () => '0x01'),
-    eth_sendRawTransaction: answer('eth_sendRawTransaction', () => hash('bb')),
-  }))
+  const server: TestServer = rpcServer(
+    partialMock<Parameters<typeof rpcServer>[0]>({
+      eth_chainId: () => '0x1',
+      eth_getBlockByNumber: (id: string) => {
+        const number = id === '0x0' ? id : `0x${state.head.toString(16)}`
+        return { number, hash: hash(genesis), parentHash: hash('00'), timestamp: '0x1', gasLimit: '0x1' }
+      },
+      eth_call: answer('eth_call', () => '0x01'),
+      eth_sendRawTransaction: answer('eth_sendRawTransaction', () => hash('bb')),
+    }),
+  )
   await server.start()
   t.after(() => server.stop())
-  return { server, asked, state }
+  return { server, requests, state }
 }
 
 async function connect(
@@ -50,10 +52,10 @@ describe('ExecutionClients', () => {
     const two = await startClient(t)
     const { clients, states } = await connect(t, [one.server, two.server])
     assert.equal(await clients.request('eth_call', []), '0x01')
-    assert.deepEqual([one.asked, two.asked], [['eth_call'], []])
+    assert.deepEqual([one.requests, two.requests], [['eth_call'], []])
     await one.server.stop()
     assert.equal(await clients.request('eth_call', []), '0x01')
-    assert.deepEqual(two.asked, ['eth_call'])
+    assert.deepEqual(two.requests, ['eth_call'])
     assert.deepEqual(states(), ['down', 'up'])
     assert.deepEqual(
       clients.health().map(({ name }) => name),
@@ -69,7 +71,7 @@ describe('ExecutionClients', () => {
     assert.equal(await clients.request('eth_call', []), '0x01')
     one.state.refusal = new RpcRefusal(3, 'execution reverted', '0x')
     await assert.rejects(clients.request('eth_call', []), { code: 'REFUSED' })
-    assert.equal(two.asked.length, 1)
+    assert.equal(two.requests.length, 1)
   })
 
   it('sends a transaction to all clients, and succeeds if one accepts it', async (t) => {
@@ -78,7 +80,7 @@ describe('ExecutionClients', () => {
     const { clients } = await connect(t, [one.server, two.server])
     one.state.refusal = new RpcRefusal(-32_000, 'the pool is full')
     assert.equal(await clients.request('eth_sendRawTransaction', [TRANSACTION]), hash('bb'))
-    assert.deepEqual([one.asked, two.asked], [['eth_sendRawTransaction'], ['eth_sendRawTransaction']])
+    assert.deepEqual([one.requests, two.requests], [['eth_sendRawTransaction'], ['eth_sendRawTransaction']])
     // The second may have taken it, so the sender must not give the nonce to another transaction.
     await two.server.stop()
     await assert.rejects(clients.request('eth_sendRawTransaction', [TRANSACTION]), { code: 'UNREACHABLE' })
@@ -94,7 +96,7 @@ describe('ExecutionClients', () => {
     clients.watch(5, signal)
     await until('the first behind', () => states()[0] === 'behind')
     await clients.request('eth_call', [])
-    assert.deepEqual(one.asked, [])
+    assert.deepEqual(one.requests, [])
     one.state.head = 100
     await until('the first well again', () => states()[0] === 'up')
   })
@@ -117,7 +119,7 @@ describe('ExecutionClients', () => {
     await assert.rejects(clients.request('eth_call', []), { code: 'UNREACHABLE' })
     await two.server.start()
     await assert.rejects(clients.request('eth_call', []), { code: 'OTHER_CHAIN' })
-    assert.deepEqual([states(), two.asked], [['down', 'otherChain'], []])
+    assert.deepEqual([states(), two.requests], [['down', 'otherChain'], []])
     await one.server.start()
     assert.equal(await clients.request('eth_call', []), '0x01')
   })

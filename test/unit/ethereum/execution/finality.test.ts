@@ -14,7 +14,7 @@ async function finalAmong(payload: number | undefined, named: number | 'unknown'
   const getBlock = async (id: number | string): Promise<BlockRef | undefined> => {
     const number = id === 'finalized' ? named : Number(id)
     if (number === 'unknown') throw new ChainError('REFUSED', 'finalized block not found')
-    return number > head ? undefined : (partialMock<BlockRef>({ number, hash: hash(number + branch) }))
+    return number > head ? undefined : partialMock<BlockRef>({ number, hash: hash(number + branch) })
   }
   const finalPayload = async () => (payload === undefined ? undefined : hash(payload))
   return (await getFinalizedBlock({ rpc: { getBlock }, finalPayload }))?.number

@@ -39,14 +39,14 @@ const createLog = (n: number) => ({
 type Filter = { readonly fromBlock: string; readonly toBlock: string }
 
 test('LogRangeReader reads all logs from a client that limits request rate and block range', async (t) => {
-  let asked = 0
+  let requestCount = 0
   const server = new TestServer((_, response, body) => {
     const { id, method, params } = JSON.parse(body) as {
       readonly id: number
       readonly method: string
       readonly params: readonly unknown[]
     }
-    if (++asked % REFUSED_OF === 0)
+    if (++requestCount % REFUSED_OF === 0)
       return sendJson(response, { jsonrpc: '2.0', id, error: { code: -32005, message: 'rate exceeded' } }, 429)
     if (method === 'eth_chainId') return sendJson(response, { jsonrpc: '2.0', id, result: '0x1' })
     if (method !== 'eth_getLogs') {
@@ -68,18 +68,18 @@ test('LogRangeReader reads all logs from a client that limits request rate and b
     logs.map(({ blockNumber }) => blockNumber),
     Array.from({ length: BLOCKS }, (_, at) => at + 1),
   )
-  assert.ok(asked > 2 * REFUSED_OF, `${asked} requests`)
+  assert.ok(requestCount > 2 * REFUSED_OF, `${requestCount} requests`)
 })
 
 test('readBlockLogs retries only for a head whose bloom indicates missing events', async () => {
-  let asked = 0
-  const rpc = partialMock<Rpc>({ request: async () => (++asked < 3 ? [] : [createLog(1)]) })
+  let requestCount = 0
+  const rpc = partialMock<Rpc>({ request: async () => (++requestCount < 3 ? [] : [createLog(1)]) })
   const wanted = new Map([[contract, [word(7)]]])
   const full = { hash: word(1), logsBloom: `0x${'ff'.repeat(256)}` } as const
   assert.equal((await readBlockLogs(rpc, { wanted, block: full, isHead: false })).length, 0)
-  assert.equal(asked, 1)
+  assert.equal(requestCount, 1)
   assert.equal((await readBlockLogs(rpc, { wanted, block: full, isHead: true })).length, 1)
-  assert.equal(asked, 3)
+  assert.equal(requestCount, 3)
 })
 
 test('readBlockLogs reads a head with a full bloom twice if it has no events, and once if it has some', async () => {
@@ -96,16 +96,16 @@ test('readBlockLogs reads a head with a full bloom twice if it has no events, an
 
 test('RateLimiter spaces requests after the server has rate-limited one', async () => {
   const limiter = new RateLimiter()
-  const began = performance.now()
+  const startedAt = performance.now()
   for (const _ of Array.from({ length: 5 })) await limiter.waitForTurn()
   const sentAt = await limiter.waitForTurn()
   limiter.slowDown(sentAt, 100)
   limiter.slowDown(sentAt, 0)
   const turns = await Promise.all(Array.from({ length: 5 }, () => limiter.waitForTurn()))
   // The clock of timers stands still while JavaScript runs, so a timer can fire some milliseconds early.
-  assert.ok((turns[0] ?? 0) - began >= 90, 'as long as the server asked for')
+  assert.ok((turns[0] ?? 0) - startedAt >= 90, 'as long as the server asked for')
   // A busy machine delays the first turn too, so the last is measured from the beginning.
-  assert.ok((turns[4] ?? 0) - began >= 100 + 4 * 20 - 20, `${turns}`)
+  assert.ok((turns[4] ?? 0) - startedAt >= 100 + 4 * 20 - 20, `${turns}`)
 })
 
 test('parseLogs yields to the event loop while it parses thousands of logs', async () => {

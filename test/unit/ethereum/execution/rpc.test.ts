@@ -107,7 +107,7 @@ describe('ChainRpc', () => {
   })
 
   it('halves a range of logs until the client takes it', async () => {
-    const asked: number[] = []
+    const requests: number[] = []
     const address = toAddress(`0x${'11'.repeat(20)}`)
     answers = {
       eth_getLogs: ([filter]) => {
@@ -115,7 +115,7 @@ describe('ChainRpc', () => {
         const from = Number(fromBlock)
         const to = Number(toBlock)
         if (to - from >= 100) throw { code: -32005, message: 'query returned more than 10000 results' }
-        asked.push(from)
+        requests.push(from)
         const log = { address, topics: [], data: '0x', blockHash: root('01'), logIndex: '0x0' }
         return [{ ...log, blockNumber: `0x${from.toString(16)}`, transactionHash: root('02'), transactionIndex: '0x0' }]
       },
@@ -123,9 +123,9 @@ describe('ChainRpc', () => {
     const logs = await new LogRangeReader(rpc).read({ addresses: [address], from: 1, to: 400 })
     assert.deepEqual(
       logs.map(({ blockNumber }) => blockNumber),
-      asked,
+      requests,
     )
-    assert.deepEqual(asked, [1, 101, 201, 301])
+    assert.deepEqual(requests, [1, 101, 201, 301])
   })
 
   it('throws MALFORMED for a response that violates the specification', async () => {

@@ -12,16 +12,16 @@ const directory = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
 after(() => rmSync(directory, { recursive: true }))
 
 const { address, privateKey } = Wallet.createRandom()
-const fileWith = (name: string, content: string | Uint8Array): string => {
+const createFile = (name: string, content: string | Uint8Array): string => {
   writeFileSync(join(directory, name), content)
   return join(directory, name)
 }
 /** A key file of an account. Geth takes a password's bytes as they are; ethers normalizes a string first. */
 const readKeyFile = async (name: string, password: string | Uint8Array): Promise<string> =>
-  fileWith(name, await encryptKeystoreJson({ address, privateKey }, password, { scrypt: { N: 1_024 } }))
+  createFile(name, await encryptKeystoreJson({ address, privateKey }, password, { scrypt: { N: 1_024 } }))
 
 it('openWallet reports a key or password file that is missing or a directory', () => {
-  const file = fileWith('braces', '{}')
+  const file = createFile('braces', '{}')
   const absent = join(directory, 'absent')
   const cases: readonly (readonly [files: KeyFiles, code: string, message: string])[] = [
     [
@@ -44,19 +44,19 @@ it('openWallet reports a key or password file that is missing or a directory', (
 })
 
 it('openWallet opens an encrypted file or a plain key, and never echoes a malformed key', async () => {
-  const passwordFile = fileWith('password', 'a password\n')
+  const passwordFile = createFile('password', 'a password\n')
   const encrypted = await readKeyFile('key.json', 'a password')
   const files: readonly KeyFiles[] = [
     { keyFile: encrypted, passwordFile },
-    { keyFile: fileWith('bare', `${privateKey}\n`) },
-    { keyFile: fileWith('bare-without-0x', privateKey.slice(2)), passwordFile },
+    { keyFile: createFile('bare', `${privateKey}\n`) },
+    { keyFile: createFile('bare-without-0x', privateKey.slice(2)), passwordFile },
   ]
   for (const keyFiles of files) assert.equal(openWallet(keyFiles).address, address)
   assert.throws(() => openWallet({ keyFile: encrypted }), {
     code: 'BAD_PASSWORD',
     message: /is encrypted: give the file with its password/,
   })
-  const mistyped = fileWith('mistyped', privateKey.slice(0, -1))
+  const mistyped = createFile('mistyped', privateKey.slice(0, -1))
   assert.throws(
     () => openWallet({ keyFile: mistyped }),
     (error: Error) => {
@@ -81,16 +81,16 @@ it('openWallet uses only the first line of a password file', async () => {
     '\uFEFFa password\n',
   ]
   for (const content of contents) {
-    const passwordFile = fileWith('lines', content)
+    const passwordFile = createFile('lines', content)
     assert.equal(openWallet({ keyFile, passwordFile }).address, address, JSON.stringify(content))
     assert.equal(readOperatorPassword(passwordFile), 'a password')
   }
-  const empty = fileWith('empty', '\na password')
+  const empty = createFile('empty', '\na password')
   assert.throws(() => openWallet({ keyFile, passwordFile: empty }), {
     code: 'WRONG_PASSWORD',
     message: /^the first line of \S+empty is empty/,
   })
-  const latin = fileWith('latin', Buffer.from('größer als alles', 'latin1'))
+  const latin = createFile('latin', Buffer.from('größer als alles', 'latin1'))
   assert.throws(() => openWallet({ keyFile, passwordFile: latin }), {
     code: 'BAD_PASSWORD',
     message: /^expected UTF-8 text in the password file/,
@@ -99,7 +99,7 @@ it('openWallet uses only the first line of a password file', async () => {
 
 it('openWallet opens files that geth and ethers wrote with a non-ASCII password', async () => {
   const password = 'Preis² ½'
-  const passwordFile = fileWith('price', password)
+  const passwordFile = createFile('price', password)
   for (const written of [Buffer.from(password, 'utf8'), password]) {
     assert.equal(openWallet({ keyFile: await readKeyFile('price.json', written), passwordFile }).address, address)
   }
@@ -107,7 +107,7 @@ it('openWallet opens files that geth and ethers wrote with a non-ASCII password'
 
 it('openWallet names UTF-16 without a byte order mark, unless the key was encrypted with those bytes', async () => {
   const bytes = Buffer.from('correct horse', 'utf16le')
-  const passwordFile = fileWith('unmarked', bytes)
+  const passwordFile = createFile('unmarked', bytes)
   const keyFile = await readKeyFile('for-utf8', 'correct horse')
   assert.throws(() => openWallet({ keyFile, passwordFile }), { code: 'BAD_PASSWORD', message: /got UTF-16/ })
   assert.equal(openWallet({ keyFile: await readKeyFile('for-utf16', bytes), passwordFile }).address, address)

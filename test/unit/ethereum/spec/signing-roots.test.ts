@@ -61,7 +61,7 @@ const pair = <V>(ours: Message, type: Type<V>, value: NoInfer<V>, domain: Uint8A
   domain,
 })
 
-const rootIn = <V>(type: Type<V>, value: NoInfer<V>): Root => bytesToHex(type.hashTreeRoot(value)) as Root
+const computeRoot = <V>(type: Type<V>, value: NoInfer<V>): Root => bytesToHex(type.hashTreeRoot(value)) as Root
 const toVector = (bits: readonly boolean[], length: number) =>
   BitArray.fromBoolArray(Array.from({ length }, (_, at) => bits[at] ?? false))
 const toData = ({ beaconBlockRoot, source, target, ...data }: AttestationDataValue) => ({
@@ -84,7 +84,7 @@ function createBlock({ slot, index, roots: [parentRoot, stateRoot], signature }:
   return {
     BeaconBlock,
     block,
-    header: { slot, proposerIndex: index, parentRoot, stateRoot, bodyRoot: rootIn(BeaconBlockBody, body) },
+    header: { slot, proposerIndex: index, parentRoot, stateRoot, bodyRoot: computeRoot(BeaconBlockBody, body) },
   }
 }
 
@@ -104,7 +104,7 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
     const aggregationBits = BitArray.fromBoolArray(bits)
     const committeeBits = toVector(bits, params.MAX_COMMITTEES_PER_SLOT)
     const roots = {
-      aggregationBitsRoot: rootIn(AggregationBits, aggregationBits),
+      aggregationBitsRoot: computeRoot(AggregationBits, aggregationBits),
       committeeBits: bytesToHex(committeeBits.uint8Array),
     }
     const aggregate = { aggregationBits, data: toData(data), signature: hexToBytes(signature), committeeBits }
@@ -158,8 +158,8 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
     const builderExits = [{ sourceAddress: hexToBytes(values.address), pubkey: hexToBytes(values.publicKey) }]
     const executionRequests = { ...ExecutionRequests.defaultValue(), builderExits }
     const envelope = {
-      payloadRoot: rootIn(ExecutionPayload, payload),
-      requestsRoot: rootIn(ExecutionRequests, executionRequests),
+      payloadRoot: computeRoot(ExecutionPayload, payload),
+      requestsRoot: computeRoot(ExecutionRequests, executionRequests),
     }
     const roots = { beaconBlockRoot: BeaconBlock.hashTreeRoot(block), parentBeaconBlockRoot: block.parentRoot }
     const value = { payload, executionRequests, builderIndex: params.BUILDER_INDEX_SELF_BUILD, ...roots }
@@ -199,12 +199,12 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
 }
 
 describe('signing roots', () => {
-  for (const [name, pairOf] of Object.entries(PAIRS)) {
+  for (const [name, createPair] of Object.entries(PAIRS)) {
     it(`are those of Lodestar in each fork: ${name}`, () => {
       let compared = 0
       const agrees = (values: Values): void => {
         const { version, genesisValidatorsRoot } = values.fork
-        for (const { ours, type, value, domain } of FORKS.flatMap((fork) => pairOf(values, fork) ?? [])) {
+        for (const { ours, type, value, domain } of FORKS.flatMap((fork) => createPair(values, fork) ?? [])) {
           const expected = lodestarSigningRoot(
             type,
             value,

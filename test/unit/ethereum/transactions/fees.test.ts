@@ -5,10 +5,10 @@ import { bumpFees, capFirstFees, computeFees, getReplacementTarget } from '#ethe
 const GWEI = 10n ** 9n
 
 it('bumpFees raises both fees by at least 10 %, until the priority fee reaches its limit', () => {
-  const usual = { maxFeePerGas: 21n * GWEI, maxPriorityFeePerGas: GWEI }
-  let fees = usual
+  const defaultFees = { maxFeePerGas: 21n * GWEI, maxPriorityFeePerGas: GWEI }
+  let fees = defaultFees
   for (let bumps = 0; bumps < 100; bumps++) {
-    const bumped = bumpFees(fees, usual, 10_000n * GWEI)
+    const bumped = bumpFees(fees, defaultFees, 10_000n * GWEI)
     if (bumped === undefined) break
     assert.ok(
       bumped.maxFeePerGas * 10n >= fees.maxFeePerGas * 11n &&
@@ -17,7 +17,7 @@ it('bumpFees raises both fees by at least 10 %, until the priority fee reaches i
     fees = bumped
   }
   assert.ok(fees.maxPriorityFeePerGas <= 200n * GWEI)
-  assert.equal(bumpFees(fees, usual, 10_000n * GWEI), undefined)
+  assert.equal(bumpFees(fees, defaultFees, 10_000n * GWEI), undefined)
 })
 
 it('capFirstFees tries the floor of the priority fee only if the ceiling allows a replacement', () => {

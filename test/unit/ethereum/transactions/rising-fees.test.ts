@@ -8,7 +8,7 @@ import { until } from '#test/support/adapters/wait.ts'
 const value = parseEther('1')
 const gwei = (amount: string): bigint => parseUnits(amount, 'gwei')
 
-/** Sends ETH on a chain that makes blocks only when it is told to. Returns when the transaction has waited once in vain. */
+/** Sends ETH on a chain that mines only on demand. Returns after the first wait for the receipt has timed out. */
 async function waitingTransfer(t: TestContext, { ceiling = '2000', suggestedTip = '1' } = {}) {
   const chain = await network.create()
   const versions: Transaction[] = []
@@ -35,12 +35,12 @@ async function waitingTransfer(t: TestContext, { ceiling = '2000', suggestedTip 
   sending.catch(() => undefined)
   await until('a wait in vain', () => messages.length > 0)
   const mine = () => provider.send('evm_mine', [])
-  return { provider, wallet, to, told: messages, sending, mine, versions }
+  return { provider, wallet, to, messages, sending, mine, versions }
 }
 
 describe('transact, while the transaction is not included', () => {
   it('keeps the fee while gas prices stay the same', async (t) => {
-    const { told: messages, sending, mine } = await waitingTransfer(t)
+    const { messages, sending, mine } = await waitingTransfer(t)
     await until('more waits', () => messages.length > 2)
     await mine()
     const { hash } = await sending
@@ -48,7 +48,7 @@ describe('transact, while the transaction is not included', () => {
   })
 
   it('raises the fee with the gas price, and transfers only once', async (t) => {
-    const { provider, to, told: messages, sending, mine } = await waitingTransfer(t)
+    const { provider, to, messages, sending, mine } = await waitingTransfer(t)
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits('500', 'gwei'))])
     await mine()
     assert.equal(await provider.getBalance(to), 0n)
@@ -60,7 +60,7 @@ describe('transact, while the transaction is not included', () => {
   })
 
   it('signs nothing above the ceiling, and is included when the price falls', async (t) => {
-    const { provider, wallet, to, told: messages, sending, mine, versions } = await waitingTransfer(t, { ceiling: '8' })
+    const { provider, wallet, to, messages, sending, mine, versions } = await waitingTransfer(t, { ceiling: '8' })
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei('500'))])
     await mine()
     const waits = messages.length

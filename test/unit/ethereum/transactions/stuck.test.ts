@@ -9,14 +9,14 @@ import { transact } from '#ethereum/transactions/transact.ts'
 const value = parseEther('1')
 const CEILING = parseUnits('200', 'gwei')
 
-/** An account with a transfer that waits at 2 gwei. Only some clients tell what is in their pool. */
+/** An account with a transfer that waits at 2 gwei. Only some clients expose their mempool. */
 async function withWaiting(t: TestContext, { revealsPool = false, baseFee = '50' }) {
   const chain = await network.create()
   t.after(() => chain.close())
-  const request: Eip1193Provider['request'] = async (asked) =>
-    revealsPool && asked.method === 'txpool_contentFrom'
+  const request: Eip1193Provider['request'] = async (args) =>
+    revealsPool && args.method === 'txpool_contentFrom'
       ? { pending: { 0: await chain.provider.request({ method: 'eth_getTransactionByHash', params: [old.hash] }) } }
-      : chain.provider.request(asked)
+      : chain.provider.request(args)
   const provider = new BrowserProvider({ request }, undefined, { cacheTimeout: -1 })
   const wallet = new Wallet(Wallet.createRandom().privateKey, provider)
   const to = Wallet.createRandom().address

@@ -40,10 +40,10 @@ describe('systemClock.at', () => {
   it('can be cancelled, and supports delays beyond the limit of setTimeout', async () => {
     const called: string[] = []
     const cancel = systemClock.at((systemClock.now() + 20) as Milliseconds, () => called.push('cancelled'))
-    const far = systemClock.at((systemClock.now() + 2 ** 33) as Milliseconds, () => called.push('far'))
+    const distant = systemClock.at((systemClock.now() + 2 ** 33) as Milliseconds, () => called.push('far'))
     cancel()
     await new Promise((resolve) => setTimeout(resolve, 60))
-    far()
+    distant()
     assert.deepEqual(called, [])
   })
 })

@@ -49,19 +49,23 @@ async function startNode(t: TestContext, fault: string) {
   return Object.assign(node, { url: server.url })
 }
 
-/** Returns why an operator with these nodes is not ready, as far as the checks tell. */
-function operatorWith(t: TestContext, beaconUrls: readonly string[], states = beaconUrls.map((): EndpointState => 'up')) {
+/** Returns why an operator with these nodes is not ready, according to the checks. */
+function createOperator(
+  t: TestContext,
+  beaconUrls: readonly string[],
+  states: readonly EndpointState[] = beaconUrls.map(() => 'up'),
+) {
   const stop = new AbortController()
   const log = recordingLog()
   t.after(() => stop.abort())
   const readiness = new Readiness({ clock, dataDir: createTempDir(t) }, stop.signal)
   readiness.add({
     beacon: partialMock({
-    spec,
-    follow() {},
-    latest: () => ({}),
-    health: () => beaconUrls.map((name, at) => ({ name, state: states[at] })),
-  }),
+      spec,
+      follow() {},
+      latest: () => ({}),
+      health: () => beaconUrls.map((name, at) => ({ name, state: states[at] })),
+    }),
     faults: watchNodes({ beaconUrls, rpcUrls: [], registry, spec, log }, stop.signal),
   })
   readiness.enter(STANDING_BY)
@@ -75,19 +79,19 @@ describe('doctor and a running operator', { concurrency: true }, () => {
   for (const [fault, sentence] of Object.entries(FAULTS)) {
     it(`both find a beacon node with this fault: ${fault}`, async (t) => {
       const node = await startNode(t, fault)
-      const { reasons } = operatorWith(t, [node.url])
-      const nowhere = 'http://127.0.0.1:9'
+      const { reasons } = createOperator(t, [node.url])
+      const unreachableUrl = 'http://127.0.0.1:9'
       const findings = await runDoctor({
         dataDir: createTempDir(t),
         beaconUrls: [node.url],
-        rpcUrls: [nowhere],
-        url: nowhere,
+        rpcUrls: [unreachableUrl],
+        url: unreachableUrl,
         registry,
       })
-      const [finding, ...more] = findings.filter(({ what }) => what === 'beacon node')
+      const [finding, ...rest] = findings.filter(({ what }) => what === 'beacon node')
       assert.match(finding?.found ?? '', sentence)
       await until('it is not ready', () => reasons().length > 0)
-      assert.deepEqual([reasons(), more], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
+      assert.deepEqual([reasons(), rest], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
       if (fault !== 'optimistic') return
       node.fault = 'none'
       await until('it is ready again', () => reasons().length === 0)
@@ -95,8 +99,8 @@ describe('doctor and a running operator', { concurrency: true }, () => {
   }
 
   it('are satisfied by one node that passes, and the log names the failing one', async (t) => {
-    const states = ['up', 'up']
-    const { reasons, log } = operatorWith(
+    const states: EndpointState[] = ['up', 'up']
+    const { reasons, log } = createOperator(
       t,
       [(await startNode(t, 'optimistic')).url, (await startNode(t, 'none')).url],
       states,

@@ -74,16 +74,20 @@ it('startHttp reports readiness in the status code, and survives a status that t
   const metrics = partialMock<NodeMetrics>({ expose: async () => 'up 1' })
   const http = await startHttp({ host: '127.0.0.1', port, status, metrics, page: () => assert.fail('nobody looks') })
   test.after(() => http.close())
-  const ask = async (path: string, method = 'GET') => {
+  const request = async (path: string, method = 'GET') => {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, { method })
     return [response.status, response.headers.get('content-type')?.split(';')[0], await response.text()]
   }
   for (const path of ['/health', '/ready', '/status', '/metrics'])
-    assert.deepEqual(await ask(path), [500, 'application/json', '{"error":"no status"}'])
+    assert.deepEqual(await request(path), [500, 'application/json', '{"error":"no status"}'])
   notReady = [{ code: 'NO_PEERS', reason: 'no peers' }]
-  assert.deepEqual(await ask('/ready'), [503, 'application/json', '{"ready":false,"notReady":[{"code":"NO_PEERS","reason":"no peers"}]}'])
+  assert.deepEqual(await request('/ready'), [
+    503,
+    'application/json',
+    '{"ready":false,"notReady":[{"code":"NO_PEERS","reason":"no peers"}]}',
+  ])
   notReady = []
-  assert.deepEqual(await ask('/ready', 'HEAD'), [200, 'application/json', ''])
-  assert.deepEqual(await ask('/metrics'), [200, 'text/plain', 'up 1'])
-  assert.deepEqual(await ask('/status', 'POST'), [405, undefined, ''])
+  assert.deepEqual(await request('/ready', 'HEAD'), [200, 'application/json', ''])
+  assert.deepEqual(await request('/metrics'), [200, 'text/plain', 'up 1'])
+  assert.deepEqual(await request('/status', 'POST'), [405, undefined, ''])
 })

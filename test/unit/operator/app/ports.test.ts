@@ -20,8 +20,8 @@ it('the default ports collide with no common staking software, and the image exp
   const p2p = DEFAULT_PORT
   const ours = [p2p, httpPort, signerCommand().opts().signerPort]
   assert.equal(new Set(ours).size, 3)
-  for (const [who, ports] of Object.entries(TAKEN))
-    for (const port of ours) assert.ok(!ports.includes(port), `${who}: ${port}`)
+  for (const [owner, ports] of Object.entries(TAKEN))
+    for (const port of ours) assert.ok(!ports.includes(port), `${owner}: ${port}`)
   assert.ok(readFileSync('operator/packaging/compose.yaml', 'utf8').includes(`:${p2p}:${p2p}/tcp`))
   assert.ok(readFileSync('operator/packaging/Dockerfile', 'utf8').includes(`EXPOSE ${p2p}`))
 })

@@ -8,8 +8,8 @@ import { hashToLength } from '#test/simulation/keyless.ts'
 import { Random } from '#test/simulation/random.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { FIRST_ATTEMPT, GENESIS_MS, SLOT_MS, SPEC } from '#test/stress/keygen/support/chain.ts'
-import { recordingLog } from '../duties/support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { recordingLog } from '../duties/support.ts'
 
 const SIZE = 16
 const THRESHOLD = 11

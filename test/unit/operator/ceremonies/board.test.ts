@@ -47,9 +47,9 @@ function open({ self = 12 }: { readonly self?: number } = {}) {
       onMessage: () => () => {},
     },
     clock: new ProcessClock(scheduler),
-    verifyEcdsa: (question) => {
+    verifyEcdsa: (request) => {
       checks += 1
-      return verifyEcdsa(question)
+      return verifyEcdsa(request)
     },
     repeatMs: REPEAT_MS,
     onRepeat: () => board.forward(member(4), 'vote'),

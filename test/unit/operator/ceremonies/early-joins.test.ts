@@ -9,9 +9,9 @@ import { encodeCeremony, type JoinMessage } from '#operator/protocol/messages/ce
 import { verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createProducer } from '#test/stress/keygen/support/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { memoryStore } from '../pay/support.ts'
 import { createCeremony } from '../protocol/dkg/support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 1_000
 const WAIT_SLOTS = 10

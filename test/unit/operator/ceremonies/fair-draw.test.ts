@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkDraw } from '#operator/protocol/state/fair-draw.ts'
+import { partialMock } from '#test/support/mock.ts'
 import type { Call } from '#upkeep/ports/chain.ts'
 import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const REQUEST = 10_000
 
-/** Checks a draw among `last` producers, of which the last `away` ones were not eligible. */
-function check(last: number, away: number, timestamp = REQUEST): Promise<void> {
+/** Checks a draw among `last` producers, of which the last `ineligible` ones were not eligible. */
+function check(last: number, ineligible: number, timestamp = REQUEST): Promise<void> {
   const read = async ({ method, args }: Call) => {
     if (method === 'getDraw') return { timestamp: BigInt(timestamp) }
     const [from, until, first = 0, count = 0] = args as readonly number[]
     assert.deepEqual([from, until], [REQUEST, REQUEST])
     const upTo = (id: number) => BigInt(Math.max(0, Math.min(count, id + 1 - first)))
-    return { expected: upTo(last), present: upTo(last - away), lastId: BigInt(last) }
+    return { expected: upTo(last), present: upTo(last - ineligible), lastId: BigInt(last) }
   }
   return checkDraw(partialMock({ read }), 3)
 }

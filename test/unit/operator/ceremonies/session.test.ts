@@ -13,9 +13,9 @@ import { verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { packPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createProducer } from '#test/stress/keygen/support/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { recordingLog } from '../duties/support.ts'
 import { createCeremony, noSignature } from '../protocol/dkg/support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const ceremony = createCeremony(21n, 4, 4)
 const { context, deal, join, sign, complain, getJoinSecret, joinKeys } = ceremony
@@ -45,9 +45,9 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
       },
       clock: new ProcessClock(scheduler),
       beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: 1_000 } }),
-      verifyEcdsa: (question) => {
+      verifyEcdsa: (request) => {
         checks.count += 1
-        return verifyEcdsa(question)
+        return verifyEcdsa(request)
       },
       disputes: { raise: async (dispute) => void raised.push(dispute) },
       log: recordingLog().log,
@@ -232,8 +232,8 @@ describe('Session', () => {
     for (const from of [2, 4]) receive(from, { kind: 'result', member: member(from), ...result, partial: signature })
     for (const from of [3, 4]) receive(from, { kind: 'signature', member: member(from), signature })
     await scheduler.run(4_500, () => false)
-    const helped = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
-    assert.deepEqual(helped, [2, 3])
+    const recipients = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
+    assert.deepEqual(recipients, [2, 3])
   })
 
   it('keeps its pace of help for a member without a share after the decision, however long nothing happens', async () => {

@@ -8,11 +8,11 @@ import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts
 import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { producerWith } from '#test/support/network-state.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const HOUR = 3_600
 const DAY = 86_400
@@ -28,17 +28,23 @@ function setUp(count: number) {
   const producers = new Map(
     ids.map((id) => [id, producerWith({ id, operator: privateKeyToAddress(createKey(id)), registered: START })]),
   )
-  const world = { now: START, isReady: true, isIsolated: false, isGasDear: false, oldestRequest: 2n ** 256n - 1n }
+  const fixture = {
+    now: START,
+    isReady: true,
+    isIsolated: false,
+    isGasExpensive: false,
+    oldestRequest: 2n ** 256n - 1n,
+  }
   const digests = new Set<string>()
-  const tries: { readonly day: number; readonly who: string; readonly urgency: number | undefined }[] = []
+  const tries: { readonly day: number; readonly producerIds: string; readonly urgency: number | undefined }[] = []
   const change = (id: number, changes: Partial<Producer>): void =>
     void producers.set(id as ProducerId, producerWith({ ...producers.get(id as ProducerId), ...changes }))
   const state = { producers, pools: new Map() }
   const view = (): ChainView => ({
     head: state,
     finalized: state,
-    headBlock: (world.now - START) / HOUR,
-    headTimestamp: world.now,
+    headBlock: (fixture.now - START) / HOUR,
+    headTimestamp: fixture.now,
     finalizedBlock: 0,
     finalizedTimestamp: 0,
   })
@@ -48,11 +54,12 @@ function setUp(count: number) {
     const signers = signatures.map(({ r, vs }) =>
       recoverAddress(digest, Signature.from({ r, yParityAndS: vs })).toLowerCase(),
     )
-    const who = ids.filter((id) => signers.includes(privateKeyToAddress(createKey(id))))
-    tries.push({ day: Math.floor((world.now - START) / DAY), who: who.join(), urgency })
-    if (world.isGasDear) throw new ChainError('HELD_BACK', 'gas is dear')
-    for (const id of who) change(id, { checkedIn: timestamp, eligible: { from: 0, until: timestamp + VALIDITY } })
-    return { status: 'included', hash: '0x' }
+    const producerIds = ids.filter((id) => signers.includes(privateKeyToAddress(createKey(id))))
+    tries.push({ day: Math.floor((fixture.now - START) / DAY), producerIds: producerIds.join(), urgency })
+    if (fixture.isGasExpensive) throw new ChainError('HELD_BACK', 'gas is dear')
+    for (const id of producerIds)
+      change(id, { checkedIn: timestamp, eligible: { from: 0, until: timestamp + VALIDITY } })
+    return { status: 'included', hash: '0x' } as const
   }
   let listener = (_: ChainView): void => {}
   const ports: CheckInPorts = {
@@ -78,21 +85,21 @@ function setUp(count: number) {
       addresses: { producers: DOMAIN.verifyingContract },
       chain: { slotsPerEpoch: 32, secondsPerSlot: 12 },
       parameters: { ...mainnet.genesisEpochs, bond: BOND },
-      read: async () => world.oldestRequest,
+      read: async () => fixture.oldestRequest,
       send,
     }),
-    readiness: { canWork: () => world.isReady, isIsolated: () => world.isIsolated },
+    readiness: { canWork: () => fixture.isReady, isIsolated: () => fixture.isIsolated },
     log: recordingLog(),
   }
   const start = () => startCheckIns(ports, new AbortController().signal)
   const pass = async (days: number): Promise<void> => {
     for (let i = 0; i < days * 24; i++) {
-      world.now += HOUR
+      fixture.now += HOUR
       listener(view())
       await settle()
     }
   }
-  return { world, digests, tries, change, start, pass }
+  return { fixture, digests, tries, change, start, pass }
 }
 
 describe('startCheckIns', () => {
@@ -104,34 +111,34 @@ describe('startCheckIns', () => {
     await pass(13)
     assert.deepEqual(
       tries,
-      [0, 7, 14, 21].map((day) => ({ day, who: '1,2,3', urgency: 1 })),
+      [0, 7, 14, 21].map((day) => ({ day, producerIds: '1,2,3', urgency: 1 })),
     )
   })
 
   it('checks in only while the operator is ready', async () => {
-    const { world, tries, start, pass } = setUp(1)
-    world.isReady = false
+    const { fixture, tries, start, pass } = setUp(1)
+    fixture.isReady = false
     const getObstacle = start()
     await pass(2)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_READY'])
-    world.isReady = true
+    fixture.isReady = true
     await pass(1)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [1, undefined])
   })
 
   it('waits for the first peer, and checks in in the next block', async () => {
-    const { world, tries, start, pass } = setUp(1)
-    world.isIsolated = true
+    const { fixture, tries, start, pass } = setUp(1)
+    fixture.isIsolated = true
     const getObstacle = start()
     await pass(2)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_REACHED'])
-    world.isIsolated = false
+    fixture.isIsolated = false
     await pass(1 / 24)
     assert.equal(tries.length, 1)
   })
 
   it('leaves out each producer that would make the whole call revert', async () => {
-    const { world, tries, change, start, pass } = setUp(5)
+    const { fixture, tries, change, start, pass } = setUp(5)
     const expired = (days: number) => ({
       checkedIn: START - days * DAY - VALIDITY,
       eligible: { from: 0, until: START - days * DAY },
@@ -140,29 +147,29 @@ describe('startCheckIns', () => {
     change(2, { penalties: BOND / 2n + 1n })
     change(3, expired(1))
     change(4, { ...expired(2), penalties: BOND / 2n })
-    world.oldestRequest = BigInt(START - 2 * DAY)
+    fixture.oldestRequest = BigInt(START - 2 * DAY)
     const getObstacle = start()
     await pass(1)
     assert.deepEqual(
       [1, 2, 3, 4, 5].map((id) => getObstacle(id as ProducerId)),
       ['LEFT', 'PENALTIES', 'DRAW_OPEN', undefined, undefined],
     )
-    world.oldestRequest = BigInt(START)
+    fixture.oldestRequest = BigInt(START)
     await pass(1)
     assert.deepEqual(
-      tries.map(({ who }) => who),
+      tries.map(({ producerIds }) => producerIds),
       ['4,5', '3,4,5'],
     )
   })
 
   it('raises the urgency as the last check-in nears its expiry, and reuses timestamps for retries', async () => {
-    const { world, digests, tries, start, pass } = setUp(1)
+    const { fixture, digests, tries, start, pass } = setUp(1)
     start()
     await pass(1)
-    world.isGasDear = true
+    fixture.isGasExpensive = true
     await pass(30)
-    const urgencyOn = (day: number) => tries.find((attempt) => attempt.day === day)?.urgency
-    assert.deepEqual([7, 14, 21, 28, 30].map(urgencyOn), [1, 4, 7, 10, 10])
+    const getUrgency = (day: number) => tries.find((attempt) => attempt.day === day)?.urgency
+    assert.deepEqual([7, 14, 21, 28, 30].map(getUrgency), [1, 4, 7, 10, 10])
     assert.ok(digests.size < tries.length / 2, `${digests.size} timestamps in ${tries.length} tries`)
   })
 })

@@ -7,10 +7,10 @@ import type { DealingDispute } from '#operator/core/ports/disputes.ts'
 import { buildDisputeCall, startDisputes } from '#operator/disputes/service.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainFollower, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const SLOT_MS = 1_000
 const MEMBERS = [7, 3, 9, 5].map((id) => id as ProducerId)
@@ -161,10 +161,10 @@ describe('startDisputes', () => {
       return included
     })
     const [first = 7 as ProducerId] = MEMBERS
-    const dies = new AbortController()
-    const disputes = start(first, dies.signal)
+    const crash = new AbortController()
+    const disputes = start(first, crash.signal)
     await disputes.raise(dispute)
-    dies.abort()
+    crash.abort()
     await pass(10)
     assert.equal(sent.length, 0)
     start(first)

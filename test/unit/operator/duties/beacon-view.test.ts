@@ -4,8 +4,8 @@ import type { Milliseconds, Root, Slot } from '#common/ids.ts'
 import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { SlotClock } from '#operator/duties/time.ts'
-import { attestationData, root, settle, slot, TestClock } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { attestationData, root, settle, slot, TestClock } from './support.ts'
 
 /** Milliseconds into a slot at which attestations are due. */
 const DUE = 4_000
@@ -13,19 +13,19 @@ const DUE = 4_000
 async function setUp(afterMs = 0) {
   const clock = new TestClock()
   const headers = new Map<Root, Slot>()
-  const asked: string[] = []
+  const requests: string[] = []
   const node = { fails: false }
   let data = attestationData(100)
   const beacon = partialMock<BeaconNode>({
     spec: { values: {} },
     hasSeparatePayloads: (of: Slot) => of >= 200,
     getHeader: async (id: Root) => {
-      asked.push(id)
+      requests.push(id)
       const at = headers.get(id)
       return at === undefined ? undefined : { root: id, slot: at }
     },
     getAttestationData: async () => {
-      asked.push('data')
+      requests.push('data')
       if (node.fails) throw new BeaconError('REFUSED', 'the beacon node answered 503')
       return data
     },
@@ -38,7 +38,7 @@ async function setUp(afterMs = 0) {
   const serve = (changed: typeof data): void => {
     data = changed
   }
-  return { clock, view, headers, asked, serve, node }
+  return { clock, view, headers, requests, serve, node }
 }
 
 describe('BeaconView', () => {
@@ -58,9 +58,9 @@ describe('BeaconView', () => {
   })
 
   it('requests attestation data once per slot for all pools, and again if the slot’s block arrives later', async () => {
-    const { view, asked, serve } = await setUp()
+    const { view, requests, serve } = await setUp()
     await Promise.all([view.getAttestationData(slot(100), false), view.getAttestationData(slot(100), false)])
-    assert.deepEqual(asked, ['data'])
+    assert.deepEqual(requests, ['data'])
     const later = attestationData(100, { beaconBlockRoot: root('late head') })
     serve(later)
     view.onHead({ slot: slot(100), block: root('late head') })
@@ -70,13 +70,13 @@ describe('BeaconView', () => {
   })
 
   it('retries a failing beacon node only a few times per slot, however many pools need the data', async () => {
-    const { clock, view, asked, node } = await setUp()
+    const { clock, view, requests, node } = await setUp()
     node.fails = true
     for (let ms = 0; ms < 7_000; ms += 50) {
       await clock.advanceTo(100 * 12_000 + ms)
       for (let pool = 0; pool < 5; pool++) await assert.rejects(view.getAttestationData(slot(100), pool % 2 === 0))
     }
-    assert.ok(asked.length <= 5, `${asked.length} requests`)
+    assert.ok(requests.length <= 5, `${requests.length} requests`)
     node.fails = false
     await clock.advanceTo(100 * 12_000 + 8_000)
     assert.equal((await view.getAttestationData(slot(100), false)).slot, 100)
@@ -132,14 +132,14 @@ describe('BeaconView', () => {
   })
 
   it('looks up an unknown recent block with one request at a time, and notifies listeners once it is found', async () => {
-    const { view, headers, asked } = await setUp()
+    const { view, headers, requests } = await setUp()
     let changes = 0
     view.onChange(() => changes++)
     headers.set(root('missed'), slot(98))
     headers.set(root('ancient'), slot(60))
     for (const name of ['missed', 'missed', 'ancient', 'invented']) assert.ok(!view.hasBlock(root(name)))
     await settle()
-    assert.deepEqual([asked.length, changes], [3, 1])
+    assert.deepEqual([requests.length, changes], [3, 1])
     assert.ok(view.hasBlock(root('missed')))
     assert.ok(!view.hasBlock(root('ancient')))
     assert.ok(!view.hasBlock(root('invented')))

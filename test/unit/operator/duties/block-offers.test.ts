@@ -8,6 +8,7 @@ import { DutyError } from '#operator/duties/reasons.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { decodeOffer } from '#operator/protocol/messages/block.ts'
 import { decodeDutyFrame } from '#operator/protocol/messages/duty.ts'
+import { partialMock } from '#test/support/mock.ts'
 import {
   FEE_RECIPIENT,
   proposalDuty,
@@ -18,7 +19,6 @@ import {
   TestClock,
   testPool,
 } from './support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const START = 100 * 12_000
 /** Milliseconds into a slot of Gloas. */
@@ -188,16 +188,16 @@ describe('BlockOffers.choose', () => {
   })
 
   it('accepts a sibling of the head only if that head arrived late, or if its own block is a sibling too', async () => {
-    const beside = block({ parentRoot: root('grandparent') })
+    const sibling = block({ parentRoot: root('grandparent') })
     const cases = [
       { headAfterMs: 1_000, own: block(), expected: SECOND },
       { headAfterMs: 3_100, own: block(), expected: FIRST },
-      { headAfterMs: 1_000, own: beside, expected: FIRST },
+      { headAfterMs: 1_000, own: sibling, expected: FIRST },
     ]
     for (const { headAfterMs, own, expected } of cases) {
       const { start, offer, builds, outcomeAt } = await setUp({ headAfterMs })
       void start()
-      offer(FIRST, beside)
+      offer(FIRST, sibling)
       offer(SECOND)
       builds[0]?.resolve(own)
       assert.equal(await outcomeAt(TIMEOUT), expected)

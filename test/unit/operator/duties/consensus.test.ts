@@ -28,7 +28,7 @@ type Frame = { readonly from: number; readonly to: number; readonly bytes: Uint8
 
 /** A cluster of four, each member with its consensus; frames are delivered by hand. */
 function setUp(
-  dutyOf: (pool: DutyPool) => ConsensusRequest['duty'] = attestationDuty,
+  createDuty: (pool: DutyPool) => ConsensusRequest['duty'] = attestationDuty,
   keyChange: Partial<OperatorKey> = {},
 ) {
   const clock = new TestClock()
@@ -62,7 +62,7 @@ function setUp(
     if (agreement === undefined) throw new Error(`no member ${self}`)
     return agreement
   }
-  const duty = (self: number) => dutyOf(testPool(self).pool)
+  const duty = (self: number) => createDuty(testPool(self).pool)
   const agree = (self: number, change: Partial<ConsensusRequest> = {}, { signal } = new AbortController()) => {
     const input = async (): Promise<Uint8Array> => value('the head')
     return at(self).agree(
@@ -117,19 +117,19 @@ describe('Consensus', () => {
 
   it('requests its input again while the round lasts, if the beacon node has failed', async () => {
     const { clock, agree, deliver } = setUp()
-    let asked = 0
+    let callCount = 0
     const input = async (): Promise<Uint8Array> => {
-      asked += 1
-      if (asked < 3) throw new DutyError('NO_BEACON_DATA')
+      callCount += 1
+      if (callCount < 3) throw new DutyError('NO_BEACON_DATA')
       return value('the head')
     }
     for (const self of [1, 2, 3, 4]) void agree(self, { input: self === 1 ? input : () => new Promise(() => {}) })
     await deliver()
-    assert.equal(asked, 1)
+    assert.equal(callCount, 1)
     await clock.advanceTo(clock.now() + 400)
-    assert.equal(asked, 3)
+    assert.equal(callCount, 3)
     await clock.advanceTo(clock.now() + 300)
-    assert.equal(asked, 3)
+    assert.equal(callCount, 3)
   })
 
   it('skips a leader that has sent nothing for a long time', async () => {
@@ -138,9 +138,9 @@ describe('Consensus', () => {
       { poolId: duty(1).pool.poolId, height: duty(1).slot, duty: INSTANCE_CODES.aggregate },
       4,
     )
-    const away = lead(1)
-    const others = [1, 2, 3, 4].filter((self) => self !== away)
-    const passes = ({ to }: Frame): boolean => to !== away
+    const absentLeader = lead(1)
+    const others = [1, 2, 3, 4].filter((self) => self !== absentLeader)
+    const passes = ({ to }: Frame): boolean => to !== absentLeader
     const later = { ...duty(1), slot: (duty(1).slot + 4) as Slot }
     const proposeIn = (at: Slot) =>
       others.map((self) =>
@@ -160,19 +160,19 @@ describe('Consensus', () => {
     const since = proposeIn((duty(1).slot + 1) as Slot)
     await deliver(passes)
     await Promise.all(since)
-    const began = clock.now()
+    const startedAt = clock.now()
     const decisions = proposeIn(later.slot)
-    await clock.advanceTo(began + 1)
+    await clock.advanceTo(startedAt + 1)
     await deliver(passes)
     for (const decision of await Promise.all(decisions))
       assert.equal(new TextDecoder().decode(decision.value), `aggregate of ${lead(2)}`)
-    assert.ok(clock.now() - began < 100)
+    assert.ok(clock.now() - startedAt < 100)
   })
 
   describe('early messages', () => {
     let replayed = 0
     /** Counts how often a decoder opens it. */
-    class Counted extends Uint8Array {
+    class CountingArray extends Uint8Array {
       override get buffer(): ArrayBuffer {
         replayed += 1
         return Reflect.get(Uint8Array.prototype, 'buffer', this) as ArrayBuffer
@@ -183,7 +183,7 @@ describe('Consensus', () => {
     it('are buffered up to the size that an honest member needs', async () => {
       const { at, duty, agree } = setUp()
       replayed = 0
-      for (let i = 0; i < 100; i++) at(1).receive(duty(1), member(2), new Counted(new Uint8Array(10_000)))
+      for (let i = 0; i < 100; i++) at(1).receive(duty(1), member(2), new CountingArray(new Uint8Array(10_000)))
       await assert.rejects(agree(1, {}, aborted()), stopped)
       assert.equal(replayed, 5)
     })
@@ -191,7 +191,7 @@ describe('Consensus', () => {
     it('are charged an overhead, so empty ones cannot fill the memory', async () => {
       const { at, duty, agree } = setUp()
       replayed = 0
-      for (let i = 0; i < 1000; i++) at(1).receive(duty(1), member(2), new Counted(new Uint8Array(1)))
+      for (let i = 0; i < 1000; i++) at(1).receive(duty(1), member(2), new CountingArray(new Uint8Array(1)))
       await assert.rejects(agree(1, {}, aborted()), stopped)
       assert.ok(replayed > 16 && replayed < 100, `${replayed} were kept`)
     })
@@ -202,15 +202,15 @@ describe('Consensus', () => {
       const { pool } = duty(1)
       const aggregate = (slot: number) => aggregateDuty(pool, slot)
       const large = new Uint8Array(63 * 1024)
-      for (let slot = 98; slot <= 130; slot++) at(1).receive(aggregate(slot), member(2), new Counted(large))
+      for (let slot = 98; slot <= 130; slot++) at(1).receive(aggregate(slot), member(2), new CountingArray(large))
       // Sixteen messages have used up this producer's budget. Another producer has its own.
-      at(1).receive(duty(1), member(2), new Counted(new Uint8Array(60_000)))
-      at(1).receive(duty(1), member(3), new Counted(new Uint8Array(60_000)))
+      at(1).receive(duty(1), member(2), new CountingArray(new Uint8Array(60_000)))
+      at(1).receive(duty(1), member(3), new CountingArray(new Uint8Array(60_000)))
       await assert.rejects(agree(1, {}, aborted()), stopped)
       assert.equal(replayed, 1)
       at(1).prune((type) => (type === 'aggregate' ? 200 : 0))
-      at(1).receive(aggregate(200), member(2), new Counted(large))
-      at(1).receive(aggregate(201), member(2), new Counted(large))
+      at(1).receive(aggregate(200), member(2), new CountingArray(large))
+      at(1).receive(aggregate(201), member(2), new CountingArray(large))
       replayed = 0
       const ended = at(1).agree(
         {
@@ -231,25 +231,26 @@ describe('Consensus', () => {
       const { pool } = duty(1)
       const large = new Uint8Array(63 * 1024)
       /** A duty of another pool, in whose cluster this producer is. */
-      const dutyWith = (producer: number, slot = 100) =>
+      const createDutyLedBy = (producer: number, slot = 100) =>
         aggregateDuty(
           { ...pool, poolId: producer as DutyPool['poolId'], members: pool.members.with(1, producer as ProducerId) },
           slot,
         )
       for (let producer = 100; producer < 170; producer++) {
-        for (let slot = 115; slot >= 100; slot--) at(1).receive(dutyWith(producer, slot), member(2), new Counted(large))
+        for (let slot = 115; slot >= 100; slot--)
+          at(1).receive(createDutyLedBy(producer, slot), member(2), new CountingArray(large))
       }
-      at(1).receive(dutyWith(170), member(2), new Counted(new Uint8Array(1_000)))
+      at(1).receive(createDutyLedBy(170), member(2), new CountingArray(new Uint8Array(1_000)))
       const countReplayed = async (producer: number): Promise<number> => {
         replayed = 0
-        const question = {
-          duty: dutyWith(producer),
+        const request = {
+          duty: createDutyLedBy(producer),
           isValid: () => true,
           input: async () => value('x'),
           fetchEveryRound: false,
           onChange: () => () => {},
         }
-        await assert.rejects(at(1).agree(question, aborted().signal), stopped)
+        await assert.rejects(at(1).agree(request, aborted().signal), stopped)
         return replayed
       }
       assert.deepEqual([await countReplayed(163), await countReplayed(164), await countReplayed(170)], [1, 0, 1])
@@ -295,22 +296,24 @@ describe('Consensus', () => {
     // All members prepare, but member 1's prepare and all commits are lost.
     await deliver(({ from, bytes }) => bytes[14] !== 3 && !(from === 1 && bytes[14] === 1))
     restart(4)
-    const again = agree(4)
+    const repeated = agree(4)
     await settle()
     frames.length = 0
     await clock.advanceTo(1_000)
     await deliver()
-    const values = (await Promise.all([...others, again])).map((decision) => new TextDecoder().decode(decision.value))
+    const values = (await Promise.all([...others, repeated])).map((decision) =>
+      new TextDecoder().decode(decision.value),
+    )
     assert.equal(new Set(values).size, 1)
   })
 
   it('rejects with the reason if there is no decision', async () => {
     const silent = setUp()
     const alone = new AbortController()
-    const unheard = silent.agree(1, {}, alone)
+    const unanswered = silent.agree(1, {}, alone)
     await settle()
     alone.abort()
-    await assert.rejects(unheard, code('MEMBERS_SILENT'))
+    await assert.rejects(unanswered, code('MEMBERS_SILENT'))
 
     // Member 4 leads round 2 and member 1 round 3; each stands by its own value only.
     const refusing = setUp()
@@ -325,11 +328,11 @@ describe('Consensus', () => {
     stop.abort()
     await Promise.all(refused.map((agreement) => assert.rejects(agreement, code('VALUE_REFUSED'))))
 
-    const blind = setUp()
+    const withoutData = setUp()
     const end = new AbortController()
     const input = (): Promise<never> => Promise.reject(new DutyError('NO_BEACON_DATA'))
-    const blinded = [1, 2, 3, 4].map((self) => blind.agree(self, { input }, end))
-    await blind.deliver()
+    const blinded = [1, 2, 3, 4].map((self) => withoutData.agree(self, { input }, end))
+    await withoutData.deliver()
     end.abort()
     await Promise.all(blinded.map((agreement) => assert.rejects(agreement, code('NO_BEACON_DATA'))))
   })
@@ -397,9 +400,9 @@ describe('Consensus', () => {
       )
     await clock.advanceTo(1_000)
     await settle()
-    const asked = frames.length
+    const sentBefore = frames.length
     await deliver()
-    assert.equal(asked, 3)
+    assert.equal(sentBefore, 3)
     assert.equal(frames.length, 0)
   })
 })

@@ -5,7 +5,7 @@ import { toSlot } from '#ethereum/spec/parse.ts'
 import { getDueTimes } from '#operator/duties/deadlines.ts'
 import { partialMock } from '#test/support/mock.ts'
 
-const dueWith = (values: ChainSpec['values'], isGloas: boolean) =>
+const computeDueTimes = (values: ChainSpec['values'], isGloas: boolean) =>
   getDueTimes({ spec: partialMock<ChainSpec>({ values }), hasSeparatePayloads: () => isGloas }, toSlot(0))
 
 it('getDueTimes reads the times from the chain’s configuration', () => {
@@ -17,11 +17,11 @@ it('getDueTimes reads the times from the chain’s configuration', () => {
     PAYLOAD_DUE_BPS: '7500',
     PAYLOAD_ATTESTATION_DUE_BPS: '8750',
   }
-  assert.deepEqual(dueWith(values, false), { attestation: 0.4, aggregate: 0.7, payload: 0.8125 })
-  assert.deepEqual(dueWith(values, true), { attestation: 0.2, aggregate: 0.45, payload: 0.8125 })
+  assert.deepEqual(computeDueTimes(values, false), { attestation: 0.4, aggregate: 0.7, payload: 0.8125 })
+  assert.deepEqual(computeDueTimes(values, true), { attestation: 0.2, aggregate: 0.45, payload: 0.8125 })
 })
 
 it('getDueTimes ignores a configured time outside the slot', () => {
   for (const named of ['0', '10000', '-1', 'soon'])
-    assert.equal(dueWith({ ATTESTATION_DUE_BPS: named }, false).attestation, 1 / 3)
+    assert.equal(computeDueTimes({ ATTESTATION_DUE_BPS: named }, false).attestation, 1 / 3)
 })

@@ -4,8 +4,8 @@ import type { Epoch, Slot } from '#common/ids.ts'
 import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { DutyTable } from '#operator/duties/duty-table.ts'
-import { attestationDuty, recordingLog, root, slot, testPool } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { attestationDuty, recordingLog, root, slot, testPool } from './support.ts'
 
 const { signal } = new AbortController()
 const epoch = (value: number): Epoch => value as Epoch
@@ -35,7 +35,7 @@ function setUp() {
     },
     getProposerDuties: async (of: Epoch) => {
       calls.push(`proposer ${of}`)
-      const stranger = { publicKey: '0x', validatorIndex: 1, slot: slot(97) }
+      const stranger = { validatorIndex: 1, slot: slot(97) }
       return {
         dependentRoot: answer.root,
         duties: [stranger, { ...stranger, validatorIndex: pool.validatorIndex, slot: slot(98) }],
@@ -123,9 +123,9 @@ describe('DutyTable', () => {
     const { table, answer, head } = setUp()
     await table.ensure('attester', epoch(3), signal)
     answer.fails = new Error('no answer')
-    const again = head('whatever', 'second')
+    const repeated = head('whatever', 'second')
     assert.deepEqual(table.getAttestations(epoch(3)), [])
-    await again
+    await repeated
     assert.deepEqual(table.getAttestations(epoch(3)), [])
     answer.fails = undefined
     await table.ensure('attester', epoch(3), signal)

@@ -13,8 +13,8 @@ import type { SyncMessageDuty } from '#operator/duties/types.ts'
 import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operator/protocol/messages/duty.ts'
 import { Random } from '#test/simulation/random.ts'
 import { forkAt, getMessageRoot, rootToSign } from '#test/support/duty-messages.ts'
-import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
 
 const SLOT_MS = 12_000
 const SLOT = 100
@@ -104,13 +104,13 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
   }
 
   /** A Byzantine member's signature: valid, but of an arbitrary head. */
-  function lie(from: number, to: number, head: Block): void {
+  function sendForgedHead(from: number, to: number, head: Block): void {
     const { pool, keys } = testPool(from, size)
     const signingRoot = signingRootFor(root(head))
     const message = { root: signingRoot, signature: keys.sign(member(from), signingRoot), wanted: true }
     post(from, to, encodePartialFrame({ poolId: pool.poolId, height: SLOT, duty: 4, protocol: pool.protocol }, message))
   }
-  return { clock, choose, lie, signatures, nodes }
+  return { clock, choose, sendForgedHead, signatures, nodes }
 }
 
 describe('HeadChoice', () => {
@@ -151,7 +151,9 @@ describe('HeadChoice', () => {
     for (let seed = 1; seed <= 300; seed++) {
       const random = new Random(seed)
       const size = random.pick([4, 7])
-      const { clock, choose, lie, signatures } = cluster(size, () => random.int(1, random.chance(0.1) ? 1_500 : 150))
+      const { clock, choose, sendForgedHead, signatures } = cluster(size, () =>
+        random.int(1, random.chance(0.1) ? 1_500 : 150),
+      )
       const members = random.shuffle(Array.from({ length: size }, (_, at) => at + 1))
       const bad = members.slice(0, computeMaxFaulty(size))
       const honest = members.slice(computeMaxFaulty(size))
@@ -159,7 +161,8 @@ describe('HeadChoice', () => {
       const choices = honest.map((self) => choose(self, random.pick(ALL)))
       const byzantine = bad.filter(() => random.chance(0.7))
       for (const from of byzantine) {
-        for (const to of honest) for (let times = random.int(0, 3); times > 0; times--) lie(from, to, random.pick(ALL))
+        for (const to of honest)
+          for (let times = random.int(0, 3); times > 0; times--) sendForgedHead(from, to, random.pick(ALL))
       }
       await clock.advanceTo(START + SLOT_MS)
       const won = await Promise.all(choices)

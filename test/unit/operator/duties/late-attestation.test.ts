@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import type { Epoch } from '#common/ids.ts'
 import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
-import { root, slot } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { root, slot } from './support.ts'
 
 const checkpoint = (epoch: number) => ({ epoch: epoch as Epoch, root: root(`checkpoint ${epoch}`) })
 const isNotFound = (reason: RegExp) => (error: unknown) =>
@@ -20,29 +20,29 @@ function createChain({
   missed?: readonly number[]
   isOptimistic?: boolean
 }) {
-  const asked: string[] = []
+  const requests: string[] = []
   const chain = { head }
   const epochNow = (): number => Math.floor(chain.head / 32)
   const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     getHeader: async (id: string) => {
-      asked.push(id)
+      requests.push(id)
       const at = id === 'head' ? chain.head : Number(id)
       return at > chain.head || missed.includes(at) ? undefined : { slot: slot(at), root: root(`block ${at}`) }
     },
     getFinality: async () => {
-      asked.push('finality')
+      requests.push('finality')
       const justified = checkpoint(epochNow() - 1)
       const previousJustified = checkpoint(epochNow() - 2)
       return { justified, previousJustified, finalized: previousJustified, isOptimistic }
     },
   })
-  return { beacon, asked, chain }
+  return { beacon, requests, chain }
 }
 
 describe('buildLateAttestation', () => {
   it('returns the slot’s block, the epoch’s first block and the justified checkpoint, with few requests', async () => {
-    const { beacon, asked } = createChain({ head: 110 })
+    const { beacon, requests } = createChain({ head: 110 })
     assert.deepEqual(await buildLateAttestation(beacon, slot(100)), {
       slot: 100,
       index: 0,
@@ -50,7 +50,7 @@ describe('buildLateAttestation', () => {
       source: checkpoint(2),
       target: { epoch: 3, root: root('block 96') },
     })
-    assert.equal(asked.length, 5)
+    assert.equal(requests.length, 5)
   })
 
   it('keeps the same source once the next epoch has begun', async () => {

@@ -16,8 +16,8 @@ import {
   encodeQbftFrame,
 } from '#operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '#operator/protocol/qbft/types.ts'
-import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 
 const { pool } = testPool()
 const signature = `0x${'11'.repeat(192)}` as PartialSignature
@@ -46,9 +46,9 @@ function setUp() {
   const heads = partialMock<HeadChoice>({
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
   })
-  const searched: Epoch[] = []
+  const searchedEpochs: Epoch[] = []
   const at = (epoch: Epoch) => {
-    searched.push(epoch)
+    searchedEpochs.push(epoch)
     return [pool]
   }
   const receive = createDutyRouter({
@@ -66,7 +66,7 @@ function setUp() {
     events,
     lines,
     delivered,
-    searched,
+    searchedEpochs,
   }
 }
 
@@ -142,10 +142,10 @@ describe('createDutyRouter', () => {
   })
 
   it('lists the pools of current epochs only, whichever epochs a member names', () => {
-    const { receive, events, searched } = setUp()
+    const { receive, events, searchedEpochs } = setUp()
     for (let epoch = 0; epoch < 100; epoch++)
       receive(12, encodeQbftFrame(instance({ height: epoch * 32 + 4 }), decided))
-    assert.deepEqual(searched, [3])
+    assert.deepEqual(searchedEpochs, [3])
     assert.equal(events.length, 99)
   })
 

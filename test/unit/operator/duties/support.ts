@@ -131,7 +131,7 @@ export function recordingLog(): { readonly log: Log; readonly lines: Line[] } {
 /** Metrics that record their calls. */
 export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly events: string[] } {
   const events: string[] = []
-  const tell =
+  const createRecorder =
     (name: string) =>
     (...values: readonly (string | number)[]): void => {
       events.push([name, ...values].join(' '))
@@ -150,6 +150,6 @@ export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly ev
     'doubleVoteSuspected',
     'messageDropped',
   ] satisfies (keyof DutyMetrics)[]
-  const metrics = Object.fromEntries(names.map((name) => [name, tell(name)])) as unknown as DutyMetrics
+  const metrics = Object.fromEntries(names.map((name) => [name, createRecorder(name)])) as unknown as DutyMetrics
   return { metrics, events }
 }

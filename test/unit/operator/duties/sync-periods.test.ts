@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import type { Epoch, ValidatorIndex } from '#common/ids.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { SyncPeriods } from '#operator/duties/sync-periods.ts'
-import { recordingLog, slot, testPool } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { recordingLog, slot, testPool } from './support.ts'
 
 const { signal } = new AbortController()
 const epoch = (value: number): Epoch => value as Epoch
@@ -15,12 +15,12 @@ const PERIOD = 256
 function setUp() {
   const { pool } = testPool()
   const pools = [pool]
-  const asked: number[] = []
+  const requests: number[] = []
   const answer = { fails: false }
   const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     getSyncPeriod: async (of: Epoch, indices: readonly ValidatorIndex[]) => {
-      asked.push(of)
+      requests.push(of)
       if (answer.fails) throw new Error('no answer')
       const from = of - (of % PERIOD)
       const duties = from === PERIOD ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
@@ -28,22 +28,22 @@ function setUp() {
     },
   })
   const { log, lines } = recordingLog()
-  return { periods: new SyncPeriods({ beacon, pools: { at: () => pools }, log }), pool, pools, asked, answer, lines }
+  return { periods: new SyncPeriods({ beacon, pools: { at: () => pools }, log }), pool, pools, requests, answer, lines }
 }
 
 describe('SyncPeriods', () => {
   it('requests each period once, one epoch ahead, although it is called in each slot', async () => {
-    const { periods, asked } = setUp()
+    const { periods, requests } = setUp()
     for (let at = 0; at < 3 * PERIOD; at++)
       for (let times = 0; times < 3; times++) await periods.ensure(epoch(at), signal)
-    assert.deepEqual(asked, [0, PERIOD, 2 * PERIOD, 3 * PERIOD])
+    assert.deepEqual(requests, [0, PERIOD, 2 * PERIOD, 3 * PERIOD])
   })
 
   it('starts and ends a period one slot early, because the next block carries the signatures', async () => {
     const { periods, pool } = setUp()
-    const dueIn = (at: number) => periods.getMessageDuties(slot(at)).length
+    const countDuties = (at: number) => periods.getMessageDuties(slot(at)).length
     await periods.ensure(epoch(PERIOD - 1), signal)
-    assert.deepEqual([PERIOD * 32 - 2, PERIOD * 32 - 1].map(dueIn), [0, 1])
+    assert.deepEqual([PERIOD * 32 - 2, PERIOD * 32 - 1].map(countDuties), [0, 1])
     assert.deepEqual(periods.getMessageDuties(slot(PERIOD * 32)), [
       {
         type: 'sync-message',
@@ -53,7 +53,7 @@ describe('SyncPeriods', () => {
       },
     ])
     await periods.ensure(epoch(2 * PERIOD - 1), signal)
-    assert.deepEqual([2 * PERIOD * 32 - 2, 2 * PERIOD * 32 - 1].map(dueIn), [1, 0])
+    assert.deepEqual([2 * PERIOD * 32 - 2, 2 * PERIOD * 32 - 1].map(countDuties), [1, 0])
     assert.deepEqual(
       periods.getActivePeriods(epoch(2 * PERIOD - 1)).map(({ from }) => from),
       [PERIOD],
@@ -62,19 +62,19 @@ describe('SyncPeriods', () => {
   })
 
   it('requests a period again after a pool is added, and after a failure', async () => {
-    const { periods, pool, pools, asked, answer, lines } = setUp()
+    const { periods, pool, pools, requests, answer, lines } = setUp()
     answer.fails = true
     await periods.ensure(epoch(3), signal)
-    assert.deepEqual([asked.length, lines.length], [2, 2])
+    assert.deepEqual([requests.length, lines.length], [2, 2])
     answer.fails = false
     await periods.ensure(epoch(3), signal)
-    assert.equal(asked.length, 3)
+    assert.equal(requests.length, 3)
     pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
     await periods.ensure(epoch(3), signal)
     await periods.ensure(epoch(3), signal)
-    assert.equal(asked.length, 4)
+    assert.equal(requests.length, 4)
     pools.length = 0
     await periods.ensure(epoch(600), signal)
-    assert.equal(asked.length, 4)
+    assert.equal(requests.length, 4)
   })
 })

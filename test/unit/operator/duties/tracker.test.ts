@@ -5,8 +5,8 @@ import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { DutyError } from '#operator/duties/reasons.ts'
 import { DutyTracker } from '#operator/duties/tracker.ts'
 import type { BlockWithPayload, Duty } from '#operator/duties/types.ts'
-import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, slot, testPool } from './support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { attestationDuty, proposalDuty, recordingLog, recordingMetrics, slot, testPool } from './support.ts'
 
 const { pool } = testPool()
 const attestation = attestationDuty(pool, 100)
@@ -68,30 +68,35 @@ function track(duty: Duty) {
 
 describe('DutyTracker, in a reorg', () => {
   const cases = [
-    { duty: proposal, having: '99 100+', lacking: '99 101', counted: ['included proposal 0', 'counts for pay'] },
-    { duty: attestation, having: '99 101+', lacking: '99 102', counted: ['included attestation 1', 'counts for pay'] },
-    { duty: syncMessage, having: '99 100 101+', lacking: '99 101', counted: ['included sync-message 1'] },
-    { duty: payload, having: '99 100+ 102+', lacking: '99 100+ 103', counted: ['included payload 2'] },
-    { duty: payload, having: '99 100+ 102+', lacking: '99 103+', counted: ['included payload 2'] },
+    { duty: proposal, withDuty: '99 100+', withoutDuty: '99 101', counted: ['included proposal 0', 'counts for pay'] },
+    {
+      duty: attestation,
+      withDuty: '99 101+',
+      withoutDuty: '99 102',
+      counted: ['included attestation 1', 'counts for pay'],
+    },
+    { duty: syncMessage, withDuty: '99 100 101+', withoutDuty: '99 101', counted: ['included sync-message 1'] },
+    { duty: payload, withDuty: '99 100+ 102+', withoutDuty: '99 100+ 103', counted: ['included payload 2'] },
+    { duty: payload, withDuty: '99 100+ 102+', withoutDuty: '99 103+', counted: ['included payload 2'] },
   ]
-  for (const { duty, having, lacking, counted } of cases) {
-    it(`warns that the ${duty.type} is not on chain if "${lacking}" replaces "${having}"`, async () => {
+  for (const { duty, withDuty, withoutDuty, counted } of cases) {
+    it(`warns that the ${duty.type} is not on chain if "${withoutDuty}" replaces "${withDuty}"`, async () => {
       const { tracker, events, lines, follow, isIncluded } = track(duty)
-      await follow(having, `${having} 110 131`)
+      await follow(withDuty, `${withDuty} 110 131`)
       assert.equal(isIncluded(), true)
-      await follow(lacking)
+      await follow(withoutDuty)
       assert.notEqual(isIncluded(), true)
-      await follow(`${lacking} 140`)
+      await follow(`${withoutDuty} 140`)
       tracker.prune(slot(165))
       assert.deepEqual([isIncluded(), events], [false, [`notIncluded ${duty.type}`]])
       assert.equal(lines.at(-1)?.data.reason, 'NOT_INCLUDED')
       assert.deepEqual([tracker.records()[0]?.state, tracker.records()[0]?.reason], ['missed', 'NOT_INCLUDED'])
     })
 
-    it(`counts the ${duty.type} once if "${having}" wins against "${lacking}" in the end`, async () => {
+    it(`counts the ${duty.type} once if "${withDuty}" wins against "${withoutDuty}" in the end`, async () => {
       const { tracker, events, follow, isIncluded } = track(duty)
-      await follow(having, lacking)
-      await Promise.all([follow(`${having} 140`), follow(`${having} 140 141`)])
+      await follow(withDuty, withoutDuty)
+      await Promise.all([follow(`${withDuty} 140`), follow(`${withDuty} 140 141`)])
       tracker.prune(slot(300))
       assert.deepEqual([isIncluded(), events], [true, counted])
     })
@@ -105,7 +110,7 @@ describe('DutyTracker, in a reorg', () => {
     assert.deepEqual(events, ['included attestation 59', 'counts for pay'])
   })
 
-  it('counts a block as neither included nor lost if no later head tells', async () => {
+  it('counts a block as neither included nor lost if no later head decides it', async () => {
     for (const laterHeads of [[], ['139 140']]) {
       const { tracker, events, follow, isIncluded } = track(proposal)
       await follow('99 100+', ...laterHeads)

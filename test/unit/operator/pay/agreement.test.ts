@@ -14,7 +14,7 @@ const all = [FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PARTICIPATION, FULL_PA
 
 const getSignature = (kind: string, participation: readonly number[], by: number) =>
   `0x${[kind, participation, by].join()}` as EcdsaSignature
-const voteBy = (by: number, participation: readonly number[] = all): Vote => ({
+const createVote = (by: number, participation: readonly number[] = all): Vote => ({
   memberIndex: toIndex(by),
   signature: getSignature('Participation', participation, by),
 })
@@ -68,18 +68,26 @@ describe('Agreement', () => {
 
   it('completes with t votes, and ignores duplicates, votes for another result and votes with a wrong signer', async () => {
     const { agreement } = setUp()
-    assert.equal(agreement.addVote(voteBy(2)), undefined)
+    assert.equal(agreement.addVote(createVote(2)), undefined)
     assert.equal(
       await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]),
-      voteBy(1).signature,
+      createVote(1).signature,
     )
     await agreement.requestVotes()
-    for (const vote of [voteBy(4), voteBy(4), voteBy(3, [0, 0, 0, 0]), { ...voteBy(2), memberIndex: toIndex(3) }]) {
+    for (const vote of [
+      createVote(4),
+      createVote(4),
+      createVote(3, [0, 0, 0, 0]),
+      { ...createVote(2), memberIndex: toIndex(3) },
+    ]) {
       assert.equal(agreement.addVote(vote), undefined)
     }
     // Votes are kept across requests, so a lossy network only takes longer.
     await agreement.requestVotes()
-    assert.deepEqual(agreement.addVote(voteBy(3)), { participation: all, votes: [1, 3, 4].map((by) => voteBy(by)) })
+    assert.deepEqual(agreement.addVote(createVote(3)), {
+      participation: all,
+      votes: [1, 3, 4].map((by) => createVote(by)),
+    })
   })
 
   it('drops its votes when a new report changes the participation', async () => {
@@ -87,11 +95,11 @@ describe('Agreement', () => {
     const { agreement } = setUp({ participation: low })
     await agreement.receiveReports(toIndex(2), [reportBy(2, low), reportBy(4)])
     await agreement.requestVotes()
-    agreement.addVote(voteBy(2))
+    agreement.addVote(createVote(2))
     await agreement.receiveReports(toIndex(3), [reportBy(3, low)])
     await agreement.requestVotes()
-    assert.equal(agreement.addVote(voteBy(3, low)), undefined)
-    assert.deepEqual(agreement.addVote(voteBy(2, low))?.participation, low)
+    assert.equal(agreement.addVote(createVote(3, low)), undefined)
+    assert.deepEqual(agreement.addVote(createVote(2, low))?.participation, low)
   })
 
   it('does not vote if a report that this member knows is omitted', async () => {
@@ -113,7 +121,7 @@ describe('Agreement', () => {
       answers.push(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]))
       agreement.nextBlock()
     }
-    assert.deepEqual(answers, [undefined, undefined, voteBy(1).signature])
+    assert.deepEqual(answers, [undefined, undefined, createVote(1).signature])
   })
 
   it('does not vote on fewer than t reports, and stores none that is forged or of another cluster size', async () => {
@@ -130,26 +138,26 @@ describe('Agreement', () => {
   })
 
   it('limits the votes for a member that keeps changing its report, and still votes for the others', async () => {
-    const wide = (value: number): readonly number[] => Array(7).fill(value)
-    const { agreement, work } = setUp({ size: 7, participation: wide(0) })
+    const fill = (value: number): readonly number[] => Array(7).fill(value)
+    const { agreement, work } = setUp({ size: 7, participation: fill(0) })
     const withStory = (value: number) => [
-      reportBy(1, wide(0)),
-      reportBy(2, wide(value)),
-      ...[3, 4, 5].map((by) => reportBy(by, wide(0))),
+      reportBy(1, fill(0)),
+      reportBy(2, fill(value)),
+      ...[3, 4, 5].map((by) => reportBy(by, fill(0))),
     ]
     for (let block = 0; block < 1_000; block++) {
       await agreement.receiveReports(toIndex(2), withStory(block))
       agreement.nextBlock()
     }
     assert.equal(work.signed, 1 + 8 + 3)
-    assert.equal(await agreement.receiveReports(toIndex(3), withStory(5_000)), voteBy(1, wide(5_000)).signature)
+    assert.equal(await agreement.receiveReports(toIndex(3), withStory(5_000)), createVote(1, fill(5_000)).signature)
   })
 
   it('calls the signer once for its report and once for a vote, however many requests arrive meanwhile', async () => {
     const { agreement, work } = setUp()
     const seen = [reportBy(1), reportBy(2), reportBy(3)]
     const answers = await Promise.all([2, 3, 2, 3].map((from) => agreement.receiveReports(toIndex(from), seen)))
-    assert.deepEqual(answers, Array(4).fill(voteBy(1).signature))
+    assert.deepEqual(answers, Array(4).fill(createVote(1).signature))
     assert.equal(work.signed, 2)
   })
 
@@ -157,11 +165,11 @@ describe('Agreement', () => {
     const { signer } = setUp()
     const judge = (participation: readonly number[], votes: readonly Vote[]) =>
       isValidParticipation({ participation, votes }, 4, signer)
-    const votesOn = (participation: readonly number[]) => [1, 2, 4].map((by) => voteBy(by, participation))
-    assert.equal(judge(all, votesOn(all)), true)
-    assert.equal(judge(all, votesOn(all).slice(1)), false)
-    assert.equal(judge([0, 0, 0, 0], votesOn(all)), false)
-    assert.equal(judge([FULL_PARTICIPATION], votesOn([FULL_PARTICIPATION])), false)
+    const createVotes = (participation: readonly number[]) => [1, 2, 4].map((by) => createVote(by, participation))
+    assert.equal(judge(all, createVotes(all)), true)
+    assert.equal(judge(all, createVotes(all).slice(1)), false)
+    assert.equal(judge([0, 0, 0, 0], createVotes(all)), false)
+    assert.equal(judge([FULL_PARTICIPATION], createVotes([FULL_PARTICIPATION])), false)
     assert.equal(judge(all, [reportBy(1), reportBy(2), reportBy(3)]), false, 'a report is no vote')
   })
 })

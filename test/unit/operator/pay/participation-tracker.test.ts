@@ -8,15 +8,15 @@ import { memoryStore } from './support.ts'
 const SLOTS = 32
 const ids = (...members: readonly number[]) => members as readonly ProducerId[]
 const members = ids(4, 2, 9, 11)
-const dutyIn = (epoch: number, change: Partial<WitnessedDuty> = {}): WitnessedDuty => ({
+const createDuty = (epoch: number, change: Partial<WitnessedDuty> = {}): WitnessedDuty => ({
   poolId: 1 as PoolId,
   type: 'attestation',
   slot: (epoch * SLOTS + 5) as Slot,
   members,
   ...change,
 })
-const termFrom = (epoch: number, poolId = 1) => ({ poolId: poolId as PoolId, termStart: epoch as Epoch })
-const TERM = termFrom(10)
+const createTerm = (epoch: number, poolId = 1) => ({ poolId: poolId as PoolId, termStart: epoch as Epoch })
+const TERM = createTerm(10)
 
 function setUp() {
   const store = memoryStore()
@@ -34,33 +34,33 @@ function setUp() {
 describe('ParticipationTracker', () => {
   it('returns the fraction of included duties that each member signed in time', () => {
     const { participation, take } = setUp()
-    take(dutyIn(10), members)
-    take(dutyIn(11), ids(4, 2, 9))
-    take(dutyIn(12), ids(4, 2, 11))
+    take(createDuty(10), members)
+    take(createDuty(11), ids(4, 2, 9))
+    take(createDuty(12), ids(4, 2, 11))
     // The chain does not have it, so nobody was late.
-    participation.onSigned(dutyIn(13), ids(4))
+    participation.onSigned(createDuty(13), ids(4))
     assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 6_666, 6_666])
   })
 
   it('counts a duty once its signers and its inclusion are known, in either order, and matches them exactly', () => {
     const { participation } = setUp()
-    participation.onIncluded(dutyIn(10))
-    participation.onSigned(dutyIn(10, { type: 'proposal' }), ids(4))
-    participation.onSigned(dutyIn(10, { poolId: 2 as PoolId }), ids(4))
-    participation.onSigned(dutyIn(11), ids(4))
+    participation.onIncluded(createDuty(10))
+    participation.onSigned(createDuty(10, { type: 'proposal' }), ids(4))
+    participation.onSigned(createDuty(10, { poolId: 2 as PoolId }), ids(4))
+    participation.onSigned(createDuty(11), ids(4))
     assert.equal(participation.getObserved(TERM, members), undefined)
-    participation.onSigned(dutyIn(10), ids(4, 2, 9))
+    participation.onSigned(createDuty(10), ids(4, 2, 9))
     assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 10_000, 0])
   })
 
   it('does not credit a member of both clusters for duties that it signed with its old share', () => {
     const { participation, pool, take } = setUp()
-    take(dutyIn(29), members)
+    take(createDuty(29), members)
     Object.assign(pool, { termStart: 30, terms: [...pool.terms, { drawId: 2, from: 34 }] })
-    take(dutyIn(33), members)
+    take(createDuty(33), members)
     const next = ids(11, 5, 4, 2)
-    take(dutyIn(34, { members: next }), ids(5, 4, 2))
-    assert.deepEqual(participation.getObserved(termFrom(30), next), [0, 10_000, 10_000, 10_000])
+    take(createDuty(34, { members: next }), ids(5, 4, 2))
+    assert.deepEqual(participation.getObserved(createTerm(30), next), [0, 10_000, 10_000, 10_000])
     assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 10_000, 10_000])
   })
 
@@ -76,11 +76,11 @@ describe('ParticipationTracker', () => {
 
   it('starts from zero when the same cluster begins a last term', () => {
     const { participation, pool, take } = setUp()
-    take(dutyIn(29), members)
+    take(createDuty(29), members)
     pool.termStart = 80 as Epoch
-    take(dutyIn(79), members)
-    take(dutyIn(80), ids(4, 2, 9))
-    assert.deepEqual(participation.getObserved(termFrom(80), members), [10_000, 10_000, 10_000, 0])
+    take(createDuty(79), members)
+    take(createDuty(80), ids(4, 2, 9))
+    assert.deepEqual(participation.getObserved(createTerm(80), members), [10_000, 10_000, 10_000, 0])
   })
 
   it('keeps a whole mainnet term in one record across restarts, and deletes it once the term is paid', () => {
@@ -88,8 +88,8 @@ describe('ParticipationTracker', () => {
     for (let first = 10; first < 12_610; first += 900) {
       const participation = open()
       for (let epoch = first; epoch < first + 900; epoch++) {
-        participation.onSigned(dutyIn(epoch), epoch % 2 === 0 ? members : ids(4, 2, 9))
-        participation.onIncluded(dutyIn(epoch))
+        participation.onSigned(createDuty(epoch), epoch % 2 === 0 ? members : ids(4, 2, 9))
+        participation.onIncluded(createDuty(epoch))
       }
       participation.save(() => false)
     }

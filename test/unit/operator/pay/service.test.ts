@@ -13,24 +13,24 @@ import { computeParticipationDigest } from '#operator/protocol/messages/particip
 import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/protocol/messages/pay.ts'
 import { createPayCase, findRevertReason, type ParticipationArgs } from '#test/simulation/pay/payroll.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith, producerWith } from '#test/support/network-state.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainView, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
 import { memoryStore } from './support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const SLOTS = 8
 const TERM = 32
 const PROOF_AGE = 6
-const ids = (...some: readonly number[]) => some as readonly ProducerId[]
+const ids = (...values: readonly number[]) => values as readonly ProducerId[]
 const KNOWN = createPayCase(ids(4, 2, 3, 1))
 const { term, members, getOperatorKey } = KNOWN
 const ROTATION = { ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 1), since: 100 as Epoch } }
 
 /** Returns a message with a participation that these members have signed. */
-function signedBy(places: readonly number[], of = term): PayMessage {
+function createSignedMessage(indices: readonly number[], of = term): PayMessage {
   const participation = [1, 2, 3, 4]
   const digest = computeParticipationDigest(
     'Participation',
@@ -40,7 +40,7 @@ function signedBy(places: readonly number[], of = term): PayMessage {
       participation,
     },
   )
-  const votes = places.map((at) => ({
+  const votes = indices.map((at) => ({
     memberIndex: at as MemberIndex,
     signature: signEcdsa(digest, getOperatorKey(members[at - 1] as ProducerId)),
   }))
@@ -57,10 +57,10 @@ function setUp(own: number, change: Partial<Pool> = {}) {
     validatorIndex: 7 as ValidatorIndex,
     ...change,
   })
-  const world = { block: 100 * SLOTS, pool, final: pool, payable: 0n, earned: 0n, maxProofAge: 0, hasShare: true }
+  const fixture = { block: 100 * SLOTS, pool, final: pool, payable: 0n, earned: 0n, maxProofAge: 0, hasShare: true }
   const reads = [] as string[]
   const sent = [] as Call[]
-  const told = [] as (PayMessage & { to: ProducerId })[]
+  const messages = [] as (PayMessage & { to: ProducerId })[]
   const store = memoryStore()
   const handlers = { view: (_: ChainView): void => {}, message: (() => {}) as MessageHandler }
   const producers = new Map(
@@ -70,10 +70,10 @@ function setUp(own: number, change: Partial<Pool> = {}) {
     ]),
   )
   const view = (): ChainView => ({
-    head: { producers, pools: new Map([[pool.id, world.pool]]) },
-    finalized: { producers, pools: new Map([[pool.id, world.final]]) },
-    headBlock: world.block,
-    finalizedBlock: world.block - 2 * SLOTS,
+    head: { producers, pools: new Map([[pool.id, fixture.pool]]) },
+    finalized: { producers, pools: new Map([[pool.id, fixture.final]]) },
+    headBlock: fixture.block,
+    finalizedBlock: fixture.block - 2 * SLOTS,
     finalizedTimestamp: 0,
   })
   const contracts = partialMock<Contracts>({
@@ -83,11 +83,11 @@ function setUp(own: number, change: Partial<Pool> = {}) {
     async read({ method, args }: Call) {
       reads.push(method)
       if (method === 'getPooledEthByShares') return args[0]
-      return { shares: method === 'claimablePay' ? world.payable : world.earned, cdt: 0n }
+      return { shares: method === 'claimablePay' ? fixture.payable : fixture.earned, cdt: 0n }
     },
     async send(call: Call) {
       sent.push(call)
-      if (call.method === 'endLastTerm') world.earned = 0n
+      if (call.method === 'endLastTerm') fixture.earned = 0n
       return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
     },
   })
@@ -107,69 +107,69 @@ function setUp(own: number, change: Partial<Pool> = {}) {
         log: recordingLog(),
         gasPrice: async () => 1n,
         beacon: { spec: { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: SLOTS } },
-        clock: { now: () => (world.block * 12_000) as Milliseconds, at: () => () => {} },
+        clock: { now: () => (fixture.block * 12_000) as Milliseconds, at: () => () => {} },
         chain: { view, onChange: listen('view') },
         network: {
           self,
-          send: (to, _, bytes) => void told.push({ ...decodePayMessage(bytes), to }),
+          send: (to, _, bytes) => void messages.push({ ...decodePayMessage(bytes), to }),
           onMessage: (_, handler) => listen('message')(handler),
         },
         operatorKey: { sign: async (message) => signEcdsa(computeMessageDigest(message), getOperatorKey(self)) },
-        shares: { pools: () => (world.hasShare ? [term] : []) },
+        shares: { pools: () => (fixture.hasShare ? [term] : []) },
         proofs: {
           proveValidatorBalance: async () =>
-            partialMock({ state: { header: { slot: world.block - world.maxProofAge * SLOTS } } }),
+            partialMock({ state: { header: { slot: fixture.block - fixture.maxProofAge * SLOTS } } }),
         },
-        participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => world.pool }),
+        participation: new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => fixture.pool }),
       },
       controller.signal,
     )
   /** Advances the chain by some epochs, block by block. */
   const pass = async (epochs: number): Promise<void> => {
     for (let i = 0; i < epochs * SLOTS; i++) {
-      world.block++
+      fixture.block++
       handlers.view(view())
       await settle()
     }
   }
   const receive = (from: number, message: PayMessage | Uint8Array): void =>
     handlers.message(from as ProducerId, message instanceof Uint8Array ? message : encodePayMessage(message))
-  return { world, store, reads, sent, told, start, pass, controller, receive }
+  return { fixture, store, reads, sent, messages, start, pass, controller, receive }
 }
 
 describe('startPay', () => {
   it('sends nothing during a term, and broadcasts its report once the next cluster is drawn', async () => {
-    const { world, told, start, pass } = setUp(2)
+    const { fixture, messages, start, pass } = setUp(2)
     start()
     await pass(2)
-    assert.equal(told.length, 0)
-    world.pool = { ...world.pool, ...ROTATION }
+    assert.equal(messages.length, 0)
+    fixture.pool = { ...fixture.pool, ...ROTATION }
     await pass(1 / SLOTS)
     assert.deepEqual(
-      told.map(({ to, kind }) => `${kind} ${to}`),
+      messages.map(({ to, kind }) => `${kind} ${to}`),
       ['reports 4', 'reports 3', 'reports 1'],
     )
   })
 
   it('reports the others as fully participating if it has no records, and itself as absent without a share', async () => {
     const reports = [true, false].map(async (hasShare) => {
-      const { world, told, start } = setUp(2, ROTATION)
-      world.hasShare = hasShare
+      const { fixture, messages, start } = setUp(2, ROTATION)
+      fixture.hasShare = hasShare
       start()
       await setImmediate()
-      return told[0]?.kind === 'reports' && told[0].reports[0]?.participation.join()
+      return messages[0]?.kind === 'reports' && messages[0].reports[0]?.participation.join()
     })
     assert.deepEqual(await Promise.all(reports), ['10000,10000,10000,10000', '10000,0,10000,10000'])
   })
 
   it('returns empty arguments for a pool without a validator index, and is ready when the index appears', async () => {
-    const { world, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
+    const { fixture, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
     const evidence = start()
     const [, , ...types] = INTERFACES.ceremonies.getFunction('endTerm')?.inputs ?? []
     INTERFACES.ceremonies.getAbiCoder().encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
-    world.pool = { ...world.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
+    fixture.pool = { ...fixture.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
     assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
-    receive(3, signedBy([1, 2, 3]))
+    receive(3, createSignedMessage([1, 2, 3]))
     assert.equal(
       findRevertReason(KNOWN, (await evidence.getEndTermArgs(term.poolId))?.[0] as ParticipationArgs),
       undefined,
@@ -177,82 +177,82 @@ describe('startPay', () => {
   })
 
   it('throws if the balance proof would be too old in the next epoch', async () => {
-    const { world, start, receive } = setUp(2, ROTATION)
+    const { fixture, start, receive } = setUp(2, ROTATION)
     const evidence = start()
-    receive(3, signedBy([1, 2, 3]))
-    world.maxProofAge = PROOF_AGE - 1
+    receive(3, createSignedMessage([1, 2, 3]))
+    fixture.maxProofAge = PROOF_AGE - 1
     assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
-    world.maxProofAge = PROOF_AGE
+    fixture.maxProofAge = PROOF_AGE
     await assert.rejects(evidence.getEndTermArgs(term.poolId), /is too old/)
   })
 
   it('as a next member, requests the result from each peer in turn, and accepts only what the contract would', async () => {
-    const { told, start, pass, receive } = setUp(6, ROTATION)
+    const { messages, start, pass, receive } = setUp(6, ROTATION)
     const evidence = start()
     await pass(1)
     assert.deepEqual(
-      [...new Set(told.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
+      [...new Set(messages.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
       [1, 2, 3, 4, 5, 7].map((to) => `request ${to}`).join(),
     )
-    receive(1, signedBy([1, 2]))
-    receive(2, signedBy([1, 1, 2]))
-    receive(3, signedBy([1, 2, 3], { ...term, termStart: 67 as Epoch }))
-    receive(8, signedBy([1, 2, 3]))
+    receive(1, createSignedMessage([1, 2]))
+    receive(2, createSignedMessage([1, 1, 2]))
+    receive(3, createSignedMessage([1, 2, 3], { ...term, termStart: 67 as Epoch }))
+    receive(8, createSignedMessage([1, 2, 3]))
     for (let i = 0; i < 200; i++) receive(1 + (i % 8), new Uint8Array(i).fill(i % 5))
     assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
-    receive(5, signedBy([1, 3, 4]))
+    receive(5, createSignedMessage([1, 3, 4]))
     assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
   })
 
   it('stores the signed participation until the next term is finalized, and limits its replies per block', async () => {
-    const { world, store, told, start, pass, receive } = setUp(2, ROTATION)
+    const { fixture, store, messages, start, pass, receive } = setUp(2, ROTATION)
     start()
-    receive(3, signedBy([1, 2, 3]))
-    told.length = 0
+    receive(3, createSignedMessage([1, 2, 3]))
+    messages.length = 0
     const restarted = start()
     for (let i = 0; i < 50; i++) for (const from of [6, 8]) receive(from, { term, kind: 'request' })
-    assert.deepEqual(told, Array(4).fill({ ...signedBy([1, 2, 3]), to: 6 }))
+    assert.deepEqual(messages, Array(4).fill({ ...createSignedMessage([1, 2, 3]), to: 6 }))
 
     // A reorganization removes the end of the term.
-    world.pool = { ...world.pool, ceremony: undefined, termStart: 101 as Epoch }
+    fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 101 as Epoch }
     await pass(2)
-    world.pool = world.final
+    fixture.pool = fixture.final
     await pass(1)
     assert.notEqual(await restarted.getEndTermArgs(term.poolId), undefined)
-    world.pool = { ...world.pool, ceremony: undefined, termStart: 103 as Epoch }
-    world.final = world.pool
+    fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 103 as Epoch }
+    fixture.final = fixture.pool
     await pass(1)
     assert.equal(store.size(), 0)
   })
 
   it('as a next member, deletes the participation if the pool ends before its rotation', async () => {
-    const { world, store, start, pass, receive } = setUp(6, ROTATION)
+    const { fixture, store, start, pass, receive } = setUp(6, ROTATION)
     start()
-    receive(3, signedBy([1, 2, 3]))
+    receive(3, createSignedMessage([1, 2, 3]))
     assert.equal(store.size(), 1)
-    world.pool = { ...world.pool, ceremony: undefined, clusterStage: 'retired' }
-    world.final = world.pool
+    fixture.pool = { ...fixture.pool, ceremony: undefined, clusterStage: 'retired' }
+    fixture.final = fixture.pool
     await pass(1)
     assert.equal(store.size(), 0)
   })
 
   it('uses no participation of an overdue term for the last term that follows it', async () => {
-    const { world, sent, told, start, pass, receive } = setUp(2, ROTATION)
+    const { fixture, sent, messages, start, pass, receive } = setUp(2, ROTATION)
     start()
-    receive(3, signedBy([1, 2, 3]))
-    world.pool = { ...world.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
-    world.earned = 9n
+    receive(3, createSignedMessage([1, 2, 3]))
+    fixture.pool = { ...fixture.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
+    fixture.earned = 9n
     await pass(2)
-    assert.deepEqual([sent, told.at(-1)?.term.termStart], [[], 101])
+    assert.deepEqual([sent, messages.at(-1)?.term.termStart], [[], 101])
   })
 
   for (const stage of ['stopped', 'closed'] as const) {
     it(`ends the last term of a ${stage} pool in its turn, and then forgets the pool`, async () => {
-      const { world, store, reads, sent, start, pass, receive } = setUp(2, { stage })
-      world.earned = 9n
+      const { fixture, store, reads, sent, start, pass, receive } = setUp(2, { stage })
+      fixture.earned = 9n
       start()
       await pass(1)
-      receive(3, signedBy([1, 2, 3]))
+      receive(3, createSignedMessage([1, 2, 3]))
       await pass(1)
       assert.deepEqual(
         [sent[0]?.method, findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs)],
@@ -267,11 +267,11 @@ describe('startPay', () => {
   }
 
   it('claims its own pay twice a term, if it is worth the gas, until it is stopped', async () => {
-    const { world, sent, start, pass, controller } = setUp(2)
+    const { fixture, sent, start, pass, controller } = setUp(2)
     start()
-    world.payable = MIN_CLAIM_RATIO * CLAIM_GAS - 1n
+    fixture.payable = MIN_CLAIM_RATIO * CLAIM_GAS - 1n
     await pass(TERM)
-    world.payable += 1n
+    fixture.payable += 1n
     await pass(TERM)
     controller.abort()
     await pass(TERM)

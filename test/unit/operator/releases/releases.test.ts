@@ -6,9 +6,9 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { getSchemaVersion, migrate } from '#operator/core/migrate.ts'
 import { createTempDir } from '../signer/support.ts'
-import { assertKnown, createDataDir } from './folder.ts'
+import { assertKnown, createDataDir } from './data-dir.ts'
 
-/** Data folders, made by each release. `make.ts` adds the one of this release. */
+/** Data directories, made by each release. `make.ts` adds the one of this release. */
 const RELEASES = fileURLToPath(new URL('../../../vectors/releases', import.meta.url))
 
 describe('this release', () => {
@@ -29,7 +29,7 @@ describe('this release', () => {
 
 describe('migrate', () => {
   const steps = ['CREATE TABLE first (a TEXT)', 'ALTER TABLE first ADD COLUMN b TEXT', 'UPDATE first SET b = upper(a)']
-  const valuesIn = (database: DatabaseSync) => database.prepare('SELECT * FROM first').all()
+  const readValues = (database: DatabaseSync) => database.prepare('SELECT * FROM first').all()
 
   it('applies all steps that a database lacks', () => {
     const database = new DatabaseSync(':memory:')
@@ -38,7 +38,7 @@ describe('migrate', () => {
     assert.ok(migrate(database, { first: 0, steps }))
     assert.ok(migrate(database, { first: 0, steps }))
     assert.deepEqual(
-      valuesIn(database).map((row) => ({ ...row })),
+      readValues(database).map((row) => ({ ...row })),
       [{ a: 'x', b: 'X' }],
     )
     assert.equal(getSchemaVersion(database), 3)
@@ -58,6 +58,6 @@ describe('migrate', () => {
     const broken = [...steps.slice(0, 1), "INSERT INTO first VALUES ('half'); SELECT nonsense"]
     assert.throws(() => migrate(database, { first: 0, steps: broken }), /nonsense/)
     assert.equal(getSchemaVersion(database), 1)
-    assert.deepEqual(valuesIn(database), [])
+    assert.deepEqual(readValues(database), [])
   })
 })

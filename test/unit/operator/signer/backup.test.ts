@@ -8,7 +8,7 @@ import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer
 import { openSigner } from '#operator/signer/open.ts'
 import { createTempDir, deposited, newSigner, password, scryptCost, withCode, withShare } from './support.ts'
 
-/** The data folder of an operator with one share, in use. */
+/** The data directory of an operator with one share, in use. */
 async function operator(test: TestContext) {
   const { dataDir, signer } = await newSigner(test)
   signer.close()
@@ -28,10 +28,10 @@ describe('backUp and restoreBackup', () => {
     await restoreBackup({ from: backup, to: other })
     await assert.rejects(openSigner({ dataDir: other, password }), withCode('PROTECTION_LOST'))
     renewRecords(other, { slot: toSlot(100) })
-    const again = await openSigner({ dataDir: other, password })
-    test.after(() => again.close())
-    assert.equal(again.operatorKey.address, running.operatorKey.address)
-    assert.equal(again.shares.pools()[0]?.groupKey, groupKey)
+    const reopened = await openSigner({ dataDir: other, password })
+    test.after(() => reopened.close())
+    assert.equal(reopened.operatorKey.address, running.operatorKey.address)
+    assert.equal(reopened.shares.pools()[0]?.groupKey, groupKey)
     assert.deepEqual(Buffer.from(openPeerIdentity({ dataDir: other, password })), Buffer.from(seed))
   })
 
@@ -43,7 +43,7 @@ describe('backUp and restoreBackup', () => {
     const backup = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
     const shares = join(backup, 'signer', 'shares')
-    // The data folder was rolled back to before this share.
+    // The data directory was rolled back to before this share.
     writeFileSync(join(shares, 'pool-9-round-0.keystore.json'), '{}')
     writeFileSync(join(shares, 'pool-9-round-0.json'), '{}')
     running.shares.updateTerms(deposited({ stage: 'closed' }))
@@ -96,26 +96,26 @@ describe('backUp and restoreBackup', () => {
 })
 
 describe('a symbolic link to another disk', () => {
-  /** Moves a file or folder away, and leaves a link. Returns its new place. */
+  /** Moves a file or directory away, and leaves a link. Returns its new place. */
   function link(test: TestContext, path: string): string {
-    const place = join(createTempDir(test), 'moved')
-    renameSync(path, place)
-    symlinkSync(place, path)
-    return place
+    const target = join(createTempDir(test), 'moved')
+    renameSync(path, target)
+    symlinkSync(target, path)
+    return target
   }
 
   it('works for the slashing protection records, also after a restore, and an unmounted disk is not reported as a loss', async (test) => {
     const { dataDir, running } = await operator(test)
     running.close()
     const records = join(dataDir, 'signer', 'protection.sqlite')
-    const place = link(test, records)
+    const target = link(test, records)
     ;(await openSigner({ dataDir, password })).close()
     renewRecords(dataDir, { slot: toSlot(100) })
     assert.ok(lstatSync(records).isSymbolicLink())
-    const again = await openSigner({ dataDir, password })
-    assert.equal(again.restoredIn, 100)
-    again.close()
-    renameSync(place, `${place}-away`)
+    const reopened = await openSigner({ dataDir, password })
+    assert.equal(reopened.restoredIn, 100)
+    reopened.close()
+    renameSync(target, `${target}-away`)
     await assert.rejects(openSigner({ dataDir, password }), {
       code: 'CANNOT_WRITE',
       message: /is a link to .* mount that disk/,

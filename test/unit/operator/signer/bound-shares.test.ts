@@ -60,8 +60,8 @@ describe('tweaked shares', () => {
     )
   })
 
-  for (const when of ['before', 'after']) {
-    it(`obey records that name the validator, imported ${when} the signer has seen the deposit`, async (test) => {
+  for (const phase of ['before', 'after']) {
+    it(`obey records that name the validator, imported ${phase} the signer has seen the deposit`, async (test) => {
       const from = await member(test)
       const to = await member(test)
       from.shares.updateTerms(deposited())
@@ -70,7 +70,7 @@ describe('tweaked shares', () => {
       const file = from.interchange.export(filledRoot(9))
       assert.ok(file.includes(bound(from.groupKey)) && !file.includes(from.groupKey))
 
-      if (when === 'after') to.shares.updateTerms(deposited())
+      if (phase === 'after') to.shares.updateTerms(deposited())
       to.interchange.import(file, CHAIN)
       to.shares.updateTerms(deposited())
       assert.throws(() => to.shares.sign(attestation(2, 6)), withCode('DOUBLE_VOTE'))

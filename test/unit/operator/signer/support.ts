@@ -15,16 +15,16 @@ import { poolWith } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 export const password = 'correct horse battery staple'
-/** Enough for a test: a real key folder takes a third of a second. */
+/** Enough for a test: a real key directory takes a third of a second. */
 export const scryptCost = 2 ** 10
 
 export const filledRoot = (byte: number) => toRoot(`0x${byte.toString(16).padStart(2, '0').repeat(32)}`)
 
-/** A folder of the test's own, removed after it. */
+/** A directory of the test's own, removed after it. */
 export function createTempDir(test: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-signer-'))
-  test.after(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-signer-'))
+  test.after(() => rmSync(dir, { recursive: true, force: true }))
+  return dir
 }
 
 /** An open database of slashing protection records, closed and removed after the test. */
@@ -36,28 +36,28 @@ export function openTestDatabase(test: TestContext): ProtectionDatabase {
   return database
 }
 
-/** A new key folder, opened. */
+/** A new key directory, opened. */
 export async function newSigner(test: TestContext): Promise<{ readonly dataDir: string; readonly signer: Signer }> {
   const dataDir = createTempDir(test)
   await createSigner({ dataDir, password, scryptCost })
   return { dataDir, signer: await openSigner({ dataDir, password }) }
 }
 
-/** Puts the one share of a cluster of one, pool 1, into a closed key folder. Returns the group key. */
+/** Puts the one share of a cluster of one, pool 1, into a closed key directory. Returns the group key. */
 export async function withShare(dataDir: string): Promise<PublicKey> {
-  const folder = join(dataDir, 'signer')
-  const { databaseId } = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
+  const dir = join(dataDir, 'signer')
+  const { databaseId } = JSON.parse(readFileSync(join(dir, 'manifest.json'), 'utf8'))
   const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(5))
   const groupKey = toPublicKey(bytesToHex(secret.toPublicKey().toBytes()))
-  const store = await openShareStore({ directory: join(folder, 'shares'), password, databaseId })
-  const place = {
+  const store = await openShareStore({ directory: join(dir, 'shares'), password, databaseId })
+  const identity = {
     poolId: 1 as PoolId,
     drawId: 0,
     attempt: 0,
     members: [1 as ProducerId],
     memberIndex: 1 as MemberIndex,
   }
-  const info = { ...place, groupKey, publicShares: [groupKey] }
+  const info = { ...identity, groupKey, publicShares: [groupKey] }
   await store.add({ info, origin: 'generated', secret })
   return groupKey
 }
@@ -92,7 +92,7 @@ export function deposited(changes: Partial<Pool> = {}, terms: Partial<KnownTerms
   return { head: pools, finalized: pools, finalizedEpoch: 0 as Epoch, slotsPerEpoch: 32, ...ANY_TIME, ...terms }
 }
 
-/** Opens the key folder of `withShare`, and tells it of the pool's deposit. */
+/** Opens the key directory of `withShare`, and notifies it of the pool's deposit. */
 export async function openDeposited(options: Parameters<typeof openSigner>[0]): Promise<Signer> {
   const signer = await openSigner(options)
   signer.shares.updateTerms(deposited())

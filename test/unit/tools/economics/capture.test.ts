@@ -13,7 +13,12 @@ const close = (actual: number, expected: number) =>
   assert.ok(Math.abs(actual / expected - 1) < 1e-9, `${actual}, expected ${expected}`)
 
 /** All sets of `drawn` of `all`, counted one by one; the first `bad` are malicious. */
-function counted(all: number, bad: number, drawn: number, min: number): { readonly ways: bigint; readonly of: bigint } {
+function countCombinations(
+  all: number,
+  bad: number,
+  drawn: number,
+  min: number,
+): { readonly ways: bigint; readonly of: bigint } {
   let ways = 0n
   let of = 0n
   for (let set = 0; set < 2 ** all; set++) {
@@ -62,7 +67,7 @@ describe('odds of a captured or blocked cluster', () => {
       [11, 2, 4, 3],
       [9, 9, 4, 3],
     ] as const) {
-      assert.deepEqual(computeChance({ all, bad, drawn, min }), counted(all, bad, drawn, min))
+      assert.deepEqual(computeChance({ all, bad, drawn, min }), countCombinations(all, bad, drawn, min))
     }
   })
 

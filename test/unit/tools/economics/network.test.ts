@@ -8,7 +8,7 @@ import { modelGrowth } from '#tools/economics/growth.ts'
 
 const mainnet = toModelNetwork(readParameters('mainnet'))
 
-function near(actual: number, expected: number, part: number): void {
+function assertNear(actual: number, expected: number, part: number): void {
   assert.ok(Math.abs(actual / expected - 1) < part, `${actual}, expected ${expected}`)
 }
 
@@ -20,10 +20,10 @@ describe('the model of a network', () => {
       { inflow: 100, totalAssets: 82_170, pools: 165, idle: 0.005, earned: 0.0247 },
     ]) {
       const growth = modelGrowth(mainnet, inflow, { rewards: 0.03, gasPrice: 2 })
-      near(growth.totalAssets, totalAssets, 0.02)
-      near(growth.pools, pools, 0.1)
-      near(growth.idle, idle, 0.1)
-      near(growth.stakerYield, earned, 0.02)
+      assertNear(growth.totalAssets, totalAssets, 0.02)
+      assertNear(growth.pools, pools, 0.1)
+      assertNear(growth.idle, idle, 0.1)
+      assertNear(growth.stakerYield, earned, 0.02)
     }
   })
 
@@ -33,15 +33,15 @@ describe('the model of a network', () => {
       { share: 1 / 5, byVetoes: 1.22, byIdling: 2.99 },
       { share: 1 / 3, byVetoes: 6.25, byIdling: 12.57 },
     ]) {
-      near(computeHarm(mainnet, share).byVetoes * 14.4, byVetoes, 0.1)
-      near(computeHarm(mainnet, share).byIdling * 14.4, byIdling, 0.1)
+      assertNear(computeHarm(mainnet, share).byVetoes * 14.4, byVetoes, 0.1)
+      assertNear(computeHarm(mainnet, share).byIdling * 14.4, byIdling, 0.1)
     }
   })
 
   it('prices storage as geth does with Amsterdam’s rules', () => {
     // A first request, a snapshot and a transfer to a new holder, each measured before and after.
-    near(repriceForGlamsterdam(122_048, { added: 3, changed: 2 }), 394_908, 0.05)
-    near(repriceForGlamsterdam(92_103, { added: 2, changed: 1 }), 270_143, 0.05)
-    near(repriceForGlamsterdam(60_352, { added: 1, changed: 1 }), 149_572, 0.05)
+    assertNear(repriceForGlamsterdam(122_048, { added: 3, changed: 2 }), 394_908, 0.05)
+    assertNear(repriceForGlamsterdam(92_103, { added: 2, changed: 1 }), 270_143, 0.05)
+    assertNear(repriceForGlamsterdam(60_352, { added: 1, changed: 1 }), 149_572, 0.05)
   })
 })

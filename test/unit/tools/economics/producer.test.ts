@@ -28,9 +28,9 @@ describe('a producer’s return', () => {
 
   it('passes the bar: more than at every peer that is open to all, when the network is full', () => {
     for (let bond = mainnet.bond; bond <= 200; bond += 0.5) {
-      const here = computeExcessReturn(mainnet, { bond, leverage: full }, BASELINE)
+      const baseline = computeExcessReturn(mainnet, { bond, leverage: full }, BASELINE)
       for (const peer of PEERS.filter(({ open }) => open)) {
-        assert.ok(here > (peerReturn(peer, bond, BASELINE) ?? 0), `${peer.name} pays more on ${bond} ETH`)
+        assert.ok(baseline > (peerReturn(peer, bond, BASELINE) ?? 0), `${peer.name} pays more on ${bond} ETH`)
       }
     }
   })
@@ -44,8 +44,8 @@ describe('a producer’s return', () => {
   it('rises with stakers’ ETH and rewards, and falls with the price of gas', () => {
     fc.assert(
       fc.property(anyLeverage, anyRewards, anyGasPrice, (leverage, rewards, gasPrice) => {
-        const at = (more: object) =>
-          computeExcessReturn(mainnet, { bond: 4, leverage, ...more }, { rewards, gasPrice, ...more })
+        const at = (overrides: object) =>
+          computeExcessReturn(mainnet, { bond: 4, leverage, ...overrides }, { rewards, gasPrice, ...overrides })
         assert.ok(at({ rewards: rewards * 1.01 }) > at({}))
         assert.ok(at({ gasPrice: gasPrice * 1.01 }) < at({}))
         assert.ok(at({ leverage: leverage * 1.01 }) > at({}))

@@ -52,7 +52,7 @@ test('explain says why a bond cannot be withdrawn yet', () => {
 })
 
 test('explain has a message for every custom error that a command can meet', () => {
-  const met: readonly (readonly [ContractName, readonly string[]])[] = [
+  const reachable: readonly (readonly [ContractName, readonly string[]])[] = [
     [
       'stakingPool',
       ['DepositTooSmall', 'MaxDepositExceeded', 'StalePrice', 'SharesWorthless', 'NotEnoughShares', 'RequestTooSmall'],
@@ -87,7 +87,7 @@ test('explain has a message for every custom error that a command can meet', () 
   ]
   const example = (type: string): unknown =>
     type === 'string' ? 'name' : type === 'address' ? ACCOUNT : type === 'bytes32' ? `0x${'00'.repeat(32)}` : 5n
-  for (const [contract, names] of met) {
+  for (const [contract, names] of reachable) {
     for (const name of names) {
       const inputs = INTERFACES[contract].getError(name)?.inputs
       assert.ok(inputs, `${contract} has no error ${name} any more`)

@@ -34,7 +34,7 @@ describe('isRevert and explain', () => {
   })
 
   it('recognize a revert in each client’s format', async () => {
-    const reverts: readonly (readonly [refusal: RpcRefusal, said: string])[] = [
+    const reverts: readonly (readonly [refusal: RpcRefusal, message: string])[] = [
       [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'the contract refused: there is no producer 9'],
       [new RpcRefusal(3, 'execution failed'), 'the contract refused, without a reason'],
       [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],

@@ -150,17 +150,17 @@ describe('buildProvenCall: report', () => {
     { ether: 32, exit: EPOCH + 1, slashed: true },
   ])
   /** Returns the validators for which the state shows at least so much. */
-  const showing = (stage: PoolStatus['stage'], isSlashed = false) =>
+  const listProvable = (stage: PoolStatus['stage'], isSlashed = false) =>
     toIndices(0, 1, 2, 3, 4, 5).filter((validator) =>
       buildProvenCall(from, { kind: 'report', pool: { id: ID, validator }, minStatus: { stage, isSlashed } }),
     )
 
   it('returns a call only if the state shows at least the expected status', () => {
-    assert.deepEqual(showing('indexed'), [0, 1, 2, 3, 4])
-    assert.deepEqual(showing('exiting'), [1, 2, 3, 4])
-    assert.deepEqual(showing('stopped'), [2, 3, 4])
-    assert.deepEqual(showing('stopped', true), [4])
-    assert.deepEqual(showing('closed'), [3])
+    assert.deepEqual(listProvable('indexed'), [0, 1, 2, 3, 4])
+    assert.deepEqual(listProvable('exiting'), [1, 2, 3, 4])
+    assert.deepEqual(listProvable('stopped'), [2, 3, 4])
+    assert.deepEqual(listProvable('stopped', true), [4])
+    assert.deepEqual(listProvable('closed'), [3])
   })
 })
 
@@ -195,15 +195,21 @@ describe('buildProvenCall: withdrawals', () => {
   })
 
   it('returns undefined while no pool can be withdrawn from', () => {
-    const young = { ether: 96, activation: EPOCH - 255 }
-    assert.equal(listProvenValidators(anchored([young, young, young, { ether: 96, activation: NEVER }]), 1n), undefined)
+    const recent = { ether: 96, activation: EPOCH - 255 }
+    assert.equal(
+      listProvenValidators(anchored([recent, recent, recent, { ether: 96, activation: NEVER }]), 1n),
+      undefined,
+    )
   })
 
   it('confirms the validator’s newest pending withdrawal, from a state of a later epoch', () => {
     const from = anchored([{ ether: 96 }, { ether: 96 }], [1, 0, 1, 0])
     assert.equal(buildConfirmation(from, 1, { requestEpoch: EPOCH }), undefined)
-    const shown = buildConfirmation(from, 1, { requestEpoch: EPOCH - 1 })
-    assert.deepEqual([shown?.method, shown?.args[3]], ['confirmWithdrawal', from.state.provePendingWithdrawal(2)])
+    const confirmation = buildConfirmation(from, 1, { requestEpoch: EPOCH - 1 })
+    assert.deepEqual(
+      [confirmation?.method, confirmation?.args[3]],
+      ['confirmWithdrawal', from.state.provePendingWithdrawal(2)],
+    )
     assert.equal(buildConfirmation(anchored([{ ether: 96 }, { ether: 96 }], [0]), 1, { requestEpoch: 1 }), undefined)
   })
 })

@@ -4,10 +4,10 @@ import { applyPreset } from '#ethereum/beacon/api/preset.ts'
 import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread, type ProverRequest, type RequestProof } from '#upkeep/proofs/prover.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const SLOTS_PER_EPOCH = 8
 const SLOT_SECONDS = 12
@@ -135,9 +135,9 @@ describe('createProverThread', () => {
   })
 
   it('rejects requests once its signal aborts', async () => {
-    const asked = requestProof(createRequest())
+    const pending = requestProof(createRequest())
     stop.abort()
-    await assert.rejects(asked)
+    await assert.rejects(pending)
     await assert.rejects(requestProof(createRequest()), { name: 'AbortError' })
   })
 })
@@ -147,10 +147,10 @@ describe('createProofs', () => {
   let blocks: Map<number, BeaconHeaderInfo>
   /** Slots of blocks that stand without a payload. */
   let empty: Set<number>
-  /** Slots of the states that were asked, in order. */
-  let asked: number[]
+  /** Slots of the requested states, in order. */
+  let requestedSlots: number[]
   /** What the thread says of the state of a slot. */
-  let answerOf: (slot: number) => Awaited<ReturnType<RequestProof>>
+  let respond: (slot: number) => Awaited<ReturnType<RequestProof>>
 
   const createBlock = (slot: number, parent: number, own = slot) =>
     partialMock<BeaconHeaderInfo>({ root: root(own), slot, parentRoot: root(parent), stateRoot: root(1_000 + own) })
@@ -163,7 +163,7 @@ describe('createProofs', () => {
     async getExecutionPayload(id: string) {
       const at = [...blocks.values()]
       const block = at.findLast(
-        ({ slot }, place) => !empty.has(slot) && place <= at.findIndex((candidate) => candidate.root === id),
+        ({ slot }, position) => !empty.has(slot) && position <= at.findIndex((candidate) => candidate.root === id),
       )
       return block && { timestamp: 1_000 + SLOT_SECONDS * block.slot }
     },
@@ -172,8 +172,8 @@ describe('createProofs', () => {
     createProofs({
       beacon,
       async requestProof({ slot }) {
-        asked.push(slot)
-        return answerOf(slot)
+        requestedSlots.push(slot)
+        return respond(slot)
       },
     })
   const found = { answer: { contract: 'pools', method: 'requestPool', args: [] } } as const
@@ -181,8 +181,8 @@ describe('createProofs', () => {
   beforeEach(() => {
     blocks = new Map([16, 17, 18, 20, 21].map((slot, at, all) => [slot, createBlock(slot, all[at - 1] ?? 15)]))
     empty = new Set()
-    asked = []
-    answerOf = () => found
+    requestedSlots = []
+    respond = () => found
   })
 
   it('uses the state of the head’s grandparent, and reuses it until its epoch ends', async () => {
@@ -194,12 +194,12 @@ describe('createProofs', () => {
     blocks.set(24, createBlock(24, 22))
     blocks.set(25, createBlock(25, 24))
     await proofs.prove(call)
-    assert.deepEqual(asked, [18, 18, 18, 22])
+    assert.deepEqual(requestedSlots, [18, 18, 18, 22])
   })
 
   it('downloads a state for the slashed stake only if the last one is too old', async () => {
     const proofs = createTested()
-    answerOf = () => ({ answer: BigInt(asked.length) })
+    respond = () => ({ answer: BigInt(requestedSlots.length) })
     const first = await proofs.getSlashedStake(0)
     blocks.set(22, createBlock(22, 21))
     assert.equal(await proofs.getSlashedStake(18), first)
@@ -210,11 +210,11 @@ describe('createProofs', () => {
     const proofs = createTested()
     await proofs.prove(call)
     blocks.set(22, createBlock(22, 21))
-    answerOf = (slot) => (slot === 20 ? found : { answer: undefined })
+    respond = (slot) => (slot === 20 ? found : { answer: undefined })
     assert.deepEqual(await proofs.prove(call), found.answer)
-    answerOf = () => ({ answer: undefined })
+    respond = () => ({ answer: undefined })
     assert.equal(await proofs.prove(call), undefined)
-    assert.deepEqual(asked, [18, 18, 20, 20])
+    assert.deepEqual(requestedSlots, [18, 18, 20, 20])
   })
 
   it('does not reuse a state that was reorganized away', async () => {
@@ -224,13 +224,13 @@ describe('createProofs', () => {
     blocks.set(20, createBlock(20, 17, 120))
     blocks.set(21, createBlock(21, 120, 121))
     await proofs.prove(call)
-    assert.deepEqual(asked, [18, 17])
+    assert.deepEqual(requestedSlots, [18, 17])
   })
 
   it('skips blocks without a payload', async () => {
     empty.add(20)
     await createTested().prove(call)
-    assert.deepEqual(asked, [17])
+    assert.deepEqual(requestedSlots, [17])
   })
 
   it('proves balances from the state before the snapshot, across missed slots', async () => {
@@ -245,22 +245,22 @@ describe('createProofs', () => {
     } as const
     const proofs = createTested()
     await proofs.prove({ ...count, timestamp: 1_000 + 20 * SLOT_SECONDS })
-    assert.deepEqual(asked, [18])
+    assert.deepEqual(requestedSlots, [18])
     // A reorganization took the snapshot's block back.
     assert.equal(await proofs.prove({ ...count, timestamp: 1_000 + 19 * SLOT_SECONDS }), undefined)
   })
 
   it('throws ProofsError with the reason of a failure', async () => {
     const proofs = createTested()
-    answerOf = () => ({ isMissing: true })
+    respond = () => ({ isMissing: true })
     await assert.rejects(proofs.prove(call), { name: 'ProofsError', code: 'NO_STATE' })
-    answerOf = () => ({ reason: 'no memory' })
+    respond = () => ({ reason: 'no memory' })
     await assert.rejects(proofs.proveValidatorBalance(VALIDATOR), {
       name: 'ProofsError',
       code: 'FAILED',
       message: /no memory/,
     })
-    answerOf = () => {
+    respond = () => {
       throw new Error('the thread ended')
     }
     await assert.rejects(proofs.prove(call), { name: 'ProofsError', code: 'FAILED', message: /the thread ended/ })

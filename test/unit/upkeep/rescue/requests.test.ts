@@ -6,20 +6,21 @@ const ETH = 10n ** 18n
 const network = { minRequest: 10n ** 9n }
 
 describe('needsNewRequest', () => {
-  const asks = (amount: bigint | 'all', held: bigint, open: number) => needsNewRequest(network, { amount, held, open })
+  const needsRequest = (amount: bigint | 'all', held: bigint, open: number) =>
+    needsNewRequest(network, { amount, held, open })
 
   it('is true for "all" while the account holds bETH, even with open requests', () => {
-    assert.equal(asks('all', 3n * ETH, 0), true)
-    assert.equal(asks('all', 3n * ETH, 2), true)
+    assert.equal(needsRequest('all', 3n * ETH, 0), true)
+    assert.equal(needsRequest('all', 3n * ETH, 2), true)
   })
 
   it('is false for "all" if less than the minimum is left', () => {
-    assert.equal(asks('all', 0n, 1), false)
-    assert.equal(asks('all', network.minRequest - 1n, 1), false)
+    assert.equal(needsRequest('all', 0n, 1), false)
+    assert.equal(needsRequest('all', network.minRequest - 1n, 1), false)
   })
 
   it('is true for an amount only if no request is open', () => {
-    assert.equal(asks(ETH, 3n * ETH, 0), true)
-    assert.equal(asks(ETH, 3n * ETH, 1), false)
+    assert.equal(needsRequest(ETH, 3n * ETH, 0), true)
+    assert.equal(needsRequest(ETH, 3n * ETH, 1), false)
   })
 })

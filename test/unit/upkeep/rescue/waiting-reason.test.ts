@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { describeWait } from '#upkeep/rescue/waiting-reason.ts'
 import type { PoolTaskContext } from '#upkeep/task.ts'
 import { createPool, createValidator, ETHER, RULES } from '../support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const EPOCH = 1_000
 
 /** `until` is the epoch in which the ETH comes that the pool was asked for. */
-type Situation = { readonly until?: number; readonly validator?: Partial<ValidatorInfo> }
+type Scenario = { readonly until?: number; readonly validator?: Partial<ValidatorInfo> }
 
 /** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */
-function createContext({ until, validator }: Situation): PoolTaskContext {
+function createContext({ until, validator }: Scenario): PoolTaskContext {
   const answers: Readonly<Record<string, unknown>> = {
     pendingEther: until === undefined ? 0n : 40n * ETHER,
     lastRequest: { amount: 40n * 10n ** 9n, epoch: BigInt(EPOCH), until: BigInt(until ?? 0), isExit: false },
@@ -38,7 +38,7 @@ function createContext({ until, validator }: Situation): PoolTaskContext {
 
 // test/contracts/rescue.test.ts has the other reasons.
 describe('describeWait, for a request that lacks 40 ETH, names', () => {
-  const cases: readonly (readonly [name: string, Situation, RegExp])[] = [
+  const cases: readonly (readonly [name: string, Scenario, RegExp])[] = [
     [
       'ETH that is promised',
       { until: EPOCH + 256 },
@@ -68,10 +68,10 @@ describe('describeWait, for a request that lacks 40 ETH, names', () => {
       /^no pool has ETH left.* by 1970-07-21 00:00 UTC, this command ends the network/,
     ],
   ]
-  for (const [name, situation, expected] of cases) {
+  for (const [name, scenario, expected] of cases) {
     it(name, async () =>
       assert.match(
-        (await describeWait(createContext(situation), { free: -40n * ETHER, payableFrom: 0 })) ?? '',
+        (await describeWait(createContext(scenario), { free: -40n * ETHER, payableFrom: 0 })) ?? '',
         expected,
       ),
     )

@@ -56,8 +56,8 @@ describe('JSON-RPC of the local execution client', () => {
 
   async function send(wallet: HDNodeWallet, request: TransactionRequest): Promise<string> {
     const fees = request.type === 0 ? {} : { maxFeePerGas: 3n * GWEI, maxPriorityFeePerGas: GWEI }
-    const usual = { chainId: CHAIN_ID, nonce: 0, to: root.address, gasLimit: 200_000, ...fees }
-    return rpc('eth_sendRawTransaction', await wallet.signTransaction({ ...usual, ...request }))
+    const defaults = { chainId: CHAIN_ID, nonce: 0, to: root.address, gasLimit: 200_000, ...fees }
+    return rpc('eth_sendRawTransaction', await wallet.signTransaction({ ...defaults, ...request }))
   }
 
   async function mine(): Promise<void> {

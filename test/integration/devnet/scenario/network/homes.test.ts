@@ -51,8 +51,8 @@ describe('startHomes', { skip: namespaceError ?? false }, () => {
     return String((await once(createInterface({ input: child.stdout }), 'line'))[0])
   }
   const serve = `net.createServer((s) => s.end(s.remoteAddress.padEnd(${BYTES}))).listen(${PORT}, '0.0.0.0', () => console.log())`
-  const fetchFrom = (home: number, orElse = '') => `let text = ''; net.connect(${PORT}, '${getPublicHost(home)}')
-    .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${orElse}`
+  const fetchFrom = (home: number, fallback = '') => `let text = ''; net.connect(${PORT}, '${getPublicHost(home)}')
+    .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${fallback}`
 
   it('lets a home behind NAT connect to an open one, and blocks connections to it', async () => {
     await Promise.all([runIn(open, serve), runIn(closed, serve)])

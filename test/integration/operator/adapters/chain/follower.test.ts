@@ -14,18 +14,18 @@ import type { NetworkState } from '#upkeep/state/network.ts'
 
 test('startFollower follows the chain through outages, and survives a listener that throws', async (t) => {
   const connection = await network.create()
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-follower-'))
-  const store = openStore(join(folder, 'state.sqlite'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-follower-'))
+  const store = openStore(join(dir, 'state.sqlite'))
   const stop = new AbortController()
   t.after(async () => {
     stop.abort()
     await connection.close()
     store.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
-  const world = await startNetwork(connection)
-  const chain = new SimulatedChain(connection, world.addresses.registry)
-  let look = (): void => {}
+  const fixture = await startNetwork(connection)
+  const chain = new SimulatedChain(connection, fixture.addresses.registry)
+  let notify = (): void => {}
   const options = {
     rpc: chain.rpc,
     deployment: await chain.deployment(),
@@ -36,7 +36,7 @@ test('startFollower follows the chain through outages, and survives a listener t
     own: chain.own,
     pollMs: 5,
     subscribeToHeads(wake: () => void) {
-      look = wake
+      notify = wake
     },
   }
   const follower = await startFollower(options, stop.signal)
@@ -55,8 +55,8 @@ test('startFollower follows the chain through outages, and survives a listener t
     throw new Error('a listener that fails')
   })
   const first = until(1)
-  await world.register(1, { checksIn: false })
-  look()
+  await fixture.register(1, { checksIn: false })
+  notify()
   assert.equal((await first).head, follower.view().head)
 
   const second = until(2)
@@ -65,7 +65,7 @@ test('startFollower follows the chain through outages, and survives a listener t
     if (++refused === 3) chain.answer = () => undefined
     throw new ChainError('UNREACHABLE', 'nobody answers')
   }
-  await world.register(1, { checksIn: false })
+  await fixture.register(1, { checksIn: false })
   const { headBlock, finalizedBlock } = await second
   assert.deepEqual([headBlock, finalizedBlock], [await connection.networkHelpers.time.latestBlock(), 0])
   assert.equal(chain.log.lines.filter((line) => line.startsWith('cannot follow the execution client')).length, 1)
@@ -75,12 +75,12 @@ test('startFollower follows the chain through outages, and survives a listener t
   chain.answer = () => {
     throw new ChainError('UNREACHABLE', 'nobody answers')
   }
-  const again = { ...options, canStartFrom: ({ producers }: NetworkState) => producers.size === 2 }
-  await assert.rejects(startFollower(again, stop.signal), { code: 'UNREACHABLE' })
-  again.canStartFrom = () => true
-  const begun = await startFollower(again, stop.signal)
-  assert.equal(begun.view().headBlock, 0)
-  const caughtUp = new Promise<ChainView>((resolve) => void begun.onChange(resolve))
+  const restartOptions = { ...options, canStartFrom: ({ producers }: NetworkState) => producers.size === 2 }
+  await assert.rejects(startFollower(restartOptions, stop.signal), { code: 'UNREACHABLE' })
+  restartOptions.canStartFrom = () => true
+  const restarted = await startFollower(restartOptions, stop.signal)
+  assert.equal(restarted.view().headBlock, 0)
+  const caughtUp = new Promise<ChainView>((resolve) => void restarted.onChange(resolve))
   chain.answer = () => undefined
   assert.equal((await caughtUp).head.producers.size, 2)
 })

@@ -16,11 +16,11 @@ import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { NetworkState } from '#upkeep/state/network.ts'
 
 function newStore(t: TestContext): SqliteStore {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-feed-'))
-  const store = openStore(join(folder, 'state.sqlite'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-feed-'))
+  const store = openStore(join(dir, 'state.sqlite'))
   t.after(() => {
     store.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
   return store
 }
@@ -29,15 +29,15 @@ function newStore(t: TestContext): SqliteStore {
 async function begin(t: TestContext) {
   const connection = await network.create()
   t.after(() => connection.close())
-  const world = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
-  const chain = new SimulatedChain(connection, world.addresses.registry)
+  const fixture = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
+  const chain = new SimulatedChain(connection, fixture.addresses.registry)
   const provider = new BrowserProvider(connection.provider as never)
-  const register = async () => (await world.register(1, { checksIn: false }))[0] ?? assert.fail()
+  const register = async () => (await fixture.register(1, { checksIn: false }))[0] ?? assert.fail()
   const mine = async (blocks = 1): Promise<void> => {
-    for (let i = 0; i < blocks; i++) await world.ethereum.mine()
+    for (let i = 0; i < blocks; i++) await fixture.ethereum.mine()
   }
   return {
-    world,
+    fixture,
     chain,
     provider,
     store: newStore(t),
@@ -48,10 +48,10 @@ async function begin(t: TestContext) {
 const listIds = ({ producers }: NetworkState): readonly number[] => [...producers.keys()]
 
 test('NetworkFeed matches the contracts after each step in the lifecycle of producers and pools', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
-  const { producers, clusters, pools, parameters } = world
-  await world.launch({ producers: 17 })
-  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
+  const { fixture, chain, store, helpers } = await begin(t)
+  const { producers, clusters, pools, parameters } = fixture
+  await fixture.launch({ producers: 17 })
+  chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   const feed = await chain.follow(store)
   /** Takes a step, and makes it final. So the next step's events are the only ones that count. */
@@ -69,30 +69,30 @@ test('NetworkFeed matches the contracts after each step in the lifecycle of prod
     return state
   }
   const toNextCluster = async (): Promise<void> => {
-    await after(() => world.advance({ epochs: parameters.term + 1n }))
+    await after(() => fixture.advance({ epochs: parameters.term + 1n }))
     await after(() => clusters.requestDraw(1))
-    await after(() => world.draw())
+    await after(() => fixture.draw())
   }
-  await world.stake(parameters.maxPoolSize + parameters.bond)
-  await after(() => world.requestPool())
-  await after(() => world.draw())
-  await after(() => world.completeDkg(1))
-  await after(() => world.deposit(1))
-  await after(() => world.requestPool())
-  await after(() => world.activate([1]))
-  await after(async () => producers.connect(await world.as(world.addresses.pools)).penalize([1], 10n ** 17n, 2))
+  await fixture.stake(parameters.maxPoolSize + parameters.bond)
+  await after(() => fixture.requestPool())
+  await after(() => fixture.draw())
+  await after(() => fixture.completeDkg(1))
+  await after(() => fixture.deposit(1))
+  await after(() => fixture.requestPool())
+  await after(() => fixture.activate([1]))
+  await after(async () => producers.connect(await fixture.as(fixture.addresses.pools)).penalize([1], 10n ** 17n, 2))
   await after(() => producers.addBond(1, { value: 10n ** 16n }))
-  await after(async () => producers.connect(await world.as(world.getMember(2).owner)).leaveNetwork(2))
-  await after(() => world.draw())
+  await after(async () => producers.connect(await fixture.as(fixture.getMember(2).owner)).leaveNetwork(2))
+  await after(() => fixture.draw())
   await toNextCluster()
   await after(() => pools.expire(2))
-  await after(() => world.endTerm(1))
+  await after(() => fixture.endTerm(1))
   await toNextCluster()
   await after(() => producers.withdrawBond(2))
-  await world.wait({ epochs: parameters.deadline + 1n })
-  await after(() => world.exitPool(1))
-  await world.wait({ days: 30 })
-  const last = await after(() => world.report(1))
+  await fixture.wait({ epochs: parameters.deadline + 1n })
+  await after(() => fixture.exitPool(1))
+  await fixture.wait({ days: 30 })
+  const last = await after(() => fixture.report(1))
   assert.deepEqual(
     [...last.pools.values()].map(({ stage }) => stage),
     ['closed', 'expired'],
@@ -101,7 +101,7 @@ test('NetworkFeed matches the contracts after each step in the lifecycle of prod
   const saved = new NetworkStore({
     store,
     identity: chain.rpc.identity,
-    registry: toAddress(world.addresses.registry),
+    registry: toAddress(fixture.addresses.registry),
   }).read()?.state
   assert.deepEqual(
     [saved?.producers.get(toProducerId(1))?.penalties, saved?.pools.get(toPoolId(1))?.amount],
@@ -127,9 +127,9 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   // More blocks than are followed one by one.
   await helpers.register()
   for (let i = 0; i < 150; i++) await helpers.mine()
-  const again = await chain.follow(store)
+  const restarted = await chain.follow(store)
   assert.deepEqual(
-    [listIds(again.final.state), listIds(again.head.state)],
+    [listIds(restarted.final.state), listIds(restarted.head.state)],
     [
       [1, 2, 3],
       [1, 2, 3, 4, 5],
@@ -137,22 +137,22 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   )
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
-  await again.poll()
-  assert.deepEqual(listIds(again.final.state), [1, 2, 3, 4, 5])
+  await restarted.poll()
+  assert.deepEqual(listIds(restarted.final.state), [1, 2, 3, 4, 5])
 })
 
 test('NetworkFeed undoes everything from a reorganized branch, including its producers', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
+  const { fixture, chain, store, helpers } = await begin(t)
   await helpers.register()
   const feed = await chain.follow(store)
-  const common = await world.save()
-  const gone = await helpers.register()
+  const common = await fixture.save()
+  const orphaned = await helpers.register()
   await helpers.register()
   await feed.poll()
   assert.deepEqual(listIds(feed.head.state), [1, 2, 3])
-  assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, gone.operator.toLowerCase())
+  assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, orphaned.operator.toLowerCase())
   await helpers.mine(3)
-  await world.producers.connect(await world.as(gone.owner)).leaveNetwork(2)
+  await fixture.producers.connect(await fixture.as(orphaned.owner)).leaveNetwork(2)
   await feed.poll()
 
   await common()
@@ -162,7 +162,7 @@ test('NetworkFeed undoes everything from a reorganized branch, including its pro
   assert.deepEqual(listIds(feed.head.state), [1, 2])
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, other.operator.toLowerCase())
   // In a block that is lower than the producer's last change on the branch before.
-  await world.producers.connect(await world.as(other.owner)).leaveNetwork(2)
+  await fixture.producers.connect(await fixture.as(other.owner)).leaveNetwork(2)
   await feed.poll()
   assert.deepEqual(feed.head.state, await chain.all('latest'))
   assert.notEqual(feed.head.state.producers.get(toProducerId(2))?.left, undefined)
@@ -183,16 +183,16 @@ test('NetworkFeed finds logs that the client served late when their block is fin
 })
 
 test('NetworkFeed sees each change of a pool with a held share, even if the client loses logs', async (t) => {
-  const { world, chain, helpers } = await begin(t)
-  await world.launch({ pools: 1 })
-  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
+  const { fixture, chain, helpers } = await begin(t)
+  await fixture.launch({ pools: 1 })
+  chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   const feed = await chain.follow(newStore(t))
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
   chain.held = [{ poolId: toPoolId(1) }]
-  world.beacon.exit(await world.pools.publicKey(1))
+  fixture.beacon.exit(await fixture.pools.publicKey(1))
   await helpers.mine(2)
-  await world.report(1)
+  await fixture.report(1)
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await feed.poll()
@@ -252,8 +252,8 @@ test('NetworkFeed uses the saved state or the head while the client lacks the fi
 })
 
 test('NetworkFeed starts and follows the head if the finalized block is in the middle of the deployment', async (t) => {
-  const { world, chain, store, helpers, provider } = await begin(t)
-  const { deploymentBlock } = await openNetwork(provider, world.addresses.registry)
+  const { fixture, chain, store, helpers, provider } = await begin(t)
+  const { deploymentBlock } = await openNetwork(provider, fixture.addresses.registry)
   chain.final = deploymentBlock - 1
   const early = await chain.follow(store)
   await helpers.register()
@@ -268,37 +268,37 @@ test('NetworkFeed starts and follows the head if the finalized block is in the m
 })
 
 test("NetworkFeed yields a pool's duties with an empty store, even if the client lacks the finalized state", async (t) => {
-  const { world, chain, helpers } = await begin(t)
-  await world.launch({ pools: 1 })
-  chain.operators.push(...world.members.map(({ operator }) => toAddress(operator)))
+  const { fixture, chain, helpers } = await begin(t)
+  await fixture.launch({ pools: 1 })
+  chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   await helpers.mine(2)
   const head = await chain.rpc.getBlock('latest')
   chain.answer = (method, [, at]) => {
-    const isKept = at === 'latest' || (at as { readonly blockHash?: string } | undefined)?.blockHash === head?.hash
-    if (method === 'eth_call' && !isKept)
+    const isRetained = at === 'latest' || (at as { readonly blockHash?: string } | undefined)?.blockHash === head?.hash
+    if (method === 'eth_call' && !isRetained)
       throw new ChainError('REFUSED', 'historical state is not available', { rpcCode: -32_000 })
   }
   const feed = await chain.follow(newStore(t))
   const pool = feed.final.state.pools.get(toPoolId(1))
   assert.deepEqual(
     [pool?.validatorIndex, pool?.terms, feed.final.block.number],
-    [(await world.getValidator(1)).index, [{ drawId: 1, from: 0 }], chain.final],
+    [(await fixture.getValidator(1)).index, [{ drawId: 1, from: 0 }], chain.final],
   )
   assert.deepEqual(feed.head.state, await chain.all('latest'))
 })
 
-for (const how of ['code 4444', 'null'] as const) {
-  test(`NetworkFeed starts, and restarts after long downtime, with a client that has pruned blocks and logs (${how})`, async (t) => {
+for (const failure of ['code 4444', 'null'] as const) {
+  test(`NetworkFeed starts, and restarts after long downtime, with a client that has pruned blocks and logs (${failure})`, async (t) => {
     const { chain, store, helpers } = await begin(t)
     let oldest = 1
-    chain.answer = (method, [asked]) => {
+    chain.answer = (method, [param]) => {
       const number =
         method === 'eth_getLogs'
-          ? (asked as { readonly fromBlock?: string }).fromBlock
-          : method === 'eth_getBlockByNumber' && asked
+          ? (param as { readonly fromBlock?: string }).fromBlock
+          : method === 'eth_getBlockByNumber' && param
       if (!number || !(Number(number) < oldest)) return undefined
-      if (how === 'null' && method !== 'eth_getLogs') return null
+      if (failure === 'null' && method !== 'eth_getLogs') return null
       throw new ChainError('REFUSED', 'pruned history unavailable', { rpcCode: 4444 })
     }
     await helpers.register()
@@ -308,7 +308,7 @@ for (const how of ['code 4444', 'null'] as const) {
     await helpers.register()
     for (let i = 0; i < 140; i++) await helpers.mine()
     oldest = chain.final + 5
-    // The beacon node has synced from a checkpoint, and tells no finality yet.
+    // The beacon node has synced from a checkpoint, and reports no finality yet.
     chain.final = undefined
     assert.deepEqual(listIds((await chain.follow(store)).head.state), [1, 2])
   })
@@ -343,19 +343,19 @@ test('NetworkFeed says what to do if the saved block is ahead of the client, or 
 })
 
 test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousands of events of one producer', async (t) => {
-  const { world, chain, store, helpers } = await begin(t)
+  const { fixture, chain, store, helpers } = await begin(t)
   const [one] = [await helpers.register(), await helpers.register()]
   const feed = await chain.follow(store)
-  const data = world.producers.interface
+  const data = fixture.producers.interface
     .encodeFunctionData('setPeerAddress', [one.id, 'xx'])
     .replace(/7878(0*)$/, 'fffe$1')
-  await (await world.as(one.owner)).sendTransaction({ to: world.addresses.producers, data })
+  await (await fixture.as(one.owner)).sendTransaction({ to: fixture.addresses.producers, data })
   const LOGS = 5_000
   chain.answer = (method) => {
     if (method !== 'eth_getLogs') return undefined
-    const topic = world.producers.interface.getEvent('PeerAddressChanged').topicHash
+    const topic = fixture.producers.interface.getEvent('PeerAddressChanged').topicHash
     return Array.from({ length: LOGS }, (_, at) => ({
-      address: world.addresses.producers.toLowerCase(),
+      address: fixture.addresses.producers.toLowerCase(),
       topics: [topic, `0x${'1'.padStart(64, '0')}`],
       data: '0x',
       blockNumber: '0xff',

@@ -9,12 +9,12 @@ import { MAX_IDLE_FINALIZATIONS, type NetworkFeed } from '#operator/adapters/cha
 import { SAMPLED_PRODUCERS, sampleProducers } from '#operator/adapters/chain/operator-scope.ts'
 import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { PEER_SEED, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { type Network, startNetwork } from '#test/support/network/network.ts'
 import { plantPools, plantProducers } from '#test/support/network/planted.ts'
 import { newProducer } from '#test/support/network/signing.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { listIds } from '#upkeep/state/network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const PRODUCERS = 320
 const POOLS = 20
@@ -137,12 +137,12 @@ describe('NetworkFeed in a large network', () => {
   })
 
   it("reads a new producer once, and follows it only if it proves this node's peer id", async () => {
-    const register = async (addressOf: (operator: string) => Promise<string>) => {
+    const register = async (getPeerAddress: (operator: string) => Promise<string>) => {
       const [owner, operator, signature, key, proof] = newProducer(
         net.verifier(net.producers),
         net.stranger.address,
       ).registration
-      return net.producers.register(owner, operator, signature, key, proof, await addressOf(String(operator)), {
+      return net.producers.register(owner, operator, signature, key, proof, await getPeerAddress(String(operator)), {
         value: net.parameters.bond,
       })
     }

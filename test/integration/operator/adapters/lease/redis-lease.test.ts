@@ -11,7 +11,7 @@ import { startRedis, WITHOUT_REDIS } from '#test/support/processes/redis.ts'
 describe('openLease', { skip: WITHOUT_REDIS }, () => {
   const signal = new AbortController().signal
   const canWork = (): boolean => true
-  const redisFor = async (test: TestContext) => {
+  const startTestRedis = async (test: TestContext) => {
     const redis = await startRedis()
     test.after(() => redis.server.kill('SIGKILL'))
     return redis
@@ -24,45 +24,45 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
   }
 
   it('grants the lease to one process, and to the next one after release', async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     const first = leaseAt(test, url, 12_000)
     const second = leaseAt(test, url, 1_000)
     const number = await first.take({ canWork }, signal)
     const statuses = new Set<string>()
-    const taken = second.take({ canWork, onWait: ({ status }) => statuses.add(status) }, signal)
+    const acquired = second.take({ canWork, onWait: ({ status }) => statuses.add(status) }, signal)
     await until('it waits for the holder', () => statuses.has('busy'))
-    assert.equal(await Promise.race([taken, sleep(500, 'waits')]), 'waits')
+    assert.equal(await Promise.race([acquired, sleep(500, 'waits')]), 'waits')
     await first.release()
-    assert.ok((await taken) > number)
+    assert.ok((await acquired) > number)
   })
 
   it('returns a higher fencing token even after Redis has lost its data', async (test) => {
-    const redis = await redisFor(test)
+    const redis = await startTestRedis(test)
     const first = leaseAt(test, redis.url, 12_000)
     const number = await first.take({ canWork }, signal)
     redis.server.kill('SIGKILL')
     await once(redis.server, 'close')
     await first.release()
     const isDown = Promise.withResolvers<void>()
-    const taken = leaseAt(test, redis.url, 1_000).take(
+    const acquired = leaseAt(test, redis.url, 1_000).take(
       { canWork, onWait: ({ status }) => status === 'unreachable' && isDown.resolve() },
       signal,
     )
     await isDown.promise
-    const again = await startRedis(redis.port)
-    test.after(() => again.server.kill('SIGKILL'))
-    assert.ok((await taken) > number)
+    const restarted = await startRedis(redis.port)
+    test.after(() => restarted.server.kill('SIGKILL'))
+    assert.ok((await acquired) > number)
   })
 
   it('leaves the lease with its holder when Redis restarts empty', async (test) => {
-    const redis = await redisFor(test)
+    const redis = await startTestRedis(test)
     const first = leaseAt(test, redis.url, 12_000)
     const second = leaseAt(test, redis.url, 12_000)
     await first.take({ canWork }, signal)
     const isDown = Promise.withResolvers<void>()
     const end = new AbortController()
     test.after(() => end.abort())
-    const taken = second.take(
+    const acquired = second.take(
       {
         canWork,
         onWait: (denial) =>
@@ -72,16 +72,16 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     )
     redis.server.kill('SIGKILL')
     await isDown.promise
-    const again = await startRedis(redis.port)
-    test.after(() => again.server.kill('SIGKILL'))
+    const restarted = await startRedis(redis.port)
+    test.after(() => restarted.server.kill('SIGKILL'))
     const admin = new Redis(redis.url)
     test.after(() => admin.disconnect())
     while ((await admin.dbsize()) === 0) await sleep(20)
-    assert.equal(await Promise.race([taken, sleep(200, 'waits')]), 'waits')
+    assert.equal(await Promise.race([acquired, sleep(200, 'waits')]), 'waits')
   })
 
   it('grants the lease only to a process that can work', async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     const first = leaseAt(test, url, 1_000)
     const second = leaseAt(test, url, 1_000)
     const third = leaseAt(test, url, 1_000)
@@ -93,13 +93,13 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
       () => assert.fail('it cannot work'),
       () => undefined,
     )
-    const taken = third.take({ canWork }, signal)
+    const acquired = third.take({ canWork }, signal)
     hasNode = false
-    assert.ok((await taken) > 0)
+    assert.ok((await acquired) > 0)
   })
 
   it('moves the lease only to a standby that has been healthier for a while', async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     await leaseAt(test, url, 12_000).take({ canWork, isHealthy: () => false }, signal)
     let polls = 0
     // The standby is unhealthy too, then flaps, and is healthy after poll 90.
@@ -109,7 +109,7 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
   })
 
   it('reconnects when its server has become a replica', async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     const admin = new Redis(url)
     test.after(() => admin.disconnect())
     await leaseAt(test, url, 600).take({ canWork }, signal)
@@ -119,7 +119,7 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
   })
 
   it("reports Redis's error while it cannot grant the lease", async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     const admin = new Redis(url)
     test.after(() => admin.disconnect())
     await admin.config('SET', 'maxmemory', '1')
@@ -127,20 +127,20 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const onWait = (denial: LeaseDenial): void => {
       if (denial.status === 'unreachable' && denial.reason !== 'no connection') waits.resolve(denial.reason)
     }
-    const taken = leaseAt(test, url, 1_000).take({ canWork, onWait }, signal)
+    const acquired = leaseAt(test, url, 1_000).take({ canWork, onWait }, signal)
     assert.match(await waits.promise, /used memory > 'maxmemory'/)
     await admin.config('SET', 'maxmemory', '0')
-    assert.ok((await taken) > 0)
+    assert.ok((await acquired) > 0)
   })
 
   it("does not acquire the lease if Redis's reply is not a fencing token", async (test) => {
     const answers = [2 ** 60, 0.5, '1e9', 7]
     test.mock.method(Redis.prototype, 'eval', async () => answers.shift())
-    assert.equal(await leaseAt(test, (await redisFor(test)).url, 120).take({ canWork }, signal), 7)
+    assert.equal(await leaseAt(test, (await startTestRedis(test)).url, 120).take({ canWork }, signal), 7)
   })
 
   it('calls onLost when another process has taken the lease', async (test) => {
-    const { url } = await redisFor(test)
+    const { url } = await startTestRedis(test)
     const first = leaseAt(test, url, 1_000)
     const second = leaseAt(test, url, 12_000)
     await first.take({ canWork }, signal)

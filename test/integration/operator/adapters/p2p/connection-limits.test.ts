@@ -40,8 +40,8 @@ function header(type: number, flags: number, stream: number, length: number): Bu
   bytes.writeUInt32BE(length, 8)
   return bytes
 }
-const times = (count: number, bytesOf: (at: number) => Uint8Array): Buffer =>
-  Buffer.concat(Array.from({ length: count }, (_, at) => bytesOf(at)))
+const times = (count: number, createBytes: (at: number) => Uint8Array): Buffer =>
+  Buffer.concat(Array.from({ length: count }, (_, at) => createBytes(at)))
 /** A line of multistream-select. */
 const line = (text: string): Buffer => Buffer.from(`${String.fromCharCode(text.length + 1)}${text}\n`)
 
@@ -73,20 +73,20 @@ async function setUp(test: TestContext, { namesMuxer = true } = {}) {
     }
     return { protocol: inner.protocol, secureOutbound, secureInbound: secureOutbound }
   }
-  const rogue = await createLibp2p({
+  const attacker = await createLibp2p({
     privateKey: await privateKeyFromSeed(getPeerSeed(2)),
     transports: [tcp()],
     connectionEncrypters: [tapped],
     streamMuxers: [yamux({ enableKeepAlive: false })],
   })
-  test.after(() => rogue.stop())
+  test.after(() => attacker.stop())
   async function dial(address = victim.address) {
-    const connection = await rogue.dial(address, { force: true })
+    const connection = await attacker.dial(address, { force: true })
     // The answer to this shows that the other side has ended its handshake too.
     await connection.newStream('/unknown').catch(() => undefined)
     return { connection, ...layers }
   }
-  return { ...victim, rogue, dial }
+  return { ...victim, attacker, dial }
 }
 
 type Link = Awaited<ReturnType<Awaited<ReturnType<typeof setUp>>['dial']>>
@@ -157,16 +157,16 @@ describe('transport-level limits', () => {
     await listen(multiaddr('/ip4/127.0.0.1/tcp/0'))
     const served = Promise.withResolvers<unknown>()
     await node.handle('/hello', served.resolve)
-    const { dial, rogue } = await setUp(test)
+    const { dial, attacker } = await setUp(test)
     await (await dial(node.getMultiaddrs()[0])).connection.newStream('/hello')
     await served.promise
-    assert.equal(await node.peerStore.has(rogue.peerId), false)
+    assert.equal(await node.peerStore.has(attacker.peerId), false)
   })
 
   it('ban a peer that sends data on a stream that this node has opened', async (test) => {
-    const { dial, refusals, node, rogue } = await setUp(test)
-    await rogue.handle(getChannelProtocol('duty'), (stream) => void stream.send(Buffer.alloc(100_000)))
-    await answerPings(rogue)
+    const { dial, refusals, node, attacker } = await setUp(test)
+    await attacker.handle(getChannelProtocol('duty'), (stream) => void stream.send(Buffer.alloc(100_000)))
+    await answerPings(attacker)
     await dial()
     await until('connected', () => node.status()[0]?.connected === true)
     node.forProducer(ONE).send(TWO, 'duty', Uint8Array.of(1))
@@ -234,8 +234,8 @@ describe('transport-level limits', () => {
 
   it('buffer no incomplete frame, and close a stream only after the last piece of its frame', async (test) => {
     const { dial, node, refusals } = await setUp(test)
-    const got: number[] = []
-    node.forProducer(ONE).onMessage('duty', (_, bytes) => got.push(...bytes))
+    const received: number[] = []
+    node.forProducer(ONE).onMessage('duty', (_, bytes) => received.push(...bytes))
     const { connection, decrypted } = await dial()
     const stream = await connection.newStream(getChannelProtocol('duty'))
     const envelope = (byte: number) =>
@@ -246,9 +246,9 @@ describe('transport-level limits', () => {
       ])
     for (const byte of Buffer.concat([header(DATA, FIN, Number(stream.id), 26), envelope(1)]))
       decrypted.send(Uint8Array.of(byte))
-    await until('the first message', () => got.length === 1)
+    await until('the first message', () => received.length === 1)
     decrypted.send(envelope(2))
-    await until('the second message', () => got.length === 2)
-    assert.deepEqual([got, refusals()], [[1, 2], []])
+    await until('the second message', () => received.length === 2)
+    assert.deepEqual([received, refusals()], [[1, 2], []])
   })
 })

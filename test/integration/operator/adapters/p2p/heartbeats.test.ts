@@ -22,7 +22,7 @@ import { answerPings } from '#test/unit/operator/adapters/p2p/test-nodes.ts'
 const ONE = toProducerId(1)
 const TWO = toProducerId(2)
 const NOBODY = { answers: 1, slot: -1, doppelgangerSince: undefined }
-const patiently = (): AbortSignal => AbortSignal.timeout(20_000)
+const createTimeout = (): AbortSignal => AbortSignal.timeout(20_000)
 const getEndpoint = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
 const createHeartbeats = async (producer: number, owner: Partial<Heartbeats['owner']> = {}) =>
   new Heartbeats({ key: await privateKeyFromSeed(getPeerSeed(producer)), network: 'test', since: 0, ...owner })
@@ -40,7 +40,7 @@ async function start(t: TestContext, producer: number, owner: Partial<Heartbeats
 }
 
 /** Starts a host with a producer's key and none of the operator's code. */
-async function bare(t: TestContext, producer: number) {
+async function startRawHost(t: TestContext, producer: number) {
   const host = await createLibp2p({
     privateKey: await privateKeyFromSeed(getPeerSeed(producer)),
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
@@ -74,14 +74,14 @@ describe('Heartbeats', { concurrency: true }, () => {
       start(t, 1, { since: 222 }),
     ])
     await connect([first], peer.addresses()[0])
-    assert.deepEqual(await first.sendHeartbeat(300 as Slot, patiently()), NOBODY)
+    assert.deepEqual(await first.sendHeartbeat(300 as Slot, createTimeout()), NOBODY)
     await connect([second], peer.addresses()[0])
-    assert.deepEqual(await second.sendHeartbeat(255 as Slot, patiently()), {
+    assert.deepEqual(await second.sendHeartbeat(255 as Slot, createTimeout()), {
       answers: 1,
       slot: 300,
       doppelgangerSince: 111,
     })
-    assert.deepEqual(await first.sendHeartbeat(301 as Slot, patiently()), {
+    assert.deepEqual(await first.sendHeartbeat(301 as Slot, createTimeout()), {
       answers: 1,
       slot: 300,
       doppelgangerSince: 222,
@@ -89,21 +89,25 @@ describe('Heartbeats', { concurrency: true }, () => {
   })
 
   it('ignores the same key on another network', async (t) => {
-    const [peer, elsewhere, node] = await Promise.all([honestPeer(t), start(t, 1, { network: 'another' }), start(t, 1)])
-    await connect([elsewhere, node], peer.addresses()[0])
-    await elsewhere.sendHeartbeat(9_000_000 as Slot, patiently())
-    assert.deepEqual(await node.sendHeartbeat(1 as Slot, patiently()), NOBODY)
+    const [peer, otherNetwork, node] = await Promise.all([
+      honestPeer(t),
+      start(t, 1, { network: 'another' }),
+      start(t, 1),
+    ])
+    await connect([otherNetwork, node], peer.addresses()[0])
+    await otherNetwork.sendHeartbeat(9_000_000 as Slot, createTimeout())
+    assert.deepEqual(await node.sendHeartbeat(1 as Slot, createTimeout()), NOBODY)
   })
 
   it('reports no doppelganger for a process that has lost its lease to this one', async (t) => {
     const assertWorking = (): never => assert.fail('fenced')
     const [peer, before, node] = await Promise.all([honestPeer(t), start(t, 1, { assertWorking }), start(t, 1)])
     await connect([before, node], peer.addresses()[0])
-    assert.deepEqual(await node.sendHeartbeat(1 as Slot, patiently()), NOBODY)
+    assert.deepEqual(await node.sendHeartbeat(1 as Slot, createTimeout()), NOBODY)
   })
 
   it('rejects forged responses: reflected, replayed, swapped or random', async (t) => {
-    const [byzantine, node] = await Promise.all([bare(t, 2), start(t, 1, { since: 111 })])
+    const [byzantine, node] = await Promise.all([startRawHost(t, 2), start(t, 1, { since: 111 })])
     const getProof = async (connection: Connection, challenge: Uint8Array): Promise<Buffer> => {
       const stream = await connection.newStream(CHALLENGE)
       stream.send(challenge)
@@ -111,55 +115,58 @@ describe('Heartbeats', { concurrency: true }, () => {
       stream.abort(new Error('read'))
       return Buffer.from(data?.subarray() ?? new Uint8Array(72))
     }
-    type Lie = (asked: Buffer, connection: Connection) => Promise<Buffer | undefined>
-    let lie: Lie
+    type Forgery = (challenge: Buffer, connection: Connection) => Promise<Buffer | undefined>
+    let forge: Forgery
     await answerPings(byzantine)
     let before: Buffer = Buffer.alloc(0)
     await byzantine.handle(HEARTBEAT, async (stream, connection) => {
-      const asked = Buffer.from((await once(stream, 'message'))[0].data.subarray())
-      const answer = await lie(asked, connection)
-      before = asked.subarray(0, 32)
+      const challenge = Buffer.from((await once(stream, 'message'))[0].data.subarray())
+      const answer = await forge(challenge, connection)
+      before = challenge.subarray(0, 32)
       if (answer !== undefined) stream.send(answer)
     })
     await connect([node], byzantine.getMultiaddrs()[0])
     const twice = (bytes: Buffer): Buffer => Buffer.concat([bytes, bytes])
-    const lies: Record<string, Lie> = {
-      'its own challenge': async (asked, connection) => twice(await getProof(connection, asked.subarray(0, 32))),
+    const forgeries: Record<string, Forgery> = {
+      'its own challenge': async (challenge, connection) =>
+        twice(await getProof(connection, challenge.subarray(0, 32))),
       'its challenge of before': async (_, connection) => {
         const proof = await getProof(connection, before)
         assert.equal(proof.readBigUInt64BE(), 111n)
         return twice(proof)
       },
-      'its heartbeat as a proof': async (asked) => Buffer.concat([Buffer.alloc(72), asked.subarray(32)]),
-      'its heartbeat with another slot': async (asked) => twice(asked.subarray(32).fill(1, 4, 5)),
+      'its heartbeat as a proof': async (challenge) => Buffer.concat([Buffer.alloc(72), challenge.subarray(32)]),
+      'its heartbeat with another slot': async (challenge) => twice(challenge.subarray(32).fill(1, 4, 5)),
       noise: async () => randomBytes(144),
       'the highest numbers': async () => Buffer.alloc(144, 0xff),
     }
-    for (const [name, told] of Object.entries(lies)) {
-      lie = told
-      assert.deepEqual(await node.sendHeartbeat(5 as Slot, patiently()), NOBODY, name)
+    for (const [name, forgery] of Object.entries(forgeries)) {
+      forge = forgery
+      assert.deepEqual(await node.sendHeartbeat(5 as Slot, createTimeout()), NOBODY, name)
     }
     for (const answer of [undefined, randomBytes(143), randomBytes(100_000)]) {
-      lie = async () => answer
+      forge = async () => answer
       assert.deepEqual(await node.sendHeartbeat(5 as Slot, AbortSignal.timeout(200)), { ...NOBODY, answers: 0 })
     }
   })
 
   it('aborts streams that are silent or too long, and bans a flood', async (t) => {
-    const [peer, asker] = await Promise.all([honestPeer(t), bare(t, 1)])
-    await answerPings(asker)
-    const connection = await asker.dial(multiaddr(peer.addresses()[0]))
-    const ask = async (protocol: string, length: number): Promise<void> => {
+    const [peer, requester] = await Promise.all([honestPeer(t), startRawHost(t, 1)])
+    await answerPings(requester)
+    const connection = await requester.dial(multiaddr(peer.addresses()[0]))
+    const sendRequest = async (protocol: string, length: number): Promise<void> => {
       const stream = await connection.newStream(protocol)
       if (length > 0) stream.send(randomBytes(length))
       await until('the end of the stream', () => stream.status !== 'open')
     }
     await Promise.all(
-      [HEARTBEAT, CHALLENGE].flatMap((protocol) => [0, 1, 32, 104, 1 << 20].map((length) => ask(protocol, length))),
+      [HEARTBEAT, CHALLENGE].flatMap((protocol) =>
+        [0, 1, 32, 104, 1 << 20].map((length) => sendRequest(protocol, length)),
+      ),
     )
     assert.equal(peer.status()[0]?.bannedUntil, 0)
-    for (let more = 0; more < 1_000 && connection.status === 'open'; more++)
-      await ask(HEARTBEAT, 105).catch(() => undefined)
+    for (let attempt = 0; attempt < 1_000 && connection.status === 'open'; attempt++)
+      await sendRequest(HEARTBEAT, 105).catch(() => undefined)
     assert.ok((peer.status()[0]?.bannedUntil ?? 0) > Date.now())
   })
 
@@ -176,41 +183,42 @@ describe('Heartbeats', { concurrency: true }, () => {
 })
 
 describe('a connection that only queries heartbeats', { concurrency: true }, () => {
-  const heardBy = (node: P2pNetwork): number[] => {
-    const heard: number[] = []
-    node.forProducer(ONE).onMessage('duty', (_, [first = 0]) => void heard.push(first))
-    return heard
+  const recordHeartbeats = (node: P2pNetwork): number[] => {
+    const received: number[] = []
+    node.forProducer(ONE).onMessage('duty', (_, [first = 0]) => void received.push(first))
+    return received
   }
-  const ask = async (t: TestContext, peer: P2pNetwork): Promise<void> => {
-    const asker = await bare(t, 1)
+  const sendRequest = async (t: TestContext, peer: P2pNetwork): Promise<void> => {
+    const requester = await startRawHost(t, 1)
     assert.equal(
-      (await (await createHeartbeats(1)).query([asker.dial(multiaddr(peer.addresses()[0]))], patiently())).answers,
+      (await (await createHeartbeats(1)).query([requester.dial(multiaddr(peer.addresses()[0]))], createTimeout()))
+        .answers,
       1,
     )
   }
 
   it('does not divert messages from the running node', async (t) => {
     const [peer, node] = await Promise.all([honestPeer(t), start(t, 1)])
-    const heard = heardBy(node)
+    const received = recordHeartbeats(node)
     await connect([node], peer.addresses()[0])
-    await ask(t, peer)
+    await sendRequest(t, peer)
     peer.forProducer(TWO).send(ONE, 'duty', Uint8Array.of(7))
-    await until('the message', () => heard.includes(7))
+    await until('the message', () => received.includes(7))
   })
 
   it('does not leave messages stuck with a paused process when its successor connects', async (t) => {
-    const [peer, paused, next] = await Promise.all([honestPeer(t), bare(t, 1), start(t, 1)])
-    const heard = heardBy(next)
+    const [peer, paused, next] = await Promise.all([honestPeer(t), startRawHost(t, 1), start(t, 1)])
+    const received = recordHeartbeats(next)
     await answerPings(paused)
     const connection = await paused.dial(multiaddr(peer.addresses()[0]))
     await until('connected', () => peer.status()[0]?.connected === true)
     await paused.handle(getChannelProtocol('duty'), () => {})
     // From now on it reads nothing.
     ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
-    await ask(t, peer)
+    await sendRequest(t, peer)
     peer.forProducer(TWO).send(ONE, 'duty', Uint8Array.of(1))
     await connect([next], peer.addresses()[0])
     peer.forProducer(TWO).send(ONE, 'duty', Uint8Array.of(7))
-    await until('the message', () => heard.includes(7))
+    await until('the message', () => received.includes(7))
   })
 })

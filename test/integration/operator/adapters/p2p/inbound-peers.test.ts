@@ -36,17 +36,17 @@ const NO_RESERVATION = '28cc01'
 
 type InboundPeer = { readonly host: Libp2p; readonly connection: Connection; readonly circuits: Stream[] }
 type Answer = { readonly status: string; readonly stream?: Stream }
-type Choices = { readonly says?: number; readonly isRegistered?: boolean }
+type PeerOptions = { readonly claimedId?: number; readonly isRegistered?: boolean }
 
-/** Connects a host that speaks libp2p, and none of the operator's rules. It accepts every circuit. */
+/** Connects a host that runs plain libp2p, without the operator's protocols. It accepts every circuit. */
 async function inboundPeer(
   t: TestContext,
   home: TestPeer,
   producer: number,
-  choices: Choices = {},
+  options: PeerOptions = {},
 ): Promise<InboundPeer> {
-  const { says = producer, isRegistered = true } = choices
-  if (isRegistered) home.cards.push(await registeredAt(producer, ''))
+  const { claimedId = producer, isRegistered = true } = options
+  if (isRegistered) home.registrations.push(await registeredAt(producer, ''))
   const host = await createLibp2p({
     privateKey: await privateKeyFromSeed(getPeerSeed(producer)),
     transports: [tcp()],
@@ -66,24 +66,34 @@ async function inboundPeer(
   await host.handle(RELAY_V2_STOP_CODEC, accept, { maxInboundStreams: 64 })
   const address = multiaddr(home.node.addresses()[0])
   const connection = await host.dial(address)
-  if (says > 0) await sendHello(connection, toProducerId(says))
+  if (claimedId > 0) await sendHello(connection, toProducerId(claimedId))
   return { host, connection, circuits }
 }
 
 /** Connects an inbound peer, and waits for the node's first ping. */
-async function welcome(t: TestContext, home: TestPeer, producer: number, choices: Choices = {}): Promise<InboundPeer> {
-  const one = await inboundPeer(t, home, producer, choices)
-  const isAsked = (): boolean => one.connection.streams.filter(({ protocol }) => protocol.includes('ping')).length === 2
-  await until('the ping', () => isAsked() || one.connection.status !== 'open', SLOW_MS)
+async function connectAdmitted(
+  t: TestContext,
+  home: TestPeer,
+  producer: number,
+  options: PeerOptions = {},
+): Promise<InboundPeer> {
+  const one = await inboundPeer(t, home, producer, options)
+  const hasProbeStream = (): boolean =>
+    one.connection.streams.filter(({ protocol }) => protocol.includes('ping')).length === 2
+  await until('the ping', () => hasProbeStream() || one.connection.status !== 'open', SLOW_MS)
   // On a slow machine, the hello timeout can expire before the node has read the hello.
-  if (!isAsked()) return welcome(t, home, producer, choices)
+  if (!hasProbeStream()) return connectAdmitted(t, home, producer, options)
   // The answer to this shows that the answer to the ping has arrived.
   for (let times = 0; times < 2; times++) await one.connection.newStream('/unknown').catch(() => undefined)
   return one
 }
 
 /** Sends a request to the relay. Returns the end of its answer in hex, which is the status. */
-async function ask({ connection }: InboundPeer, request: Uint8Array, protocol = RELAY_V2_HOP_CODEC): Promise<Answer> {
+async function sendRequest(
+  { connection }: InboundPeer,
+  request: Uint8Array,
+  protocol = RELAY_V2_HOP_CODEC,
+): Promise<Answer> {
   const stream = await connection.newStream(protocol).catch(() => undefined)
   if (stream?.writeStatus !== 'writable') return { status: '' }
   stream.send(request)
@@ -107,12 +117,12 @@ const listRefusals = ({ log }: TestPeer): readonly string[] =>
   log.lines.filter((line) => /temporarily banned|exceeding its limits/.test(line))
 /** Has the node read that these producers are in its cluster. */
 const seat = (home: TestPeer, ...members: readonly number[]): void =>
-  home.node.follow(createPeerView(1, home.cards, [[1, ...members]]))
+  home.node.follow(createPeerView(1, home.registrations, [[1, ...members]]))
 
-/** Sends pieces while the stream is open, up to `most` bytes. Returns how many bytes it has sent. */
-async function pour(stream: Stream, piece: Uint8Array, most: number): Promise<number> {
+/** Sends pieces while the stream is open, up to `maxBytes` bytes. Returns how many bytes it has sent. */
+async function flood(stream: Stream, piece: Uint8Array, maxBytes: number): Promise<number> {
   let sent = 0
-  for (; stream.status === 'open' && sent < most; await nextTurn()) {
+  for (; stream.status === 'open' && sent < maxBytes; await nextTurn()) {
     if (stream.writableNeedsDrain) continue
     stream.send(piece)
     sent += piece.length
@@ -122,28 +132,28 @@ async function pour(stream: Stream, piece: Uint8Array, most: number): Promise<nu
 
 /** Returns both ends of a new circuit. As in a handshake, each end has already sent a message. */
 async function circuit(from: InboundPeer, to: InboundPeer): Promise<readonly [Stream, Stream]> {
-  const { stream: near = assert.fail('no circuit') } = await ask(from, circuitTo(to))
-  const far = to.circuits.at(-1) ?? assert.fail('no circuit')
-  await Promise.all([once(far, 'message'), near.send(Uint8Array.of(1))])
-  await Promise.all([once(near, 'message'), far.send(Uint8Array.of(1))])
-  return [near, far]
+  const { stream: local = assert.fail('no circuit') } = await sendRequest(from, circuitTo(to))
+  const remote = to.circuits.at(-1) ?? assert.fail('no circuit')
+  await Promise.all([once(remote, 'message'), local.send(Uint8Array.of(1))])
+  await Promise.all([once(local, 'message'), remote.send(Uint8Array.of(1))])
+  return [local, remote]
 }
 
 describe('an unknown peer', () => {
   it("is disconnected if it sends no hello, claims another node's producer, or sends too many bytes", async (t) => {
     const [home] = await startTestNetwork(t, ['open'], [])
-    const member = await welcome(t, home, 2)
+    const member = await connectAdmitted(t, home, 2)
     home.onMessage('duty', () => assert.fail('a message of an unknown peer'))
     const outsiders = await Promise.all(
-      [0, 2, 77, 0].map((says, at) => inboundPeer(t, home, 11 + at, { says, isRegistered: false })),
+      [0, 2, 77, 0].map((claimedId, at) => inboundPeer(t, home, 11 + at, { claimedId, isRegistered: false })),
     )
-    const [silent, , , loud] = outsiders as [InboundPeer, InboundPeer, InboundPeer, InboundPeer]
-    const stream = await loud.connection.newStream(getChannelProtocol('duty')).catch(() => undefined)
+    const [silent, , , flooder] = outsiders as [InboundPeer, InboundPeer, InboundPeer, InboundPeer]
+    const stream = await flooder.connection.newStream(getChannelProtocol('duty')).catch(() => undefined)
     // On a slow machine, its hello timeout may have expired already.
     if (stream?.writeStatus === 'writable') stream.send(Buffer.alloc(100_000))
-    await until('the end of the loud one', () => loud.connection.status !== 'open', SLOW_MS)
-    assert.equal((await ask(silent, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '', 'it is no relay')
-    assert.equal((await ask(silent, circuitTo(member))).status, '')
+    await until('the end of the loud one', () => flooder.connection.status !== 'open', SLOW_MS)
+    assert.equal((await sendRequest(silent, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '', 'it is no relay')
+    assert.equal((await sendRequest(silent, circuitTo(member))).status, '')
     await until('the end of all', () => outsiders.every(({ connection }) => connection.status !== 'open'), SLOW_MS)
     assert.deepEqual([member.connection.status, member.circuits], ['open', []])
   })
@@ -152,18 +162,18 @@ describe('an unknown peer', () => {
 describe('Relay', () => {
   it('connects only peers that are connected to it, and limits the requests of each pair', async (t) => {
     const [home] = await startTestNetwork(t, ['open'], [])
-    const [a, b, gone] = (await Promise.all([2, 3, 4].map((id) => welcome(t, home, id)))) as [
+    const [a, b, departed] = (await Promise.all([2, 3, 4].map((id) => connectAdmitted(t, home, id)))) as [
       InboundPeer,
       InboundPeer,
       InboundPeer,
     ]
-    await gone.host.stop()
+    await departed.host.stop()
     await until('its end', () => home.node.load().connections === 2)
     stopClock(t)
-    assert.equal((await ask(a, RESERVE)).status, PERMISSION_DENIED)
-    assert.equal((await ask(a, circuitTo(gone))).status, NO_RESERVATION)
+    assert.equal((await sendRequest(a, RESERVE)).status, PERMISSION_DENIED)
+    assert.equal((await sendRequest(a, circuitTo(departed))).status, NO_RESERVATION)
     const statuses: string[] = []
-    for (let times = 0; times < 6; times++) statuses.push((await ask(a, circuitTo(b))).status)
+    for (let times = 0; times < 6; times++) statuses.push((await sendRequest(a, circuitTo(b))).status)
     assert.deepEqual(statuses, [OK, OK, OK, OK, PERMISSION_DENIED, PERMISSION_DENIED])
     assert.equal(home.node.load().circuits, RELAY_LIMITS.requestsPerPair.burst)
     await b.host.stop()
@@ -172,29 +182,29 @@ describe('Relay', () => {
 
   it('lets inbound peers take only a part of the circuits to one peer', async (t) => {
     const [home] = await startTestNetwork(t, ['open'], [])
-    const [victim, ...others] = (await Promise.all([2, 3, 4, 5, 6, 7].map((id) => welcome(t, home, id)))) as [
+    const [victim, ...others] = (await Promise.all([2, 3, 4, 5, 6, 7].map((id) => connectAdmitted(t, home, id)))) as [
       InboundPeer,
       ...InboundPeer[],
     ]
-    for (const other of others) for (let times = 0; times < 4; times++) await ask(other, circuitTo(victim))
+    for (const other of others) for (let times = 0; times < 4; times++) await sendRequest(other, circuitTo(victim))
     assert.equal(victim.circuits.length, (RELAY_LIMITS.circuitsPerPeer * 2) / 3)
   })
 
-  for (const [name, bytes, most, reads] of [
+  for (const [name, bytes, maxBytes, reads] of [
     ['too many bytes', 200 << 10, RELAY_LIMITS.toPeer.bytes.burst, true],
     ['too many small pieces', 600, RELAY_LIMITS.toPeer.pieces.burst * 600, true],
     ['more than its receiver reads', 200 << 10, RELAY_LIMITS.waiting.perCircuit, false],
   ] as const) {
     it(`aborts a circuit between members that carries ${name}, and bans neither peer`, async (t) => {
       const [home] = await startTestNetwork(t, ['open'], [])
-      const [a, b] = await Promise.all([welcome(t, home, 2), welcome(t, home, 3)])
+      const [a, b] = await Promise.all([connectAdmitted(t, home, 2), connectAdmitted(t, home, 3)])
       seat(home, 2, 3)
-      const [near, far] = await circuit(a, b)
+      const [local, remote] = await circuit(a, b)
       stopClock(t)
-      if (!reads) far.pause()
-      const sent = await pour(near, Buffer.alloc(bytes), 2 * most)
+      if (!reads) remote.pause()
+      const sent = await flood(local, Buffer.alloc(bytes), 2 * maxBytes)
       await until('the end of the circuit', () => home.node.load().circuits === 0, SLOW_MS)
-      assert.ok(sent > most / 8, `${sent} bytes`)
+      assert.ok(sent > maxBytes / 8, `${sent} bytes`)
       assert.deepEqual([a.connection.status, b.connection.status, listRefusals(home)], ['open', 'open', []])
     })
   }
@@ -206,19 +216,19 @@ describe('inbound peers', () => {
 
   it('share one budget for relayed traffic, which affects neither a quiet peer nor members', async (t) => {
     const [home, member] = await startTestNetwork(t, ['open', 'hidden'], [[1, 2]])
-    const quiet = await welcome(t, home, 3)
+    const quiet = await connectAdmitted(t, home, 3)
     await assertDelivers(member, home)
     stopClock(t)
     let relayed = 0
     const LOUD = 5
     for (let at = 0; at < LOUD; at++) {
-      const loud = await welcome(t, home, 4 + at)
-      const [near, far] = await circuit(loud, quiet)
-      far.addEventListener('message', ({ data }) => {
+      const flooder = await connectAdmitted(t, home, 4 + at)
+      const [local, remote] = await circuit(flooder, quiet)
+      remote.addEventListener('message', ({ data }) => {
         relayed += data.byteLength
       })
-      await pour(near, PIECE, 2 * each.bytes.burst)
-      await until('the end of the loud one', () => loud.connection.status !== 'open', SLOW_MS)
+      await flood(local, PIECE, 2 * each.bytes.burst)
+      await until('the end of the loud one', () => flooder.connection.status !== 'open', SLOW_MS)
     }
     assert.ok(
       relayed > each.bytes.burst / 4 && relayed <= shared.bytes.burst + LOUD * guaranteed.bytes.burst,
@@ -231,10 +241,10 @@ describe('inbound peers', () => {
 
   it('are disconnected for too many messages, and readmitted as soon as they are known to be members', async (t) => {
     const [home] = await startTestNetwork(t, ['open'], [])
-    const early = await welcome(t, home, 2)
+    const early = await connectAdmitted(t, home, 2)
     stopClock(t)
-    let heard = 0
-    home.onMessage('ceremony', () => heard++)
+    let received = 0
+    home.onMessage('ceremony', () => received++)
     const frame = Buffer.concat([
       encodeFrameHeader(9),
       encodeEnvelopeHeader({ from: toProducerId(2), to: home.self, bytes: PIECE }),
@@ -242,23 +252,23 @@ describe('inbound peers', () => {
     ])
     const messages = Buffer.concat(Array.from({ length: each.pieces.burst + 1 }, () => frame))
     ;(await early.connection.newStream(getChannelProtocol('ceremony'))).send(messages)
-    await until('its end', () => early.connection.status !== 'open' && heard >= each.pieces.burst, SLOW_MS)
+    await until('its end', () => early.connection.status !== 'open' && received >= each.pieces.burst, SLOW_MS)
     const dial = () => early.host.dial(multiaddr(home.node.addresses()[0]), { force: true })
-    const again = await dial().catch(() => undefined)
-    await until('the end of the next connection', () => again?.status !== 'open', SLOW_MS)
-    assert.equal(heard, each.pieces.burst)
+    const redialed = await dial().catch(() => undefined)
+    await until('the end of the next connection', () => redialed?.status !== 'open', SLOW_MS)
+    assert.equal(received, each.pieces.burst)
     seat(home, 2)
     ;(await (await dial()).newStream(getChannelProtocol('ceremony'))).send(messages)
-    await until('all messages of the member', () => heard === 2 * each.pieces.burst + 1, SLOW_MS)
+    await until('all messages of the member', () => received === 2 * each.pieces.burst + 1, SLOW_MS)
   })
 
   it('cannot relay a circuit to this node, unlike a wanted peer', async (t) => {
     const [home] = await startTestNetwork(t, ['open'], [])
-    const [relay, member] = await Promise.all([welcome(t, home, 2), welcome(t, home, 3)])
+    const [relay, member] = await Promise.all([connectAdmitted(t, home, 2), connectAdmitted(t, home, 3)])
     seat(home, 3)
-    assert.equal((await ask(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
+    assert.equal((await sendRequest(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
     seat(home, 2, 3)
-    assert.notEqual((await ask(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
+    assert.notEqual((await sendRequest(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
   })
 })
 
@@ -274,7 +284,7 @@ describe('a producer that floods', () => {
   for (const [name, flood] of Object.entries(FLOODS)) {
     it(`with ${name} is banned, even as an inbound peer`, async (t) => {
       const [home] = await startTestNetwork(t, ['open'], [])
-      const { connection } = await welcome(t, home, 2)
+      const { connection } = await connectAdmitted(t, home, 2)
       stopClock(t)
       const floods = async (): Promise<void> => {
         for (let times = 0; times < 100 && listRefusals(home).length === 0; times++)

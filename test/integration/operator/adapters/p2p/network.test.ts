@@ -23,7 +23,7 @@ const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 const bytes = (message: string): Uint8Array => new Uint8Array(Buffer.from(message))
 
 describe('startNetwork', () => {
-  const { networks, raw, startNode, start, getAddress, rogue, pair } = useTestNodes()
+  const { networks, raw, startNode, start, getAddress, startRawHost, pair } = useTestNodes()
 
   it('delivers messages between producers of two nodes, and of the same node', async () => {
     const [one, two] = await Promise.all([startNode([1, 2]), startNode([3, 4])])
@@ -31,10 +31,10 @@ describe('startNetwork', () => {
       [1, 2, 3, 4].map((id) => registeredAt(id, getListenAddress(id < 3 ? one : two), id < 3 ? 1 : 3)),
     )
     for (const node of [one, two]) node.follow(oneCluster(registered))
-    const got: string[] = []
+    const received: string[] = []
     const of = (id: number): Network => (id < 3 ? one : two).forProducer(toProducerId(id))
     for (const id of [1, 2, 3, 4])
-      of(id).onMessage('duty', (from, message) => got.push(`${from} to ${id}: ${text(message)}`))
+      of(id).onMessage('duty', (from, message) => received.push(`${from} to ${id}: ${text(message)}`))
     await until('connected', () => [one, two].every((node) => node.status().every(({ connected }) => connected)))
     assert.deepEqual(
       one.status().map(({ producers }) => producers),
@@ -43,18 +43,18 @@ describe('startNetwork', () => {
     const wanted = [1, 2, 3, 4].flatMap((from) => [1, 2, 3, 4].filter((to) => to !== from).map((to) => ({ from, to })))
     for (const { from, to } of wanted) of(from).send(toProducerId(to), 'duty', bytes('hello'))
     of(1).send(toProducerId(1), 'duty', bytes('to myself'))
-    await until('all messages', () => got.length >= wanted.length)
+    await until('all messages', () => received.length >= wanted.length)
     assert.deepEqual(
-      got.toSorted(),
+      received.toSorted(),
       wanted.map(({ from, to }) => `${from} to ${to}: hello`),
     )
   })
 
   it('closes a connection that stops answering pings, and keeps one that is merely idle', async () => {
-    const [node, quiet, gone] = await Promise.all([start(1), start(2), rogue(3)])
+    const [node, quiet, departed] = await Promise.all([start(1), start(2), startRawHost(3)])
     const registered = [await getAddress(node), await getAddress(quiet), await registeredAt(3)]
     for (const member of [node, quiet]) member.follow(oneCluster(registered))
-    const connection = await gone.dial(multiaddr(node.addresses()[0]))
+    const connection = await departed.dial(multiaddr(node.addresses()[0]))
     await until('connected', () => node.status().every(({ connected }) => connected))
     ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
     for (const to of [2, 3]) node.send(toProducerId(to), 'duty', bytes('hello'))
@@ -67,28 +67,28 @@ describe('startNetwork', () => {
 
   it("switches to a producer's new process while the old one is still connected", async () => {
     const [a, b] = await pair()
-    const got: string[] = []
-    b.onMessage('duty', (_, message) => got.push(`first ${text(message)}`))
+    const received: string[] = []
+    b.onMessage('duty', (_, message) => received.push(`first ${text(message)}`))
     a.send(b.self, 'duty', bytes('one'))
-    await until('the first message', () => got.length === 1)
+    await until('the first message', () => received.length === 1)
     // It has the same peer id and listens elsewhere.
     const next = await start(2)
-    next.onMessage('duty', (_, message) => got.push(`next ${text(message)}`))
+    next.onMessage('duty', (_, message) => received.push(`next ${text(message)}`))
     next.follow(oneCluster(await Promise.all([a, b].map(getAddress))))
     await until('connected', () => next.status().every(({ connected }) => connected))
     await until('the new process hears', () => {
       a.send(b.self, 'duty', bytes('two'))
-      return got.includes('next two')
+      return received.includes('next two')
     })
     assert.equal(b.status()[0]?.connected, true)
   })
 
   it('drops a message whose claimed sender has registered another node', async () => {
     const honest = await start(1)
-    const bad = await rogue(3)
+    const bad = await startRawHost(3)
     honest.follow(oneCluster([await registeredAt(2), await registeredAt(3), await registeredAt(4, undefined, 3)]))
-    const got: string[] = []
-    honest.onMessage('duty', (from, message) => got.push(`${from} ${text(message)}`))
+    const received: string[] = []
+    honest.onMessage('duty', (from, message) => received.push(`${from} ${text(message)}`))
     const stream = await bad.dialProtocol(multiaddr(honest.addresses()[0] ?? ''), '/open-pools/duty/2')
     const envelope = (from: number, to: number) => {
       const content = Buffer.concat([
@@ -100,9 +100,9 @@ describe('startNetwork', () => {
     // Producer 2 has a node of its own, 1 is the receiver itself, and nobody knows 9.
     for (const from of [2, 1, 9, 4, 3]) stream.send(envelope(from, 1))
     stream.send(envelope(3, 2))
-    await until('honest messages', () => got.length === 2)
+    await until('honest messages', () => received.length === 2)
     await delay(100)
-    assert.deepEqual(got, ['4 trust me', '3 trust me'])
+    assert.deepEqual(received, ['4 trust me', '3 trust me'])
     assert.equal(honest.status().find(({ producers }) => producers[0] === 3)?.dropped, 3)
     stream.send(Buffer.concat([encodeFrameHeader(8), Buffer.alloc(8)]))
     await until('dropped for an envelope without a message', () => bad.getConnections().length === 0)
@@ -110,10 +110,10 @@ describe('startNetwork', () => {
 
   it('throws with the address and the reason if it cannot listen', async () => {
     const first = await start(1)
-    const taken = String(first.addresses()[0]).replace(/\/p2p\/.*/, '')
-    await assert.rejects(start(2, taken), {
+    const usedAddress = String(first.addresses()[0]).replace(/\/p2p\/.*/, '')
+    await assert.rejects(start(2, usedAddress), {
       code: 'CANNOT_LISTEN',
-      message: `cannot listen for other operators on ${taken}: the port is taken`,
+      message: `cannot listen for other operators on ${usedAddress}: the port is taken`,
     })
     await assert.rejects(start(2, '/ip4/203.0.113.7/tcp/9000'), {
       code: 'CANNOT_LISTEN',
@@ -123,22 +123,22 @@ describe('startNetwork', () => {
 
   it('delivers messages on each channel', async () => {
     const [a, b] = await pair()
-    const got: string[] = []
-    b.onMessage('duty', (from, message) => got.push(`duty ${from} ${text(message)}`))
-    b.onMessage('ceremony', (from, message) => got.push(`ceremony ${from} ${text(message)}`))
+    const received: string[] = []
+    b.onMessage('duty', (from, message) => received.push(`duty ${from} ${text(message)}`))
+    b.onMessage('ceremony', (from, message) => received.push(`ceremony ${from} ${text(message)}`))
     a.send(b.self, 'duty', bytes('one'))
     a.send(b.self, 'ceremony', bytes('two'))
-    await until('two messages', () => got.length === 2)
-    assert.deepEqual(got.toSorted(), ['ceremony 1 two', 'duty 1 one'])
+    await until('two messages', () => received.length === 2)
+    assert.deepEqual(received.toSorted(), ['ceremony 1 two', 'duty 1 one'])
   })
 
   it('reuses streams, so round trips are not limited by the rate of new streams', async () => {
     const [a, b] = await pair()
     b.onMessage('duty', (from, message) => b.send(from, 'duty', message))
     let echoes = 0
-    const ask = (): void => a.send(b.self, 'duty', new Uint8Array(1024))
-    a.onMessage('duty', () => ++echoes < 400 && ask())
-    ask()
+    const sendRequest = (): void => a.send(b.self, 'duty', new Uint8Array(1024))
+    a.onMessage('duty', () => ++echoes < 400 && sendRequest())
+    sendRequest()
     await until('all echoes', () => echoes === 400, 60_000)
   })
 
@@ -146,32 +146,32 @@ describe('startNetwork', () => {
     const node = await startNode([1, 2])
     const from = node.forProducer(toProducerId(1))
     const to = node.forProducer(toProducerId(2))
-    const got: string[] = []
-    to.onMessage('duty', () => got.push('vote'))
+    const received: string[] = []
+    to.onMessage('duty', () => received.push('vote'))
     to.onMessage('ceremony', () => {
       // This takes longer than a turn.
       for (const end = performance.now() + 6; performance.now() < end; );
-      got.push('dealing')
+      received.push('dealing')
     })
     for (const channel of ['ceremony', 'ceremony', 'ceremony', 'duty'] as const)
       from.send(to.self, channel, bytes('hello'))
-    await until('all', () => got.length === 4)
-    assert.equal(got.at(-1), 'dealing')
+    await until('all', () => received.length === 4)
+    assert.equal(received.at(-1), 'dealing')
   })
 
   it('accepts only registered peers, and disconnects a peer that is no longer registered', async () => {
     const [a, b] = await pair()
-    const outsider = await rogue(99)
+    const outsider = await startRawHost(99)
     const target = multiaddr(a.addresses()[0] ?? '')
     await outsider.dial(target).catch(() => undefined)
     await until('unknown peer gone', () => outsider.getConnections().every(({ status }) => status !== 'open'))
     a.follow(oneCluster([]))
     await until('removed peer gone', () => b.status().every(({ connected }) => !connected))
-    const got: string[] = []
-    a.onMessage('duty', (_, message) => got.push(text(message)))
+    const received: string[] = []
+    a.onMessage('duty', (_, message) => received.push(text(message)))
     b.send(a.self, 'duty', bytes('still there?'))
     await delay(300)
-    assert.deepEqual(got, [])
+    assert.deepEqual(received, [])
     assert.deepEqual(a.status(), [])
   })
 
@@ -179,7 +179,7 @@ describe('startNetwork', () => {
     const a = await start(1)
     const victim = await registeredAt(5)
     const thief = { ...victim, producer: toProducerId(4), operator: getOperatorAddress(4) }
-    const odd = (producer: number, address: string): RegisteredPeer => ({
+    const createRegistration = (producer: number, address: string): RegisteredPeer => ({
       producer: toProducerId(producer),
       operator: getOperatorAddress(producer),
       address,
@@ -188,10 +188,10 @@ describe('startNetwork', () => {
     a.follow(
       oneCluster([
         thief,
-        odd(2, 'nonsense'),
-        odd(3, '/ip4/127.0.0.1/tcp/1'),
-        odd(6, '/ip4/127.0.0.1/tcp/1/p2p/'.padEnd(5000, 'x')),
-        odd(7, `/ip4/127.0.0.1/tcp/1/p2p/${a.peerId}#${proof}`),
+        createRegistration(2, 'nonsense'),
+        createRegistration(3, '/ip4/127.0.0.1/tcp/1'),
+        createRegistration(6, '/ip4/127.0.0.1/tcp/1/p2p/'.padEnd(5000, 'x')),
+        createRegistration(7, `/ip4/127.0.0.1/tcp/1/p2p/${a.peerId}#${proof}`),
         victim,
       ]),
     )
@@ -201,33 +201,33 @@ describe('startNetwork', () => {
     )
   })
 
-  for (const { name, bytesOf } of [
-    { name: 'garbage', bytesOf: () => new Uint8Array(randomBytes(200_000)).fill(0xff, 0, 4) },
-    { name: 'an oversize frame', bytesOf: () => Uint8Array.from([0x01, 0x00, 0x00, 0x09]) },
-    { name: 'an empty frame', bytesOf: () => new Uint8Array(4) },
+  for (const { name, createBytes } of [
+    { name: 'garbage', createBytes: () => new Uint8Array(randomBytes(200_000)).fill(0xff, 0, 4) },
+    { name: 'an oversize frame', createBytes: () => Uint8Array.from([0x01, 0x00, 0x00, 0x09]) },
+    { name: 'an empty frame', createBytes: () => new Uint8Array(4) },
   ]) {
     it(`bans a registered peer that sends ${name}, and still serves the others`, async () => {
       const [a, b] = await pair()
-      const bad = await rogue(3)
+      const bad = await startRawHost(3)
       a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
       const target = multiaddr(a.addresses()[0] ?? '')
       const stream = await bad.dialProtocol(target, '/open-pools/duty/2')
-      stream.send(bytesOf())
+      stream.send(createBytes())
       await until('dropped', () => bad.getConnections().length === 0)
       assert.ok((a.status().find(({ producers }) => producers[0] === 3)?.bannedUntil ?? 0) > Date.now() + 50_000)
       await bad.dial(target).catch(() => undefined)
       await until('refused again', () => bad.getConnections().every(({ status }) => status !== 'open'))
-      const got: string[] = []
-      a.onMessage('duty', (from, message) => got.push(`${from} ${text(message)}`))
+      const received: string[] = []
+      a.onMessage('duty', (from, message) => received.push(`${from} ${text(message)}`))
       b.send(a.self, 'duty', bytes('fine'))
-      await until('other peer', () => got.length === 1)
-      assert.deepEqual(got, ['2 fine'])
+      await until('other peer', () => received.length === 1)
+      assert.deepEqual(received, ['2 fine'])
     })
   }
 
   it('bans a registered peer that floods a channel, and still serves the others', async (test) => {
     const [a, b] = await pair()
-    const bad = await rogue(3)
+    const bad = await startRawHost(3)
     a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
     let fromBad = 0
     let fromGood = 0
@@ -256,7 +256,7 @@ describe('startNetwork', () => {
 
   it('bans a registered peer that opens too many streams', async () => {
     const [a, b] = await pair()
-    const bad = await rogue(3)
+    const bad = await startRawHost(3)
     a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
     const connection = await bad.dial(multiaddr(a.addresses()[0] ?? ''))
     let opened = 0
@@ -273,32 +273,32 @@ describe('startNetwork', () => {
   it('drops the oldest messages to a peer that does not read, and keeps memory bounded', async () => {
     const [a, b] = await pair()
     const seed = getPeerSeed(3)
-    const deaf = await createLibp2p({
+    const unresponsive = await createLibp2p({
       privateKey: await privateKeyFromSeed(seed),
       addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
       transports: [tcp()],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux()],
     })
-    raw.add(deaf)
-    await answerPings(deaf)
-    await deaf.handle('/open-pools/duty/2', (stream) => stream.pause())
+    raw.add(unresponsive)
+    await answerPings(unresponsive)
+    await unresponsive.handle('/open-pools/duty/2', (stream) => stream.pause())
     a.follow(
       oneCluster([
         await getAddress(b),
-        await registeredAt(3, String(deaf.getMultiaddrs()[0]).replace(/\/p2p\/.*/, '')),
+        await registeredAt(3, String(unresponsive.getMultiaddrs()[0]).replace(/\/p2p\/.*/, '')),
       ]),
     )
     await until('connected', () => a.status().every(({ connected }) => connected))
     const { message, bytes: limit } = CHANNEL_LIMITS.duty
-    const kept = (limit.burst + 2 * STREAM_WINDOW) / message
+    const maxBuffered = (limit.burst + 2 * STREAM_WINDOW) / message
     const largest = new Uint8Array(message)
-    for (let i = 0; i < 5 * kept; i++) {
+    for (let i = 0; i < 5 * maxBuffered; i++) {
       a.send(toProducerId(3), 'duty', largest)
       if (i % 200 === 0) await delay(5)
     }
     const status = a.status().find(({ producers }) => producers[0] === 3)
-    assert.ok((status?.dropped ?? 0) >= 4 * kept, `dropped ${status?.dropped}`)
+    assert.ok((status?.dropped ?? 0) >= 4 * maxBuffered, `dropped ${status?.dropped}`)
   })
 
   it('reconnects after a peer has restarted', async () => {
@@ -308,12 +308,12 @@ describe('startNetwork', () => {
     networks.delete(b)
     await until('lost', () => a.status().every(({ connected }) => !connected))
     a.send(b.self, 'duty', bytes('lost'))
-    const again = await start(2, listen)
-    again.follow(oneCluster([await getAddress(a)]))
-    const got: string[] = []
-    again.onMessage('duty', (_, message) => got.push(text(message)))
+    const restarted = await start(2, listen)
+    restarted.follow(oneCluster([await getAddress(a)]))
+    const received: string[] = []
+    restarted.onMessage('duty', (_, message) => received.push(text(message)))
     await until('connected again', () => a.status().every(({ connected }) => connected))
     a.send(b.self, 'duty', bytes('welcome'))
-    await until('message', () => got.includes('welcome'))
+    await until('message', () => received.includes('welcome'))
   })
 })

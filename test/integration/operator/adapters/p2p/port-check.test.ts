@@ -46,23 +46,23 @@ const startBlocked = (t: TestContext, answer: string): Promise<Multiaddr> =>
   serve(t, (socket) => socket.once('data', () => socket.once('data', () => socket.write(answer)).write(GREETING)))
 
 /** Sends a request and then more bytes, without waiting. Returns the answer when the node has ended the connection. */
-async function askRudely(node: Multiaddr, request: Uint8Array, more = new Uint8Array()): Promise<string> {
-  const heard: Buffer[] = []
+async function sendRawRequest(node: Multiaddr, request: Uint8Array, trailing = new Uint8Array()): Promise<string> {
+  const received: Buffer[] = []
   const socket = connect(getPort(node), '127.0.0.1').on('error', () => undefined)
   socket.write(Buffer.concat([GREETING, request]))
   socket.on('data', (bytes: Buffer) => {
-    heard.push(bytes)
-    if (Buffer.concat(heard).length > GREETING.length) socket.write(more)
+    received.push(bytes)
+    if (Buffer.concat(received).length > GREETING.length) socket.write(trailing)
   })
   await new Promise((resolve) => socket.on('close', resolve))
-  return Buffer.concat(heard).subarray(GREETING.length).toString()
+  return Buffer.concat(received).subarray(GREETING.length).toString()
 }
 
 describe('servePortChecks', () => {
   it("dials only the client's own IP address, and sends no data", async (t) => {
     const sent: number[] = []
-    const door = await serve(t, (socket) => socket.resume().on('close', () => sent.push(socket.bytesRead)))
-    assert.equal(await requestDial(await startNode(t, 1), multiaddr(at(getPort(door), '127.0.0.9'))), '127.0.0.1')
+    const listener = await serve(t, (socket) => socket.resume().on('close', () => sent.push(socket.bytesRead)))
+    assert.equal(await requestDial(await startNode(t, 1), multiaddr(at(getPort(listener), '127.0.0.9'))), '127.0.0.1')
     await until('the dial', () => sent.length > 0)
     assert.deepEqual(sent, [0])
   })
@@ -77,30 +77,32 @@ describe('servePortChecks', () => {
   it('limits the dials of all clients together', async (t) => {
     const node = await startNode(t, 1)
     stopClock(t)
-    const begun = Date.now()
+    const startedAt = Date.now()
     let dials = 0
     const port = getPort(await serve(t, () => dials++))
     let answers = 0
     // One address gets eight handshakes in two seconds.
     for (let round = 0; round < 4; round++) {
-      const output = await Promise.all(Array.from({ length: 8 }, () => askRudely(node, Uint8Array.of(port >> 8, port))))
+      const output = await Promise.all(
+        Array.from({ length: 8 }, () => sendRawRequest(node, Uint8Array.of(port >> 8, port))),
+      )
       answers += output.filter((answer) => answer === '127.0.0.1').length
       t.mock.timers.tick(2_100)
     }
     await until('the dials', () => dials >= answers)
-    assert.ok(answers > 0 && dials <= 16 + (Date.now() - begun) / 5_000, `${dials} dials, ${answers} answers`)
+    assert.ok(answers > 0 && dials <= 16 + (Date.now() - startedAt) / 5_000, `${dials} dials, ${answers} answers`)
   })
 
   it('closes the connection after silence, half a port, port 0 or a flood, and serves the next client', async (t) => {
     const node = await startNode(t, 1)
     const requests = [
-      askRudely(node, Uint8Array.of()),
-      askRudely(node, Uint8Array.of(7)),
-      askRudely(node, Uint8Array.of(0, 0)),
+      sendRawRequest(node, Uint8Array.of()),
+      sendRawRequest(node, Uint8Array.of(7)),
+      sendRawRequest(node, Uint8Array.of(0, 0)),
     ]
     const [silence, half] = await Promise.all([
       ...requests,
-      askRudely(node, Uint8Array.of(0, 9), new Uint8Array(2 ** 24)),
+      sendRawRequest(node, Uint8Array.of(0, 9), new Uint8Array(2 ** 24)),
     ])
     assert.deepEqual([silence, half], ['', ''])
     assert.equal(await requestDial(node, multiaddr(at(9))), '127.0.0.1')

@@ -87,9 +87,9 @@ describe('DialFilter', () => {
   })
 
   it('allows only public addresses on a public chain, even if the node listens on a LAN', async () => {
-    const asked: string[] = []
+    const queries: string[] = []
     const dialable = new DialFilter(async (host) => {
-      asked.push(host)
+      queries.push(host)
       return Array.from({ length: 200 }, (_, last) => `8.8.8.${last}`)
     })
     const own = listLocalAddresses({ listen: ['/ip4/192.168.1.5/tcp/9000'], isLocalChain: false }, [
@@ -98,18 +98,18 @@ describe('DialFilter', () => {
     for (const host of ['ip4/192.168.1.1', 'dns/printer.local', 'dns/router'])
       assert.deepEqual(await dialable.targets(at(host), own), [])
     assert.equal((await dialable.targets(at('dns/many.example'), own)).length, MAX_TARGETS)
-    assert.deepEqual(asked, ['many.example'], 'no peer can keep the resolver of the system busy')
+    assert.deepEqual(queries, ['many.example'], 'no peer can keep the resolver of the system busy')
   })
 
   it('resolves a name while the name servers of other peers hang', async (t) => {
     // Answers questions for the IPv4 address of one name, and no others (RFC 1035, section 4.1).
-    const server = createSocket('udp4', (question, from) => {
-      const end = question.indexOf(0, 12) + 5
-      if (!question.includes('honest')) return
-      const isForIp4 = question.readUInt16BE(end - 4) === 1
+    const server = createSocket('udp4', (query, from) => {
+      const end = query.indexOf(0, 12) + 5
+      if (!query.includes('honest')) return
+      const isForIp4 = query.readUInt16BE(end - 4) === 1
       const header = Buffer.from([0x81, 0x80, 0, 1, 0, isForIp4 ? 1 : 0, 0, 0, 0, 0])
       const record = Buffer.from(isForIp4 ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 8, 8, 4, 4] : [])
-      server.send([question.subarray(0, 2), header, question.subarray(12, end), record], from.port, from.address)
+      server.send([query.subarray(0, 2), header, query.subarray(12, end), record], from.port, from.address)
     }).bind(0, '127.0.0.1')
     await once(server, 'listening')
     t.after(() => server.close())
@@ -129,8 +129,8 @@ describe('DialFilter', () => {
   })
 
   it('keeps a node from dialing its own machine, whatever a producer registers', async () => {
-    const knocks: string[] = []
-    const inside = createServer((socket) => void knocks.push(String(socket.remotePort))).listen(0, '127.0.0.1')
+    const connections: string[] = []
+    const inside = createServer((socket) => void connections.push(String(socket.remotePort))).listen(0, '127.0.0.1')
     await once(inside, 'listening')
     const { port } = inside.address() as AddressInfo
     const log = recordingLog()
@@ -150,13 +150,13 @@ describe('DialFilter', () => {
         () => log.lines.filter((line) => line.startsWith('peer not dialed')).length === hosts.length,
       )
       await delay(600)
-      assert.deepEqual(knocks, [])
+      assert.deepEqual(connections, [])
       assert.equal(log.lines.filter((line) => line.startsWith('peer not dialed')).length, hosts.length)
 
       // Registered on this machine itself, it dials others on it.
       const own = await registeredAt(1, '/ip4/127.0.0.1/tcp/9000')
       network.follow(oneCluster([own, ...peers]))
-      await until('a knock', () => knocks.length > 0)
+      await until('a knock', () => connections.length > 0)
     } finally {
       await network.close()
       inside.close()

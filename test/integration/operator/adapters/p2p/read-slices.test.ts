@@ -24,13 +24,13 @@ const times = (count: number, bytes: Buffer): Buffer => Buffer.alloc(count * byt
 
 /** Writes a frame of yamux for each message, and so many frames in each message of Noise. */
 const inFrames =
-  (together: number) =>
+  (batchSize: number) =>
   (stream: Stream, connection: Connection): void => {
     const header = Buffer.alloc(12)
     header.writeUInt32BE(Number(stream.id), 4)
     header.writeUInt32BE(MESSAGE.length, 8)
     const { muxer } = connection as unknown as { readonly muxer: { send(bytes: Uint8Array): boolean } }
-    for (let sent = 0; sent < COUNT; sent += together) muxer.send(times(together, Buffer.concat([header, MESSAGE])))
+    for (let sent = 0; sent < COUNT; sent += batchSize) muxer.send(times(batchSize, Buffer.concat([header, MESSAGE])))
   }
 const atOnce = (stream: Stream): unknown => stream.send(times(COUNT, MESSAGE))
 

@@ -19,7 +19,7 @@ import {
 import { getListenAddress } from '#test/unit/operator/adapters/p2p/test-nodes.ts'
 
 const SLOW_MS = 60_000
-const meet = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> =>
+const waitForCircuits = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> =>
   until(
     'circuits',
     () =>
@@ -31,11 +31,11 @@ const meet = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> =>
 
 /** Returns an address in front of a node. It passes nothing on once `isCut` says so. */
 async function line(t: TestContext, endpoint: string, isCut: () => boolean): Promise<string> {
-  const server = createServer((near) => {
-    const far = connect(Number(endpoint.split('/')[4]), '127.0.0.1')
+  const server = createServer((inbound) => {
+    const upstream = connect(Number(endpoint.split('/')[4]), '127.0.0.1')
     for (const [from, to] of [
-      [near, far],
-      [far, near],
+      [inbound, upstream],
+      [upstream, inbound],
     ] as const) {
       from.on('data', (bytes) => isCut() || to.write(bytes)).on('error', () => undefined)
       from.on('close', () => isCut() || to.destroy())
@@ -51,7 +51,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
   it('connect through two members that have one', async (t) => {
     const [a, b, ...open] = await startTestNetwork(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]])
     assert.deepEqual([a.node.addresses(), a.node.hasEndpoint(), open[0]?.node.hasEndpoint()], [[], false, true])
-    await meet(a, b, 2)
+    await waitForCircuits(a, b, 2)
     await until('all members', () => open.every((other) => getPeerStatus(a, other)?.by === 'tcp'))
     await assertDelivers(a, b)
     await assertDelivers(b, a)
@@ -60,7 +60,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
   it('connect through spare relays if no member has an open port', async (t) => {
     const [a, b, ...open] = await startTestNetwork(t, ['hidden', 'hidden', 'open', 'open'], [[1, 2]])
-    await meet(a, b, 2)
+    await waitForCircuits(a, b, 2)
     await assertDelivers(a, b)
     assert.deepEqual(getPeerStatus(a, b)?.relays.toSorted(), open.map(({ node }) => node.peerId).toSorted())
     assert.ok(a.node.hasRelay())
@@ -75,7 +75,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
       (endpoint, self) => line(t, endpoint, () => cut.has(homes?.[self - 1]?.node.peerId ?? '')),
     )
     const [a, b] = homes as [TestPeer, TestPeer]
-    await meet(a, b, 2)
+    await waitForCircuits(a, b, 2)
     const usedRelay = (): TestPeer =>
       homes.find(({ node }) => node.peerId === getPeerStatus(a, b)?.relays[0]) ?? assert.fail('no relay')
     const first = usedRelay()
@@ -96,10 +96,10 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
   it('include a node with an outdated address, which is relayed until the chain has the new one', async (t) => {
     const [hidden, moved, relay] = await startTestNetwork(t, ['hidden', 'closed', 'open'], [[1, 2, 3]])
-    await meet(hidden, moved)
+    await waitForCircuits(hidden, moved)
     await assertDelivers(hidden, moved)
     assert.equal(getPeerStatus(relay, moved)?.by, 'tcp')
-    const registrations = hidden.cards.with(1, await registeredAt(2, getListenAddress(moved.node)))
+    const registrations = hidden.registrations.with(1, await registeredAt(2, getListenAddress(moved.node)))
     hidden.node.follow(createPeerView(1, registrations, [[1, 2, 3]]))
     await until('a direct connection', () => getPeerStatus(hidden, moved)?.by === 'tcp', SLOW_MS)
     await assertDelivers(moved, hidden)
@@ -107,7 +107,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
   it('reach a member that has not seen the draw yet', async (t) => {
     const [early, late] = await startTestNetwork(t, ['hidden', 'open'], [])
-    early.node.follow(createPeerView(1, early.cards, [[1, 2]]))
+    early.node.follow(createPeerView(1, early.registrations, [[1, 2]]))
     await assertDelivers(early, late)
   })
 
@@ -117,7 +117,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
     const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const other = createServer().listen(port, '0.0.0.0')
     await once(other, 'listening')
-    const registrations = a.cards.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
+    const registrations = a.registrations.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
     b.node.follow(createPeerView(2, registrations, [[1, 2]]))
     await until('the error', () => b.log.lines.some((text) => text.includes('the port is taken')), SLOW_MS).finally(
       () => other.close(),
@@ -149,7 +149,7 @@ describe('a full burst on each channel is delivered', () => {
       // Now only one of two nodes asks for a circuit. A change to a second one could lose messages.
       stopClock(t)
       for (const { node, self } of homes.toReversed())
-        node.follow(createPeerView(self, a.cards, [homes.map((home) => home.self)]))
+        node.follow(createPeerView(self, a.registrations, [homes.map((home) => home.self)]))
       await until(
         'the connection',
         () => [getPeerStatus(a, b), getPeerStatus(b, a)].every((peerStatus) => peerStatus?.connected),

@@ -14,7 +14,7 @@ const PACE_MS = 400
 const DONE = { done: true } as const
 const LATER = { done: false, retryInMs: 60_000, reason: 'not yet' } as const
 
-async function redisFor(t: TestContext, port?: number) {
+async function startTestRedis(t: TestContext, port?: number) {
   const redis = await startRedis(port)
   const client = new Redis(redis.url).on('error', () => undefined)
   t.after(() => {
@@ -26,14 +26,14 @@ async function redisFor(t: TestContext, port?: number) {
     return once(redis.server, 'close')
   }
   /** Waits until Redis has a key of this pattern, and returns it. */
-  const keyLike = async (pattern: string): Promise<string> => {
+  const findKey = async (pattern: string): Promise<string> => {
     for (;;) for (const key of await client.keys(pattern)) return key
   }
-  return { ...redis, client, kill, keyLike }
+  return { ...redis, client, kill, findKey }
 }
 
 /** Opens a queue "q" whose handler notes its jobs. */
-function working(
+function startWorker(
   t: TestContext,
   url: string,
   { outcome = DONE as Awaited<ReturnType<JobHandler>>, secret = 1, network = 'test' } = {},
@@ -41,32 +41,32 @@ function working(
   const log = recordingLog()
   const queue = openRedisQueue({ url, secret: new Uint8Array(32).fill(secret), network, log, paceMs: PACE_MS })
   t.after(() => queue.close())
-  const ran: Job[] = []
+  const processed: Job[] = []
   queue.process('q', 4, async (job) => {
-    ran.push(job)
+    processed.push(job)
     return outcome
   })
-  const ids = (): string[] => ran.map(({ id }) => id).sort()
-  return { ...queue, log, ran, ids, hasRun: (id: string) => until(`job ${id}`, () => ids().includes(id)) }
+  const ids = (): string[] => processed.map(({ id }) => id).sort()
+  return { ...queue, log, processed, ids, hasRun: (id: string) => until(`job ${id}`, () => ids().includes(id)) }
 }
 
 describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
   it('runs a job once for its id, also in the next process', async (t) => {
-    const { url, keyLike } = await redisFor(t)
-    const first = working(t, url)
+    const { url, findKey } = await startTestRedis(t)
+    const first = startWorker(t, url)
     await Promise.all([first.add('q', '7:1', { pool: 7 }), first.add('q', '7:1', { pool: 7 })])
-    await keyLike('*:q:completed')
+    await findKey('*:q:completed')
     await first.close()
-    const next = working(t, url)
+    const next = startWorker(t, url)
     await next.add('q', '7:1', { pool: 8 })
     await next.add('q', '12', {})
     await next.hasRun('12')
-    assert.deepEqual([first.ran, next.ids()], [[{ id: '7:1', data: { pool: 7 }, attempt: 1 }], ['12']])
+    assert.deepEqual([first.processed, next.ids()], [[{ id: '7:1', data: { pool: 7 }, attempt: 1 }], ['12']])
   })
 
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
     it(`gives the open job of a process to the next one, after ${signal}`, async (t) => {
-      const { url, keyLike } = await redisFor(t)
+      const { url, findKey } = await startTestRedis(t)
       const module = new URL('../../../../../operator/adapters/queue/redis-queue.ts', import.meta.url).href
       const script = `
         const { openRedisQueue } = await import(${JSON.stringify(module)})
@@ -75,43 +75,43 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
         await queue.add('q', 'evidence', { guilty: 3 })`
       const child = spawn(process.execPath, ['-e', script], { stdio: 'inherit' })
       t.after(() => child.kill('SIGKILL'))
-      await keyLike('*:q:job-evidence:lock')
+      await findKey('*:q:job-evidence:lock')
       child.kill(signal)
-      const next = working(t, url)
+      const next = startWorker(t, url)
       await next.hasRun('evidence')
-      assert.deepEqual(next.ran[0]?.data, { guilty: 3 })
+      assert.deepEqual(next.processed[0]?.data, { guilty: 3 })
     })
   }
 
   it('runs jobs while Redis is down, once, and stores the open ones in a Redis that has lost them', async (t) => {
-    const redis = await redisFor(t)
-    const first = working(t, redis.url, { outcome: LATER })
+    const redis = await startTestRedis(t)
+    const first = startWorker(t, redis.url, { outcome: LATER })
     await first.add('q', 'before', {})
     await redis.kill()
     await first.add('q', 'meanwhile', {})
     await first.hasRun('meanwhile')
-    const { keyLike } = await redisFor(t, redis.port)
-    for (const id of ['before', 'meanwhile']) await keyLike(`*:q:job-${id}:lock`)
+    const { findKey } = await startTestRedis(t, redis.port)
+    for (const id of ['before', 'meanwhile']) await findKey(`*:q:job-${id}:lock`)
     await first.close()
     assert.deepEqual(first.ids(), ['before', 'meanwhile'])
-    const next = working(t, redis.url)
+    const next = startWorker(t, redis.url)
     for (const id of ['before', 'meanwhile']) await next.hasRun(id)
   })
 
   it('works and closes if Redis never answers', async (t) => {
-    const { url, server } = await redisFor(t)
+    const { url, server } = await startTestRedis(t)
     server.kill('SIGSTOP')
-    const queue = working(t, url)
+    const queue = startWorker(t, url)
     await queue.add('q', 'x', {})
     await queue.hasRun('x')
     await queue.close()
   })
 
   it('drops a job that an attacker has created, changed, or moved from another queue', async (t) => {
-    const { url, client, keyLike } = await redisFor(t)
-    const queue = working(t, url)
+    const { url, client, findKey } = await startTestRedis(t)
+    const queue = startWorker(t, url)
     for (const name of ['q', 'other']) await queue.add(name, name, { to: 'the contract' })
-    const prefix = (await keyLike('*:q:job-q')).replace(/:q:job-q$/, '')
+    const prefix = (await findKey('*:q:job-q')).replace(/:q:job-q$/, '')
     const stored = async (name: string) =>
       JSON.parse((await client.hget(`${prefix}:${name}:job-${name}`, 'data')) ?? '')
     const own = await stored('q')
@@ -133,8 +133,8 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
   })
 
   it('keeps the jobs of other operators and other networks apart', async (t) => {
-    const { url, client } = await redisFor(t)
-    const queues = [{}, { secret: 2 }, { network: 'another' }].map((owner) => working(t, url, owner))
+    const { url, client } = await startTestRedis(t)
+    const queues = [{}, { secret: 2 }, { network: 'another' }].map((owner) => startWorker(t, url, owner))
     for (const queue of queues) await queue.add('q', 'x', {})
     for (const queue of queues) await queue.hasRun('x')
     assert.equal((await client.keys('*:q:job-x')).length, queues.length)

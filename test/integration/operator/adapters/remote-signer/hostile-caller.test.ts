@@ -15,10 +15,10 @@ const LISTED = Object.entries<Record<string, Call>>(CALLS).flatMap(([part, calls
   Object.entries(calls).map(([name, { schemas }]) => ({ call: `${part}.${name}`, schemas })),
 )
 
-/** Serves keys that have a function of any name. Each notes its arguments, and does `act`. */
-function connect(act: () => unknown = () => 'done') {
+/** Serves keys that have a function of any name. Each records its arguments, and calls `handler`. */
+function connect(handler: () => unknown = () => 'done') {
   const reached: unknown[][] = []
-  const note = (...args: unknown[]): unknown => reached.push(args) && act()
+  const note = (...args: unknown[]): unknown => reached.push(args) && handler()
   const anyFunction = new Proxy({}, { get: (_, name) => (name === 'pools' ? () => [] : note) })
   const keys = {
     ...Object.fromEntries(Object.keys(CALLS).map((part) => [part, anyFunction])),
@@ -35,30 +35,30 @@ function connect(act: () => unknown = () => 'done') {
     admit() {},
     onError() {},
   })
-  const [near, far] = duplexPair()
-  serveKeys(served)(far)
+  const [callerEnd, signerEnd] = duplexPair()
+  serveKeys(served)(signerEnd)
   const send = (call: string, args: readonly unknown[] = []) =>
-    near.write(`${encodeLine({ id: 1, producer: 1, call, args })}\n`)
-  near.write(`${encodeLine({ id: 1, call: 'claim', args: [0, NETWORK] })}\n`)
-  return { near, far, reached, send }
+    callerEnd.write(`${encodeLine({ id: 1, producer: 1, call, args })}\n`)
+  callerEnd.write(`${encodeLine({ id: 1, call: 'claim', args: [0, NETWORK] })}\n`)
+  return { callerEnd, signerEnd, reached, send }
 }
 
-async function asking(act?: () => unknown) {
-  const connection = connect(act)
-  const lines = createInterface(connection.near)[Symbol.asyncIterator]()
+async function createCaller(handler?: () => unknown) {
+  const connection = connect(handler)
+  const lines = createInterface(connection.callerEnd)[Symbol.asyncIterator]()
   const next = async (): Promise<Response> => decodeLine((await lines.next()).value ?? '') as Response
   // The greeting comes, and the answer of the claim.
   assert.deepEqual([(await next()).id, (await next()).failure], [0, undefined])
-  const ask = (call: string, args?: readonly unknown[]): Promise<Response> => {
+  const request = (call: string, args?: readonly unknown[]): Promise<Response> => {
     connection.send(call, args)
     return next()
   }
-  return { ...connection, ask, next }
+  return { ...connection, request, next }
 }
 
 describe('serveKeys with a hostile caller that holds the lease', () => {
   it('calls no function that is not listed in CALLS', async () => {
-    const { ask, reached } = await asking()
+    const { request, reached } = await createCaller()
     const hidden = ['close', 'restore', 'interchange.export', 'interchange.import', 'shares.check', 'shares.remove']
     const inherited = [
       '__proto__',
@@ -70,16 +70,16 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       '',
     ]
     for (const call of [...hidden, ...hidden.map((name) => `records.${name}`), ...inherited]) {
-      assert.equal((await ask(call)).failure?.code, 'BAD_REQUEST', call)
+      assert.equal((await request(call)).failure?.code, 'BAD_REQUEST', call)
     }
     assert.deepEqual(reached, [])
-    assert.equal((await ask('shares.sync', ['a further argument'])).result, 'done')
+    assert.equal((await request('shares.sync', ['a further argument'])).result, 'done')
     assert.deepEqual(reached, [[]])
   })
 
   it('passes no invalid argument to any function, and quotes none in an error', async () => {
-    const { ask, reached } = await asking()
-    const odd = [
+    const { request, reached } = await createCaller()
+    const malformed = [
       undefined,
       null,
       -1,
@@ -93,8 +93,8 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       -1n,
     ]
     for (const { call, schemas } of LISTED.filter((listedCall) => listedCall.schemas.length > 0)) {
-      for (const value of odd) {
-        const { failure } = await ask(call, Array(schemas.length).fill(value))
+      for (const value of malformed) {
+        const { failure } = await request(call, Array(schemas.length).fill(value))
         assert.equal(failure?.code, 'SCHEMA_MISMATCH', `${call} takes ${encodeLine(value)}`)
         assert.doesNotMatch(failure.message, /secret/)
       }
@@ -103,18 +103,18 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
   })
 
   it('passes only the fields of the schema, and allows no prototype pollution', async () => {
-    const { near, next, reached } = await asking()
+    const { callerEnd, next, reached } = await createCaller()
     const scope =
       '{"slot":1,"more":2,"__proto__":{"vote":{"sourceEpoch":9,"targetEpoch":9}},"constructor":{"prototype":{"x":1}}}'
-    near.write(`{"id":1,"producer":1,"call":"operatorKey.announce","args":[${scope}]}\n`)
+    callerEnd.write(`{"id":1,"producer":1,"call":"operatorKey.announce","args":[${scope}]}\n`)
     await next()
     assert.deepEqual(reached, [[{ slot: 1 }]])
     assert.deepEqual(Object.keys(Object.prototype), [])
   })
 
   it('hides the message of an unexpected error', async () => {
-    const { ask } = await asking(() => JSON.parse('a secret'))
-    const { failure } = await ask('shares.sync')
+    const { request } = await createCaller(() => JSON.parse('a secret'))
+    const { failure } = await request('shares.sync')
     assert.deepEqual(failure, { code: 'CALL_FAILED', message: 'the signer has failed: its log has the reason' })
   })
 
@@ -127,9 +127,9 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       lists,
     ]
     for (const value of values) {
-      const { near, far, reached } = connect()
-      near.resume().write(`{"id":1,"producer":1,"call":"shares.sync","args":[${value}]}\n`)
-      while (!far.destroyed && reached.length === 0) await turn()
+      const { callerEnd, signerEnd, reached } = connect()
+      callerEnd.resume().write(`{"id":1,"producer":1,"call":"shares.sync","args":[${value}]}\n`)
+      while (!signerEnd.destroyed && reached.length === 0) await turn()
       assert.deepEqual(reached, [])
     }
   })
@@ -137,15 +137,15 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
   it('stops reading while too many calls are open, or while responses are not read', async () => {
     const held = Promise.withResolvers<void>()
     const slow = connect(() => held.promise)
-    const deaf = connect(() => 'x'.repeat(1_000))
-    slow.near.resume()
-    for (let sent = 0; sent < 2_000; sent++) for (const { send } of [slow, deaf]) send('shares.sync')
+    const nonReading = connect(() => 'x'.repeat(1_000))
+    slow.callerEnd.resume()
+    for (let sent = 0; sent < 2_000; sent++) for (const { send } of [slow, nonReading]) send('shares.sync')
     for (let turns = 0; turns < 20; turns++) await turn()
-    for (const { reached } of [slow, deaf])
+    for (const { reached } of [slow, nonReading])
       assert.ok(reached.length > 0 && reached.length <= 512, `${reached.length} calls`)
     held.resolve()
-    deaf.near.resume()
-    while (slow.reached.length + deaf.reached.length < 4_000) await turn()
+    nonReading.callerEnd.resume()
+    while (slow.reached.length + nonReading.reached.length < 4_000) await turn()
   })
 })
 

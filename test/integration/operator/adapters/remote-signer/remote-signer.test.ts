@@ -36,27 +36,27 @@ const word = (slot: number, value = 1) => createPrepare(slot, filledRoot(value))
 it('encodeLine and decodeLine round-trip values that JSON lacks', () => {
   const value = { a: 12n, b: new Uint8Array([1, 2]), c: new Map([[1, { d: [null, 'x\n'] }]]), e: [1.5, false] }
   assert.deepEqual(decodeLine(encodeLine(value)), value)
-  const [bytes, nothing] = decodeLine(encodeLine([Buffer.from([7]), undefined])) as unknown[]
-  assert.deepEqual([bytes, nothing], [new Uint8Array([7]), undefined])
+  const [bytes, empty] = decodeLine(encodeLine([Buffer.from([7]), undefined])) as unknown[]
+  assert.deepEqual([bytes, empty], [new Uint8Array([7]), undefined])
   assert.equal(encodeLine(value).includes('\n'), false)
 })
 
 it('CALLS lists every function of the keys', async (test) => {
   const { signer } = await newSigner(test)
-  const namesIn = (part: object): string[] =>
+  const listNames = (part: object): string[] =>
     Object.entries(part).flatMap(([name, value]) => (typeof value === 'function' ? [name] : []))
   const { records, ...parts } = CALLS
   for (const [part, calls] of Object.entries(parts)) {
-    const own = namesIn(signer[part as keyof typeof parts]).filter(
+    const own = listNames(signer[part as keyof typeof parts]).filter(
       (name) => part !== 'shares' || !['updateTerms', 'check', 'pools'].includes(name),
     )
     assert.deepEqual(Object.keys(calls).sort(), own.sort(), part)
   }
-  assert.deepEqual([...Object.keys(records), 'close', 'restore', 'signRegistration'].sort(), namesIn(signer).sort())
+  assert.deepEqual([...Object.keys(records), 'close', 'restore', 'signRegistration'].sort(), listNames(signer).sort())
 })
 
 describe('a signer process', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-remote-'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-remote-'))
   const remotes: RemoteSigner[] = []
   const lost: string[] = []
   let signer: SignerProcess
@@ -75,13 +75,13 @@ describe('a signer process', () => {
 
   before(async () => {
     await client.start()
-    signer = await startSigner(folder, client.url, ['--backup-dir', join(folder, 'backup')])
+    signer = await startSigner(dir, client.url, ['--backup-dir', join(dir, 'backup')])
   })
   after(async () => {
     for (const remote of remotes) await remote.close()
     signer.child.kill('SIGKILL')
     await client.stop()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
 
   it('signs for the process with the newest lease only', async () => {
@@ -231,7 +231,7 @@ describe('a signer process', () => {
     while (!(await isClaimed(working))) await settle()
     assert.equal(createKeys(standby).shares.pools().length, 1)
     while (standby.backups().sharesWithoutBackup > 0) await createKeys(working).hasClockJumped()
-    const backedUp = () => readdirSync(join(folder, 'backup', 'signer', 'shares'))
+    const backedUp = () => readdirSync(join(dir, 'backup', 'signer', 'shares'))
     assert.equal(backedUp().length, 2)
     pools = [poolWith({ stage: 'closed' })]
     await createKeys(working).shares.sync()

@@ -14,19 +14,19 @@ import type { OwnKeys } from '#operator/app/node/producers.ts'
 import { createTransactionSigner } from '#operator/signer/keys/transactions.ts'
 import { deploy, EMITTER, getAccount, startTestExecution } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import type { Deployment } from '#upkeep/contracts/deployment.ts'
 import { partialMock } from '#test/support/mock.ts'
+import type { Deployment } from '#upkeep/contracts/deployment.ts'
 
 it("createPayer pays from one account, and funds another producer's key for a call that only that key may send", async (t) => {
   const execution = await startTestExecution()
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-payer-'))
-  const store = openStore(join(folder, 'state.db'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-payer-'))
+  const store = openStore(join(dir, 'state.db'))
   const stop = new AbortController()
   t.after(async () => {
     stop.abort()
     await execution.stop()
     store.close()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
   let tip = await execution.build(execution.genesis)
   const producers = toAddress(await deploy(execution, { runtime: EMITTER, account: getAccount(0), nonce: 0 }))

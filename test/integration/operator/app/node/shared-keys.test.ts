@@ -40,11 +40,11 @@ it('a process without Redis displaces nobody, and stands by until the active one
   const state = Promise.withResolvers<string>()
   const work = { network: NETWORK, canWork: () => true, enter: state.resolve }
   await first.takeOver(work)
-  const taken = second.takeOver(work)
-  assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^standing by/)
+  const takeover = second.takeOver(work)
+  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^standing by/)
   assert.equal(await first.producers[0]?.hasClockJumped(), false)
   await first.close()
-  await taken
+  await takeover
   assert.equal(await second.producers[0]?.hasClockJumped(), false)
 })
 
@@ -52,8 +52,8 @@ it('an unhealthy process that starts first leaves the work to a healthy one', as
   const [unhealthy, healthy] = await openTwo(t, 3_600_000)
   const work = { network: NETWORK, canWork: () => true, enter: () => {} }
   const state = Promise.withResolvers<string>()
-  const taken = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
-  assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^not healthy/)
+  const takeover = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
+  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^not healthy/)
   await healthy.takeOver(work)
   assert.equal(await healthy.producers[0]?.hasClockJumped(), false)
 })

@@ -10,8 +10,8 @@ it('a signer process survives a full disk, and signs again when there is space',
   skip: !CAN_MOUNT && 'mounting needs Linux with user namespaces',
 }, async (test) => {
   const script = fileURLToPath(new URL('../../../../support/processes/full-disk.ts', import.meta.url))
-  const folder = createTempDir(test)
-  const command = [process.execPath, '--disable-warning=ExperimentalWarning', script, folder]
-  const { stdout } = await promisify(execFile)(...onSmallDisk(folder, command))
+  const dir = createTempDir(test)
+  const command = [process.execPath, '--disable-warning=ExperimentalWarning', script, dir]
+  const { stdout } = await promisify(execFile)(...onSmallDisk(dir, command))
   assert.deepEqual(stdout.trim().split('\n'), ['signed', 'CANNOT_WRITE', 'signed'])
 })

@@ -62,7 +62,7 @@ function start(
       const line = JSON.parse(next.value) as Line
       if (String(line.msg).startsWith(message)) return line
     }
-    return assert.fail(`the process has ended, and never said "${message}"`)
+    return assert.fail(`the process has ended, and never logged "${message}"`)
   }
   return { child, waitForLog, ended: once(child, 'exit') }
 }
@@ -151,7 +151,7 @@ describe('the signer’s process', () => {
   const skip = process.getuid?.() !== 0 && 'only root can start processes as other users'
   it('keeps its keys from an operator of another user', { skip }, async (test) => {
     chmodSync(top, 0o755)
-    // Node may lie in root's home.
+    // Node may be installed in root's home.
     const node = join(top, 'node')
     copyFileSync(process.execPath, node)
     const as = (user: number) => ({ node, uid: user, gid: user, cwd: top, env: { HOME: '/dev/null' } })

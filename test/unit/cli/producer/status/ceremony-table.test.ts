@@ -4,8 +4,8 @@ import { formatCeremonyTable } from '#cli/producer/status/ceremony-table.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toCeremonyStatus } from '#operator/app/status/ceremony-status.ts'
 import type { CeremonyRecord, OperatorStatus } from '#operator/app/status.ts'
-import type { NetworkState } from '#upkeep/state/network.ts'
 import { partialMock } from '#test/support/mock.ts'
+import type { NetworkState } from '#upkeep/state/network.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const formatTable = (ceremonies: readonly object[], pools: readonly object[] = []): string =>
@@ -64,8 +64,8 @@ describe('formatCeremonyTable', () => {
       /^ {2}complaint +member 2 \(producer 9\) about member 4 \(producer 2\): member 4 \(producer 2\) is at fault \(share\)$/m,
     )
     assert.match(text, /^ {2}fault +member 4 dealt member 2 a bad share \(BAD_SHARE\)$/m)
-    const lied = formatTable([{ ...open, complaints: [{ ...complaint, guilty: 'complainer' }] }])
-    assert.match(lied, /: member 2 \(producer 9\) is at fault \(share\)$/m)
+    const falseComplaint = formatTable([{ ...open, complaints: [{ ...complaint, guilty: 'complainer' }] }])
+    assert.match(falseComplaint, /: member 2 \(producer 9\) is at fault \(share\)$/m)
   })
 
   it('shows both clusters of a rotation, and what it waits for once all have done their part', () => {
@@ -92,9 +92,9 @@ describe('formatCeremonyTable', () => {
   })
 
   it('shows the outcomes of the latest ceremonies, the newest first, with member and rule', () => {
-    const over = { ...open, members: [], deadlineAt: null }
-    const good = { ...over, poolId: 1, stage: 'confirm', faults: [fault], outcome: 'registered' }
-    const bad = { ...over, poolId: 2, faults: [fault], outcome: `${fault.reason} (BAD_SHARE); no dealing of member 3` }
+    const ended = { ...open, members: [], deadlineAt: null }
+    const good = { ...ended, poolId: 1, stage: 'confirm', faults: [fault], outcome: 'registered' }
+    const bad = { ...ended, poolId: 2, faults: [fault], outcome: `${fault.reason} (BAD_SHARE); no dealing of member 3` }
     const text = formatTable([good, bad])
     assert.match(text, /^No ceremony is under way\.$/m)
     const lines = text.split('\n').slice(3)
@@ -122,17 +122,17 @@ describe('toCeremonyStatus', () => {
     state: partialMock<NetworkState>({ pools: new Map([[7, { id: 7, terms: [], members: [], ...pool }]]) }),
     spec,
   })
-  const nothing = { members: [], oldMembers: [], isRegistered: false, deadlineAt: null }
+  const empty = { members: [], oldMembers: [], isRegistered: false, deadlineAt: null }
 
   it('adds the members and the deadline while this ceremony is open on chain', () => {
     const open = { drawId: 2, members: [5, 9], since: 2 }
-    const first = { ...nothing, members: [5, 9], deadlineAt: 23_000 }
+    const first = { ...empty, members: [5, 9], deadlineAt: 23_000 }
     assert.deepEqual(toCeremonyStatus(record, known({ ceremony: open })), { ...record, ...first })
     const rotation = { ...record, isRotation: true }
     const rotating = known({ ceremony: open, members: [1, 2], terms: [{ drawId: 1, from: 0 }] })
     assert.deepEqual(toCeremonyStatus(rotation, rotating), { ...rotation, ...first, oldMembers: [1, 2] })
-    for (const over of [known({ ceremony: { ...open, drawId: 3 } }), known({})]) {
-      assert.deepEqual(toCeremonyStatus(record, over), { ...record, ...nothing })
+    for (const ended of [known({ ceremony: { ...open, drawId: 3 } }), known({})]) {
+      assert.deepEqual(toCeremonyStatus(record, ended), { ...record, ...empty })
     }
     assert.equal(toCeremonyStatus(record, { state: undefined, spec: undefined }).deadlineAt, null)
   })
@@ -147,7 +147,7 @@ describe('toCeremonyStatus', () => {
     }
     assert.deepEqual(toCeremonyStatus(record, known(pool)), {
       ...record,
-      ...nothing,
+      ...empty,
       members: [5, 9],
       isRegistered: true,
     })

@@ -22,7 +22,7 @@ const PRODUCER = {
 }
 
 /** A status as it comes over the wire. */
-function statusWith(change: object): OperatorStatus {
+function createStatus(change: object): OperatorStatus {
   return partialMock<OperatorStatus>({
     state: 'running',
     ready: true,
@@ -90,14 +90,14 @@ describe('formatStatusTable', () => {
       detail: 'no quorum',
       included: true,
     }
-    const duties = { ...statusWith({}).duties, attestations, lastMissed: [missed] }
+    const duties = { ...createStatus({}).duties, attestations, lastMissed: [missed] }
     const waiting = { ...pool, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
     const stalled = { ...pool, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
     assert.match(
-      formatStatusTable(statusWith({ pools: [stalled] }), NOW)[1] ?? '',
+      formatStatusTable(createStatus({ pools: [stalled] }), NOW)[1] ?? '',
       /^warning +the rotation of pool \d+ is stalled: no proof .* made to exit/,
     )
-    const lines = formatStatusTable(statusWith({ consensusMs, pools: [pool, waiting], duties }), NOW)
+    const lines = formatStatusTable(createStatus({ consensusMs, pools: [pool, waiting], duties }), NOW)
     const text = lines.join('\n')
     assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
@@ -123,14 +123,14 @@ describe('formatStatusTable', () => {
 
   it('names the date of a fork that this release does not know', () => {
     const text = formatStatusTable(
-      statusWith({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
+      createStatus({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
     ).join('\n')
     assert.match(text, /^update +install a newer release before 2027-01-31: this one does not know the fork heze$/m)
   })
 
   it('says when the operator has little left for gas, before its transactions fail', () => {
     const formatGas = (balance: string | null) =>
-      formatStatusTable(statusWith({ balance })).find((line) => line.startsWith('for gas'))
+      formatStatusTable(createStatus({ balance })).find((line) => line.startsWith('for gas'))
     assert.match(formatGas('49000000000000000') ?? '', /^for gas +0\.049 ETH: low, send some to 0x(ab){20}$/)
     assert.match(formatGas('0') ?? '', /^for gas +0 ETH: low/)
     assert.match(formatGas(null) ?? '', /^for gas +–$/)
@@ -138,7 +138,7 @@ describe('formatStatusTable', () => {
 
   it('says what to do when most others do not reach the port', () => {
     const getPort = (reached: object | null) =>
-      formatStatusTable(statusWith({ reached })).find((line) => line.startsWith('port'))
+      formatStatusTable(createStatus({ reached })).find((line) => line.startsWith('port'))
     assert.doesNotMatch(getPort({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
     assert.match(getPort({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
     assert.match(getPort({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
@@ -146,7 +146,7 @@ describe('formatStatusTable', () => {
 
   it('claims no relay that it does not have, and says if nobody has tried its port', () => {
     const getPort = (status: object) =>
-      formatStatusTable(statusWith({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
+      formatStatusTable(createStatus({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
     assert.match(getPort({ hasAddress: null }), /^port +–$/)
     assert.match(getPort({ hasAddress: true }), /no other operator has dialed it yet$/)
     assert.match(getPort({ hasAddress: false, notReady: [] }), /other operators relay for this one$/)
@@ -158,7 +158,7 @@ describe('formatStatusTable', () => {
 
   it('says whether a producer can be drawn, why it does not check in, and when its bond is free', () => {
     const getLine = (change: object) =>
-      formatStatusTable(statusWith({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) =>
+      formatStatusTable(createStatus({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) =>
         line.includes('0xcdcd'),
       ) ?? ''
     assert.match(getLine({ checkedInAt: null, drawable: null }), /never +cannot be drawn until it checks in$/)
@@ -183,7 +183,7 @@ describe('formatStatusTable', () => {
       execution: [{ state: 'otherChain', since: 0, reason: 'it is of chain 1' }],
     }
     const notReady = [{ code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' }]
-    const status = statusWith({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
+    const status = createStatus({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
     const text = formatStatusTable(status).join('\n')
     assert.match(text, /^state +running, not ready\n +the beacon node is down: connect ECONNREFUSED$/m)
     assert.match(text, /^producers: none$/m)
@@ -198,7 +198,7 @@ describe('formatStatusTable', () => {
       { name: 'http://one:5052', state: 'behind', since: Date.UTC(2026, 0, 2), reason: 'its head is 9 slots older' },
       { name: 'http://two:5052', state: 'up', since: 0, reason: '', version: 'Lodestar/v1.46.0' },
     ]
-    const text = formatStatusTable(statusWith({ endpoints: { beacon, execution: [] } })).join('\n')
+    const text = formatStatusTable(createStatus({ endpoints: { beacon, execution: [] } })).join('\n')
     assert.match(
       text,
       /^beacon node +http:\/\/one:5052 behind since 2026-01-02T00:00:00\.000Z: its head is 9 slots older\n +http:\/\/two:5052 up, Lodestar\/v1\.46\.0$/m,
@@ -209,7 +209,7 @@ describe('formatStatusTable', () => {
     const state = 'waiting for the beacon node: connect ECONNREFUSED 127.0.0.1:5052'
     const endpoints = { beacon: [], execution: [] }
     const notReady = [{ code: 'STARTING', reason: `the operator is ${state}` }]
-    const text = formatStatusTable(statusWith({ state, ready: false, notReady, endpoints })).join('\n')
+    const text = formatStatusTable(createStatus({ state, ready: false, notReady, endpoints })).join('\n')
     assert.equal(text.match(/ECONNREFUSED/g)?.length, 1)
     assert.match(text, /^beacon node +–$/m)
     assert.doesNotMatch(text, /1970/)
@@ -217,7 +217,7 @@ describe('formatStatusTable', () => {
 })
 
 describe('readStatus', () => {
-  let answer: () => readonly [status: number, body: unknown] = () => [200, statusWith({})]
+  let answer: () => readonly [status: number, body: unknown] = () => [200, createStatus({})]
   const server = new TestServer((request, response) => {
     const [status, body] = answer()
     if (request.url === '/status') sendJson(response, body, status)
@@ -237,7 +237,7 @@ describe('readStatus', () => {
       [200, []],
       [200, 'hello'],
       [200, null],
-      [500, statusWith({})],
+      [500, createStatus({})],
     ] as const) {
       answer = () => other
       await assert.rejects(readStatus(server.url), {
@@ -250,7 +250,7 @@ describe('readStatus', () => {
 
 it('says when shares are in no backup', () => {
   const getLine = (change: object) =>
-    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('backup')) ?? ''
+    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('backup')) ?? ''
   assert.match(
     getLine({ backedUpAt: 0, sharesWithoutBackup: 2 }),
     /none: 2 shares are in no backup, check the signer’s --backup-dir and its log$/,
@@ -260,7 +260,7 @@ it('says when shares are in no backup', () => {
 
 it('formatStatusTable says what the network waits for, and nothing of it once there is a validator', () => {
   const findRow = (change: object) =>
-    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('network'))
+    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('network'))
   assert.match(
     findRow({ networkWaitsFor: 'nobody has an open port' }) ?? '',
     /no validator yet: nobody has an open port$/,

@@ -1,12 +1,11 @@
 import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
-import { EventEmitter } from 'node:events'
 import { it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { ForkName } from '@lodestar/params'
 import { Serial } from '#devnet/chain/beacon/serial.ts'
 import { runSlots } from '#devnet/chain/beacon/slots.ts'
-import { ForkName } from '@lodestar/params'
 import { partialMock } from '#test/support/mock.ts'
 
 it('runSlots finishes a payload in the slot before its block, so that the block is not late', async () => {
@@ -21,7 +20,13 @@ it('runSlots finishes a payload in the slot before its block, so that the block 
   }
   const pool = { prune() {} }
   const parts = partialMock<Parameters<typeof runSlots>[0]>({
-    chain: { clock, config: { getForkSeq: () => 0, getForkName: () => ForkName.electra }, serial: new Serial(), emitter: new EventEmitter(), head: { slot: 0 } },
+    chain: {
+      clock,
+      config: { getForkSeq: () => 0, getForkName: () => ForkName.electra },
+      serial: new Serial(),
+      emitter: { on: () => ({}) },
+      head: { slot: 0 },
+    },
     duties: { propose: async (slot: number) => void steps.push(`block ${slot}`), attest() {}, attestPayload() {} },
     producer: { async prepare() {}, finish: async () => void steps.push(`payload in slot ${clock.slot}`) },
     attestations: pool,

@@ -19,14 +19,14 @@ describe('Store.prune', () => {
       store.add(block(slot), state(slot))
       store.prune(slot - 2 * SLOTS_PER_EPOCH)
     }
-    const isKept = (slot: number): boolean => store.postState(`root ${slot}`) !== undefined
+    const isRetained = (slot: number): boolean => store.postState(`root ${slot}`) !== undefined
     for (let epoch = 0; epoch < 100; epoch++) {
       const all = Array.from({ length: SLOTS_PER_EPOCH }, (_, i) => epoch * SLOTS_PER_EPOCH + i)
       const slots = all.filter((slot) => !isEmpty(slot))
-      const kept = slots.filter(isKept)
-      if (epoch >= 92) assert.deepEqual(kept, slots)
-      else if (epoch >= 30 && epoch < 90) assert.deepEqual(kept, [slots[0], slots.at(-1)])
-      else if (epoch < 26) assert.deepEqual(kept, [])
+      const retained = slots.filter(isRetained)
+      if (epoch >= 92) assert.deepEqual(retained, slots)
+      else if (epoch >= 30 && epoch < 90) assert.deepEqual(retained, [slots[0], slots.at(-1)])
+      else if (epoch < 26) assert.deepEqual(retained, [])
     }
   })
 })

@@ -13,11 +13,11 @@ const SNAPSHOT = { blockNumber: SLOT, index: 5, args: { snapshotId: 1n, timestam
  * Checks a balance proof that found `assets`. Pool 1 had 1 ETH before the snapshot's block, and the contracts had 100
  * ETH at the snapshot.
  */
-async function check(assets: bigint, more: Record<string, readonly object[]>): Promise<number> {
+async function check(assets: bigint, extraEvents: Record<string, readonly object[]>): Promise<number> {
   const first = { blockNumber: 2, index: 9, args: { poolId: 1n, publicKey: '0x01' } }
   const events: Record<string, readonly object[]> = {
-    ...more,
-    PoolDeposited: [first, ...(more.PoolDeposited ?? [])],
+    ...extraEvents,
+    PoolDeposited: [first, ...(extraEvents.PoolDeposited ?? [])],
     SnapshotTaken: [SNAPSHOT],
     BalanceProofCompleted: [{ args: { snapshotId: 1n, assets } }],
   }
@@ -25,17 +25,23 @@ async function check(assets: bigint, more: Record<string, readonly object[]>): P
     filters: new Proxy({}, { get: (_, name) => () => name }),
     queryFilter: async (name: unknown) => events[String(name)] ?? [],
   }
-  const watch = new BalanceProofWatch(partialMock<ConstructorParameters<typeof BalanceProofWatch>[0]>({
-    beacon: {
-    header: async () => ({}),
-    validators: async (_: string, keys: readonly string[]) => (keys.includes('0x01') ? [{ balance: 10n ** 9n }] : []),
-    pendingDeposits: async () => new Map(),
-  },
-    provider: { getBlockNumber: async () => 0 },
-    contracts: { accounting: { ...contract, getSnapshot: async () => ({ balance: 100n * ETH }) }, pools: contract },
-    genesisTime: 0,
-    slotSeconds: 1,
-  }))
+  const watch = new BalanceProofWatch(
+    partialMock<ConstructorParameters<typeof BalanceProofWatch>[0]>({
+      beacon: {
+        header: async () => ({}),
+        validators: async (_: string, keys: readonly string[]) =>
+          keys.includes('0x01') ? [{ balance: 10n ** 9n }] : [],
+        pendingDeposits: async () => new Map(),
+      },
+      provider: { getBlockNumber: async () => 0 },
+      contracts: {
+        accounting: { ...contract, getSnapshot: async () => Object.assign([], { balance: 100n * ETH }) },
+        pools: contract,
+      },
+      genesisTime: 0,
+      slotSeconds: 1,
+    }),
+  )
   await watch.catchUp(partialMock<Header>({ slot: SLOT }))
   return (await watch.check()).length
 }

@@ -11,12 +11,12 @@ it('HeadWatch records when it first saw the current head', async () => {
   }
   const heads = new HeadWatch(beacon as BeaconApi)
   const sinceValues: number[] = []
-  const over = new AbortController()
+  const controller = new AbortController()
   heads.onHead(async () => {
     sinceValues.push(heads.latest?.since ?? 0)
-    if (sinceValues.length === 3) over.abort()
+    if (sinceValues.length === 3) controller.abort()
   })
-  await heads.follow(over.signal)
+  await heads.follow(controller.signal)
   const [first = 0, second = 0, moved = 0] = sinceValues
   assert.ok(first > 0)
   assert.equal(second, first)

@@ -33,8 +33,8 @@ describe('follow, with an event stream that sends only heartbeats', () => {
   const server = new TestServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
     streams.push(response)
-    const beat = setInterval(() => response.write(':\n\n'), 10)
-    response.on('close', () => clearInterval(beat))
+    const keepAlive = setInterval(() => response.write(':\n\n'), 10)
+    response.on('close', () => clearInterval(keepAlive))
   })
   before(() => server.start())
   after(() => server.stop())

@@ -19,13 +19,13 @@ describe('the slot schedule of a beacon node', () => {
 
   it('is read from per-fork values if there is no list', () => {
     const dated = { SLOT_DURATION_MS_EIP8198: '10000', EIP8198_FORK_EPOCH: '7' }
-    const undated = { SLOT_DURATION_MS_EIP7782: '6000', EIP7782_FORK_EPOCH: NEVER }
-    assert.deepEqual(parseSlotSchedule({ ...dated, ...undated }), [{ epoch: 7, slotMs: 10_000 }])
+    const unscheduled = { SLOT_DURATION_MS_EIP7782: '6000', EIP7782_FORK_EPOCH: NEVER }
+    assert.deepEqual(parseSlotSchedule({ ...dated, ...unscheduled }), [{ epoch: 7, slotMs: 10_000 }])
   })
 
   it('leaves out malformed entries, and keeps at most 64', () => {
-    const odd = [null, 7, {}, entry('1', '0'), entry('-1', '8000'), entry('1.5', '8000'), entry(['1'], '8000')]
-    assert.deepEqual(parseSlotSchedule({ SLOT_DURATION_SCHEDULE: odd }), [])
+    const malformed = [null, 7, {}, entry('1', '0'), entry('-1', '8000'), entry('1.5', '8000'), entry(['1'], '8000')]
+    assert.deepEqual(parseSlotSchedule({ SLOT_DURATION_SCHEDULE: malformed }), [])
     assert.deepEqual(parseSlotSchedule({ SLOT_DURATION_SCHEDULE: 'soon' }), [])
     assert.equal(
       parseSlotSchedule({ SLOT_DURATION_SCHEDULE: Array.from({ length: 1_000 }, (_, epoch) => entry(epoch, 8_000)) })

@@ -31,8 +31,8 @@ async function fullBlocks(): Promise<readonly Sample[]> {
   Object.assign(block.body.signedExecutionPayloadBid.message, { builderIndex: Infinity, executionRequestsRoot })
   Object.assign(envelope, { builderIndex: Infinity, beaconBlockRoot: gloas.BeaconBlock.hashTreeRoot(block) })
 
-  const bought = gloas.BeaconBlock.defaultValue()
-  bought.body.signedExecutionPayloadBid.message.blobKzgCommitments = COMMITMENTS
+  const externalBlock = gloas.BeaconBlock.defaultValue()
+  externalBlock.body.signedExecutionPayloadBid.message.blobKzgCommitments = COMMITMENTS
   return [
     {
       fork: 'fulu',
@@ -44,8 +44,8 @@ async function fullBlocks(): Promise<readonly Sample[]> {
     {
       fork: 'gloas',
       blinded: true,
-      ssz: gloas.BeaconBlock.serialize(bought),
-      root: gloas.BeaconBlock.hashTreeRoot(bought),
+      ssz: gloas.BeaconBlock.serialize(externalBlock),
+      root: gloas.BeaconBlock.hashTreeRoot(externalBlock),
     },
   ]
 }
@@ -87,7 +87,7 @@ describe('summaries of blocks', () => {
       const bytes = mutate(
         random,
         sample.ssz,
-        summaries.map((each) => each.ssz),
+        summaries.map((summary) => summary.ssz),
       )
       try {
         const signed = getSigned({ ...sample, ssz: new Uint8Array(bytes) })

@@ -133,21 +133,21 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
   })
 
   /** Returns a block with a bid of 2 ETH, which a builder has signed as the state transition wants it. */
-  async function bought(change: object = {}) {
+  async function createExternalBlock(change: object = {}) {
     const { getExecutionPayloadBidSigningRoot } = await import('@lodestar/state-transition')
     const { block } = createContents()
     const signed = block.body.signedExecutionPayloadBid
-    const place = { slot: SLOT, parentBlockRoot: block.parentRoot, parentBlockHash: hexToBytes(root('11')) }
+    const position = { slot: SLOT, parentBlockRoot: block.parentRoot, parentBlockHash: hexToBytes(root('11')) }
     const payment = { value: 2e9, executionPayment: 50n * 10n ** 9n, feeRecipient: new Uint8Array(20).fill(0xfd) }
-    Object.assign(signed.message, { builderIndex: 3, ...place, ...payment, ...change })
+    Object.assign(signed.message, { builderIndex: 3, ...position, ...payment, ...change })
     signed.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(await readConfig(), signed.message)).toBytes()
     return block
   }
   const readBought = async (change: object = {}) =>
-    readSummary(true, ssz.gloas.BeaconBlock.serialize(await bought(change)))
+    readSummary(true, ssz.gloas.BeaconBlock.serialize(await createExternalBlock(change)))
 
   it('produces a block with a builder’s bid, valued at the payment that the chain enforces', async () => {
-    const message = await bought()
+    const message = await createExternalBlock()
     routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response, body) => {
       assert.deepEqual(JSON.parse(body), { min_bid: '0', builder_boost_factor: '100', builders: [] })
       sendJson(response, {

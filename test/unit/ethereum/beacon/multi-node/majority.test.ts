@@ -39,7 +39,7 @@ describe('joinBeaconNodes in a chain split', () => {
     node.finalize(source - 1)
   }
 
-  function nodesOn(...chains: readonly Chain[]) {
+  function createNodes(...chains: readonly Chain[]) {
     const spec = partialMock<ChainSpec>({
       genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
       slotDurationMs: SLOT_MS,
@@ -64,10 +64,10 @@ describe('joinBeaconNodes in a chain split', () => {
   }
 
   it('follows the majority, also for a late attestation, whatever the rank of the node with the newer source', async () => {
-    for (const lone of [0, 1, 2]) {
-      const chains = [0, 1, 2].map((at) => (at === lone ? INVALID : VALID))
-      assert.equal(await nodesOn(...chains).lateSource(), VALID.source)
-      const { source, disputed, all, node } = nodesOn(...chains)
+    for (const dissenter of [0, 1, 2]) {
+      const chains = [0, 1, 2].map((at) => (at === dissenter ? INVALID : VALID))
+      assert.equal(await createNodes(...chains).lateSource(), VALID.source)
+      const { source, disputed, all, node } = createNodes(...chains)
       assert.equal(await source(), VALID.source)
       await source()
       assert.deepEqual(
@@ -78,7 +78,7 @@ describe('joinBeaconNodes in a chain split', () => {
       // Blocks of the other chain are unknown now, and nothing is built on it.
       assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
       await all.produceBlock(NOW, '0x' as BlsSignature)
-      assert.ok(!node(lone).asked.includes('produceBlock'))
+      assert.ok(!node(dissenter).asked.includes('produceBlock'))
     }
   })
 
@@ -92,15 +92,15 @@ describe('joinBeaconNodes in a chain split', () => {
       [VALID, INVALID, STUCK],
       [VALID, sameHead],
     ]) {
-      const { source, lateSource, disputed } = nodesOn(...chains)
+      const { source, lateSource, disputed } = createNodes(...chains)
       assert.deepEqual([await source(), await lateSource()], ['CHAIN_SPLIT', 'CHAIN_SPLIT'])
       assert.ok(disputed().every(Boolean))
     }
-    assert.equal(await nodesOn(sameHead, VALID, VALID).source(), VALID.source)
+    assert.equal(await createNodes(sameHead, VALID, VALID).source(), VALID.source)
   })
 
   it('does not follow the fastest node against the majority', async () => {
-    const { source, node } = nodesOn(INVALID, VALID, VALID)
+    const { source, node } = createNodes(INVALID, VALID, VALID)
     for (const { answers } of [node(1), node(2)]) {
       const attestation = answers.getAttestationData
       answers.getAttestationData = () => new Promise((resolve) => setImmediate(resolve, attestation))
@@ -109,12 +109,12 @@ describe('joinBeaconNodes in a chain split', () => {
   })
 
   it('does not follow an outvoted node if the others fail, but ends a tie if a node is down', async () => {
-    const three = nodesOn(INVALID, VALID, VALID)
+    const three = createNodes(INVALID, VALID, VALID)
     await three.source()
     for (const at of [1, 2]) three.node(at).become('down')
     assert.equal(await three.source(), 'CHAIN_SPLIT')
 
-    const two = nodesOn(INVALID, VALID)
+    const two = createNodes(INVALID, VALID)
     await two.source()
     two.node(1).answers.getAttestationData = () =>
       Promise.reject(new BeaconError('NOT_FOUND', 'no block of the epoch yet'))
@@ -126,7 +126,7 @@ describe('joinBeaconNodes in a chain split', () => {
   })
 
   it('clears the split once all nodes have the same head', async () => {
-    const { source, disputed, node } = nodesOn(INVALID, VALID)
+    const { source, disputed, node } = createNodes(INVALID, VALID)
     await source()
     for (const at of [0, 1]) follow(node(at), { ...VALID, head: NOW })
     assert.deepEqual([disputed(), await source()], [[false, false], VALID.source])
@@ -141,7 +141,7 @@ describe('joinBeaconNodes in a chain split', () => {
       [STUCK, lacksFirst, ahead],
       [lacksFirst, lacksFirst, ahead],
     ]) {
-      const { all, disputed } = nodesOn(...chains)
+      const { all, disputed } = createNodes(...chains)
       assert.equal((await all.getAttestationData(NOW)).beaconBlockRoot, blockAt(NOW))
       assert.ok(!disputed().some(Boolean))
     }

@@ -19,7 +19,7 @@ import { partialMock } from '#test/support/mock.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
 
-function attestationFor(block: Root, { slot = NOW, source = 11, target = 12 } = {}): AttestationDataValue {
+function createAttestationData(block: Root, { slot = NOW, source = 11, target = 12 } = {}): AttestationDataValue {
   const checkpoint = (epoch: number) => ({ epoch: toEpoch(epoch), root: blockAt(epoch * SLOTS_PER_EPOCH) })
   return { slot, index: 0, beaconBlockRoot: block, source: checkpoint(source), target: checkpoint(target) }
 }
@@ -90,13 +90,13 @@ describe('joinBeaconNodes: requests', () => {
   it('fail if a node that is up rejects proposer preferences, but not if it knows them already or is down', async () => {
     const { both, first, second } = pair()
     const publish = () => both.publishPreferences({} as never, '0x' as BlsSignature)
-    const refuseWith = (message: string) => (): never => {
+    const createRejection = (message: string) => (): never => {
       throw new BeaconError('REFUSED', message, { status: 400 })
     }
     second.answers.publishPreferences = () => undefined
-    first.answers.publishPreferences = refuseWith('unknown dependent root')
+    first.answers.publishPreferences = createRejection('unknown dependent root')
     await assert.rejects(publish(), /unknown dependent root/)
-    first.answers.publishPreferences = refuseWith('ALREADY_KNOWN')
+    first.answers.publishPreferences = createRejection('ALREADY_KNOWN')
     await publish()
     first.become('down')
     await publish()
@@ -138,15 +138,15 @@ describe('joinBeaconNodes: requests', () => {
 })
 
 describe('joinBeaconNodes: getAttestationData', () => {
-  const ask = ({ both }: ReturnType<typeof pair>, slot: Slot = NOW) => both.getAttestationData(slot)
+  const requestData = ({ both }: ReturnType<typeof pair>, slot: Slot = NOW) => both.getAttestationData(slot)
 
   it('returns the data with the newest head, even from a less preferred node', async () => {
     const nodes = pair()
     nodes.heads(NOW - 1)
     nodes.second.head(NOW)
-    nodes.first.answers.getAttestationData = attestationFor(blockAt(NOW - 1))
-    nodes.second.answers.getAttestationData = attestationFor(blockAt(NOW))
-    assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
+    nodes.first.answers.getAttestationData = createAttestationData(blockAt(NOW - 1))
+    nodes.second.answers.getAttestationData = createAttestationData(blockAt(NOW))
+    assert.equal((await requestData(nodes)).beaconBlockRoot, blockAt(NOW))
   })
 
   it('does not wait for a node that never answers', async () => {
@@ -155,20 +155,20 @@ describe('joinBeaconNodes: getAttestationData', () => {
       nodes.heads(NOW - 1)
       nodes.second.head(NOW)
       nodes.first.answers.getAttestationData = never
-      nodes.second.answers.getAttestationData = attestationFor(blockAt(newest))
-      assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(newest))
+      nodes.second.answers.getAttestationData = createAttestationData(blockAt(newest))
+      assert.equal((await requestData(nodes)).beaconBlockRoot, blockAt(newest))
     }
   })
 
   it('reads the header of a head whose event has not arrived yet', async () => {
     const nodes = pair()
     nodes.heads(NOW - 1)
-    nodes.first.answers.getAttestationData = attestationFor(blockAt(NOW, 9))
+    nodes.first.answers.getAttestationData = createAttestationData(blockAt(NOW, 9))
     nodes.second.answers = {
-      getAttestationData: attestationFor(blockAt(NOW)),
+      getAttestationData: createAttestationData(blockAt(NOW)),
       getHeader: { root: blockAt(NOW), slot: NOW },
     }
-    assert.equal((await ask(nodes)).beaconBlockRoot, blockAt(NOW))
+    assert.equal((await requestData(nodes)).beaconBlockRoot, blockAt(NOW))
   })
 
   it('rejects data with a wrong slot, source or target', async () => {
@@ -176,11 +176,11 @@ describe('joinBeaconNodes: getAttestationData', () => {
     nodes.heads(NOW)
     const garbage = [{ slot: toSlot(NOW - 1) }, { target: 13 }, { target: 11, source: 10 }, { source: 12 }]
     for (const wrong of garbage) {
-      nodes.first.answers.getAttestationData = attestationFor(blockAt(NOW), wrong)
-      nodes.second.answers.getAttestationData = attestationFor(blockAt(NOW))
-      assert.deepEqual(await ask(nodes), attestationFor(blockAt(NOW)))
-      nodes.second.answers.getAttestationData = attestationFor(blockAt(NOW), wrong)
-      await assert.rejects(ask(nodes), { code: 'MALFORMED' })
+      nodes.first.answers.getAttestationData = createAttestationData(blockAt(NOW), wrong)
+      nodes.second.answers.getAttestationData = createAttestationData(blockAt(NOW))
+      assert.deepEqual(await requestData(nodes), createAttestationData(blockAt(NOW)))
+      nodes.second.answers.getAttestationData = createAttestationData(blockAt(NOW), wrong)
+      await assert.rejects(requestData(nodes), { code: 'MALFORMED' })
     }
   })
 })

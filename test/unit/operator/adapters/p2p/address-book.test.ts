@@ -15,7 +15,7 @@ describe('AddressBook', async () => {
     book.follow(registered)
     return [...book.getNodes(registered.map(({ producer }) => producer)).values()]
   }
-  const shown = (book: AddressBook, registered: readonly (typeof one)[]) =>
+  const listEntries = (book: AddressBook, registered: readonly (typeof one)[]) =>
     getNodes(book, registered).map(({ producers, endpoints }) => ({
       producers,
       ports: endpoints.map((endpoint) => Number(endpoint.getComponents()[1]?.value)),
@@ -34,23 +34,25 @@ describe('AddressBook', async () => {
     const book = new AddressBook({ ownProducerIds, peerId, log: recordingLog() })
     const moved = await registeredAt(5, '/ip4/127.0.0.1/tcp/2', 2)
     const others = await Promise.all([6, 7, 8, 9].map((id) => registeredAt(id, `/ip4/127.0.0.1/tcp/${id}`, 2)))
-    assert.deepEqual(shown(book, [moved, three, two]), [
+    assert.deepEqual(listEntries(book, [moved, three, two]), [
       { producers: [2, 5], ports: [1, 2] },
       { producers: [3], ports: [1] },
     ])
     // However many endpoints are registered, a node dials only a few of them.
-    assert.deepEqual(shown(book, [two, moved, ...others]), [{ producers: [2, 5, 6, 7, 8, 9], ports: [1, 2, 6, 7] }])
+    assert.deepEqual(listEntries(book, [two, moved, ...others]), [
+      { producers: [2, 5, 6, 7, 8, 9], ports: [1, 2, 6, 7] },
+    ])
   })
 
   it("rejects a peer id without its operator's proof, even if cached, and warns once", async () => {
     const log = recordingLog()
     const book = new AddressBook({ ownProducerIds, peerId, log })
     const thief = { ...two, producer: toProducerId(4), operator: getOperatorAddress(4) }
-    const odd = { ...two, producer: toProducerId(5), address: 'nowhere' }
+    const malformed = { ...two, producer: toProducerId(5), address: 'nowhere' }
     // The key of this node has agreed to serve producer 6, which is not among those that it serves now.
     const lost = await registeredAt(6, undefined, 1)
     for (let times = 0; times < 3; times++)
-      assert.deepEqual(shown(book, [thief, odd, lost, two]), [{ producers: [2], ports: [1] }])
+      assert.deepEqual(listEntries(book, [thief, malformed, lost, two]), [{ producers: [2], ports: [1] }])
     assert.equal(log.lines.length, 3)
     assert.match(log.lines[0] ?? '', /without a proof that the peer is of operator 0x0{39}4/)
     assert.match(log.lines[2] ?? '', /its peer id is that of this node, which does not serve it/)

@@ -9,8 +9,8 @@ import { Peer } from '#operator/adapters/p2p/peer.ts'
 import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 import type { Connection } from '#operator/adapters/p2p/types.ts'
 import { CHANNELS } from '#operator/core/ports/network.ts'
-import { stopClock } from './mock-clock.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { stopClock } from './mock-clock.ts'
 
 const BYZANTINE_RELAYS = ['byzantine 1', 'byzantine 2', 'byzantine 3', 'byzantine 4', 'byzantine 5']
 const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(1) }
@@ -19,16 +19,19 @@ const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(
 function hiddenMember(t: TestContext) {
   stopClock(t, { timers: ['setTimeout'] })
   t.mock.method(performance, 'now', () => Date.now())
-  const peer = new Peer({ peerId: 'b', producers: [], endpoints: [] }, partialMock({
-    inboundBudget: new InboundPeerBudget(),
-  }))
+  const peer = new Peer(
+    { peerId: 'b', producers: [], endpoints: [] },
+    partialMock({
+      inboundBudget: new InboundPeerBudget(),
+    }),
+  )
   Object.assign(peer, { isMember: true, isWanted: true })
 
-  /** Adds a circuit. `delayOf` returns the milliseconds until a ping is answered. */
-  function circuit(relay: string, direction: 'inbound' | 'outbound', delayOf = (): number => 100): void {
+  /** Adds a circuit. `getDelay` returns the milliseconds until a ping is answered. */
+  function circuit(relay: string, direction: 'inbound' | 'outbound', getDelay = (): number => 100): void {
     const answers = new EventTarget()
     const send = (): boolean => {
-      setTimeout(() => answers.dispatchEvent(new MessageEvent('message', { data: Uint8Array.of(1) })), delayOf())
+      setTimeout(() => answers.dispatchEvent(new MessageEvent('message', { data: Uint8Array.of(1) })), getDelay())
       return true
     }
     const connection = partialMock<Connection>({
@@ -57,11 +60,11 @@ function hiddenMember(t: TestContext) {
   return { peer, circuit, pass }
 }
 
-const relayNamed = (peerId: string) => partialMock<Peer>({ node: { peerId }, direct: { id: peerId } })
+const createRelay = (peerId: string) => partialMock<Peer>({ node: { peerId }, direct: { id: peerId } })
 
 /** Returns what asks relays for circuits to a peer in each tick. */
-function asking(peer: Peer, relays: readonly Peer[], ask: (relay: Peer) => unknown): () => void {
-  const dialViaRelay = async (relay: Peer) => ask(relay)
+function createRelayDriver(peer: Peer, relays: readonly Peer[], onRequest: (relay: Peer) => unknown): () => void {
+  const dialViaRelay = async (relay: Peer) => onRequest(relay)
   const paths = new DialScheduler(peer, {
     peerId: 'a',
     hasEndpoint: () => false,
@@ -75,7 +78,7 @@ describe('five Byzantine members as relays', () => {
   it('cannot starve the honest relay by reconnecting constantly', async (t) => {
     const { peer, circuit, pass } = hiddenMember(t)
     let isBack = false
-    const advance = asking(peer, [...BYZANTINE_RELAYS, 'honest'].map(relayNamed), (relay) => {
+    const advance = createRelayDriver(peer, [...BYZANTINE_RELAYS, 'honest'].map(createRelay), (relay) => {
       if (relay.node.peerId !== 'honest') Object.assign(relay, { direct: { id: String(Date.now()) } })
       else if (isBack) circuit('honest', 'outbound')
     })
@@ -87,33 +90,33 @@ describe('five Byzantine members as relays', () => {
 
   it('cannot make a node build so many circuits that its peer bans it', async (t) => {
     const { peer, pass } = hiddenMember(t)
-    let made = 0
+    let circuits = 0
     // Each lets the circuit be made, ends it, and connects again.
-    const advance = asking(peer, BYZANTINE_RELAYS.map(relayNamed), (relay) =>
-      Object.assign(relay, { direct: { id: String(made++) } }),
+    const advance = createRelayDriver(peer, BYZANTINE_RELAYS.map(createRelay), (relay) =>
+      Object.assign(relay, { direct: { id: String(circuits++) } }),
     )
     const SECONDS = 120
     await pass(SECONDS, advance)
     // The peer counts the connection, the ping of yamux, and the streams of pings and channels.
     assert.ok(
-      made * (3 + CHANNELS.length) < SECONDS * CONNECTION_LIMITS.requests.perSecond,
-      `${made} circuits were made`,
+      circuits * (3 + CHANNELS.length) < SECONDS * CONNECTION_LIMITS.requests.perSecond,
+      `${circuits} circuits were made`,
     )
   })
 
   it('cannot hold both circuits while delaying each vote', async (t) => {
     const { peer, circuit, pass } = hiddenMember(t)
-    const relays = BYZANTINE_RELAYS.map(relayNamed)
+    const relays = BYZANTINE_RELAYS.map(createRelay)
     let vote = { at: 0, through: peer.relays[0] }
     // A relay recognizes a vote by its size. Everything behind it on the circuit is delayed too.
     const delayAt = (relay: string): number => Math.max(100, relay === vote.through ? vote.at + 4_000 - Date.now() : 0)
-    let made = 0
-    const advance = asking(peer, relays, ({ node: { peerId } }) => {
-      made++
+    let circuits = 0
+    const advance = createRelayDriver(peer, relays, ({ node: { peerId } }) => {
+      circuits++
       circuit(peerId, 'outbound', peerId === 'honest' ? undefined : () => delayAt(peerId))
     })
     await pass(5, advance)
-    relays.push(relayNamed('honest'))
+    relays.push(createRelay('honest'))
     const MINUTES = 6
     for (let slot = 0; slot < 5 * MINUTES; slot++) {
       vote = { at: Date.now(), through: peer.relays[0] }
@@ -121,7 +124,7 @@ describe('five Byzantine members as relays', () => {
       await pass(12, advance)
     }
     assert.equal(peer.relays[0], 'honest')
-    assert.ok(made <= 2 + MINUTES, `${made} circuits were made`)
+    assert.ok(circuits <= 2 + MINUTES, `${circuits} circuits were made`)
   })
 
   it('can hold only one circuit each through an honest relay', (t) => {

@@ -49,8 +49,8 @@ function liftRateLimits(t: TestContext): void {
 /** Starts an open node, a hidden one and an attacker. Returns a function that makes one connection. */
 async function startChurn(t: TestContext, churn: Churn): Promise<() => Promise<Connection>> {
   const [open, hidden] = await startTestNetwork(t, ['open', 'hidden'], [[1, 2]])
-  open.cards.push(await registeredAt(MEMBER, ''))
-  for (const { node, self } of [open, hidden]) node.follow(createPeerView(self, open.cards, [[1, 2, MEMBER]]))
+  open.registrations.push(await registeredAt(MEMBER, ''))
+  for (const { node, self } of [open, hidden]) node.follow(createPeerView(self, open.registrations, [[1, 2, MEMBER]]))
   await until('the honest connection', () => getPeerStatus(open, hidden)?.connected === true)
 
   let direct: Connection | undefined
@@ -88,17 +88,17 @@ export async function churnConnections(
     churn,
     count,
     onConnection,
-  }: { readonly churn: Churn; readonly count: number; readonly onConnection?: (made: Connection) => void },
+  }: { readonly churn: Churn; readonly count: number; readonly onConnection?: (connection: Connection) => void },
 ): Promise<Retained> {
   liftRateLimits(t)
   const connect = await startChurn(t, churn)
   let connectionClass: Connection['constructor'] = Object
   const run = async (times: number): Promise<void> => {
-    for (let made = 0, failed = 0; made < times; ) {
+    for (let opened = 0, failed = 0; opened < times; ) {
       // A node may end a connection before its dial has returned.
       const connection = await connect().catch((error: unknown) => void assert.ok(++failed < 10 * times, String(error)))
       if (connection === undefined) continue
-      made++
+      opened++
       connectionClass = connection.constructor
       onConnection?.(connection)
       connection.abort(new Error('and another'))

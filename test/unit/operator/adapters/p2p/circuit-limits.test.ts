@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { limitSending, Relay, type RelayedPeer } from '#operator/adapters/p2p/patches/relay.ts'
-import { stopClock } from './mock-clock.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { stopClock } from './mock-clock.ts'
 
 const { circuitsPerPeer, requestsPerPair, toPeer, guaranteedPerCircuit } = RELAY_LIMITS
 /** A larger piece is cut into several messages of Noise. */

@@ -12,7 +12,10 @@ describe('Peer', () => {
     let elapsedMs = HOUR_MS
     t.mock.method(monotonicClock, 'now', () => elapsedMs)
     t.mock.timers.enable({ apis: ['Date'], now: 10 * HOUR_MS })
-    const peer = new Peer({ peerId: 'offender', producers: [], endpoints: [] }, partialMock({ inboundBudget: new InboundPeerBudget(), onOffence() {} }))
+    const peer = new Peer(
+      { peerId: 'offender', producers: [], endpoints: [] },
+      partialMock({ inboundBudget: new InboundPeerBudget(), onOffence() {} }),
+    )
     peer.budget.guard({ abort() {} }, () => {
       throw new FloodError('BAD_FRAME', 'garbage')
     })

@@ -38,10 +38,13 @@ describe('DialBack', () => {
     ])
     for (const node of [open, other, closed]) node.follow(oneCluster(registered))
     await until('answers', () => open.reached()?.of === 2 && closed.reached() !== undefined, 20_000)
-    const well = open.reached()
-    const badly = closed.reached()
-    assert.ok(well !== undefined && well.of > 0 && well.by === well.of, JSON.stringify(well))
-    assert.ok(badly !== undefined && badly.of > 0 && badly.by === 0, JSON.stringify(badly))
+    const openResult = open.reached()
+    const closedResult = closed.reached()
+    assert.ok(
+      openResult !== undefined && openResult.of > 0 && openResult.by === openResult.of,
+      JSON.stringify(openResult),
+    )
+    assert.ok(closedResult !== undefined && closedResult.of > 0 && closedResult.by === 0, JSON.stringify(closedResult))
   })
 
   it('dials back once for repeated requests, and bans a peer that floods', async (t) => {
@@ -62,7 +65,7 @@ describe('DialBack', () => {
     const [connection] = peer.getConnections()
     assert.ok(connection !== undefined)
     const before = dials
-    const ask = async (): Promise<readonly number[]> => {
+    const requestDialBack = async (): Promise<readonly number[]> => {
       const stream = await connection.newStream(DIAL_BACK)
       const answer: number[] = []
       try {
@@ -72,10 +75,11 @@ describe('DialBack', () => {
       }
       return answer
     }
-    assert.deepEqual(await ask(), [1])
-    for (let again = 0; again < 5; again++) assert.deepEqual(await ask(), [])
+    assert.deepEqual(await requestDialBack(), [1])
+    for (let attempt = 0; attempt < 5; attempt++) assert.deepEqual(await requestDialBack(), [])
     assert.equal(dials - before, 1)
-    for (let more = 0; more < 1_000 && connection.status === 'open'; more++) await ask().catch(() => undefined)
+    for (let attempt = 0; attempt < 1_000 && connection.status === 'open'; attempt++)
+      await requestDialBack().catch(() => undefined)
     assert.ok((node.status()[0]?.bannedUntil ?? 0) > Date.now())
     assert.equal(dials - before, 1)
   })

@@ -5,9 +5,9 @@ import { Inbox } from '#operator/adapters/p2p/inbox.ts'
 import { CHANNEL_LIMITS, DROPPED_MESSAGE_RATE } from '#operator/adapters/p2p/limits.ts'
 import type { Stream } from '#operator/adapters/p2p/types.ts'
 import { TokenBucket } from '#operator/core/token-bucket.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { fc } from '#test/support/properties.ts'
 import { stopClock } from './mock-clock.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 describe('FrameReader', () => {
   it('yields the original frames, however the stream is split', () => {
@@ -16,14 +16,14 @@ describe('FrameReader', () => {
       fc.property(messages, fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 }), (sent, cuts) => {
         const wire = Buffer.concat(sent.flatMap((bytes) => [encodeFrameHeader(bytes.byteLength), bytes]))
         const reader = new FrameReader(300)
-        const got: Uint8Array[] = []
+        const received: Uint8Array[] = []
         for (let at = 0, turn = 0; at < wire.length; turn++) {
           const size = cuts[turn % cuts.length] ?? 1
-          got.push(...reader.push(wire.subarray(at, at + size)))
+          received.push(...reader.push(wire.subarray(at, at + size)))
           at += size
         }
         assert.deepEqual(
-          got.map((frame) => [...frame]),
+          received.map((frame) => [...frame]),
           sent.map((frame) => [...frame]),
         )
       }),
@@ -59,8 +59,8 @@ describe('rate limits of a channel', () => {
   ] as const) {
     it(`Inbox drops ${name} beyond the limit without an offence, even on a new stream`, (t) => {
       stopClock(t)
-      const got: Uint8Array[] = []
-      const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: (frame) => got.push(frame), onOffence: assert.fail })
+      const received: Uint8Array[] = []
+      const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: (frame) => received.push(frame), onOffence: assert.fail })
       const data = Buffer.concat(
         Array.from({ length: passing }, () => [encodeFrameHeader(size), Buffer.alloc(size)]).flat(),
       )
@@ -69,8 +69,8 @@ describe('rate limits of a channel', () => {
         inbox.attach(partialMock<Stream>(stream))
         stream.dispatchEvent(Object.assign(new Event('message'), { data }))
       }
-      assert.deepEqual([got.length, inbox.dropped], [passing, 2 * passing])
-      assert.equal(got[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
+      assert.deepEqual([received.length, inbox.dropped], [passing, 2 * passing])
+      assert.equal(received[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
     })
   }
 

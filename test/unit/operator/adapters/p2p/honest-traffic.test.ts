@@ -75,10 +75,10 @@ function terms(): Messages {
 describe('honest traffic', () => {
   for (const channel of CHANNELS) {
     it(`on the channel "${channel}" fits its limit, which is less than twice the largest message`, (t) => {
-      const [usual = 0, largest = 0] = [SIZE, LARGEST].map((size) =>
+      const [typical = 0, largest = 0] = [SIZE, LARGEST].map((size) =>
         Math.max(...listMessages(size)[channel].map(({ length }) => length)),
       )
-      t.diagnostic(`${usual} bytes in a cluster of ${SIZE}, ${largest} in one of ${LARGEST}`)
+      t.diagnostic(`${typical} bytes in a cluster of ${SIZE}, ${largest} in one of ${LARGEST}`)
       assert.ok(
         largest <= CHANNEL_LIMITS[channel].message && CHANNEL_LIMITS[channel].message < 2 * largest,
         `${largest} bytes`,

@@ -17,17 +17,17 @@ import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 import { PeerSet } from '#operator/adapters/p2p/peer-set.ts'
 import type { Connection, Stream } from '#operator/adapters/p2p/types.ts'
 import { getOperatorAddress } from '#test/support/adapters/peers.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { listIds } from '#upkeep/state/network.ts'
 import { stopClock } from './mock-clock.ts'
 import { createPeerView } from './test-network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const POOLS = 20
 const SELF = 1 as ProducerId
 const createSeed = (producer: number): Uint8Array => Buffer.from(String(producer).padStart(32))
 const CLUSTERS = listIds<number>(POOLS).map((pool) => [
   SELF,
-  ...listIds<number>(15).map((place) => SELF + 15 * (pool - 1) + place),
+  ...listIds<number>(15).map((offset) => SELF + 15 * (pool - 1) + offset),
 ])
 const REGISTERED = await Promise.all(
   listIds<ProducerId>(1 + 15 * POOLS).map(async (producer) => {
@@ -150,10 +150,10 @@ describe('a node with 300 cluster members', () => {
     silence()
     await run(60_000)
     assert.ok(first.isMember)
-    const asked = new Set(relays.flatMap(({ node }) => node.producers))
-    assert.equal(asked.size, 128)
+    const requested = new Set(relays.flatMap(({ node }) => node.producers))
+    assert.equal(requested.size, 128)
     assert.ok(
-      CLUSTERS[0]?.slice(2).every((member) => asked.has(member as ProducerId)),
+      CLUSTERS[0]?.slice(2).every((member) => requested.has(member as ProducerId)),
       'its former cluster is among them',
     )
   })

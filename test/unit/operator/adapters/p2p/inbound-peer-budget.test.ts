@@ -36,12 +36,12 @@ describe('InboundPeerBudget', () => {
       assert.equal(spent, each[limit].burst)
       const SECONDS = 8
       for (let second = 0; second <= SECONDS; second++) {
-        for (let more = 0; more < 2 * MAX_INBOUND_PEERS; more++) spent += spendAll(inboundPeers.add(), cost, piece)
+        for (let count = 0; count < 2 * MAX_INBOUND_PEERS; count++) spent += spendAll(inboundPeers.add(), cost, piece)
         t.mock.timers.tick(1_000)
       }
-      const inTime = ({ burst, perSecond }: typeof shared.bytes): number => burst + SECONDS * perSecond
-      const most = inTime(shared[limit]) + MAX_INBOUND_PEERS * inTime(guaranteed[limit])
-      assert.ok(spent <= most && spent > 0.9 * most, `${spent} of ${most}`)
+      const getAllowance = ({ burst, perSecond }: typeof shared.bytes): number => burst + SECONDS * perSecond
+      const limitTotal = getAllowance(shared[limit]) + MAX_INBOUND_PEERS * getAllowance(guaranteed[limit])
+      assert.ok(spent <= limitTotal && spent > 0.9 * limitTotal, `${spent} of ${limitTotal}`)
     })
   }
 
@@ -49,10 +49,10 @@ describe('InboundPeerBudget', () => {
     stopClock(t)
     const inboundPeers = new InboundPeerBudget()
     const quiet = inboundPeers.add()
-    const loud = Array.from({ length: MAX_INBOUND_PEERS - 1 }, () => inboundPeers.add())
+    const flooders = Array.from({ length: MAX_INBOUND_PEERS - 1 }, () => inboundPeers.add())
     for (let turns = 0; turns < 8; turns++) {
       for (const [cost, limit, piece] of COSTS) {
-        for (const spend of loud) spendAll(spend, cost, piece)
+        for (const spend of flooders) spendAll(spend, cost, piece)
         quiet(cost, 4 * guaranteed[limit].perSecond)
       }
       t.mock.timers.tick(4_000)

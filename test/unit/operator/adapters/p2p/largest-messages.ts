@@ -6,6 +6,7 @@ import { getChoiceLength } from '#operator/protocol/dkg/result.ts'
 import { MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
 import { type CeremonyMessage, decodeCeremony, encodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
 import { encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
+import type { DutyAddress } from '#operator/protocol/messages/duty.ts'
 import {
   type DutyFrame,
   encodeOfferFrame,
@@ -15,11 +16,10 @@ import {
 import { BLS, ECDSA, G1, HASH, PUBLIC_KEY, SCALAR } from '#operator/protocol/messages/lengths.ts'
 import { encodePayMessage, FULL_PARTICIPATION, type PayBody } from '#operator/protocol/messages/pay.ts'
 import type { QbftMessage, SignedStatement, StatementType } from '#operator/protocol/qbft/types.ts'
-import type { DutyAddress } from '#operator/protocol/messages/duty.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 const filled = <T extends Hex = never>(bytes: number): T => `0x${'11'.repeat(bytes)}` as T
-const each = <T>(size: number, make: (member: MemberIndex) => T): T[] =>
+const mapMembers = <T>(size: number, make: (member: MemberIndex) => T): T[] =>
   Array.from({ length: size }, (_, at) => make((at + 1) as MemberIndex))
 const mapped = <Kind extends string, A, B>(all: Record<Kind, A>, map: (entry: A) => B): Record<Kind, B> =>
   Object.fromEntries(Object.entries<A>(all).map(([kind, entry]) => [kind, map(entry)])) as Record<Kind, B>
@@ -45,19 +45,19 @@ function round(size: number, valueBytes: number): Record<'proposal' | 'vote' | '
       signature,
     })
   const value = new Uint8Array(valueBytes)
-  const prepares = each(size, output('prepare'))
-  const bare = { kind: 'statement', roundChanges: [], prepares: [], value: undefined } as const
+  const prepares = mapMembers(size, output('prepare'))
+  const base = { kind: 'statement', roundChanges: [], prepares: [], value: undefined } as const
   return {
     proposal: {
-      ...bare,
+      ...base,
       signed: output('prepare')(member),
-      roundChanges: each(size, output('round-change')),
+      roundChanges: mapMembers(size, output('round-change')),
       prepares,
       value,
     },
-    vote: { ...bare, signed: output('commit')(member) },
-    change: { ...bare, signed: output('round-change')(member), prepares, value },
-    decided: { kind: 'decided', proof: each(size, output('commit')), value },
+    vote: { ...base, signed: output('commit')(member) },
+    change: { ...base, signed: output('round-change')(member), prepares, value },
+    decided: { kind: 'decided', proof: mapMembers(size, output('commit')), value },
   }
 }
 
@@ -83,15 +83,15 @@ export function ceremonyMessages(size: number) {
   const threshold = computeThreshold(size)
   const shape = { size, threshold, current: { size, threshold } }
   const dealer = (size + 1) as MemberIndex
-  const publicShares = each(size, () => filled(PUBLIC_KEY))
-  const joinKeys = each(2 * size, () => point)
-  const commitments = each(threshold, () => point)
+  const publicShares = mapMembers(size, () => filled(PUBLIC_KEY))
+  const joinKeys = mapMembers(2 * size, () => point)
+  const commitments = mapMembers(threshold, () => point)
   const nextJoin = { kind: 'join', member, joinKey: point, proof, publicShares: [], signature } as const
   const others: Record<Exclude<CeremonyMessage['kind'], 'qbft'>, CeremonyMessage> = {
     join: { ...nextJoin, member: dealer, publicShares },
     dealing: {
       kind: 'dealing',
-      dealing: { dealer, joinKeys, commitments, proof, ciphertexts: each(size, () => root) },
+      dealing: { dealer, joinKeys, commitments, proof, ciphertexts: mapMembers(size, () => root) },
       signature,
     },
     complaint: { kind: 'complaint', complaint: { dealer, member, sharedPoint: point, proof }, about: root, signature },
@@ -118,8 +118,8 @@ export function ceremonyMessages(size: number) {
 }
 
 export function payMessages(size: number) {
-  const participation = each(size, () => FULL_PARTICIPATION)
-  const votes = each(size, (memberIndex) => ({ memberIndex, signature }))
+  const participation = mapMembers(size, () => FULL_PARTICIPATION)
+  const votes = mapMembers(size, (memberIndex) => ({ memberIndex, signature }))
   const all: Record<PayBody['kind'], PayBody> = {
     reports: { kind: 'reports', reports: votes.map((vote) => ({ ...vote, participation })) },
     vote: { kind: 'vote', signature },

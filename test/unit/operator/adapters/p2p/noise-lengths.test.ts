@@ -46,7 +46,7 @@ const received = (...bytes: number[]) => ({
   getUint16: (at: number) => Buffer.from(bytes).readUInt16BE(at),
 })
 
-function thrownBy(decoder: Decoder, bytes: unknown): unknown {
+function catchError(decoder: Decoder, bytes: unknown): unknown {
   try {
     return assert.fail(`expected an error, got ${decoder.lengthDecoder(bytes)}`)
   } catch (error) {
@@ -59,10 +59,10 @@ describe('patchLengthDecoder', () => {
     for (const connection of await connections()) {
       assert.ok('decoder' in connection)
       const decoder = connection.decoder as Decoder
-      const theirs = decoder.lengthDecoder
-      assert.ok(thrownBy(decoder, received(1)) instanceof RangeError)
+      const original = decoder.lengthDecoder
+      assert.ok(catchError(decoder, received(1)) instanceof RangeError)
       patchLengthDecoder(connection)
-      assert.notEqual(decoder.lengthDecoder, theirs)
+      assert.notEqual(decoder.lengthDecoder, original)
       assert.equal(decoder.lengthDecoder(received(1, 2, 3)), 0x0102)
       for (const part of [[], [1]])
         assert.ok(part.length < 2 + decoder.lengthDecoder(received(...part)), 'not all of a message')

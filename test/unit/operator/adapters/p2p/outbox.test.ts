@@ -4,8 +4,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { toProducerId } from '#ethereum/spec/parse.ts'
 import { CHANNEL_LIMITS, STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
 import { Outbox } from '#operator/adapters/p2p/outbox.ts'
-import { stopClock } from './mock-clock.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { stopClock } from './mock-clock.ts'
 
 it('Outbox sends a whole window of messages in one write', async (t) => {
   stopClock(t)

@@ -20,9 +20,9 @@ import { MAX_WAITING, PendingPeers } from '#operator/adapters/p2p/pending-peers.
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { derivePeerId, getOperatorAddress } from '#test/support/adapters/peers.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from './mock-clock.ts'
 import { createPeerView } from './test-network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const createSeed = (producer: number): Uint8Array => Buffer.from(String(producer).padStart(32))
 const upTo = (count: number, first = 1): readonly number[] => Array.from({ length: count }, (_, at) => first + at)
@@ -66,14 +66,14 @@ function createPeerSet(last: number, fail = false) {
   const dialed = new Set<string>()
   const dial = ({ peerId }: { readonly peerId: string }) =>
     new Promise((_, reject) => dialed.add(peerId) && fail && reject(new Error('down')))
-  const nothing = (): void => {}
+  const noop = (): void => {}
   const host = {
-    onEnvelope: nothing,
-    onOffence: nothing,
-    onKnown: nothing,
-    onForgotten: nothing,
+    onEnvelope: noop,
+    onOffence: noop,
+    onKnown: noop,
+    onForgotten: noop,
     serves: () => false,
-    onInboundLimit: nothing,
+    onInboundLimit: noop,
     inboundBudget: new InboundPeerBudget(),
   }
   const dialer = {
@@ -107,10 +107,10 @@ describe('PeerSet among 10,000 producers', () => {
 
     // The seats end. A message to a member keeps it one.
     const later = monotonicClock.now() + 500_000
-    const much = monotonicClock.now() + 700_000
+    const muchLater = monotonicClock.now() + 700_000
     peers.update(createPeerView(1, await Promise.all(members.map(getRegistration)), []), monotonicClock.now())
     assert.ok(peers.getRecipient(toProducerId(2), later)?.isMember)
-    peers.advance(much)
+    peers.advance(muchLater)
     assert.deepEqual(
       peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers),
       [[2]],
@@ -163,9 +163,8 @@ describe('PeerSet among 10,000 producers', () => {
     const inboundPeers = await Promise.all(upTo(MAX_INBOUND_PEERS, 5_000).map((id) => admit(id)))
     assert.deepEqual([calls.length, await admit(6_000, 5_000)], [1, undefined])
     const connect = (peer: Peer | undefined = assert.fail('refused')): void => {
-      peer.links = Array.from(
-        { length: 4 },
-        () => partialMock<Link>({ connection: { abort: () => Object.assign(peer, { links: [] }) } }),
+      peer.links = Array.from({ length: 4 }, () =>
+        partialMock<Link>({ connection: { abort: () => Object.assign(peer, { links: [] }) } }),
       )
     }
     inboundPeers.forEach((inboundPeer) => void connect(inboundPeer))
@@ -174,9 +173,9 @@ describe('PeerSet among 10,000 producers', () => {
     const admitted = (await Promise.all(later.map((id) => admit(id)))).filter((peer) => peer !== undefined)
     admitted.forEach((peer) => void connect(peer))
     peers.advance(monotonicClock.now())
-    const stayed = admitted.filter(({ links }) => links.length > 0).length
+    const remaining = admitted.filter(({ links }) => links.length > 0).length
     assert.equal(peers.all.filter(({ links }) => links.length > 0).length, MAX_INBOUND_PEERS)
-    assert.ok(stayed > MAX_INBOUND_PEERS / 3 && stayed < (2 * MAX_INBOUND_PEERS) / 3, `${stayed} have stayed`)
+    assert.ok(remaining > MAX_INBOUND_PEERS / 3 && remaining < (2 * MAX_INBOUND_PEERS) / 3, `${remaining} have stayed`)
     const answers = await Promise.all(later.map((id) => admit(id)))
     const refused = later[answers.indexOf(undefined)] ?? assert.fail('nobody was refused')
     peers.update(
@@ -246,11 +245,11 @@ describe('a producer that registers another peer id in each block', () => {
 })
 
 it('PendingPeers evicts the oldest unknown peers beyond MAX_WAITING', async () => {
-  const lobby = new PendingPeers(async () => undefined)
+  const pending = new PendingPeers(async () => undefined)
   const ended: number[] = []
   for (const id of upTo(MAX_WAITING + 2)) {
-    lobby.getBudget(String(id))
-    assert.ok(lobby.addConnection(partialMock({ remotePeer: id, abort: () => ended.push(id) })))
+    pending.getBudget(String(id))
+    assert.ok(pending.addConnection(partialMock({ remotePeer: id, abort: () => ended.push(id) })))
   }
   await nextTurn()
   assert.deepEqual(ended, [1, 2])

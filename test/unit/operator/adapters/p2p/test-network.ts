@@ -16,7 +16,7 @@ export type Kind = 'open' | 'hidden' | 'closed'
 export type TestPeer = Network & {
   readonly node: P2pNetwork
   readonly log: ReturnType<typeof recordingLog>
-  readonly cards: RegisteredPeer[]
+  readonly registrations: RegisteredPeer[]
 }
 
 export const createLookup = (registrations: readonly RegisteredPeer[]): ProducerLookup => ({
@@ -38,14 +38,14 @@ export function createPeerView(
 }
 
 /**
- * Starts a node for each of the producers 1, 2 and so on, which ends with the test. `front` may
+ * Starts a node for each of the producers 1, 2 and so on, which ends with the test. `createProxy` may
  * put something between a node and its registered address.
  */
 export async function startTestNetwork<const Kinds extends readonly Kind[]>(
   t: TestContext,
   kinds: Kinds,
   clusters: readonly (readonly number[])[],
-  front: (endpoint: string, self: number) => Promise<string> | string = (endpoint) => endpoint,
+  createProxy: (endpoint: string, self: number) => Promise<string> | string = (endpoint) => endpoint,
 ): Promise<{ readonly [At in keyof Kinds]: TestPeer }> {
   const registrations: RegisteredPeer[] = []
   const homes: TestPeer[] = []
@@ -65,10 +65,10 @@ export async function startTestNetwork<const Kinds extends readonly Kind[]>(
     registrations.push(
       await registeredAt(
         self,
-        kind === 'open' ? await front(getListenAddress(node), self) : kind === 'hidden' ? '' : undefined,
+        kind === 'open' ? await createProxy(getListenAddress(node), self) : kind === 'hidden' ? '' : undefined,
       ),
     )
-    homes.push({ ...node.forProducer(self), node, log, cards: registrations })
+    homes.push({ ...node.forProducer(self), node, log, registrations })
   }
   for (const { node, self } of homes) node.follow(createPeerView(self, registrations, clusters))
   return homes as never

@@ -28,9 +28,9 @@ export const findFreeAddress = async (): Promise<string> =>
 
 /** Lets a host without the operator's code answer pings. Only then a node sends messages to it. */
 export const answerPings = (host: Libp2p): Promise<void> =>
-  host.handle(PING, async (asking, connection) => {
-    const answering = await connection.newStream(PING)
-    asking.addEventListener('message', () => answering.writeStatus === 'writable' && answering.send(Uint8Array.of(1)))
+  host.handle(PING, async (request, connection) => {
+    const response = await connection.newStream(PING)
+    request.addEventListener('message', () => response.writeStatus === 'writable' && response.send(Uint8Array.of(1)))
   })
 
 /** Returns what starts nodes for the tests of one `describe`. They are stopped after each test. */
@@ -38,9 +38,9 @@ export function useTestNodes() {
   const networks = new Set<P2pNetwork>()
   const raw = new Set<Libp2p>()
 
-  async function startNode(producers: readonly number[], place?: string): Promise<P2pNetwork> {
+  async function startNode(producers: readonly number[], host?: string): Promise<P2pNetwork> {
     const ownProducerIds = producers.map(toProducerId)
-    const listen = place ?? (await findFreeAddress())
+    const listen = host ?? (await findFreeAddress())
     const network = await startNetwork({
       ownProducerIds,
       seed: getPeerSeed(producers[0] ?? 0),
@@ -67,8 +67,8 @@ export function useTestNodes() {
     return members
   }
 
-  /** A host with a registered producer's key that speaks libp2p but not our rules. */
-  async function rogue(producer: number): Promise<Libp2p> {
+  /** A host with a registered producer's key that runs plain libp2p, without our protocols. */
+  async function startRawHost(producer: number): Promise<Libp2p> {
     const node = await createLibp2p({
       privateKey: await privateKeyFromSeed(getPeerSeed(producer)),
       transports: [tcp()],
@@ -93,5 +93,5 @@ export function useTestNodes() {
     return [a, b]
   }
 
-  return { networks, raw, startNode, start, getAddress, mesh, rogue, pair }
+  return { networks, raw, startNode, start, getAddress, mesh, startRawHost, pair }
 }

@@ -12,11 +12,11 @@ import { createTempDir } from '#test/unit/operator/signer/support.ts'
 /** Returns what starts a process on one file, and the jobs that `record` has done. */
 function disk(test: TestContext) {
   const path = join(createTempDir(test), 'state.sqlite')
-  const ran: string[] = []
+  const processed: string[] = []
   return {
-    ran,
+    processed,
     async record({ id, data }: Job) {
-      ran.push(`${id} ${JSON.stringify(data)}`)
+      processed.push(`${id} ${JSON.stringify(data)}`)
       return { done: true } as const
     },
     start() {
@@ -28,7 +28,7 @@ function disk(test: TestContext) {
 
 describe('openStoreQueue', () => {
   it('runs a job once per id, and deletes it from the store when it is done', async (test) => {
-    const { start, record, ran } = disk(test)
+    const { start, record, processed } = disk(test)
     const { queue, store } = start()
     await queue.add('draws', '7:1', { pool: 7 })
     await queue.add('draws', '7:1', { pool: 8 })
@@ -38,14 +38,14 @@ describe('openStoreQueue', () => {
     await until('job', () => store.list('jobs/draws').length === 0)
     await queue.add('draws', '7:1', { pool: 10 })
     await queue.add('draws', '12', { pool: 12 })
-    await until('second job', () => ran.length === 2)
+    await until('second job', () => processed.length === 2)
     await queue.close()
-    assert.deepEqual(ran, ['7:1 {"pool":7}', '12 {"pool":12}'])
+    assert.deepEqual(processed, ['7:1 {"pool":7}', '12 {"pool":12}'])
     assert.deepEqual(store.list('jobs/draws'), [])
   })
 
   it('retries a job that asks for it or throws', async (test) => {
-    const { start, record, ran } = disk(test)
+    const { start, record, processed } = disk(test)
     const { queue } = start()
     queue.process('q', 1, async (job) => {
       if (job.attempt === 1) throw new Error('first time')
@@ -54,13 +54,13 @@ describe('openStoreQueue', () => {
         : record({ ...job, data: { attempt: job.attempt } })
     })
     await queue.add('q', 'x', {})
-    await until('third try', () => ran.length === 1)
-    assert.deepEqual(ran, ['x {"attempt":3}'])
+    await until('third try', () => processed.length === 1)
+    assert.deepEqual(processed, ['x {"attempt":3}'])
   })
 
   for (const isKilled of [false, true]) {
     it(`runs an open job again after ${isKilled ? 'a crash' : 'it was closed'}, once its service has started`, async (test) => {
-      const { start, record, ran } = disk(test)
+      const { start, record, processed } = disk(test)
       const { queue } = start()
       queue.process('q', 1, (job, signal) => delay(60_000, job, { signal, ref: false }).then(record))
       await queue.add('q', 'evidence', { n: 1 })
@@ -68,18 +68,18 @@ describe('openStoreQueue', () => {
       let isStarted = false
       start().queue.process('q', 1, (job) => record({ ...job, id: `${job.id} ${isStarted}` }))
       isStarted = true
-      await until('ran again', () => ran.length === 1)
-      assert.deepEqual(ran, ['evidence true {"n":1}'])
+      await until('ran again', () => processed.length === 1)
+      assert.deepEqual(processed, ['evidence true {"n":1}'])
     })
   }
 
   it('runs a job that cannot be stored', async (test) => {
-    const { start, record, ran } = disk(test)
+    const { start, record, processed } = disk(test)
     const { queue, store } = start()
     queue.process('q', 1, record)
     store.close()
     await queue.add('q', 'x', {})
-    await until('job', () => ran.length === 1)
+    await until('job', () => processed.length === 1)
     await queue.close()
   })
 })

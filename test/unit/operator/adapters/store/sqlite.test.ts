@@ -10,31 +10,31 @@ import { openDerivedStore, openStore, StoreError } from '#operator/adapters/stor
 import { recordingLog } from '#test/support/adapters/log.ts'
 
 describe('openStore', () => {
-  let folder: string
+  let dir: string
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), 'open-pools-store-'))
+    dir = mkdtempSync(join(tmpdir(), 'open-pools-store-'))
   })
-  after(() => rmSync(folder, { recursive: true }))
+  after(() => rmSync(dir, { recursive: true }))
 
   it('keeps values across a restart, in a file that only its owner can read', () => {
-    const path = join(folder, 'deep', 'state.db')
+    const path = join(dir, 'deep', 'state.db')
     const store = openStore(path)
     store.put('a', 'k', 'one')
     store.put('a', 'k', 'two')
     store.put('b', 'k', 'other space')
     store.close()
     assert.equal(statSync(path).mode & 0o777, 0o600)
-    const again = openStore(path)
-    assert.equal(again.get('a', 'k'), 'two')
-    assert.equal(again.get('b', 'k'), 'other space')
-    again.delete('a', 'k')
-    assert.equal(again.get('a', 'k'), undefined)
-    assert.equal(again.get('b', 'k'), 'other space')
-    again.close()
+    const reopened = openStore(path)
+    assert.equal(reopened.get('a', 'k'), 'two')
+    assert.equal(reopened.get('b', 'k'), 'other space')
+    reopened.delete('a', 'k')
+    assert.equal(reopened.get('a', 'k'), undefined)
+    assert.equal(reopened.get('b', 'k'), 'other space')
+    reopened.close()
   })
 
   it('lists a space in key order, up to a number of entries', () => {
-    const store = openStore(join(folder, 'list.db'))
+    const store = openStore(join(dir, 'list.db'))
     for (const key of ['c', 'a', 'd', 'b']) store.put('s', key, key.toUpperCase())
     store.put('t', 'a', 'elsewhere')
     assert.deepEqual(store.list('s'), [
@@ -51,7 +51,7 @@ describe('openStore', () => {
   })
 
   it('commits or rolls back a transaction as a whole, also a nested one', () => {
-    const store = openStore(join(folder, 'tx.db'))
+    const store = openStore(join(dir, 'tx.db'))
     store.put('s', 'k', 'before')
     assert.throws(() =>
       store.transaction(() => {
@@ -70,12 +70,12 @@ describe('openStore', () => {
   })
 
   it('rejects oversized keys and values, newer versions, and files that are not databases', () => {
-    const store = openStore(join(folder, 'bounds.db'))
+    const store = openStore(join(dir, 'bounds.db'))
     const tooLarge = (error: unknown): boolean => error instanceof StoreError && error.code === 'TOO_LARGE'
     assert.throws(() => store.put('s', 'k', 'v'.repeat((64 << 20) + 1)), tooLarge)
     assert.throws(() => store.put('s', 'k'.repeat(513), 'v'), tooLarge)
     store.close()
-    const newer = join(folder, 'newer.db')
+    const newer = join(dir, 'newer.db')
     const db = new DatabaseSync(newer)
     db.exec('PRAGMA user_version = 99')
     db.close()
@@ -83,7 +83,7 @@ describe('openStore', () => {
       () => openStore(newer),
       (error: unknown) => error instanceof StoreError && error.code === 'WRONG_VERSION',
     )
-    const text = join(folder, 'text.db')
+    const text = join(dir, 'text.db')
     writeFileSync(text, 'this is no database, but long enough to be looked at as one'.repeat(100))
     assert.throws(
       () => openStore(text),
@@ -91,24 +91,24 @@ describe('openStore', () => {
     )
   })
 
-  for (const [what, damage] of [
+  for (const [what, corrupt] of [
     ['its beginning', (file: Buffer) => file.fill('x', 0, 4096)],
     ['a page in the middle', (file: Buffer) => file.fill('x', 5 * 4096, 6 * 4096)],
     ['its end', (file: Buffer) => file.subarray(0, 10 * 4096)],
   ] as const) {
     it(`sets aside a store that has lost ${what}, and starts an empty one`, () => {
-      const path = join(folder, `${what}.db`)
+      const path = join(dir, `${what}.db`)
       const store = openStore(path)
       for (let i = 0; i < 100; i++) store.put('s', String(i), 'v'.repeat(1_000))
       store.close()
-      const damaged = damage(readFileSync(path))
+      const damaged = corrupt(readFileSync(path))
       writeFileSync(path, damaged)
       assert.throws(() => openStore(path), { code: 'DAMAGED' })
       const log = recordingLog()
-      const again = openDerivedStore({ path, log })
-      assert.deepEqual(again.list('s'), [])
-      again.put('s', 'k', 'v')
-      again.close()
+      const reopened = openDerivedStore({ path, log })
+      assert.deepEqual(reopened.list('s'), [])
+      reopened.put('s', 'k', 'v')
+      reopened.close()
       assert.deepEqual(readFileSync(`${path}.broken`), damaged, 'kept for whoever can still read it')
       assert.match(log.lines.join(), /is damaged: setting it aside/)
       const third = openDerivedStore({ path, log })
@@ -118,28 +118,28 @@ describe('openStore', () => {
   }
 
   it('sets aside a store whose pages are in order, but that has lost a sector of a value', () => {
-    const path = join(folder, 'sector.db')
+    const path = join(dir, 'sector.db')
     const store = openStore(path)
     store.put('s', 'k', JSON.stringify({ text: 'v'.repeat(20_000) }))
     store.close()
     const file = readFileSync(path)
     const start = file.indexOf('v'.repeat(4_000))
     writeFileSync(path, file.fill(0, start, start + 512))
-    const again = openDerivedStore({ path, log: recordingLog() })
-    assert.deepEqual(again.list('s'), [])
-    again.close()
+    const reopened = openDerivedStore({ path, log: recordingLog() })
+    assert.deepEqual(reopened.list('s'), [])
+    reopened.close()
   })
 
   it('lockDataDir recovers from a damaged lock file, and admits only one process', () => {
-    writeFileSync(join(folder, '.lock'), 'garbage'.repeat(1_000))
-    const lock = lockDataDir(folder)
-    assert.throws(() => lockDataDir(folder), { code: 'DATA_DIR_IN_USE' })
+    writeFileSync(join(dir, '.lock'), 'garbage'.repeat(1_000))
+    const lock = lockDataDir(dir)
+    assert.throws(() => lockDataDir(dir), { code: 'DATA_DIR_IN_USE' })
     lock.release()
-    lockDataDir(folder).release()
+    lockDataDir(dir).release()
   })
 
   it('keeps every write that returned before the process was killed', async () => {
-    const path = join(folder, 'kill.db')
+    const path = join(dir, 'kill.db')
     const module = new URL('../../../../../operator/adapters/store/sqlite.ts', import.meta.url).href
     const script = `import(${JSON.stringify(module)}).then(({ openStore }) => {
       const store = openStore(${JSON.stringify(path)})

@@ -4,9 +4,9 @@ import { ChainError } from '#client/rpc/errors.ts'
 import { toQuantity } from '#client/rpc/quantity.ts'
 import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
 import { readPaid } from '#operator/app/account/paid.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const SELF = toProducerId(1)
 const PAYROLL = toAddress(`0x${'11'.repeat(20)}`)

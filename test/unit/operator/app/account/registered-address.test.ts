@@ -9,12 +9,11 @@ import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '#operator/app/account/registered-address.ts'
 import { getClusterProtocol } from '#operator/protocol/state/protocols.ts'
-import type { Call, ChainFollower } from '#upkeep/ports/chain.ts'
-import type { TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { partialMock } from '#test/support/mock.ts'
+import type { Call, ChainFollower, TransactionOutcome } from '#upkeep/ports/chain.ts'
 
-const here = '/dns4/a.example.org/tcp/9000'
-const there = '/dns4/b.example.org/tcp/9000'
+const oldAddress = '/dns4/a.example.org/tcp/9000'
+const newAddress = '/dns4/b.example.org/tcp/9000'
 const seed = new Uint8Array(32).fill(3)
 const getOperator = (id: number) => toAddress(`0x${String(id).repeat(40)}`)
 
@@ -40,35 +39,35 @@ function registry(addresses: string[]) {
 
 it('updatePeerAddresses registers a new endpoint and protocol version once', async () => {
   const operator = getOperator(1)
-  const addresses = [await createPeerAddress({ address: here, seed, operator })]
+  const addresses = [await createPeerAddress({ address: oldAddress, seed, operator })]
   const { sent, start } = registry(addresses)
   await start()
-  await start(here)
+  await start(oldAddress)
   assert.equal(sent.length, 0, 'the chain has it already')
-  await start(there)
-  assert.equal(addresses[0], await createPeerAddress({ address: there, seed, operator }))
+  await start(newAddress)
+  assert.equal(addresses[0], await createPeerAddress({ address: newAddress, seed, operator }))
   // A newer release has run here before. This one takes back what it does not speak.
   addresses[0] += '#2,9@10'
   await start()
   assert.equal(getClusterProtocol(addresses, 60 as Epoch, 9), 2)
-  await start(there)
+  await start(newAddress)
   assert.equal(sent.length, 2)
 })
 
 it("updatePeerAddresses gives added producers the node's endpoint and peer id, each through its own operator key", async () => {
-  const elsewhere = new Uint8Array(32).fill(4)
+  const otherKey = new Uint8Array(32).fill(4)
   const addresses = [
-    await createPeerAddress({ address: here, seed, operator: getOperator(1) }),
-    await createPeerAddress({ address: there, seed: elsewhere, operator: getOperator(2) }),
-    await createPeerAddress({ address: here, seed, operator: getOperator(3) }),
+    await createPeerAddress({ address: oldAddress, seed, operator: getOperator(1) }),
+    await createPeerAddress({ address: newAddress, seed: otherKey, operator: getOperator(2) }),
+    await createPeerAddress({ address: oldAddress, seed, operator: getOperator(3) }),
   ]
   const { sent, start } = registry(addresses)
   await start()
   assert.deepEqual(
     sent.map(([by, { args }]) => [by, args]),
-    [[2, [2, await createPeerAddress({ address: here, seed, operator: getOperator(2) })]]],
+    [[2, [2, await createPeerAddress({ address: oldAddress, seed, operator: getOperator(2) })]]],
   )
-  await start(there)
+  await start(newAddress)
   assert.deepEqual(
     sent.slice(1).map(([by]) => by),
     [1, 2, 3],
@@ -85,11 +84,11 @@ it('retryUntilRegistered retries each minute while the execution client or the s
     if (tries.length === 2) throw new RemoteSignerError('BUSY', 'too many calls')
   }
   const chain = partialMock<ChainFollower>({
- onChange(listener: () => void) {
- listeners.push(listener)
- return () => {}
- },
- })
+    onChange(listener: () => void) {
+      listeners.push(listener)
+      return () => {}
+    },
+  })
   retryUntilRegistered({ chain, clock: { now: () => now } }, register, () => {})
   for (; now < 300_000; now = (now + 12_000) as Milliseconds) {
     for (const listener of listeners) listener()

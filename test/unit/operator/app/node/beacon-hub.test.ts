@@ -10,17 +10,17 @@ import { partialMock } from '#test/support/mock.ts'
 const headAt = (slot: number) => partialMock<HeadEvent>({ slot })
 const finalAt = (epoch: number) => partialMock<FinalizedEvent>({ epoch })
 
-/** A hub over an event stream that the test speaks through. */
+/** A hub over an event stream that the test controls. */
 function hub() {
   const streams: Parameters<BeaconNodeClient['follow']>[0][] = []
   const node = partialMock<BeaconNodeClient>({
     follow: (handlers: (typeof streams)[number]) => void streams.push(handlers),
   })
   const log = recordingLog()
-  const made = createBeaconHub({ node, log }, new AbortController().signal)
+  const hub = createBeaconHub({ node, log }, new AbortController().signal)
   const [stream] = streams
   assert.ok(stream)
-  return { hub: made, stream, streams, log }
+  return { hub, stream, streams, log }
 }
 
 function recorder() {
@@ -37,7 +37,7 @@ describe('createBeaconHub', () => {
     const { hub: shared, stream, streams } = hub()
     const one = recorder()
     const two = recorder()
-    for (const each of [one, two]) shared.follow(each, new AbortController().signal)
+    for (const listener of [one, two]) shared.follow(listener, new AbortController().signal)
     stream.onHead(headAt(7))
     stream.onFinalized(finalAt(1))
     assert.deepEqual(one.seen, ['head 7', 'final 1'])

@@ -25,11 +25,11 @@ async function start(t: TestContext, producer: number) {
   }
   const node = await startNetwork({ ...options, heartbeats: await createHeartbeats(producer, 0) })
   t.after(() => node.close())
-  return { node, card: await registeredAt(producer, String(node.addresses()[0]).replace(/\/p2p\/.*/, '')) }
+  return { node, registration: await registeredAt(producer, String(node.addresses()[0]).replace(/\/p2p\/.*/, '')) }
 }
 
 describe('assertNoDoppelganger', { concurrency: true }, () => {
-  const look = async (all: Parameters<typeof oneCluster>[0]) =>
+  const check = async (all: Parameters<typeof oneCluster>[0]) =>
     assertNoDoppelganger({
       heartbeats: await createHeartbeats(1, 1),
       ownProducerIds: [toProducerId(1)],
@@ -39,27 +39,27 @@ describe('assertNoDoppelganger', { concurrency: true }, () => {
     })
 
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
-    const { node, card: registration } = await start(t, 1)
-    await assert.rejects(look([registration]), { code: 'DOPPELGANGER', message: /answers at .*: stop it first/ })
+    const { node, registration } = await start(t, 1)
+    await assert.rejects(check([registration]), { code: 'DOPPELGANGER', message: /answers at .*: stop it first/ })
     // A process that has just lost its work to this one needs a moment to end.
-    const alone = look([registration])
+    const alone = check([registration])
     setTimeout(() => void node.close(), 1_000)
     assert.equal(await alone, -1)
   })
 
   it('finds an unreachable doppelganger through a peer, and later returns the slot of its last heartbeat', async (t) => {
-    const [{ node: doppelganger }, { node: peer, card: registration }] = await Promise.all([start(t, 1), start(t, 2)])
+    const [{ node: doppelganger }, { node: peer, registration }] = await Promise.all([start(t, 1), start(t, 2)])
     // Nobody listens at the addresses of producers 1 and 3.
     const peers = [await registeredAt(1), registration, await registeredAt(3)]
     for (const node of [doppelganger, peer]) node.follow(oneCluster(peers))
     await until('connected', () => [doppelganger, peer].every((node) => node.status()[0]?.connected))
     await doppelganger.sendHeartbeat(slot(77), AbortSignal.timeout(10_000))
-    await assert.rejects(look(peers), {
+    await assert.rejects(check(peers), {
       code: 'DOPPELGANGER',
       message: /is connected to peers since 1970-.*: stop it first/,
     })
     await doppelganger.close()
-    assert.equal(await look(peers), 77)
+    assert.equal(await check(peers), 77)
   })
 })
 
@@ -71,18 +71,18 @@ describe('watchDoppelgangers', () => {
   async function watch(answers: readonly Partial<HeartbeatReport>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
     const clock = new TestClock()
     await clock.advanceTo(now)
-    const [told, noted, ends]: [number[], number[], string[]] = [[], [], []]
+    const [checkedSlots, recordedSlots, ends]: [number[], number[], string[]] = [[], [], []]
     const network = {
       sendHeartbeat: async (at: number) => ({
         answers: 1,
         slot: -1,
         doppelgangerSince: undefined,
-        ...answers[told.push(at) - 1],
+        ...answers[checkedSlots.push(at) - 1],
       }),
     }
-    let doubts = 0 - failures
-    const assumeSigned = async (): Promise<void> => assert.ok(++doubts > 0, 'the beacon node is down')
-    const signers = [{ recordHeartbeat: async (at: number) => void noted.push(at) }]
+    let assumeSignedCalls = 0 - failures
+    const assumeSigned = async (): Promise<void> => assert.ok(++assumeSignedCalls > 0, 'the beacon node is down')
+    const signers = [{ recordHeartbeat: async (at: number) => void recordedSlots.push(at) }]
     const abort = new AbortController()
     const running = {
       network,
@@ -92,35 +92,45 @@ describe('watchDoppelgangers', () => {
       heartbeats: { owner: { since: SINCE } },
       log: dutyLog().log,
     }
-    watchDoppelgangers({ ...running, beacon: partialMock({
-      spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
-      latest: () => ({ head: { slot: head } }),
-    }), end: (why) => ends.push(why) }, -1, abort.signal).catch(
-      () => undefined,
-    )
+    watchDoppelgangers(
+      {
+        ...running,
+        beacon: partialMock({
+          spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
+          latest: () => ({ head: { slot: head } }),
+        }),
+        end: (why) => ends.push(why),
+      },
+      -1,
+      abort.signal,
+    ).catch(() => undefined)
     for (const _ of answers) {
       await clock.advanceTo(clock.now() + HEARTBEAT_MS)
       await settle()
     }
     abort.abort()
-    assert.deepEqual(noted, told)
-    return { told, doubts, end: ends.join() }
+    assert.deepEqual(recordedSlots, checkedSlots)
+    return { checkedSlots, assumeSignedCalls, end: ends.join() }
   }
 
   it('exits for an older doppelganger, and raises the watermark for a younger one, which exits itself', async () => {
     for (const doppelgangerSince of [SINCE - 1, SINCE])
       assert.match((await watch([{}, { doppelgangerSince }])).end, /^DOPPELGANGER: /)
-    const { end, doubts } = await watch([{ doppelgangerSince: SINCE + 1 }, { doppelgangerSince: SINCE + 1 }, {}])
-    assert.deepEqual([end, doubts], ['', 2])
+    const { end, assumeSignedCalls } = await watch([
+      { doppelgangerSince: SINCE + 1 },
+      { doppelgangerSince: SINCE + 1 },
+      {},
+    ])
+    assert.deepEqual([end, assumeSignedCalls], ['', 2])
   })
 
   it('raises the watermark once for a foreign heartbeat, however often a peer reports it', async () => {
-    assert.equal((await watch([{ slot: 1_000 }, { slot: 1_001 }])).doubts, 0)
-    assert.equal((await watch([{ slot: 1_003 }, { slot: 1_003 }, { slot: 1_002 }])).doubts, 1)
+    assert.equal((await watch([{ slot: 1_000 }, { slot: 1_001 }])).assumeSignedCalls, 0)
+    assert.equal((await watch([{ slot: 1_003 }, { slot: 1_003 }, { slot: 1_002 }])).assumeSignedCalls, 1)
   })
 
   it('retries raising the watermark until it succeeds', async () => {
-    assert.equal((await watch([{ slot: 1_003 }, {}, {}, {}], { failures: 2 })).doubts, 1)
+    assert.equal((await watch([{ slot: 1_003 }, {}, {}, {}], { failures: 2 })).assumeSignedCalls, 1)
   })
 
   it('exits if peers report a heartbeat from the future, as after a snapshot was resumed', async () => {
@@ -129,7 +139,7 @@ describe('watchDoppelgangers', () => {
   })
 
   it('signs no heartbeat far beyond the head, whatever its clock says', async () => {
-    assert.deepEqual((await watch([{}], { now: 5_000_000 * SLOT_MS })).told, [1_001])
-    assert.deepEqual((await watch([{}], { head: 5_000_000 })).told, [1_000])
+    assert.deepEqual((await watch([{}], { now: 5_000_000 * SLOT_MS })).checkedSlots, [1_001])
+    assert.deepEqual((await watch([{}], { head: 5_000_000 })).checkedSlots, [1_000])
   })
 })

@@ -5,11 +5,11 @@ import { createDutyPools } from '#operator/app/node/duty-pools.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 import { poolWith as requested } from '#test/support/network-state.ts'
 import { TWEAK } from '#test/unit/operator/signer/support.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
-import type { NetworkState, Pool } from '#upkeep/state/network.ts'
-import { type DeepPartial, partialMock } from '#test/support/mock.ts'
+import type { NetworkState, Pool, Producer } from '#upkeep/state/network.ts'
 
 const EPOCH = 10 as Epoch
 /** Returns the key whose secret is `at`, plus a tweak. */
@@ -23,7 +23,7 @@ const addresses = { feeRecipient: operator(8) }
 
 const MEMBERS = [4, 2, 3, 1]
 const SHARES = [key(2), key(3)]
-const usual = partialMock<Pool>({
+const defaults = partialMock<Pool>({
   id: 1,
   members: MEMBERS,
   groupKey: key(1),
@@ -34,7 +34,7 @@ const usual = partialMock<Pool>({
   publicKey: boundKey(1),
   validatorIndex: 17,
 })
-const poolWith = (change: DeepPartial<Pool>): Pool => requested(partialMock<Pool>({ ...usual, ...change }))
+const createPool = (change: DeepPartial<Pool>): Pool => requested(partialMock<Pool>({ ...defaults, ...change }))
 const share = {
   poolId: 1,
   drawId: 5,
@@ -45,9 +45,14 @@ const share = {
   publicShares: SHARES,
 }
 
-function stateWith(...pools: readonly Pool[]): NetworkState {
-  const producers = [1, 2, 3, 4].map((id) => partialMock<Producer>({ id, operator: operator(id), signingKey: key(id), peerAddress: '' }))
-  return { producers: new Map(producers.map((producer) => [producer.id, producer])), pools: new Map(pools.map((pool) => [pool.id, pool])) }
+function createState(...pools: readonly Pool[]): NetworkState {
+  const producers = [1, 2, 3, 4].map((id) =>
+    partialMock<Producer>({ id, operator: operator(id), signingKey: key(id), peerAddress: '' }),
+  )
+  return {
+    producers: new Map(producers.map((producer) => [producer.id, producer])),
+    pools: new Map(pools.map((pool) => [pool.id, pool])),
+  }
 }
 
 /** A chain whose views are what the test says, and a signer that holds the shares it says. */
@@ -67,7 +72,7 @@ function sources(first: NetworkState, shares: readonly object[] = [share]) {
       indices: () => indices,
       addresses,
     }),
-    become: (next: Partial<Record<'head' | 'finalized', NetworkState>>) => {
+    setState: (next: Partial<Record<'head' | 'finalized', NetworkState>>) => {
       head = next.head ?? head
       finalized = next.finalized ?? finalized
     },
@@ -85,7 +90,7 @@ describe('createDutyPools', () => {
     sources(state, shares.length === 0 ? undefined : shares).pools.at(EPOCH)
 
   it('returns the pools for which this node holds the current share', () => {
-    assert.deepEqual(listPools(stateWith(poolWith({}))), [
+    assert.deepEqual(listPools(createState(createPool({}))), [
       {
         poolId: 1,
         drawId: 5,
@@ -101,7 +106,7 @@ describe('createDutyPools', () => {
       },
     ])
     assert.equal(
-      listPools(stateWith(poolWith({ stage: 'exiting' }))).length,
+      listPools(createState(createPool({ stage: 'exiting' }))).length,
       1,
       'an exiting validator has duties until it has exited',
     )
@@ -117,21 +122,21 @@ describe('createDutyPools', () => {
       { terms: [{ drawId: 6, from: 0 }] },
       { terms: [] },
       { id: 2 },
-    ]) {
-      assert.deepEqual(listPools(stateWith(poolWith(change))), [], JSON.stringify(change))
+    ] as const) {
+      assert.deepEqual(listPools(createState(createPool(change))), [], JSON.stringify(change))
     }
     const outsider = { ...share, members: [4, 2, 3, 7] }
-    assert.deepEqual(listPools(stateWith(poolWith({})), outsider), [], 'a member that is not registered')
+    assert.deepEqual(listPools(createState(createPool({})), outsider), [], 'a member that is not registered')
   })
 
   it('omits a pool whose validator index is not finalized, for which a beacon node would reject the whole request', () => {
-    const { pools, become } = sources(stateWith(poolWith({})))
-    become({ finalized: stateWith(poolWith({ validatorIndex: undefined })) })
+    const { pools, setState } = sources(createState(createPool({})))
+    setState({ finalized: createState(createPool({ validatorIndex: undefined })) })
     assert.deepEqual(pools.at(EPOCH), [])
   })
 
   it('includes an unreported validator as soon as it has an activation epoch', () => {
-    const { pools, activate } = sources(stateWith(poolWith({ stage: 'deposited', validatorIndex: undefined })))
+    const { pools, activate } = sources(createState(createPool({ stage: 'deposited', validatorIndex: undefined })))
     assert.deepEqual(pools.at(EPOCH), [])
     activate(key(1), 8)
     assert.deepEqual(pools.at(EPOCH), [], 'a validator of the group key is a stranger')
@@ -140,22 +145,22 @@ describe('createDutyPools', () => {
   })
 
   it('recomputes the list only when the chain or the shares change', () => {
-    const { pools, become, hold } = sources(stateWith(poolWith({})))
+    const { pools, setState, hold } = sources(createState(createPool({})))
     const before = pools.at(EPOCH)
     assert.equal(pools.at(EPOCH), before)
     hold()
     assert.deepEqual(pools.at(EPOCH), [])
     hold(share)
-    become({ head: stateWith(poolWith({ stage: 'closed' })) })
+    setState({ head: createState(createPool({ stage: 'closed' })) })
     assert.deepEqual(pools.at(EPOCH), [])
   })
 })
 
 describe('createDutyPools during a rotation', () => {
   const next = { ...share, drawId: 6, members: [1, 2, 3, 4], publicShares: [key(4), key(5)] }
-  const old = stateWith(poolWith({}))
-  const rotated = stateWith(
-    poolWith({
+  const old = createState(createPool({}))
+  const rotated = createState(
+    createPool({
       members: next.members,
       publicSharesHash: hashPublicShares(next.publicShares),
       terms: [
@@ -165,8 +170,8 @@ describe('createDutyPools during a rotation', () => {
     }),
   )
   const roundsAt = (head: NetworkState, finalized: NetworkState, held: readonly object[] = [share, next]) => {
-    const { pools, become } = sources(head, held)
-    become({ finalized })
+    const { pools, setState } = sources(head, held)
+    setState({ finalized })
     return [19, 20].map((epoch) => pools.at(epoch as Epoch).map(({ drawId, members }) => [drawId, members[0]]))
   }
 

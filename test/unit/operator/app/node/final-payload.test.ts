@@ -10,7 +10,7 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   let finalized: { readonly epoch: Epoch; readonly block: Root } | undefined
   let isAway = false
   let isMissing = false
-  const asked: string[] = []
+  const requests: string[] = []
   const finalPayload = createFinalPayload({
     latest: () => ({ head: undefined, finalized }),
     getFinality: async () => {
@@ -20,7 +20,7 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
     async getPayloadHash(block) {
       if (isAway) throw new Error('nobody answers')
       if (isMissing) return undefined
-      asked.push(block)
+      requests.push(block)
       return block as Root
     },
   })
@@ -39,5 +39,5 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   assert.equal(await finalPayload(), root('aa'))
   isAway = false
   assert.equal(await finalPayload(), root('bb'))
-  assert.deepEqual(asked, [root('aa'), root('bb')])
+  assert.deepEqual(requests, [root('aa'), root('bb')])
 })

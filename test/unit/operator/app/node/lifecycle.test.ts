@@ -46,9 +46,9 @@ test('SIGUSR2 turns the log level "debug" on, and off again', async () => {
     const waiting = setInterval(() => {}, 1_000)
     const part = log.child({ part: 'duties' })
     part.debug('before')
-    const told = new Promise((resolve) => process.once('SIGUSR2', () => setImmediate(resolve)))
+    const signalled = new Promise((resolve) => process.once('SIGUSR2', () => setImmediate(resolve)))
     process.kill(process.pid, 'SIGUSR2')
-    await told
+    await signalled
     part.debug('between')
     const again = new Promise((resolve) => process.once('SIGUSR2', () => setImmediate(resolve)))
     process.kill(process.pid, 'SIGUSR2')

@@ -4,14 +4,24 @@ import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { ChainFacts } from '#upkeep/ports/chain.ts'
 import { EMPTY_NETWORK, type NetworkState, type Producer } from '#upkeep/state/network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
-const producers = [1, 2, 3, 4].map((id) => partialMock<Producer>({ id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, isBondWithdrawn: id === 4 }))
-const state: NetworkState = { ...EMPTY_NETWORK, producers: new Map(producers.map((producer) => [producer.id, producer])) }
+const producers = [1, 2, 3, 4].map((id) =>
+  partialMock<Producer>({
+    id,
+    operator: operator(id),
+    peerAddress: `/ip4/127.0.0.1/tcp/${id}`,
+    isBondWithdrawn: id === 4,
+  }),
+)
+const state: NetworkState = {
+  ...EMPTY_NETWORK,
+  producers: new Map(producers.map((producer) => [producer.id, producer])),
+}
 
 describe('findRegistered and toPeerView', () => {
   it('find own producers by operator key, and omit unregistered keys', () => {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
 import { connectExecution } from '#operator/app/node/execution.ts'
 import { waitFor } from '#operator/app/node/retry.ts'
 import type { StatusBoard } from '#operator/app/status/board.ts'
 import { rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { memoryStore } from '#test/unit/operator/pay/support.ts'
-import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
 
 const genesis = {
   number: '0x0',
@@ -35,13 +35,13 @@ test('waitFor retries after malformed responses, and throws only for a definite 
   await server.start()
   t.after(() => server.stop())
   const { signal } = new AbortController()
-  const entered: string[] = []
-  const board = partialMock<StatusBoard>({ enter: (state: string) => void entered.push(state) })
+  const states: string[] = []
+  const board = partialMock<StatusBoard>({ enter: (state: string) => void states.push(state) })
   const spec = partialMock<ChainSpec>({ depositChainId: 1n })
   const connect = () =>
     connectExecution({ urls: [server.url], registry, spec, store: memoryStore(), log: recordingLog() }, signal)
   await assert.rejects(waitFor({ what: 'the execution client', board, log: recordingLog() }, connect, signal), {
     code: 'NOT_A_REGISTRY',
   })
-  assert.equal(entered.filter((state) => state.includes('from the execution client, got')).length, 4)
+  assert.equal(states.filter((state) => state.includes('from the execution client, got')).length, 4)
 })

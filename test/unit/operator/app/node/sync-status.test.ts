@@ -5,8 +5,8 @@ import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { assumeSigned, readChainTime, resume, resumeAfterClockJumps } from '#operator/app/node/sync-status.ts'
 import type { ExpectedRecords } from '#operator/core/ports/keys.ts'
 import type { SigningScope } from '#operator/core/ports/signer.ts'
-import { recordingLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { recordingLog, settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const SLOT_MS = 12_000
 
@@ -40,9 +40,9 @@ describe('readChainTime and resume', () => {
   })
 
   it('do not call the signer while the clock is two hours ahead of a stalled head, as after a boot', async () => {
-    const told: number[] = []
+    const resumed: number[] = []
     const signers = [
-      { hasClockJumped: async () => false, resume: async ({ slot }: SigningScope) => told.push(slot) > 0 },
+      { hasClockJumped: async () => false, resume: async ({ slot }: SigningScope) => resumed.push(slot) > 0 },
     ]
     const resumeAt = (now: number) => {
       const clock = { now: () => now as Milliseconds, at: assert.fail }
@@ -53,32 +53,39 @@ describe('readChainTime and resume', () => {
       message: /set this clock if it is ahead/,
     })
     await resumeAt(1_000 * SLOT_MS)
-    assert.deepEqual(told, [1_000])
+    assert.deepEqual(resumed, [1_000])
   })
 
   it('reject a heartbeat from the future, and require the records to reach the last heartbeat', async () => {
-    const told: number[] = []
+    const resumed: number[] = []
     const signers = [
       {
         hasClockJumped: async () => false,
-        resume: async (_: SigningScope, { heartbeat }: ExpectedRecords) => told.push(heartbeat) > 0,
+        resume: async (_: SigningScope, { heartbeat }: ExpectedRecords) => resumed.push(heartbeat) > 0,
       },
     ]
     const clock = new TestClock()
     await clock.advanceTo(1_000 * SLOT_MS)
-    const resumeWith = (heard: number) =>
-      resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal, heard)
-    for (const heard of [-1, 900, 998, 1_000]) await resumeWith(heard)
-    await assert.rejects(resumeWith(1_001), { code: 'SYNCING', message: /peers have heard this operator in slot 1001/ })
+    const resumeAfter = (heartbeatSlot: number) =>
+      resume(
+        { signers, clock, beacon: beaconAt(1_000), log: recordingLog().log },
+        new AbortController().signal,
+        heartbeatSlot,
+      )
+    for (const heartbeatSlot of [-1, 900, 998, 1_000]) await resumeAfter(heartbeatSlot)
+    await assert.rejects(resumeAfter(1_001), {
+      code: 'SYNCING',
+      message: /peers have heard this operator in slot 1001/,
+    })
     await assumeSigned(
       { signers, clock, beacon: beaconAt(1_000), log: recordingLog().log },
       new AbortController().signal,
     )
-    assert.deepEqual(told, [-1, 900, 998, 1_000, Number.MAX_SAFE_INTEGER])
+    assert.deepEqual(resumed, [-1, 900, 998, 1_000, Number.MAX_SAFE_INTEGER])
   })
 
   it('resume the signer at the start, and after each clock jump once the chain time is known', async () => {
-    const told: SigningScope[] = []
+    const scopes: SigningScope[] = []
     let isOver = false
     let isSilent = false
     const signer = {
@@ -88,7 +95,7 @@ describe('readChainTime and resume', () => {
       },
       async resume(present: SigningScope, expected: ExpectedRecords) {
         assert.deepEqual(expected, { announced: present.slot - 5, heartbeat: -1 })
-        told.push(present)
+        scopes.push(present)
         isOver = false
         return true
       },
@@ -100,19 +107,20 @@ describe('readChainTime and resume', () => {
     await resume(records, abort.signal)
     const watching = resumeAfterClockJumps(records, abort.signal)
     await clock.advanceTo(clock.now() + 5_000)
-    assert.equal(told.length, 1)
+    assert.equal(scopes.length, 1)
     isSilent = true
     await clock.advanceTo(clock.now() + 5_000)
     isSilent = false
     isOver = true
     await clock.jumpTo(200_000 * SLOT_MS)
     await clock.advanceTo(clock.now() + 5_000)
-    assert.equal(told.length, 1, 'the head is still that of before')
-    records.beacon.getHeader = async () => partialMock<Awaited<ReturnType<BeaconNode['getHeader']>>>({ slot: slot(200_000) })
+    assert.equal(scopes.length, 1, 'the head is still that of before')
+    records.beacon.getHeader = async () =>
+      partialMock<Awaited<ReturnType<BeaconNode['getHeader']>>>({ slot: slot(200_000) })
     await clock.advanceTo(clock.now() + 5_000)
     await settle()
     assert.deepEqual(
-      told.map(({ slot: at }) => at),
+      scopes.map(({ slot: at }) => at),
       [1_000, 200_000],
     )
     abort.abort(new Error('stop'))

@@ -5,9 +5,9 @@ import { silentLog } from '#common/log.ts'
 import type { BeaconNode, ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const self = 1 as ProducerId
 const SLOT_MS = 12_000
@@ -27,11 +27,11 @@ it('watchValidatorIndices finds an unreported validator once it has an activatio
   const record = (id: number, activationEpoch: number) =>
     partialMock<ValidatorInfo>({ publicKey: key(id), index: 70 + id, activationEpoch })
   const answers = [[], undefined, [record(1, Number.POSITIVE_INFINITY)], [record(1, 9), record(3, 9)]]
-  const asked: unknown[] = []
+  const requests: unknown[] = []
   const beacon = {
     spec: partialMock<BeaconNode['spec']>({ genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 }),
     async getValidators(keys: readonly unknown[]) {
-      asked.push([scheduler.now / SLOT_MS, ...keys])
+      requests.push([scheduler.now / SLOT_MS, ...keys])
       return answers.shift() ?? Promise.reject(new Error('down'))
     },
   }
@@ -49,7 +49,7 @@ it('watchValidatorIndices finds an unreported validator once it has an activatio
   assert.deepEqual([...indices()], [[key(1), 71]])
   // Once an epoch, and in the next slot after a failure.
   assert.deepEqual(
-    asked,
+    requests,
     [0, 32, 33, 65].map((slot) => [slot, key(1)]),
   )
 })

@@ -6,9 +6,9 @@ import { BACKUP_CHECK_MS, startBackups } from '#operator/app/signer/backups.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { recordingLog } from '#test/unit/operator/duties/support.ts'
 import { createTempDir, newSigner, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 it('startBackups copies a new share, reports a failure, and catches up when the disk is back', async (test) => {
   const { dataDir, signer } = await newSigner(test)

@@ -13,12 +13,12 @@ it('openSigners opens the other producers if one has damaged slashing protection
   const { folder: dataDir, passwordFile } = folderWithPassword(password)
   t.after(() => rmSync(dataDir, { recursive: true }))
   await createPeerIdentity({ dataDir, password, scryptCost: 1_024 })
-  const folders = [1, 2, 3].map((number) => getProducerDir(dataDir, number))
+  const dirs = [1, 2, 3].map((number) => getProducerDir(dataDir, number))
   const addresses: string[] = []
-  for (const folder of folders)
-    addresses.push((await createSigner({ dataDir: folder, password, scryptCost: 1_024 })).operatorAddress)
-  const damage = (at: number): void =>
-    writeFileSync(join(folders[at] ?? '', 'signer', 'protection.sqlite'), 'a bad sector'.repeat(1_000))
+  for (const dir of dirs)
+    addresses.push((await createSigner({ dataDir: dir, password, scryptCost: 1_024 })).operatorAddress)
+  const corrupt = (at: number): void =>
+    writeFileSync(join(dirs[at] ?? '', 'signer', 'protection.sqlite'), 'a bad sector'.repeat(1_000))
   const open = async () => {
     const closers: (() => unknown)[] = []
     const { producers, lost } = await openSigners(
@@ -30,7 +30,7 @@ it('openSigners opens the other producers if one has damaged slashing protection
     for (const close of closers) close()
     return { found, lost }
   }
-  damage(0)
+  corrupt(0)
   const { found, lost } = await open()
   assert.deepEqual(found, [
     [2, addresses[1]],
@@ -41,6 +41,6 @@ it('openSigners opens the other producers if one has damaged slashing protection
     lost[0] ?? '',
     /^the database of slashing protection records at .* is damaged: .*run "openpools restore"/,
   )
-  for (const at of [1, 2]) damage(at)
+  for (const at of [1, 2]) corrupt(at)
   await assert.rejects(open(), { code: 'PROTECTION_LOST', message: /run "openpools restore"/ })
 })

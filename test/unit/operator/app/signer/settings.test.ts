@@ -19,7 +19,7 @@ it("SIGNER_FLAGS matches the flags in the signer's help", () => {
 
 it('readSettings prefers a flag to the environment, and that to the settings file', (test) => {
   const dataDir = createTempDir(test)
-  const kept = {
+  const preserved = {
     RPC_URL: 'http://a:1/x,y,http://b:2',
     REGISTRY,
     SIGNER_PORT: 1,
@@ -27,7 +27,7 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
     PASSWORD_FILE: 'secrets/word',
     BACKUP_DIR: '/mnt/b',
   }
-  const lines = Object.entries(kept).map(([name, value]) => `OPENPOOLS_${name}=${value}\n`)
+  const lines = Object.entries(preserved).map(([name, value]) => `OPENPOOLS_${name}=${value}\n`)
   writeFileSync(join(dataDir, 'settings.env'), lines.join(''))
   const env = { OPENPOOLS_DATA_DIR: dataDir, OPENPOOLS_SIGNER_PORT: '2', OPENPOOLS_SIGNER_HOST: '::1' }
   const { rpcUrls, registry, passwordFile, backupDir, host, port } = readSettings(['--signer-port=3'], env)

@@ -5,9 +5,9 @@ import { toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
 import { watchAttesting } from '#operator/app/status/attesting.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const EPOCH_MS = 32 * 12_000
 const POOL = toPoolId(1)

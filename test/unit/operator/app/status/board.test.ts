@@ -12,17 +12,17 @@ import type { Readiness } from '#operator/app/status/readiness.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts'
 import type { OperatorMessage } from '#operator/core/ports/operator-messages.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { getSlotSchedule, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 import { NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 import { createReader } from '#upkeep/contracts/contracts.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
-import type { DutyRecord } from '#operator/duties/tracker.ts'
-import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 
 const POOL = toPoolId(1)
 const DAY_MS = 86_400_000
@@ -64,17 +64,19 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       backups: () => ({ backedUpAt: 0, sharesWithoutBackup: 2 }),
       dataDir,
       statistics: createDutyStatistics(),
-      producers: [{
-      self,
-      shares: { pools: () => shares },
-      earnings: () => earnings,
-      bond: () => undefined,
-      dutyRecords: () => records,
-      ceremonies: createCeremonyStatistics(recordingLog()),
-      checkInObstacle: () => undefined,
-      deposits: { getProgress: () => undefined },
-      nextDuty: () => undefined,
-    }],
+      producers: [
+        {
+          self,
+          shares: { pools: () => shares },
+          earnings: () => earnings,
+          bond: () => undefined,
+          dutyRecords: () => records,
+          ceremonies: createCeremonyStatistics(recordingLog()),
+          checkInObstacle: () => undefined,
+          deposits: { getProgress: () => undefined },
+          nextDuty: () => undefined,
+        },
+      ],
       chain: { view },
       parameters: deployment.parameters,
       beacon: { spec: getSlotSchedule(deployment), latest: () => ({}) },
@@ -107,7 +109,7 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
     )
 
     /** Returns the same seat, earlier or later in its pool's life. */
-    const seatWith = (change: Partial<Pool>) => {
+    const readSeat = (change: Partial<Pool>) => {
       const before = head
       head = { ...head, pools: new Map([[POOL, { ...held, ...change }]]) }
       const [changed] = read().pools
@@ -120,12 +122,12 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       members: [self],
       since: (held.termStart ?? 0) + 12_599,
     })
-    assert.deepEqual(seatWith({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
-    assert.deepEqual(seatWith({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
-    assert.deepEqual(seatWith({ clusterStage: 'retired' }), ['ending', null, null])
-    assert.equal(seatWith({ stage: 'deposited' })[0], 'entry queue')
-    assert.equal(seatWith({ stage: 'requested' })[0], 'deposit')
-    assert.equal(seatWith({ stage: 'requested', groupKey: undefined })[0], 'key generation')
+    assert.deepEqual(readSeat({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(readSeat({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(readSeat({ clusterStage: 'retired' }), ['ending', null, null])
+    assert.equal(readSeat({ stage: 'deposited' })[0], 'entry queue')
+    assert.equal(readSeat({ stage: 'requested' })[0], 'deposit')
+    assert.equal(readSeat({ stage: 'requested', groupKey: undefined })[0], 'key generation')
   })
 
   await t.test('its nodes, its participation, the last balance proof and its backup', async () => {

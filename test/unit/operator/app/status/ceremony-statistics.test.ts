@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { PoolId } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { createCeremonyStatistics } from '#operator/app/status/ceremony-statistics.ts'
-import type { CeremonyContext } from '#operator/core/ports/ceremony.ts'
 import type { CeremonyProgress } from '#operator/ceremonies/types.ts'
+import type { CeremonyContext } from '#operator/core/ports/ceremony.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 const context = (attempt: number) => partialMock<CeremonyContext>({ poolId: 7, drawId: 1, attempt })

@@ -7,8 +7,8 @@ import { toAddress } from '#ethereum/spec/parse.ts'
 import { readFreeBytes } from '#operator/app/status/disk-space.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
-function reportFromStatfs(t: TestContext, figures: object): void {
-  const { mock } = t.mock.method(fs, 'statfsSync', () => ({ bsize: 4_096, ...figures }))
+function reportFromStatfs(t: TestContext, stats: object): void {
+  const { mock } = t.mock.method(fs, 'statfsSync', () => ({ bsize: 4_096, ...stats }))
   syncBuiltinESMExports()
   t.after(() => {
     mock.restore()
@@ -16,7 +16,7 @@ function reportFromStatfs(t: TestContext, figures: object): void {
   })
 }
 
-for (const [condition, figures, expected] of [
+for (const [condition, stats, expected] of [
   ['has room', { blocks: 100, bavail: 10 }, 40_960],
   ['is full', { blocks: 100, bavail: 0 }, 0],
   ['reports no size, as some FUSE mounts do', { blocks: 0, bavail: 0 }, null],
@@ -24,7 +24,7 @@ for (const [condition, figures, expected] of [
   ['reports more free blocks than it has', { blocks: 100, bavail: 2 ** 64 - 2 ** 20 }, null],
 ] as const) {
   it(`readFreeBytes returns ${expected} if the file system ${condition}`, (t) => {
-    reportFromStatfs(t, figures)
+    reportFromStatfs(t, stats)
     assert.equal(readFreeBytes('.'), expected)
   })
 }

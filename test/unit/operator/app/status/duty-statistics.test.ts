@@ -52,43 +52,45 @@ describe('duty statistics and metrics', () => {
     both.latency('proposal', 40)
     both.messageDropped('not-now')
     metrics.upkeepSent('count')
-    const text = await metrics.expose(partialMock({
-      ready: true,
-      peersConnected: 3,
-      peersKnown: 6,
-      peersRelayed: 1,
-      circuits: 0,
-      endpoints: {
-        beacon: [
-          { name: 'http://one', state: 'up' },
-          { name: 'http://two', state: 'down' },
-        ],
-        execution: [],
-      },
-      producers: [
-        {
-          producerId: 4,
-          earned: { pooledEth: '1500000000000000000', cdt: '0' },
-          bond: { held: '3900000000000000000' },
-          participation: 0.5,
+    const text = await metrics.expose(
+      partialMock({
+        ready: true,
+        peersConnected: 3,
+        peersKnown: 6,
+        peersRelayed: 1,
+        circuits: 0,
+        endpoints: {
+          beacon: [
+            { name: 'http://one', state: 'up' },
+            { name: 'http://two', state: 'down' },
+          ],
+          execution: [],
         },
-        { producerId: 5, earned: null },
-      ],
-      pools: [
-        { stall: null, producerId: 4, phase: 'active', members: [4], share: true },
-        { stall: null, producerId: 4, phase: 'active', members: [9], share: false },
-      ],
-      unknownFork: null,
-      balance: '500000000000000000',
-      gas: {
-        spent: '20000000000000000',
-        dailyGasBudget: '50000000000000000',
-        heldBack: [{ at: 1_700_000_060_000 }, { at: 1_700_000_000_000 }],
-      },
-      lastProofAt: 1_800_000_000_000,
-      head: { block: 5 },
-      finalized: { block: null },
-    }))
+        producers: [
+          {
+            producerId: 4,
+            earned: { pooledEth: '1500000000000000000', cdt: '0' },
+            bond: { held: '3900000000000000000' },
+            participation: 0.5,
+          },
+          { producerId: 5, earned: null },
+        ],
+        pools: [
+          { stall: null, producerId: 4, phase: 'active', members: [4], share: true },
+          { stall: null, producerId: 4, phase: 'active', members: [9], share: false },
+        ],
+        unknownFork: null,
+        balance: '500000000000000000',
+        gas: {
+          spent: '20000000000000000',
+          dailyGasBudget: '50000000000000000',
+          heldBack: [{ at: 1_700_000_060_000 }, { at: 1_700_000_000_000 }],
+        },
+        lastProofAt: 1_800_000_000_000,
+        head: { block: 5 },
+        finalized: { block: null },
+      }),
+    )
     for (const line of [
       'openpools_operator_balance_eth 0.5',
       'openpools_gas_spent_eth 0.02',

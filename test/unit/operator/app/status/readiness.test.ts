@@ -14,8 +14,8 @@ import type { Attesting } from '#operator/app/status/attesting.ts'
 import { watchDiskSpace } from '#operator/app/status/disk-space.ts'
 import { Readiness, type ReadinessSources, RUNNING, STANDING_BY } from '#operator/app/status/readiness.ts'
 import { getPeerSeed } from '#test/support/adapters/peers.ts'
-import { recordingLog, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { recordingLog, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const FIRST = toProducerId(1)
 const SLOT_MS = 12_000
@@ -52,13 +52,18 @@ describe('Readiness', () => {
       },
     })
     let moved = (): void => {}
-    const parts = partialMock<ReadinessSources>({ beacon, chain: {
-      view: () => ({ head: { producers: new Map() } }),
-      onChange: (listener: () => void) => {
-        moved = listener
-        return () => {}
+    const parts = partialMock<ReadinessSources>({
+      beacon,
+      chain: {
+        view: () => ({ head: { producers: new Map() } }),
+        onChange: (listener: () => void) => {
+          moved = listener
+          return () => {}
+        },
       },
-    }, execution: { health: () => [up] }, network: { hasEndpoint: () => true } })
+      execution: { health: () => [up] },
+      network: { hasEndpoint: () => true },
+    })
     readiness.add(parts)
     readiness.enter(RUNNING)
     /** A head comes two seconds into its slot, by the beacon node's clock. */
@@ -126,23 +131,29 @@ describe('Readiness', () => {
         peerAddress: await createPeerAddress({ address: '/ip4/127.0.0.1/tcp/1', seed: getPeerSeed(node), operator }),
       }
     }
-    const [served, added, gone, other] = await Promise.all([
+    const [served, added, removed, other] = await Promise.all([
       register(1, 1),
       register(2, 1),
       register(3, 1, true),
       register(4, 2),
     ])
     const producers = new Map(
-      [served, added, gone, other, { ...other, id: 5, peerAddress: added.peerAddress }].map((producer) => [
+      [served, added, removed, other, { ...other, id: 5, peerAddress: added.peerAddress }].map((producer) => [
         producer.id,
         producer,
       ]),
     )
-    readiness.add(partialMock({ ownProducerIds: [1], network: {
-      peerId: tryParsePeerAddress(served)[0]?.peerId,
-      hasEndpoint: () => true,
-      load: () => ({ connections: 1 }),
-    }, chain: { view: () => ({ head: { producers } }), onChange: () => () => {} } }))
+    readiness.add(
+      partialMock({
+        ownProducerIds: [1],
+        network: {
+          peerId: tryParsePeerAddress(served)[0]?.peerId,
+          hasEndpoint: () => true,
+          load: () => ({ connections: 1 }),
+        },
+        chain: { view: () => ({ head: { producers } }), onChange: () => () => {} },
+      }),
+    )
     const reason = 'producer 2 is registered for this node, but not served: restart the operator'
     assert.deepEqual(readiness.getIssues(), [{ code: 'NOT_SERVED', reason }])
   })
@@ -153,11 +164,13 @@ describe('Readiness', () => {
       [1, { id: 1, isBondWithdrawn: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/old' }],
       [2, { id: 2, isBondWithdrawn: true, peerAddress: '/p2p/old' }],
     ])
-    readiness.add(partialMock({
-      ownProducerIds: [1, 2],
-      network: { peerId: 'new', hasEndpoint: () => true },
-      chain: { view: () => ({ head: { producers, pools: new Map() } }), onChange: () => () => {} },
-    }))
+    readiness.add(
+      partialMock({
+        ownProducerIds: [1, 2],
+        network: { peerId: 'new', hasEndpoint: () => true },
+        chain: { view: () => ({ head: { producers, pools: new Map() } }), onChange: () => () => {} },
+      }),
+    )
     assert.deepEqual([codes(), readiness.canWork(FIRST)], [['NOT_REGISTERED'], false])
     producers.set(1, { id: 1, isBondWithdrawn: false, peerAddress: '/ip4/1.2.3.4/tcp/1/p2p/new' })
     assert.deepEqual(codes(), [])
@@ -197,7 +210,13 @@ describe('Readiness', () => {
     const { readiness, arrive, codes } = await running()
     const producers = new Map([[1, { id: 1, isBondWithdrawn: false, peerAddress: 'own' }]])
     let connections = 0
-    readiness.add(partialMock({ ownProducerIds: [1], network: { peerId: 'own', hasEndpoint: () => true, load: () => ({ connections }) }, chain: { view: () => ({ head: { producers } }), onChange: () => () => {} } }))
+    readiness.add(
+      partialMock({
+        ownProducerIds: [1],
+        network: { peerId: 'own', hasEndpoint: () => true, load: () => ({ connections }) },
+        chain: { view: () => ({ head: { producers } }), onChange: () => () => {} },
+      }),
+    )
     assert.equal(readiness.isIsolated(), false)
     producers.set(2, { id: 2, isBondWithdrawn: false, peerAddress: '' })
     assert.deepEqual([codes(), readiness.isIsolated()], [[], true])
@@ -226,13 +245,13 @@ describe('Readiness', () => {
     const { readiness, clock, stepClock, codes } = await running()
     readiness.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
     const relayReason = () => readiness.getIssues().find(({ code }) => code === 'NO_RELAY')?.reason
-    const atFirst = relayReason()
+    const initialReason = relayReason()
     await stepClock(3_600_000)
-    assert.deepEqual([codes(), relayReason()], [['HEAD_OLD', 'NO_RELAY'], atFirst])
+    assert.deepEqual([codes(), relayReason()], [['HEAD_OLD', 'NO_RELAY'], initialReason])
     await stepClock(-7_200_000)
     await clock.advanceTo(clock.now() + 40 * SLOT_MS)
     assert.ok(codes().includes('NO_NEW_BLOCK'))
-    assert.notEqual(relayReason(), atFirst)
+    assert.notEqual(relayReason(), initialReason)
   })
 
   it('warns of a missing relay only if that lasts', async () => {
@@ -273,15 +292,15 @@ describe('Readiness', () => {
   })
 
   it('detects a broken disk after the clock was set back, even if the test file cannot be removed', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'readiness-'))
+    const dir = mkdtempSync(join(tmpdir(), 'readiness-'))
     let now = 3_600_000
-    const look = watchDiskSpace(folder, partialMock<Clock>({ now: () => now }))
-    assert.equal(look(), undefined)
+    const check = watchDiskSpace(dir, partialMock<Clock>({ now: () => now }))
+    assert.equal(check(), undefined)
     // It can neither be written nor removed as a file: like one on a disk that became read-only.
-    mkdirSync(join(folder, '.disk-space'))
+    mkdirSync(join(dir, '.disk-space'))
     now = 0
-    assert.ok(look() instanceof Error)
-    rmSync(folder, { recursive: true })
+    assert.ok(check() instanceof Error)
+    rmSync(dir, { recursive: true })
   })
 
   it('is not ready with a full disk, and logs each change', { skip: !existsSync('/dev/full') }, async () => {

@@ -6,10 +6,10 @@ import { findStall, logStalls } from '#operator/app/status/stalls.ts'
 import type { CeremonyRecord } from '#operator/app/status.ts'
 import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const DAY = 225
 const spec = { genesisTimeMs: 1_606_824_023_000, slotsPerEpoch: 32, slotDurationMs: 12_000 }
@@ -25,7 +25,7 @@ const rotating: Pool = {
   ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 8), since: DRAWN },
 }
 
-const recordWith = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
+const createRecord = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
   partialMock<CeremonyRecord>({
     poolId: 1,
     drawId: 2,
@@ -55,13 +55,13 @@ describe('findStall', () => {
   })
 
   it('blames finality, and no member, while the chain does not finalize', () => {
-    const stall = getStall(rotating, { lag: 9, records: [recordWith({ waitingFor })] })
+    const stall = getStall(rotating, { lag: 9, records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'NO_FINALITY')
     assert.doesNotMatch(stall.reason, /producers/)
   })
 
   it("gives this node's own obstacle before any member that is missing", () => {
-    const records = [recordWith({ waitingFor, blocker: 'no proof of the balance: 503' })]
+    const records = [createRecord({ waitingFor, blocker: 'no proof of the balance: 503' })]
     assert.deepEqual(getStall(rotating, { records }), {
       code: 'BLOCKED',
       reason: 'no proof of the balance: 503',
@@ -71,22 +71,22 @@ describe('findStall', () => {
 
   it('blames the old cluster, and not this node, if that withholds its participation', () => {
     assert.equal(
-      getStall(rotating, { records: [recordWith({ blocker: UNSIGNED_PARTICIPATION })] })?.code,
+      getStall(rotating, { records: [createRecord({ blocker: UNSIGNED_PARTICIPATION })] })?.code,
       'MEMBERS_MISSING',
     )
   })
 
   it('names the producers that are missing, of both clusters', () => {
-    const stall = getStall(rotating, { records: [recordWith({ waitingFor })] })
+    const stall = getStall(rotating, { records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'MEMBERS_MISSING')
     assert.match(stall.reason, /the producers 6, 3$/)
   })
 
   it('says that the draw is missing, that no attempt runs, or why the last one failed', () => {
     assert.equal(getStall(serving)?.code, 'NOT_DRAWN')
-    assert.match(getStall(rotating, { records: [recordWith({ drawId: 1 })] })?.reason ?? '', /no attempt has begun/)
+    assert.match(getStall(rotating, { records: [createRecord({ drawId: 1 })] })?.reason ?? '', /no attempt has begun/)
     assert.match(
-      getStall(rotating, { records: [recordWith({ outcome: 'the disk is full' })] })?.reason ?? '',
+      getStall(rotating, { records: [createRecord({ outcome: 'the disk is full' })] })?.reason ?? '',
       /attempt 5 .* disk is full/,
     )
   })
@@ -109,7 +109,7 @@ describe('logStalls', () => {
       return () => {}
     }
     const chain = { view: () => assert.fail(), onChange }
-    const records = () => [recordWith({ blocker: 'no proof of the balance' })]
+    const records = () => [createRecord({ blocker: 'no proof of the balance' })]
     logStalls(
       { self: 1 as ProducerId, chain, clock: { now: () => now }, spec, parameters, records, log },
       new AbortController().signal,

@@ -12,12 +12,12 @@ import {
 import type { StagePorts } from '#operator/duties/stages/ports.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { forkAt } from '#test/support/duty-messages.ts'
-import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
 
 /** Returns the request that the stage passes to `Consensus`, with a view that supports `own`. */
 async function captureRequest({ own }: { readonly own: AttestationDataValue }): Promise<ConsensusRequest> {
-  let asked: ConsensusRequest | undefined
+  let lastRequest: ConsensusRequest | undefined
   const time = new SlotClock(new TestClock(), { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 })
   const ports = partialMock<StagePorts>({
     time,
@@ -28,8 +28,8 @@ async function captureRequest({ own }: { readonly own: AttestationDataValue }): 
     beacon: { spec: { slotsPerEpoch: 32 }, getForkAt: forkAt },
     splits: { watch: () => ({ onMessage: () => {}, end: () => undefined }) },
     consensus: {
-      agree: async (question: ConsensusRequest) => {
-        asked = question
+      agree: async (request: ConsensusRequest) => {
+        lastRequest = request
         return { round: 1, root: root('value'), value: encodeAttestationData(own), proof: [] }
       },
     },
@@ -39,8 +39,8 @@ async function captureRequest({ own }: { readonly own: AttestationDataValue }): 
     async () => own,
     new AbortController().signal,
   )
-  if (asked === undefined) throw new Error('nothing was asked')
-  return asked
+  if (lastRequest === undefined) throw new Error('no consensus was requested')
+  return lastRequest
 }
 
 describe('createAttestationStages', () => {

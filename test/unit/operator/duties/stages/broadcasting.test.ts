@@ -4,12 +4,12 @@ import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { DutyError } from '#operator/duties/reasons.ts'
 import { publishWithRetry } from '#operator/duties/stages/ports.ts'
 import type { SlotClock } from '#operator/duties/time.ts'
-import { settle, TestClock } from '../support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { settle, TestClock } from '../support.ts'
 
 it('publishWithRetry treats "already known" as success', async () => {
   const time = partialMock<SlotClock>({ clock: new TestClock(), slotMs: 800 })
-  const refusedWith = (reason: string) =>
+  const createRejection = (reason: string) =>
     publishWithRetry(
       () => Promise.reject(new BeaconError('REFUSED', reason, { status: 400 })),
       time,
@@ -21,8 +21,8 @@ it('publishWithRetry treats "already known" as success', async () => {
     'PriorAttestationKnown',
     'AggregatorAlreadyKnown',
   ]
-  for (const reason of known) await refusedWith(`publish aggregate: the beacon node answered 400: ${reason}`)
-  await assert.rejects(refusedWith('ATTESTATION_ERROR_UNKNOWN_OR_PREFINALIZED_BEACON_BLOCK_ROOT'), DutyError)
+  for (const reason of known) await createRejection(`publish aggregate: the beacon node answered 400: ${reason}`)
+  await assert.rejects(createRejection('ATTESTATION_ERROR_UNKNOWN_OR_PREFINALIZED_BEACON_BLOCK_ROOT'), DutyError)
 })
 
 it('publishWithRetry retries if the beacon node is unreachable or syncing, but not after a rejection', async () => {

@@ -5,8 +5,8 @@ import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { ProposedBlock } from '#operator/duties/metrics.ts'
 import { createProposalStages } from '#operator/duties/stages/proposal.ts'
 import { SlotClock } from '#operator/duties/time.ts'
-import { member, proposalDuty, recordingLog, root, settle, TestClock, testPool } from '../support.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { member, proposalDuty, recordingLog, root, settle, TestClock, testPool } from '../support.ts'
 
 const { pool } = testPool()
 const duty = proposalDuty(pool)
@@ -22,24 +22,26 @@ async function propose(block: ProducedBlock, { isKnown = false, refusal = '' } =
   const published: ProducedBlock[] = []
   const exported: ProposedBlock[] = []
   const building = Promise.withResolvers<Partial<ProducedBlock>>()
-  const stages = createProposalStages(partialMock<Parameters<typeof createProposalStages>[0]>({
-    time,
-    log,
-    metrics: { proposed: (proposed: ProposedBlock) => exported.push(proposed) },
-    offers: {
-      async choose(_: unknown, build: () => Promise<unknown>) {
-        build().catch(() => undefined)
-        return { block, leader: member(3), claimedValue: 2n * ETH, turn: 2 }
+  const stages = createProposalStages(
+    partialMock<Parameters<typeof createProposalStages>[0]>({
+      time,
+      log,
+      metrics: { proposed: (proposed: ProposedBlock) => exported.push(proposed) },
+      offers: {
+        async choose(_: unknown, build: () => Promise<unknown>) {
+          build().catch(() => undefined)
+          return { block, leader: member(3), claimedValue: 2n * ETH, turn: 2 }
+        },
       },
-    },
-    beacon: {
-      getHeader: async () => (isKnown ? {} : undefined),
-      async publishBlock(signed: ProducedBlock) {
-        if (refusal !== '') throw new BeaconError('REFUSED', refusal)
-        published.push(signed)
+      beacon: {
+        getHeader: async () => (isKnown ? {} : undefined),
+        async publishBlock(signed: ProducedBlock) {
+          if (refusal !== '') throw new BeaconError('REFUSED', refusal)
+          published.push(signed)
+        },
       },
-    },
-  }))
+    }),
+  )
   const end = new AbortController()
   const { round } = await stages.agree(duty, () => building.promise as Promise<ProducedBlock>, end.signal)
   const done = stages.broadcast(duty, block, '0x' as never, end.signal)
@@ -76,10 +78,10 @@ describe('createProposalStages', () => {
     const { building, exported, findLine } = await propose({ ...OTHERS, bid: { value: ETH / 2n } }, { isKnown: true })
     building.resolve({ value: ETH / 4n })
     await settle()
-    const place = { poolId: pool.poolId, slot: duty.slot, builtBy: pool.members[2], valueSource: 'bid' }
-    assert.deepEqual(exported, [{ ...place, value: ETH / 2n, ownValue: ETH / 4n }])
+    const origin = { poolId: pool.poolId, slot: duty.slot, builtBy: pool.members[2], valueSource: 'bid' }
+    assert.deepEqual(exported, [{ ...origin, value: ETH / 2n, ownValue: ETH / 4n }])
     assert.deepEqual(findLine('block proposed'), {
-      ...place,
+      ...origin,
       validator: 77,
       root: OTHERS.blockRoot,
       valueEth: '0.5',

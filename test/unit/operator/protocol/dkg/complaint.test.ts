@@ -66,7 +66,7 @@ describe('complaints', () => {
     const other = g1ToEip2537(multiply(G, scalarFromBigInt(9n)))
     const { x, y } = outsideSubgroup()
     const outside: Hex = `0x${[x, y].map((value) => value.toString(16).padStart(128, '0')).join('')}`
-    const bent: Complaint[] = [
+    const tampered: Complaint[] = [
       { ...complaint, sharedPoint: other },
       { ...complaint, sharedPoint: outside },
       { ...complaint, sharedPoint: `0x${'00'.repeat(128)}` },
@@ -76,16 +76,16 @@ describe('complaints', () => {
       { ...complain(ceremony.dealings[0] as Dealing), dealer: DEALER },
       { ...complain(bad, 1 as MemberIndex), member: MEMBER },
     ]
-    for (const each of bent)
-      assert.deepEqual(judgeComplaint(context, bad, each), { guilty: 'complainer', fault: 'proof' })
+    for (const invalid of tampered)
+      assert.deepEqual(judgeComplaint(context, bad, invalid), { guilty: 'complainer', fault: 'proof' })
   })
 
   it('A18 are invalid in any other ceremony', () => {
     const bad = dealt(77n)
     const complaint = complain(bad)
     for (const change of [{ chainId: 2n }, { poolId: 4 as typeof context.poolId }, { drawId: 3 }, { attempt: 2 }]) {
-      const elsewhere = { ...context, ...change }
-      assert.deepEqual(judgeComplaint(elsewhere, bad, complaint), { guilty: 'complainer', fault: 'proof' })
+      const otherContext = { ...context, ...change }
+      assert.deepEqual(judgeComplaint(otherContext, bad, complaint), { guilty: 'complainer', fault: 'proof' })
     }
   })
 

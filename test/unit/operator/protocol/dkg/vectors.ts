@@ -57,12 +57,12 @@ export const VECTORS: readonly VectorChoice[] = [
  * verified and reused.
  */
 export function makeVector({ about, size, badDealer }: VectorChoice, recorded: DkgVector): DkgVector {
-  const made = createCeremony(BigInt(10 * size + (badDealer ?? 0)), size)
-  const { chainId, contract, poolId, drawId, attempt, threshold } = made.context
+  const ceremony = createCeremony(BigInt(10 * size + (badDealer ?? 0)), size)
+  const { chainId, contract, poolId, drawId, attempt, threshold } = ceremony.context
   const members = listMembers(size)
-  const dealings = made.dealings.map((fresh, at) => {
+  const dealings = ceremony.dealings.map((fresh, at) => {
     const dealing = { ...fresh, proof: recorded.dealings[at]?.proof ?? fresh.proof }
-    checkDealing(made.context, dealing)
+    checkDealing(ceremony.context, dealing)
     const [cipher] = dealing.ciphertexts
     return dealing.dealer === badDealer && cipher
       ? { ...dealing, ciphertexts: dealing.ciphertexts.with(0, offByABit(cipher)) }
@@ -74,28 +74,28 @@ export function makeVector({ about, size, badDealer }: VectorChoice, recorded: D
     context: { chainId: Number(chainId), contract, poolId, drawId, attempt },
     threshold,
     secrets: members.map((member) => ({
-      ephemeral: toHex(made.getJoinSecret(member)),
-      coefficients: made.polynomial(member).map(toHex),
+      ephemeral: toHex(ceremony.getJoinSecret(member)),
+      coefficients: ceremony.polynomial(member).map(toHex),
     })),
-    joinKeys: made.joinKeys,
+    joinKeys: ceremony.joinKeys,
     possessions: members.map((member, at) => {
-      const fresh = made.join(member)
+      const fresh = ceremony.join(member)
       const proof = recorded.possessions[at] ?? fresh.proof
-      assert.ok(verifyPossession(made.context, { ...fresh, proof }))
+      assert.ok(verifyPossession(ceremony.context, { ...fresh, proof }))
       return proof
     }),
     dealings,
     complaints: dealings
       .filter(({ dealer }) => dealer === badDealer)
       .map((dealing, at) => {
-        const fresh = made.complain(1, dealing).complaint
+        const fresh = ceremony.complain(1, dealing).complaint
         const complaint = { ...fresh, proof: recorded.complaints[at]?.proof ?? fresh.proof }
-        assert.equal(judgeComplaint(made.context, dealing, complaint).guilty, 'dealer')
+        assert.equal(judgeComplaint(ceremony.context, dealing, complaint).guilty, 'dealer')
         return complaint
       }),
     qualified: chosen.map(({ dealer }) => dealer),
-    shares: made.computeShares(chosen).map(toHex),
-    ...computeResult(made.context, chosen),
+    shares: ceremony.computeShares(chosen).map(toHex),
+    ...computeResult(ceremony.context, chosen),
   }
 }
 

@@ -44,7 +44,7 @@ function oracle(type: string, values: readonly unknown[]): string {
 }
 
 const absent: Hex = `0x${'00'.repeat(128)}`
-const place = [3, 2, 1] as const
+const position = [3, 2, 1] as const
 const member = 2 as MemberIndex
 const [, dealing] = ceremony.dealings
 assert.ok(dealing)
@@ -75,7 +75,7 @@ describe('ceremony messages', () => {
   const statements: readonly (readonly [CeremonyStatement, string])[] = [
     [
       { kind: 'join', member, joinKey: ceremony.joinKeys[1] ?? '0x' },
-      oracle(JOIN_TYPE, [...place, member, ceremony.joinKeys[1]]),
+      oracle(JOIN_TYPE, [...position, member, ceremony.joinKeys[1]]),
     ],
     [
       {
@@ -87,7 +87,7 @@ describe('ceremony messages', () => {
         },
       },
       oracle(DEALING_TYPE, [
-        ...place,
+        ...position,
         member,
         concat(dealing.joinKeys.map((key, i) => (i === 3 || key === null ? absent : key))),
         concat(dealing.commitments),
@@ -103,7 +103,7 @@ describe('ceremony messages', () => {
 
   it('sign a result as `Ceremonies` checks it', () => {
     const expected = oracle(RESULT_TYPE, [
-      ...place,
+      ...position,
       result.groupKey,
       keccak256(concat(result.publicShares)),
       result.transcriptRoot,
@@ -210,8 +210,8 @@ describe('ceremony messages', () => {
       }
     }
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(messages.length - 1), fc.nat(100), (noise, which, at) => {
-        const message = messages[which]
+      fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(messages.length - 1), fc.nat(100), (noise, index, at) => {
+        const message = messages[index]
         assert.ok(message)
         const bytes = Buffer.concat([encodeCeremony(context, message).subarray(0, at), noise])
         try {

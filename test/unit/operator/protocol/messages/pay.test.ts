@@ -12,7 +12,7 @@ import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/p
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature
 const participation = [10_000, 0, 9_999, 5_000]
-const votes = [1, 4].map((place) => ({ memberIndex: place as MemberIndex, signature }))
+const votes = [1, 4].map((index) => ({ memberIndex: index as MemberIndex, signature }))
 const reports = votes.map((vote) => ({ ...vote, participation }))
 const messages: readonly PayMessage[] = [
   { term, kind: 'reports', reports },
@@ -35,8 +35,8 @@ describe('pay messages', () => {
     assert.throws(() => decodePayMessage(twice), /expected member indices in ascending order/)
     const doubled = encodePayMessage({ term, kind: 'signed', participation, votes: [...votes, ...votes] })
     assert.throws(() => decodePayMessage(doubled), /expected member indices in ascending order/)
-    const over = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
-    assert.throws(() => decodePayMessage(over), /expected a number from 0 to 10000, got 10001/)
+    const outOfRange = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
+    assert.throws(() => decodePayMessage(outOfRange), /expected a number from 0 to 10000, got 10001/)
     for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
   })
 

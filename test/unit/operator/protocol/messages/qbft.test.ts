@@ -31,7 +31,7 @@ function by(sender: number, of: Statement): SignedStatement {
 function examples(): QbftMessage[] {
   const value = root()
   const prepared = root()
-  const bare = { roundChanges: [], prepares: [], value: undefined }
+  const base = { roundChanges: [], prepares: [], value: undefined }
   const prepares = [1, 2, 5].map((sender) => by(sender, statement({ value: prepared, round: 3 })))
   const change = { type: 'round-change', round: 4, value: ZERO_ROOT } as const
   const roundChanges = [
@@ -39,9 +39,9 @@ function examples(): QbftMessage[] {
     by(2, statement({ ...change, preparedRound: 3, preparedValue: prepared })),
   ]
   return [
-    { kind: 'statement', signed: by(1, statement({ type: 'prepare', value })), ...bare },
-    { kind: 'statement', signed: by(7, statement({ type: 'commit', value })), ...bare },
-    { kind: 'statement', signed: by(3, statement(change)), ...bare },
+    { kind: 'statement', signed: by(1, statement({ type: 'prepare', value })), ...base },
+    { kind: 'statement', signed: by(7, statement({ type: 'commit', value })), ...base },
+    { kind: 'statement', signed: by(3, statement(change)), ...base },
     {
       kind: 'statement',
       signed: by(3, statement({ ...change, preparedRound: 3, preparedValue: prepared })),
@@ -49,7 +49,7 @@ function examples(): QbftMessage[] {
       prepares,
       value: randomBytes(40),
     },
-    { kind: 'statement', signed: by(3, statement({ type: 'prepare', value })), ...bare, value: randomBytes(128) },
+    { kind: 'statement', signed: by(3, statement({ type: 'prepare', value })), ...base, value: randomBytes(128) },
     {
       kind: 'statement',
       signed: by(3, statement({ type: 'prepare', round: 4, value: prepared })),
@@ -81,14 +81,14 @@ describe('QBFT messages', () => {
     const separator = TypedDataEncoder.hashDomain(domain) as Root
     for (const [type, messageType] of Object.entries(STATEMENT_CODES) as [StatementType, number][]) {
       const instance = { poolId: 77, height: 2 ** 40 + 3, duty: 2 }
-      const said = statement({ type, round: 9, preparedRound: 5, preparedValue: root() })
-      const { value, round, preparedRound, preparedValue } = said
+      const signed = statement({ type, round: 9, preparedRound: 5, preparedValue: root() })
+      const { value, round, preparedRound, preparedValue } = signed
       const expected = TypedDataEncoder.hash(
         domain,
         { QbftMessage: fields },
         { ...instance, messageType, round, value, preparedRound, preparedValue },
       )
-      assert.equal(computeQbftDigest(separator, instance, said), expected)
+      assert.equal(computeQbftDigest(separator, instance, signed), expected)
     }
   })
 
@@ -128,7 +128,7 @@ describe('QBFT messages', () => {
     const flipped = signature.endsWith('1b') ? '1c' : '1b'
     const highS = (order - BigInt(`0x${signature.slice(66, 130)}`)).toString(16).padStart(64, '0')
     // The result must not depend on earlier calls: a signature that only some members accept could split the cluster.
-    for (let again = 0; again < 2; again++) {
+    for (let attempt = 0; attempt < 2; attempt++) {
       assert.ok(!verify({ digest, signature: `${signature.slice(0, -2)}${flipped}` as EcdsaSignature, address }))
       assert.ok(
         !verify({ digest, signature: `${signature.slice(0, 66)}${highS}${flipped}` as EcdsaSignature, address }),

@@ -4,7 +4,7 @@ import { QbftEngine } from '#operator/protocol/qbft/engine.ts'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import type { PreparedCertificate, QbftEffect, QbftMessage } from '#operator/protocol/qbft/types.ts'
 import { MAX_ROUND, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
-import { bare, bytes, Cluster, member, SigningEngine, settings, signed } from './support.ts'
+import { bytes, Cluster, member, SigningEngine, settings, signed, toMessage } from './support.ts'
 
 const isType = (type: string) => (effect: QbftEffect) =>
   effect.kind === 'broadcast' && effect.message.kind === 'statement' && effect.message.signed.type === type
@@ -76,7 +76,7 @@ describe('QbftEngine', () => {
     engine.timeout(1)
     const join = (from: number) =>
       engine
-        .receive(member(from), bare(signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })))
+        .receive(member(from), toMessage(signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })))
         .filter(({ kind }) => kind === 'timer')
     assert.deepEqual(join(1), [])
     assert.deepEqual(join(2), [{ kind: 'timer', round: 2, afterMs: 200 }])
@@ -109,9 +109,9 @@ describe('QbftEngine', () => {
     const answers = (value: string): number => {
       const cluster = new Cluster()
       cluster.startAll(() => value)
-      const ask = (round: number) =>
-        cluster.engine(1).receive(member(4), bare(signed(4, { type: 'round-change', round, value: ZERO_ROOT })))
-      return Array.from({ length: MAX_ROUND }, (_, at) => ask(at + 1).length).reduce((sum, one) => sum + one)
+      const request = (round: number) =>
+        cluster.engine(1).receive(member(4), toMessage(signed(4, { type: 'round-change', round, value: ZERO_ROOT })))
+      return Array.from({ length: MAX_ROUND }, (_, at) => request(at + 1).length).reduce((sum, one) => sum + one)
     }
     assert.equal(answers('a block'.repeat(100_000)), 3)
     const votes = answers('a vote')
@@ -122,7 +122,7 @@ describe('QbftEngine', () => {
     const engine = new SigningEngine(settings(1))
     engine.start()
     const change = (from: number, round: number) =>
-      bare(signed(from, { type: 'round-change', round, value: ZERO_ROOT }))
+      toMessage(signed(from, { type: 'round-change', round, value: ZERO_ROOT }))
     assert.deepEqual(engine.receive(member(2), change(2, 5)), [])
     const effects = engine.receive(member(3), change(3, 3))
     assert.equal(engine.round, 3)
@@ -142,7 +142,7 @@ describe('QbftEngine', () => {
     const engine = new SigningEngine(settings(1))
     engine.start()
     const change = (round: number) =>
-      engine.receive(member(2), bare(signed(2, { type: 'round-change', round, value: ZERO_ROOT })))
+      engine.receive(member(2), toMessage(signed(2, { type: 'round-change', round, value: ZERO_ROOT })))
     assert.deepEqual([5, 4, 3, 5, 6].map(change), [
       [],
       [{ kind: 'fault', member: 2, fault: 'stale-round' }],
@@ -150,7 +150,7 @@ describe('QbftEngine', () => {
       [],
       [],
     ])
-    engine.receive(member(3), bare(signed(3, { type: 'round-change', round: 6, value: ZERO_ROOT })))
+    engine.receive(member(3), toMessage(signed(3, { type: 'round-change', round: 6, value: ZERO_ROOT })))
     assert.equal(engine.round, 6)
   })
 
@@ -172,15 +172,17 @@ describe('QbftEngine', () => {
       ...signed(3, { type: 'commit', round: 1, value: computeValueRoot(bytes('x')) }),
       signature: signed(4, { type: 'commit', round: 1, value: ZERO_ROOT }).signature,
     }
-    assert.deepEqual(engine.receive(member(3), bare(forged)), [{ kind: 'fault', member: 3, fault: 'bad-signature' }])
+    assert.deepEqual(engine.receive(member(3), toMessage(forged)), [
+      { kind: 'fault', member: 3, fault: 'bad-signature' },
+    ])
     const right = signed(3, { type: 'commit', round: 1, value: ZERO_ROOT })
-    assert.deepEqual(engine.receive(member(3), bare(right)), [])
+    assert.deepEqual(engine.receive(member(3), toMessage(right)), [])
   })
 
   it('drops a member that sends another member’s statement', () => {
     const engine = new SigningEngine(settings(2))
     engine.start()
-    const effects = engine.receive(member(3), bare(signed(4, { type: 'commit', round: 1, value: ZERO_ROOT })))
+    const effects = engine.receive(member(3), toMessage(signed(4, { type: 'commit', round: 1, value: ZERO_ROOT })))
     assert.deepEqual(effects, [{ kind: 'fault', member: 3, fault: 'bad-signature' }])
   })
 
@@ -189,9 +191,9 @@ describe('QbftEngine', () => {
     engine.start()
     const one = signed(3, { type: 'commit', round: 1, value: computeValueRoot(bytes('a')) })
     const two = signed(3, { type: 'commit', round: 1, value: computeValueRoot(bytes('b')) })
-    engine.receive(member(3), bare(one))
-    assert.deepEqual(engine.receive(member(3), bare(one)), [])
-    assert.deepEqual(engine.receive(member(3), bare(two)), [{ kind: 'fault', member: 3, fault: 'equivocation' }])
+    engine.receive(member(3), toMessage(one))
+    assert.deepEqual(engine.receive(member(3), toMessage(one)), [])
+    assert.deepEqual(engine.receive(member(3), toMessage(two)), [{ kind: 'fault', member: 3, fault: 'equivocation' }])
   })
 
   it('detects conflicting commits of a member when it receives the others’ decision', () => {
@@ -200,7 +202,7 @@ describe('QbftEngine', () => {
     const value = bytes('agreed')
     const other = signed(3, { type: 'commit', round: 1, value: computeValueRoot(bytes('other')) })
     const commits = [1, 3, 4].map((from) => signed(from, { type: 'commit', round: 1, value: computeValueRoot(value) }))
-    engine.receive(member(3), bare(other))
+    engine.receive(member(3), toMessage(other))
     const [fault, decided] = engine.receive(member(4), { kind: 'decided', proof: commits, value })
     assert.deepEqual(fault, { kind: 'fault', member: 3, fault: 'equivocation' })
     assert.equal(decided?.kind, 'decided')
@@ -269,17 +271,17 @@ describe('QbftEngine', () => {
   })
 
   it('names its prepared value in a round change after a restart', () => {
-    let kept: PreparedCertificate | undefined
+    let saved: PreparedCertificate | undefined
     const cluster = new Cluster(4)
     const recording = new SigningEngine(settings(3), (statement, certificate) => {
-      kept = certificate ?? kept
+      saved = certificate ?? saved
       return signed(3, statement).signature
     })
     cluster.engines.set(3, recording)
     cluster.passes = ({ message }) => !(message.kind === 'statement' && message.signed.type === 'commit')
     cluster.startAll()
     const restarted = new SigningEngine(settings(3))
-    restarted.start({ round: 1, prepared: kept })
+    restarted.start({ round: 1, prepared: saved })
     const change = restarted.timeout(1).find(isType('round-change'))
     assert.ok(change?.kind === 'broadcast' && change.message.kind === 'statement')
     assert.equal(change.message.signed.preparedRound, 1)
@@ -297,7 +299,10 @@ describe('QbftEngine', () => {
     const engine = new SigningEngine(settings(1))
     engine.start()
     for (const from of [2, 3, 4])
-      engine.receive(member(from), bare(signed(from, { type: 'round-change', round: MAX_ROUND + 1, value: ZERO_ROOT })))
+      engine.receive(
+        member(from),
+        toMessage(signed(from, { type: 'round-change', round: MAX_ROUND + 1, value: ZERO_ROOT })),
+      )
     assert.equal(engine.round, 1)
     const cluster = withoutProposals()
     for (let round = 1; round <= MAX_ROUND + 2; round++) cluster.timeoutAll()
@@ -317,7 +322,7 @@ describe('QbftEngine with a slow signer', () => {
     engine.start()
     engine.receive(member(1), { kind: 'statement', signed: prepare(1), roundChanges: [], prepares: [], value })
     engine.signed(prepare(2).signature)
-    const [commit] = requests(engine.receive(member(3), bare(prepare(3))))
+    const [commit] = requests(engine.receive(member(3), toMessage(prepare(3))))
     assert.equal(commit?.type, 'commit')
     return { engine, signature: signed(2, commit).signature }
   }
@@ -338,7 +343,10 @@ describe('QbftEngine with a slow signer', () => {
   it('decides by the commits of others while it waits, and still sends its own', () => {
     const { engine, signature } = committing()
     for (const from of [1, 3, 4])
-      engine.receive(member(from), bare(signed(from, { type: 'commit', round: 1, value: computeValueRoot(value) })))
+      engine.receive(
+        member(from),
+        toMessage(signed(from, { type: 'commit', round: 1, value: computeValueRoot(value) })),
+      )
     assert.deepEqual(engine.decision?.value, value)
     assert.ok(engine.signed(signature).some(isType('commit')))
   })

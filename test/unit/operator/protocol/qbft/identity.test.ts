@@ -13,12 +13,14 @@ it('QbftIdentity.verify rejects a statement with any field changed, also after i
   const domainSeparator = sha('domain') as Root
   const instance = partialMock<QbftInstance>({ poolId: 1, height: 1, duty: 1 })
   const members = [key, new Uint8Array(32).fill(2)].map(privateKeyToAddress)
-  const { verify } = createQbftIdentity(partialMock<QbftIdentityOptions>({
-    instance,
-    domainSeparator,
-    members,
-    verifyEcdsa,
-  }))
+  const { verify } = createQbftIdentity(
+    partialMock<QbftIdentityOptions>({
+      instance,
+      domainSeparator,
+      members,
+      verifyEcdsa,
+    }),
+  )
   const other = sha('other') as Root
   const statement = {
     type: 'round-change',
@@ -44,11 +46,13 @@ it('QbftIdentity.verify rejects a statement with any field changed, also after i
 
 it('QbftIdentity neither resumes nor signs if the signer fails, and reports why', async () => {
   const reasons: unknown[] = []
-  const identity = createQbftIdentity(partialMock<QbftIdentityOptions>({
-    instance: { poolId: 1, height: 1, duty: 1 },
-    key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
-    onRefused: (reason: unknown) => reasons.push(reason),
-  }))
+  const identity = createQbftIdentity(
+    partialMock<QbftIdentityOptions>({
+      instance: { poolId: 1, height: 1, duty: 1 },
+      key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
+      onRefused: (reason: unknown) => reasons.push(reason),
+    }),
+  )
   const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
   assert.deepEqual([await identity.resume(), await identity.sign(prepare)], [undefined, undefined])
   assert.deepEqual(reasons, ['no records', 'refused'])

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { QbftEngine } from '#operator/protocol/qbft/engine.ts'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
 import { type QbftMessage, type QbftSettings, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
-import { bare, bytes, Cluster, member, SigningEngine, settings, signed, text } from './support.ts'
+import { bytes, Cluster, member, SigningEngine, settings, signed, text, toMessage } from './support.ts'
 
 const OPEN = { allPropose: true }
 const createCluster = (change: (self: number) => Partial<QbftSettings> = () => ({})) =>
@@ -69,8 +69,8 @@ describe('QbftEngine with a leaderless round 1', () => {
     engine.start()
     engine.propose(bytes('one'))
     engine.receive(member(3), offer(3, 'one'))
-    const parting = engine.receive(member(4), offer(4, 'two'))
-    assert.deepEqual(parting, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
+    const divergence = engine.receive(member(4), offer(4, 'two'))
+    assert.deepEqual(divergence, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
     const settled = new SigningEngine(settings(2, 4, OPEN))
     settled.start()
     for (const effects of [settled.propose(bytes('one')), settled.receive(member(3), offer(3, 'one'))])
@@ -90,35 +90,35 @@ describe('QbftEngine with a leaderless round 1', () => {
       for (const other of [1, 3]) engine.receive(member(other), offer(other, 'one'))
       const left = engine.receive(
         member(from),
-        bare(signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })),
+        toMessage(signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })),
       )
       assert.deepEqual(left, [{ kind: 'timer', round: 1, afterMs: 100 / 8 }])
     }
   })
 
   it('prepares the leader’s value instead of its own if that arrives first and is valid, but nobody else’s', () => {
-    const says = (from: number, value: string): string | undefined => {
+    const getPreparedValue = (from: number, value: string): string | undefined => {
       const engine = new SigningEngine(settings(3, 4, OPEN))
       const effects = [
         ...engine.start(),
         ...engine.receive(member(from), offer(from, value)),
         ...engine.propose(bytes('own')),
       ]
-      const said = effects.flatMap((effect) =>
+      const values = effects.flatMap((effect) =>
         effect.kind === 'broadcast' && effect.message.kind === 'statement' ? [effect.message.signed.value] : [],
       )
-      assert.equal(said.length, 1)
-      return ['own', value].find((candidate) => computeValueRoot(bytes(candidate)) === said[0])
+      assert.equal(values.length, 1)
+      return ['own', value].find((candidate) => computeValueRoot(bytes(candidate)) === values[0])
     }
-    assert.equal(says(1, 'leader’s'), 'leader’s')
-    assert.equal(says(1, 'bad'), 'own')
-    assert.equal(says(2, 'other’s'), 'own')
+    assert.equal(getPreparedValue(1, 'leader’s'), 'leader’s')
+    assert.equal(getPreparedValue(1, 'bad'), 'own')
+    assert.equal(getPreparedValue(2, 'other’s'), 'own')
   })
 
   it('treats a member’s second prepare as equivocation, with or without the value', () => {
     for (const second of [
       offer(3, 'two'),
-      bare(signed(3, { type: 'prepare', round: 1, value: computeValueRoot(bytes('two')) })),
+      toMessage(signed(3, { type: 'prepare', round: 1, value: computeValueRoot(bytes('two')) })),
     ]) {
       const engine = new SigningEngine(settings(2, 4, OPEN))
       engine.start()
@@ -130,8 +130,8 @@ describe('QbftEngine with a leaderless round 1', () => {
   })
 
   it('decides no value that fewer than a quorum would sign, in any round', () => {
-    for (const ofOne of [6, 8, 10]) {
-      const own = (self: number): string => (self <= ofOne ? 'one' : 'two')
+    for (const firstGroupSize of [6, 8, 10]) {
+      const own = (self: number): string => (self <= firstGroupSize ? 'one' : 'two')
       const cluster = new Cluster(16, (self) => ({
         ...OPEN,
         isValid: (value, justified) => justified || text(value) === own(self),
@@ -151,7 +151,7 @@ describe('QbftEngine with a leaderless round 1', () => {
     const word = signed(3, { type: 'round-change', round: 2, value: ZERO_ROOT, preparedValue: computeValueRoot(value) })
     for (const message of [
       { kind: 'decided', proof, value },
-      { ...bare(word), value },
+      { ...toMessage(word), value },
     ] as const) {
       const engine = new SigningEngine(settings(2, 4, OPEN))
       engine.start()
@@ -163,7 +163,7 @@ describe('QbftEngine with a leaderless round 1', () => {
     const engine = new SigningEngine(settings(2, 4))
     engine.start()
     const prepare = (value: string) =>
-      bare(signed(3, { type: 'prepare', round: 1, value: computeValueRoot(bytes(value)) }))
+      toMessage(signed(3, { type: 'prepare', round: 1, value: computeValueRoot(bytes(value)) }))
     engine.receive(member(3), prepare('one'))
     assert.deepEqual(engine.receive(member(3), prepare('two')), [{ kind: 'fault', member: 3, fault: 'equivocation' }])
   })

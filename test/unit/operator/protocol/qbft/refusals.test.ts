@@ -9,7 +9,7 @@ import {
   type StatementMessage,
   ZERO_ROOT,
 } from '#operator/protocol/qbft/types.ts'
-import { bare, bytes, member, SigningEngine, settings, signed } from './support.ts'
+import { bytes, member, SigningEngine, settings, signed, toMessage } from './support.ts'
 
 const SIZE = 16
 const QUORUM = 11
@@ -37,9 +37,9 @@ const laterPrepared = signed(1, { ...CHANGE, preparedRound: 2, preparedValue: OT
 
 /** The leader of each round is the member with that index. */
 const proposal = (round: number, parts: Partial<StatementMessage> = {}) =>
-  ({ ...bare(signed(round, { ...PREPARE, round })), value: VALUE, ...parts }) as StatementMessage
+  ({ ...toMessage(signed(round, { ...PREPARE, round })), value: VALUE, ...parts }) as StatementMessage
 const roundChange = (fields: Partial<Statement>, parts: Partial<StatementMessage> = {}) =>
-  ({ ...bare(signed(1, { ...CHANGE, ...fields })), ...parts }) as StatementMessage
+  ({ ...toMessage(signed(1, { ...CHANGE, ...fields })), ...parts }) as StatementMessage
 const decided = (proof: readonly SignedStatement[], value = VALUE): QbftMessage => ({ kind: 'decided', proof, value })
 
 /** Returns how the last member reacts to messages: the faults that it reports, its votes and its decision. */
@@ -59,8 +59,8 @@ function react(...messages: readonly QbftMessage[]): readonly string[] {
 const REFUSED: Readonly<Record<string, Readonly<Record<string, QbftMessage>>>> = {
   'not-leader': { 'a proposal of another member': proposal(1, { signed: signed(2, PREPARE) }) },
   'bad-signature': {
-    'a forged commit': bare(forge(signed(1, COMMIT))),
-    'a forged round change': bare(forge(signed(1, CHANGE))),
+    'a forged commit': toMessage(forge(signed(1, COMMIT))),
+    'a forged round change': toMessage(forge(signed(1, CHANGE))),
   },
   'bad-value': {
     'a proposal with another value than it signs': proposal(1, { value: OTHER }),
@@ -118,7 +118,7 @@ describe('QbftEngine.receive', () => {
       it(`reports ${fault} for ${name}`, () => assert.deepEqual(react(message), [fault]))
 
   it('does not count a forged prepare towards the quorum', () => {
-    const messages = [proposal(1), bare(forge(signed(2, PREPARE))), ...prepares.slice(2).map(bare)]
+    const messages = [proposal(1), toMessage(forge(signed(2, PREPARE))), ...prepares.slice(2).map(toMessage)]
     assert.deepEqual(react(...messages.slice(0, -1)), ['prepare', 'bad-signature'])
     assert.deepEqual(react(...messages), ['prepare', 'bad-signature', 'commit'])
   })
@@ -126,9 +126,9 @@ describe('QbftEngine.receive', () => {
   it('reports an equivocation only if both statements are signed', () => {
     const first = signed(2, PREPARE)
     const second = signed(2, { ...PREPARE, value: OTHER_ROOT })
-    assert.deepEqual(react(bare(first), bare(second)), ['equivocation'])
-    assert.deepEqual(react(bare(forge(first)), bare(second)), ['bad-signature'])
-    assert.deepEqual(react(bare(first), bare(forge(second))), ['bad-signature'])
+    assert.deepEqual(react(toMessage(first), toMessage(second)), ['equivocation'])
+    assert.deepEqual(react(toMessage(forge(first)), toMessage(second)), ['bad-signature'])
+    assert.deepEqual(react(toMessage(first), toMessage(forge(second))), ['bad-signature'])
   })
 })
 

@@ -34,7 +34,7 @@ export function signed(
   return { ...full, sender: member(sender), signature: keyedHash(sender, full) }
 }
 
-export function bare(statement: SignedStatement): QbftMessage {
+export function toMessage(statement: SignedStatement): QbftMessage {
   return { kind: 'statement', signed: statement, roundChanges: [], prepares: [], value: undefined }
 }
 
@@ -70,10 +70,10 @@ export class SigningEngine extends QbftEngine {
   override receive = (from: MemberIndex, message: QbftMessage) => this.#answer(super.receive(from, message))
 
   #answer(effects: readonly QbftEffect[]): readonly QbftEffect[] {
-    const asked = effects.find((effect) => effect.kind === 'sign')
-    if (asked === undefined) return effects
-    const next = this.signed(this.#sign(asked.statement, asked.certificate))
-    return [...effects.filter((effect) => effect !== asked), ...this.#answer(next)]
+    const request = effects.find((effect) => effect.kind === 'sign')
+    if (request === undefined) return effects
+    const next = this.signed(this.#sign(request.statement, request.certificate))
+    return [...effects.filter((effect) => effect !== request), ...this.#answer(next)]
   }
 }
 

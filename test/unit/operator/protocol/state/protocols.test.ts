@@ -37,9 +37,9 @@ describe('protocol versions', () => {
     assert.equal(announced, `${ADDRESS}#2,3@${100 + NOTICE_EPOCHS}`)
     assert.equal(withProtocolVersion(announced, epoch(101), 3), announced, 'once is enough')
     for (const at of [101, 200]) {
-      const back = withProtocolVersion(announced, epoch(at), 2)
-      assert.equal(getClusterProtocol([back], epoch(at), 5), 2)
-      assert.equal(getClusterProtocol([back], epoch(at + 1_000), 5), 2)
+      const reverted = withProtocolVersion(announced, epoch(at), 2)
+      assert.equal(getClusterProtocol([reverted], epoch(at), 5), 2)
+      assert.equal(getClusterProtocol([reverted], epoch(at + 1_000), 5), 2)
     }
     assert.equal(withProtocolVersion(ADDRESS, epoch(100), 2), ADDRESS, 'nothing to say')
     assert.equal(stripProtocolVersion(announced), ADDRESS)

@@ -46,51 +46,51 @@ it('the signer of a ceremony', async (test) => {
   const dealing = { ...last, ciphertexts: last.ciphertexts.with(0, filledRoot(7)) }
   const bad = { dealing, signature: signAsAttacker(KEYGEN, { kind: 'dealing', dealing }) }
   const opened = await at(members, 0).ceremony.open(KEYGEN, bad, at(joins, 3).proof)
-  const shown = await Promise.all(members.map((member) => member.ceremony.commit(KEYGEN, chosen, [])))
-  const { result } = at(shown, 0)
+  const commitments = await Promise.all(members.map((member) => member.ceremony.commit(KEYGEN, chosen, [])))
+  const { result } = at(commitments, 0)
   at(members, 0).signer.close()
-  const again = await openMember(test, chain, at(members, 0))
+  const reopened = await openMember(test, chain, at(members, 0))
 
   await test.test(
     'makes a key that t shares sign with, and stores its share, which signs no duty before the deposit',
     async () => {
-      const partials = shown.map(({ partial }, place) => ({ index: place + 1, signature: partial }))
+      const partials = commitments.map(({ partial }, position) => ({ index: position + 1, signature: partial }))
       assert.ok(
         verifySignature(result.groupKey, computeResultDigest(KEYGEN, result), combinePartials(partials.slice(1), 3)),
       )
       const { groupKey, publicShares } = result
-      assert.deepEqual(again.signer.shares.pools(), [
+      assert.deepEqual(reopened.signer.shares.pools(), [
         { poolId: 1, drawId: 1, attempt: 1, members: IDS, memberIndex: 1, groupKey, publicShares },
       ])
-      assert.ok(again.signer.shares.check({ ...attestationRequest(1, 2), drawId: 1 }))
+      assert.ok(reopened.signer.shares.check({ ...attestationRequest(1, 2), drawId: 1 }))
     },
   )
 
   await test.test('A33 joins, deals, complains and commits the same after a restart', async () => {
-    assert.deepEqual(await joinAll([again], KEYGEN), joins.slice(0, 1))
+    assert.deepEqual(await joinAll([reopened], KEYGEN), joins.slice(0, 1))
     assert.deepEqual(
-      await signDealing(again, KEYGEN, await again.ceremony.deal(KEYGEN, [null, ...joins.slice(1)])),
+      await signDealing(reopened, KEYGEN, await reopened.ceremony.deal(KEYGEN, [null, ...joins.slice(1)])),
       at(dealt, 0),
     )
     assert.equal(opened.share, 'bad')
-    assert.deepEqual(await again.ceremony.open(KEYGEN, bad, at(joins, 3).proof), opened)
-    await assertRefused('CONFLICTING_STEP', () => again.ceremony.commit(KEYGEN, dealt.slice(0, 3), []))
-    assert.deepEqual(await again.ceremony.commit(KEYGEN, chosen, []), at(shown, 0))
+    assert.deepEqual(await reopened.ceremony.open(KEYGEN, bad, at(joins, 3).proof), opened)
+    await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.commit(KEYGEN, dealt.slice(0, 3), []))
+    assert.deepEqual(await reopened.ceremony.commit(KEYGEN, chosen, []), at(commitments, 0))
   })
 
   await test.test('keeps its state sealed, forgets it, and does not begin again', async () => {
-    const folder = join(again.dataDir, 'signer')
-    const listKeys = () => readdirSync(join(folder, 'ceremonies'))
+    const dir = join(reopened.dataDir, 'signer')
+    const listKeys = () => readdirSync(join(dir, 'ceremonies'))
     assert.equal(listKeys().length, 1)
-    const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
+    const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
     assert.ok(files.length > 5)
     for (const { parentPath, name } of files) {
       const content = readFileSync(join(parentPath, name)).toString('latin1')
       assert.ok(!content.includes('ephemeral') && !content.includes(at(at(dealt, 0).dealing.commitments, 0)), name)
     }
-    await again.signer.inner.ceremonyStates.erase(KEYGEN)
+    await reopened.signer.inner.ceremonyStates.erase(KEYGEN)
     assert.deepEqual(listKeys(), [])
-    await assertRefused('NOT_BEGUN', () => again.ceremony.open(KEYGEN, at(dealt, 1), at(joins, 1).proof))
-    await assertRefused('CONFLICTING_STEP', () => again.ceremony.join(KEYGEN))
+    await assertRefused('NOT_BEGUN', () => reopened.ceremony.open(KEYGEN, at(dealt, 1), at(joins, 1).proof))
+    await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.join(KEYGEN))
   })
 })

@@ -53,17 +53,17 @@ describe('createDurableStates', () => {
     const first = states.save('x', { steps: ['a'] })
     waiting[0]?.done.reject(new Error('disk full'))
     await assert.rejects(first, /disk full/)
-    const again = states.flush('x')
+    const secondFlush = states.flush('x')
     assert.equal(waiting.length, 2)
     waiting[1]?.done.resolve()
-    await again
+    await secondFlush
     await states.flush('x')
     assert.equal(waiting.length, 2)
   })
 
   it('erases a value that is being written, and never saves it again', async (test) => {
-    const room = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
-    const states = createDurableStates<State>(openSealedStates(room))
+    const storage = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
+    const states = createDurableStates<State>(openSealedStates(storage))
     const saving = states.save('x', { steps: ['a'] })
     const erasing = states.erase('x')
     assert.equal(states.find('x'), undefined)
@@ -73,18 +73,18 @@ describe('createDurableStates', () => {
       assert.rejects(late, withCode('CONFLICTING_STEP')),
       erasing,
     ])
-    assert.deepEqual(readdirSync(room.directory), [])
-    const reopened = openSealedStates(room)
+    assert.deepEqual(readdirSync(storage.directory), [])
+    const reopened = openSealedStates(storage)
     assert.deepEqual(reopened.list(), [])
     assert.equal(reopened.load('x'), undefined)
     await assert.rejects(reopened.save('x', new Uint8Array(1)), withCode('CONFLICTING_STEP'))
   })
 
   it('loads the last saved value in a new process', async (test) => {
-    const room = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
-    const states = createDurableStates<State>(openSealedStates(room))
+    const storage = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
+    const states = createDurableStates<State>(openSealedStates(storage))
     await Promise.all([states.save('x', { steps: ['a'] }), states.save('x', { steps: ['a', 'b'] })])
     await states.flush('x')
-    assert.deepEqual(createDurableStates<State>(openSealedStates(room)).find('x'), { steps: ['a', 'b'] })
+    assert.deepEqual(createDurableStates<State>(openSealedStates(storage)).find('x'), { steps: ['a', 'b'] })
   })
 })

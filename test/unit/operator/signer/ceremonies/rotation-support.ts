@@ -18,7 +18,7 @@ export const POOL: PoolId = toPoolId(3)
 export const SLOTS_PER_EPOCH = 4
 const contract = toAddress(`0x${'5a'.repeat(20)}`)
 
-/** A producer's key folder, opened; it can be killed and started again. */
+/** A producer's key directory, opened; it can be killed and started again. */
 export type Node = { readonly id: number; readonly dataDir: string; signer: Signer }
 
 export async function createNodes(test: TestContext, count: number): Promise<readonly Node[]> {
@@ -45,7 +45,7 @@ export type Cluster = {
 
 const toProducerIds = (nodes: readonly Node[]): readonly ProducerId[] => nodes.map(({ id }) => toProducerId(id))
 
-/** Whom a key is rotated to, and which attempt it is: the first unless told otherwise. */
+/** The new members of a rotation, and its attempt (the first by default). */
 export type Next = { readonly drawId: number; readonly attempt?: number; readonly nodes: readonly Node[] }
 
 export const toAttemptId = ({ drawId, attempt = 1 }: Next): AttemptId => ({
@@ -57,7 +57,7 @@ export const toAttemptId = ({ drawId, attempt = 1 }: Next): AttemptId => ({
 })
 
 /** Stores new shares of one and the same key, as a ceremony would, on the members that are there. */
-async function storeShares(to: Next, origin: Share['origin'], there: readonly Node[]): Promise<Cluster> {
+async function storeShares(to: Next, origin: Share['origin'], online: readonly Node[]): Promise<Cluster> {
   const { drawId, attempt } = toAttemptId(to)
   const coefficients = [
     scalarFromBigInt(4_711n),
@@ -66,7 +66,7 @@ async function storeShares(to: Next, origin: Share['origin'], there: readonly No
   const publicKeyAt = (at: number) => g1ToCompressed(multiply(G, evaluatePolynomial(coefficients, at)))
   const groupKey = publicKeyAt(0)
   const publicShares = to.nodes.map((_, at) => publicKeyAt(at + 1))
-  for (const node of there) {
+  for (const node of online) {
     const memberIndex = (to.nodes.indexOf(node) + 1) as MemberIndex
     const info = {
       poolId: POOL,
@@ -88,8 +88,8 @@ async function storeShares(to: Next, origin: Share['origin'], there: readonly No
 
 export const makeKey = (nodes: readonly Node[]): Promise<Cluster> =>
   storeShares({ drawId: 0, nodes }, 'generated', nodes)
-export const rotate = (to: Next, there: readonly Node[] = to.nodes): Promise<Cluster> =>
-  storeShares(to, 'rotated', there)
+export const rotate = (to: Next, online: readonly Node[] = to.nodes): Promise<Cluster> =>
+  storeShares(to, 'rotated', online)
 
 type KnownTerm = Term & { readonly publicSharesHash: Root }
 
@@ -99,7 +99,7 @@ export const toTerm = ({ drawId, publicShares }: Cluster, from: number): KnownTe
   publicSharesHash: hashPublicShares(publicShares),
 })
 
-type Known = {
+type KnownState = {
   readonly head: readonly KnownTerm[]
   readonly finalized?: readonly KnownTerm[]
   readonly finalizedEpoch: number
@@ -109,8 +109,8 @@ type Known = {
 }
 
 /** What the chain shows: terms at the head and final, how far it is final, and which rotation goes on. */
-export function terms({ head, finalized = head, finalizedEpoch, open, isRetired }: Known): KnownTerms {
-  const poolWith = (known: readonly KnownTerm[]) =>
+export function terms({ head, finalized = head, finalizedEpoch, open, isRetired }: KnownState): KnownTerms {
+  const createPool = (known: readonly KnownTerm[]) =>
     ({
       stage: 'indexed',
       clusterStage: isRetired ? 'retired' : open === undefined ? 'serving' : 'ceremony',
@@ -120,8 +120,8 @@ export function terms({ head, finalized = head, finalizedEpoch, open, isRetired 
       publicSharesHash: known.at(-1)?.publicSharesHash,
     }) as const
   return {
-    head: new Map([[POOL, poolWith(head)]]),
-    finalized: new Map([[POOL, poolWith(finalized)]]),
+    head: new Map([[POOL, createPool(head)]]),
+    finalized: new Map([[POOL, createPool(finalized)]]),
     finalizedEpoch: finalizedEpoch as Epoch,
     slotsPerEpoch: SLOTS_PER_EPOCH,
     ...ANY_TIME,

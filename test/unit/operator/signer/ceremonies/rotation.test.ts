@@ -31,24 +31,24 @@ describe('the shares of a rotation', () => {
     const nodes = await createNodes(test, 6)
     const old = await makeKey(nodes.slice(0, 4))
     // Nodes 3 and 4 are in both clusters.
-    const young = await rotate({ drawId: 1, nodes: nodes.slice(2) })
+    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
     // The signing root of a sync message does not depend on its slot.
-    const messageIn = (epoch: number) =>
+    const createMessage = (epoch: number) =>
       ({ type: 'sync-message', slot: toSlot(epoch * SLOTS_PER_EPOCH), head: filledRoot(7) }) as const
-    const root = getMessageRoot(messageIn(0))
-    const known = terms({ head: [toTerm(old, 0), toTerm(young, 20)], finalizedEpoch: 18 })
-    const partial = (cluster: typeof old, place: number, epoch: number) => {
-      const { signer } = cluster.nodes[place - 1] ?? assert.fail()
+    const root = getMessageRoot(createMessage(0))
+    const known = terms({ head: [toTerm(old, 0), toTerm(rotated, 20)], finalizedEpoch: 18 })
+    const partial = (cluster: typeof old, position: number, epoch: number) => {
+      const { signer } = cluster.nodes[position - 1] ?? assert.fail()
       signer.shares.updateTerms(known)
       return {
-        index: place,
-        signature: signer.shares.sign(requestFor(messageIn(epoch), { poolId: POOL, drawId: cluster.drawId })),
+        index: position,
+        signature: signer.shares.sign(requestFor(createMessage(epoch), { poolId: POOL, drawId: cluster.drawId })),
       }
     }
     const holds = (partials: readonly ReturnType<typeof partial>[]) =>
       verifySignature(old.groupKey, root, combinePartials(partials, partials.length))
-    const [before, after] = [old, young].map((cluster, at) =>
-      [1, 2, 3, 4].map((place) => partial(cluster, place, 19 + at)),
+    const [before, after] = [old, rotated].map((cluster, at) =>
+      [1, 2, 3, 4].map((position) => partial(cluster, position, 19 + at)),
     )
     assert.ok(before !== undefined && after !== undefined)
     for (const without of [0, 1, 2, 3]) {
@@ -60,11 +60,11 @@ describe('the shares of a rotation', () => {
       [0, 2],
       [2, 3],
     ]) {
-      const some = before.map((oldShare, at) => (mixed.includes(at) ? (after[at] ?? oldShare) : oldShare))
-      assert.ok(!holds(some.slice(0, 3)) || mixed.every((at) => at === 3), mixed.join())
+      const mixedShares = before.map((oldShare, at) => (mixed.includes(at) ? (after[at] ?? oldShare) : oldShare))
+      assert.ok(!holds(mixedShares.slice(0, 3)) || mixed.every((at) => at === 3), mixed.join())
     }
     for (const [at, { index, signature }] of after.entries())
-      assert.ok(verifySignature(young.publicShares[at] ?? assert.fail(), root, signature), `${index}`)
+      assert.ok(verifySignature(rotated.publicShares[at] ?? assert.fail(), root, signature), `${index}`)
   })
 })
 
@@ -72,29 +72,29 @@ describe('createShareTerms', () => {
   it('lets the old share sign before the takeover, and the new one from the takeover on once it is finalized', async (test) => {
     const nodes = await createNodes(test, 8)
     const old = await makeKey(nodes.slice(0, 4))
-    const young = await rotate({ drawId: 1, nodes: nodes.slice(4) })
+    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(4) })
     const before = old.nodes[0] ?? assert.fail()
-    const after = young.nodes[0] ?? assert.fail()
+    const after = rotated.nodes[0] ?? assert.fail()
     const first = [toTerm(old, 0)]
-    const both = [toTerm(old, 0), toTerm(young, 20)]
-    const learn = (known: ReturnType<typeof terms>) =>
+    const both = [toTerm(old, 0), toTerm(rotated, 20)]
+    const updateTerms = (known: ReturnType<typeof terms>) =>
       [before, after].forEach((node) => void node.signer.shares.updateTerms(known))
     const states = (epoch: number) =>
       [findRefusal(before, attestationFor(0, epoch)), findRefusal(after, attestationFor(1, epoch))].map(
         (refusal) => refusal?.split(':')[0],
       )
 
-    learn(terms({ head: first, finalizedEpoch: 13 }))
+    updateTerms(terms({ head: first, finalizedEpoch: 13 }))
     assert.deepEqual(states(15), [undefined, 'OTHER_TERM'])
     // Completed in epoch 15, not final.
-    learn(terms({ head: both, finalized: first, finalizedEpoch: 17 }))
+    updateTerms(terms({ head: both, finalized: first, finalizedEpoch: 17 }))
     assert.deepEqual(states(19), [undefined, 'OTHER_TERM'])
     assert.deepEqual(states(20), ['OTHER_TERM', 'OTHER_TERM'])
     // Taken back by a reorganization.
-    learn(terms({ head: first, finalizedEpoch: 17 }))
+    updateTerms(terms({ head: first, finalizedEpoch: 17 }))
     assert.deepEqual(states(20), [undefined, 'OTHER_TERM'])
     // Final, also after the takeover.
-    learn(terms({ head: both, finalizedEpoch: 18 }))
+    updateTerms(terms({ head: both, finalizedEpoch: 18 }))
     assert.deepEqual(states(19), [undefined, 'OTHER_TERM'])
     assert.deepEqual(states(20), ['OTHER_TERM', undefined])
     assert.match(before.signer.shares.check(blockAt(0, 80)) ?? '', /^OTHER_TERM/)
@@ -145,28 +145,28 @@ describe('createShareTerms', () => {
   it('sets a new cluster’s low watermark: source takeover − 2, target takeover − 1, and the slot before the takeover', async (test) => {
     const nodes = await createNodes(test, 6)
     const old = await makeKey(nodes.slice(0, 4))
-    const young = await rotate({ drawId: 1, nodes: nodes.slice(2) })
-    const both = young.nodes[0] ?? assert.fail()
-    const fresh = young.nodes[3] ?? assert.fail()
+    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
+    const both = rotated.nodes[0] ?? assert.fail()
+    const fresh = rotated.nodes[3] ?? assert.fail()
     both.signer.shares.updateTerms(terms({ head: [toTerm(old, 0)], finalizedEpoch: 16 }))
     both.signer.shares.sign(attestationFor(0, 18))
-    const known = terms({ head: [toTerm(old, 0), toTerm(young, 20)], finalizedEpoch: 18 })
+    const known = terms({ head: [toTerm(old, 0), toTerm(rotated, 20)], finalizedEpoch: 18 })
     for (const node of [both, fresh]) {
       node.signer.shares.updateTerms(known)
       assert.match(findRefusal(node, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
       assert.equal(findRefusal(node, attestationFor(1, 20, { source: 18 })), undefined)
     }
     // The next cluster may sign 18 → 20, which would surround this one.
-    const still = attestationFor(0, 19, { source: 19 })
-    assert.match(findRefusal(both, still) ?? '', /^SOURCE_AFTER_TARGET/)
-    assert.throws(() => both.signer.shares.sign(still), /expected a source before the target 19/)
+    const pending = attestationFor(0, 19, { source: 19 })
+    assert.match(findRefusal(both, pending) ?? '', /^SOURCE_AFTER_TARGET/)
+    assert.throws(() => both.signer.shares.sign(pending), /expected a source before the target 19/)
     // In both clusters: the old term's last duty may come after the new one's first, and no rule is broken by it.
     both.signer.shares.sign(attestationFor(1, 20, { source: 19 }))
     both.signer.shares.sign(attestationFor(0, 19, { source: 18 }))
     assert.match(findRefusal(both, attestationFor(0, 19, { source: 17, root: 3 })) ?? '', /^DOUBLE_VOTE/)
     // Also by the database alone, whatever becomes of the share.
     await restart(fresh)
-    fresh.signer.shares.updateTerms(terms({ head: [{ ...toTerm(young, 20), from: 1 as never }], finalizedEpoch: 18 }))
+    fresh.signer.shares.updateTerms(terms({ head: [{ ...toTerm(rotated, 20), from: 1 as never }], finalizedEpoch: 18 }))
     assert.match(findRefusal(fresh, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
     assert.match(findRefusal(fresh, attestationFor(1, 19, { source: 18 })) ?? '', /^TARGET_TOO_OLD/)
     assert.match(fresh.signer.shares.check(blockAt(1, 79)) ?? '', /^SLOT_TOO_OLD/)
@@ -176,26 +176,27 @@ describe('createShareTerms', () => {
   it('erases an old share once its end is finalized and past, and a new one if its rotation fails, without a trace', async (test) => {
     const nodes = await createNodes(test, 6)
     const old = await makeKey(nodes.slice(0, 4))
-    const young = await rotate({ drawId: 1, nodes: nodes.slice(2) })
+    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
     const leaver = old.nodes[0] ?? assert.fail()
-    const stayer = old.nodes[2] ?? assert.fail()
-    const newcomer = young.nodes[3] ?? assert.fail()
+    const remaining = old.nodes[2] ?? assert.fail()
+    const newcomer = rotated.nodes[3] ?? assert.fail()
     const copy = readFileSync(join(leaver.dataDir, 'signer', 'shares', 'pool-3-round-0.keystore.json'), 'utf8')
     const secret = await Keystore.parse(copy).decrypt(password)
-    const both = [toTerm(old, 0), toTerm(young, 20)]
-    const learn = (known: ReturnType<typeof terms>) =>
-      [leaver, stayer, newcomer].forEach((node) => void node.signer.shares.updateTerms(known))
-    const held = () => [leaver, stayer, newcomer].map(({ signer }) => signer.shares.pools().map(({ drawId }) => drawId))
+    const both = [toTerm(old, 0), toTerm(rotated, 20)]
+    const updateTerms = (known: ReturnType<typeof terms>) =>
+      [leaver, remaining, newcomer].forEach((node) => void node.signer.shares.updateTerms(known))
+    const held = () =>
+      [leaver, remaining, newcomer].map(({ signer }) => signer.shares.pools().map(({ drawId }) => drawId))
 
-    learn(terms({ head: both, finalized: both.slice(0, 1), finalizedEpoch: 30 }))
+    updateTerms(terms({ head: both, finalized: both.slice(0, 1), finalizedEpoch: 30 }))
     assert.deepEqual(held(), [[0], [0, 1], [1]], 'not final, however late')
-    learn(terms({ head: both, finalizedEpoch: 19 }))
+    updateTerms(terms({ head: both, finalizedEpoch: 19 }))
     assert.deepEqual(held(), [[0], [0, 1], [1]], 'final, and the takeover to come')
-    learn(terms({ head: both, finalizedEpoch: 20 }))
+    updateTerms(terms({ head: both, finalizedEpoch: 20 }))
     assert.deepEqual(held(), [[], [1], [1]])
     assert.deepEqual(listShareFiles(leaver.dataDir), [])
-    assert.deepEqual(listShareFiles(stayer.dataDir), ['pool-3-round-1.json', 'pool-3-round-1.keystore.json'])
-    for (const { dataDir, signer } of [leaver, stayer]) {
+    assert.deepEqual(listShareFiles(remaining.dataDir), ['pool-3-round-1.json', 'pool-3-round-1.keystore.json'])
+    for (const { dataDir, signer } of [leaver, remaining]) {
       signer.close()
       // Neither the secret nor a keystore of it is in any file.
       for (const file of readdirSync(dataDir, { recursive: true, withFileTypes: true })) {
@@ -211,7 +212,7 @@ describe('createShareTerms', () => {
       }
     }
     leaver.signer = await openSigner({ dataDir: leaver.dataDir, password })
-    stayer.signer = await openSigner({ dataDir: stayer.dataDir, password })
+    remaining.signer = await openSigner({ dataDir: remaining.dataDir, password })
     assert.deepEqual(held(), [[], [1], [1]])
   })
 
@@ -273,13 +274,13 @@ describe('createShareTerms', () => {
     await makeKey(nodes)
     const [node] = nodes
     assert.ok(node)
-    const folder = join(node.dataDir, 'signer', 'shares')
+    const dir = join(node.dataDir, 'signer', 'shares')
     node.signer.close()
     // As the first step of an erasure leaves it.
-    renameSync(join(folder, 'pool-3-round-0.json'), join(folder, 'pool-3-round-0.over'))
+    renameSync(join(dir, 'pool-3-round-0.json'), join(dir, 'pool-3-round-0.over'))
     node.signer = await openSigner({ dataDir: node.dataDir, password })
     assert.deepEqual(node.signer.shares.pools(), [])
-    assert.ok(!existsSync(join(folder, 'pool-3-round-0.keystore.json')))
+    assert.ok(!existsSync(join(dir, 'pool-3-round-0.keystore.json')))
     assert.deepEqual(listShareFiles(node.dataDir), [])
   })
 })

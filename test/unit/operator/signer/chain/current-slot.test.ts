@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import { type Blocks, estimateCurrentSlot } from '#operator/signer/chain/current-slot.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { fc } from '#test/support/properties.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 /** Slots of 12 s, of 10 s from slot 3,200 on, and of 6 s from slot 6,400 on. */
 const SCHEDULE = {

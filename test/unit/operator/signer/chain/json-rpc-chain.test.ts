@@ -39,10 +39,10 @@ const header = (number: number) => ({
 
 function call({ data }: { readonly data: string }): string {
   if (INTERFACES.registry.parseTransaction({ data })?.name === 'deployment') return deployment
-  const asked = INTERFACES.views.parseTransaction({ data })
-  if (asked?.name === 'producers') return INTERFACES.views.encodeFunctionResult('producers', [producers])
-  if (asked?.name !== 'pools') return toBeHex(1, 32)
-  return INTERFACES.views.encodeFunctionResult('pools', [[...asked.args[0]].map((poolId) => ({ ...view, poolId }))])
+  const parsed = INTERFACES.views.parseTransaction({ data })
+  if (parsed?.name === 'producers') return INTERFACES.views.encodeFunctionResult('producers', [producers])
+  if (parsed?.name !== 'pools') return toBeHex(1, 32)
+  return INTERFACES.views.encodeFunctionResult('pools', [[...parsed.args[0]].map((poolId) => ({ ...view, poolId }))])
 }
 
 async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0] = {}): Promise<string> {
@@ -59,12 +59,12 @@ async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0
 
 describe('createJsonRpcChain', () => {
   it('encodes and decodes the views about a draw as ethers does', async (test) => {
-    const questions = [
+    const queries = [
       { contract: 'clusters', method: 'getDraw', args: [7] },
       { contract: 'producers', method: 'turnout', args: [5, 6, 1, 4_000] },
     ] as const
-    for (const question of questions) {
-      const { contract, method, args } = question
+    for (const query of queries) {
+      const { contract, method, args } = query
       const outputs = INTERFACES[contract].getFunction(method)?.outputs ?? []
       const values = outputs.map(filled)
       const named = Object.assign(
@@ -78,7 +78,7 @@ describe('createJsonRpcChain', () => {
       }
       const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
       const { addresses } = await chain.getDeployment()
-      assert.deepEqual(await chain.read(question as never), named)
+      assert.deepEqual(await chain.read(query as never), named)
     }
   })
 
@@ -178,8 +178,8 @@ describe('createJsonRpcChain', () => {
   })
 
   it('returns undefined for a pruned state, and calls by number if a block hash is refused', async (test) => {
-    const eth_call = (asked: { readonly data: string }, block: unknown) =>
-      block === 'latest' || block === '0x14' ? call(asked) : new RpcRefusal(-32_000, 'missing trie node')
+    const eth_call = (request: { readonly data: string }, block: unknown) =>
+      block === 'latest' || block === '0x14' ? call(request) : new RpcRefusal(-32_000, 'missing trie node')
     const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
     const { head, finalized = head } = await chain.getBlocks()
     const ids = [1 as PoolId]
@@ -203,8 +203,8 @@ describe('createJsonRpcChain', () => {
     let refusal = new RpcRefusal(-32_000, 'finalized block not found')
     const url = await client(test, {
       eth_getBlockByNumber: (tag: string) => (tag === 'finalized' ? refusal : header(20)),
-      eth_call: (asked: { readonly data: string }, block: unknown) =>
-        typeof block === 'string' ? call(asked) : refusal,
+      eth_call: (request: { readonly data: string }, block: unknown) =>
+        typeof block === 'string' ? call(request) : refusal,
     })
     const chain = createJsonRpcChain({ urls: [url], registry })
     const { head, finalized } = await chain.getBlocks()

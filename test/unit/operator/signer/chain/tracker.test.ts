@@ -29,20 +29,23 @@ describe('createChainTracker', () => {
     const chain = new FakeSignerChain({ finalized: [serving], finalizedEpoch: 5 })
     const known = await open(chain).sync()
     chain.isDown = true
-    const again = open(chain)
-    await assert.rejects(again.sync(), withCode('UNREACHABLE'))
-    assert.deepEqual(again.getState()?.finalized?.pools.get(ONE)?.terms, serving.terms)
-    assert.deepEqual([again.getState()?.deployment, again.getState()?.head.block], [known.deployment, known.head.block])
+    const reopened = open(chain)
+    await assert.rejects(reopened.sync(), withCode('UNREACHABLE'))
+    assert.deepEqual(reopened.getState()?.finalized?.pools.get(ONE)?.terms, serving.terms)
+    assert.deepEqual(
+      [reopened.getState()?.deployment, reopened.getState()?.head.block],
+      [known.deployment, known.head.block],
+    )
   })
 
   it('counts an epoch as finalized once its last block is, and no slot earlier', async () => {
     const known = await createDataDir()(new FakeSignerChain({ finalized: [serving], finalizedEpoch: 5 })).sync()
     const { finalized = assert.fail(), deployment } = known
-    const epochWith = (slot: number) =>
+    const getEpochAt = (slot: number) =>
       toKnownTerms({ ...known, finalized: { ...finalized, block: { ...finalized.block, slot: slot as Slot } } })
         .finalizedEpoch
     const first = 6 * deployment.slotsPerEpoch
-    assert.deepEqual([first - 2, first - 1, first].map(epochWith), [5, 6, 6])
+    assert.deepEqual([first - 2, first - 1, first].map(getEpochAt), [5, 6, 6])
   })
 
   it('shares one sync among all calls while throttled, and reads no pool twice at one block', async () => {

@@ -116,10 +116,14 @@ describe('wallet files', () => {
   it('open in ethers, and those of ethers open here', () => {
     const text = encryptWallet({ privateKey, password, cost: scryptCost })
     assert.equal(decryptKeystoreJsonSync(text, password).privateKey, wallet.privateKey)
-    const theirs = encryptKeystoreJsonSync({ address: wallet.address, privateKey: wallet.privateKey }, password, {
-      scrypt: { N: scryptCost, r: 8, p: 1 },
-    })
-    assert.deepEqual(decryptWallet({ text: theirs, password, path: 'theirs' }), privateKey)
+    const ethersKeystore = encryptKeystoreJsonSync(
+      { address: wallet.address, privateKey: wallet.privateKey },
+      password,
+      {
+        scrypt: { N: scryptCost, r: 8, p: 1 },
+      },
+    )
+    assert.deepEqual(decryptWallet({ text: ethersKeystore, password, path: 'theirs' }), privateKey)
   })
 
   it('open with PBKDF2, as in the format’s test vector', () => {

@@ -14,7 +14,7 @@ import { filledRoot, newSigner, openTestDatabase, password, withCode } from '../
 
 const signOnceKey = { domain: 'QbftMessage', instance: '1/2/3', round: 1, type: 'commit' } as const
 
-function keyOn(database: ProtectionDatabase, privateKey = randomOperatorKey(), boot = 'this boot') {
+function openKey(database: ProtectionDatabase, privateKey = randomOperatorKey(), boot = 'this boot') {
   const announcements = openAnnouncements(database, boot)
   return createOperatorKey(privateKey, { database, announcements, gate: openGate(database, announcements) })
 }
@@ -22,7 +22,7 @@ function keyOn(database: ProtectionDatabase, privateKey = randomOperatorKey(), b
 describe('createOperatorKey', () => {
   it('makes signatures that ecrecover resolves to its address', (test) => {
     const privateKey = randomOperatorKey()
-    const key = keyOn(openTestDatabase(test), privateKey)
+    const key = openKey(openTestDatabase(test), privateKey)
     assert.equal(key.address, computeAddress(`0x${privateKey.toString('hex')}`).toLowerCase())
     let round = 0
     fc.assert(
@@ -36,7 +36,7 @@ describe('createOperatorKey', () => {
   })
 
   it('signs one digest for each key, repeats that signature, and refuses another digest', (test) => {
-    const key = keyOn(openTestDatabase(test))
+    const key = openKey(openTestDatabase(test))
     const first = key.signOnce(signOnceKey, filledRoot(1))
     assert.equal(key.signOnce(signOnceKey, filledRoot(1)), first)
     assert.throws(() => key.signOnce(signOnceKey, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
@@ -48,7 +48,7 @@ describe('createOperatorKey', () => {
 
   it('keeps all records of one transaction, or none of them', (test) => {
     const database = openTestDatabase(test)
-    const key = keyOn(database)
+    const key = openKey(database)
     const failing = (): unknown =>
       database.record(() => {
         key.signOnce(signOnceKey, filledRoot(1))
@@ -64,11 +64,14 @@ describe('createOperatorKey', () => {
     const signature = signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1), body)
     signer.inner.operatorKey.signOnce({ ...signOnceKey, type: 'prepare' }, filledRoot(3))
     signer.close()
-    const again = await openSigner({ dataDir, password })
-    test.after(() => again.close())
-    assert.throws(() => again.inner.operatorKey.signOnce(signOnceKey, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
-    assert.equal(again.inner.operatorKey.signOnce(signOnceKey, filledRoot(1)), signature)
-    const records = again.inner.operatorKey.listSigned(signOnceKey).toSorted((a, b) => a.type.localeCompare(b.type))
+    const reopened = await openSigner({ dataDir, password })
+    test.after(() => reopened.close())
+    assert.throws(
+      () => reopened.inner.operatorKey.signOnce(signOnceKey, filledRoot(2)),
+      withCode('CONFLICTING_MESSAGE'),
+    )
+    assert.equal(reopened.inner.operatorKey.signOnce(signOnceKey, filledRoot(1)), signature)
+    const records = reopened.inner.operatorKey.listSigned(signOnceKey).toSorted((a, b) => a.type.localeCompare(b.type))
     assert.deepEqual(
       records.map(({ round, type, digest, body: recorded }) => ({ round, type, digest, body: Buffer.from(recorded) })),
       [
@@ -76,14 +79,14 @@ describe('createOperatorKey', () => {
         { round: 1, type: 'prepare', digest: filledRoot(3), body: Buffer.alloc(0) },
       ],
     )
-    assert.deepEqual(again.inner.operatorKey.listSigned({ ...signOnceKey, instance: 'another' }), [])
+    assert.deepEqual(reopened.inner.operatorKey.listSigned({ ...signOnceKey, instance: 'another' }), [])
   })
 })
 
 describe('records without a slot', () => {
   it('are flushed asynchronously, and a synced record also flushes all earlier ones', async (test) => {
     const database = openTestDatabase(test)
-    const key = keyOn(database)
+    const key = openKey(database)
     assert.equal(key.flush(), undefined)
     const sign = (round: number): unknown => key.signOnce({ ...signOnceKey, round }, filledRoot(1))
     sign(1)
@@ -113,44 +116,44 @@ describe('announced slots', () => {
   it('can still be signed in after a restart of the process', (test) => {
     const database = openTestDatabase(test)
     const privateKey = randomOperatorKey()
-    const key = keyOn(database, privateKey)
+    const key = openKey(database, privateKey)
     key.announce({ slot: 7 as Slot })
     const signature = key.signOnce(keyInSlot(7), filledRoot(1))
-    const again = keyOn(database, privateKey)
-    assert.equal(again.signOnce(keyInSlot(7), filledRoot(1)), signature)
-    assert.throws(() => again.signOnce(keyInSlot(7), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
-    again.signOnce(keyInSlot(7, 2), filledRoot(2))
+    const reopened = openKey(database, privateKey)
+    assert.equal(reopened.signOnce(keyInSlot(7), filledRoot(1)), signature)
+    assert.throws(() => reopened.signOnce(keyInSlot(7), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
+    reopened.signOnce(keyInSlot(7, 2), filledRoot(2))
   })
 
   it('allow no new signature after a reboot, also after a second one', (test) => {
     const database = openTestDatabase(test)
     const privateKey = randomOperatorKey()
-    const key = keyOn(database, privateKey)
+    const key = openKey(database, privateKey)
     key.announce({ slot: 7 as Slot })
     const signature = key.signOnce(keyInSlot(7), filledRoot(1))
     for (const boot of ['second', 'second', 'third']) {
-      const after = keyOn(database, privateKey, boot)
+      const after = openKey(database, privateKey, boot)
       for (const slot of [3, 7])
         assert.throws(() => after.signOnce(keyInSlot(slot, 2), filledRoot(1)), withCode('RECORDS_LOST'))
       assert.equal(after.signOnce(keyInSlot(7), filledRoot(1)), signature)
       after.announce({ slot: 9 as Slot })
     }
     assert.throws(
-      () => keyOn(database, privateKey, 'third').signOnce(keyInSlot(9), filledRoot(1)),
+      () => openKey(database, privateKey, 'third').signOnce(keyInSlot(9), filledRoot(1)),
       withCode('RECORDS_LOST'),
     )
-    keyOn(database, privateKey, 'third').signOnce(keyInSlot(10), filledRoot(1))
-    keyOn(database, privateKey, 'third').signOnce({ ...signOnceKey, instance: '1/7/5' }, filledRoot(1))
+    openKey(database, privateKey, 'third').signOnce(keyInSlot(10), filledRoot(1))
+    openKey(database, privateKey, 'third').signOnce({ ...signOnceKey, instance: '1/7/5' }, filledRoot(1))
   })
 
   it('are limited to the last announcement if a wrong clock had announced later ones', (test) => {
     const database = openTestDatabase(test)
     const privateKey = randomOperatorKey()
-    const key = keyOn(database, privateKey)
+    const key = openKey(database, privateKey)
     key.announce({ slot: 90_000 as Slot, vote: { sourceEpoch: 900 as Epoch, targetEpoch: 901 as Epoch } })
     key.signOnce(keyInSlot(80_000), filledRoot(1))
     key.announce({ slot: 7 as Slot, vote: { sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch } })
-    const after = keyOn(database, privateKey, 'second')
+    const after = openKey(database, privateKey, 'second')
     after.signOnce(keyInSlot(8), filledRoot(1))
     assert.throws(() => after.signOnce(keyInSlot(7), filledRoot(1)), withCode('RECORDS_LOST'))
     // It was on disk with the next announcement.
@@ -161,15 +164,15 @@ describe('announced slots', () => {
   it('count as signed up to the current slot after a restore, even without a reboot', (test) => {
     const database = openTestDatabase(test)
     const privateKey = randomOperatorKey()
-    const signature = keyOn(database, privateKey).signOnce(keyInSlot(7), filledRoot(1))
+    const signature = openKey(database, privateKey).signOnce(keyInSlot(7), filledRoot(1))
     openAnnouncements(database, 'first').restore({ slot: 20 as Slot })
     // Again, by a clock that is slow.
     openAnnouncements(database, 'first').restore({ slot: 6 as Slot })
-    const key = keyOn(database, privateKey)
+    const key = openKey(database, privateKey)
     assert.equal(key.signOnce(keyInSlot(7), filledRoot(1)), signature)
     key.announce({ slot: 23 as Slot })
-    for (const again of [key, keyOn(database, privateKey), keyOn(database, privateKey, 'later')]) {
-      assert.throws(() => again.signOnce(keyInSlot(20), filledRoot(1)), withCode('RECORDS_LOST'))
+    for (const instance of [key, openKey(database, privateKey), openKey(database, privateKey, 'later')]) {
+      assert.throws(() => instance.signOnce(keyInSlot(20), filledRoot(1)), withCode('RECORDS_LOST'))
     }
     key.signOnce(keyInSlot(21), filledRoot(1))
   })
@@ -180,13 +183,13 @@ describe('announced slots', () => {
     const announcements = openAnnouncements(database, undefined)
     announcements.announce({ slot: 7 as Slot })
     assert.equal(announcements.coversSlot(7 as Slot), false)
-    keyOn(database, privateKey, 'once known').announce({ slot: 7 as Slot })
+    openKey(database, privateKey, 'once known').announce({ slot: 7 as Slot })
     assert.equal(openAnnouncements(database, undefined).lost.slot, 7)
   })
 
   it('need no sync per record, while a record of another slot is synced with all earlier ones', (test) => {
     const database = openTestDatabase(test)
-    const key = keyOn(database)
+    const key = openKey(database)
     const isSynced = (): boolean => key.flush() === undefined
     key.announce({ slot: 7 as Slot })
     assert.ok(isSynced())

@@ -20,8 +20,8 @@ it('a phrase gives the same keys in every release', () => {
 })
 
 it('parsePhrase reads a phrase as it was shown, and no error repeats one of its words', () => {
-  const shown = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
-  assert.equal(parsePhrase(shown.join('')).words, WORDS)
+  const numbered = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
+  assert.equal(parsePhrase(numbered.join('')).words, WORDS)
   for (const [text, why] of [
     [WORDS.slice(8), /got 23$/],
     [WORDS.replace('art', 'abandom'), /word 24 is not/],

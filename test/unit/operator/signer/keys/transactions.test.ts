@@ -24,7 +24,7 @@ const key = randomOperatorKey()
 const wallet = new Wallet(bytesToHex(key))
 const sources = { getDeployment: () => DEPLOYMENT, isOwn: (account: Address) => account === SIBLING }
 const signer = createTransactionSigner(key, { ...sources, getNonce: async () => 2 ** 31 })
-const USUAL = {
+const DEFAULTS = {
   chainId: DEPLOYMENT.chainId,
   nonce: 0,
   gasLimit: 21_000n,
@@ -34,7 +34,7 @@ const USUAL = {
 }
 
 const createCall = (contract: ContractName, method: string): UnsignedTransaction => ({
-  ...USUAL,
+  ...DEFAULTS,
   to: DEPLOYMENT.addresses[contract],
   data: (INTERFACES[contract].getFunction(method)?.selector ?? assert.fail(method)) as Hex,
 })
@@ -86,7 +86,7 @@ describe('createTransactionSigner', () => {
   it('signs only allow-listed functions, none of which moves a bond or a token or uses an owner’s right', async () => {
     for (const contractFunction of WRITING) {
       const call = {
-        ...USUAL,
+        ...DEFAULTS,
         to: DEPLOYMENT.addresses[contractFunction.contract],
         data: contractFunction.selector as Hex,
       }
@@ -116,18 +116,18 @@ describe('createTransactionSigner', () => {
 
   it('sends ETH only to accounts of its own producers, and calls nobody else', async () => {
     for (const to of [signer.address as Address, SIBLING])
-      await signer.signTransaction({ ...USUAL, to, data: '0x', value: 5n })
-    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) await refuses({ ...USUAL, to, data: '0x' })
+      await signer.signTransaction({ ...DEFAULTS, to, data: '0x', value: 5n })
+    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) await refuses({ ...DEFAULTS, to, data: '0x' })
     for (const to of [STRANGER, SIBLING, DEPLOYMENT.addresses.producers])
       await refuses({ ...createCall('accounting', 'takeSnapshot'), to })
   })
 
   it('signs only a few nonces beyond the chain’s, and does not cache a false nonce', async () => {
     let next = 1_000_000
-    const near = createTransactionSigner(key, { ...sources, getNonce: async () => next })
+    const synced = createTransactionSigner(key, { ...sources, getNonce: async () => next })
     const countSigned = async (method: string): Promise<number> => {
       const calls = Array.from({ length: 100 }, (_, at) =>
-        near.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
+        synced.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
       )
       const ends = await Promise.allSettled(calls)
       assert.ok(ends.every((end) => end.status === 'fulfilled' || withCode('NONCE_TOO_HIGH')(end.reason)))
@@ -152,11 +152,11 @@ describe('createTransactionSigner', () => {
     ]) {
       await refuses({ ...call, ...change })
     }
-    const blind = createTransactionSigner(key, {
+    const offline = createTransactionSigner(key, {
       getDeployment: () => undefined,
       isOwn: () => true,
       getNonce: assert.fail,
     })
-    await assert.rejects(blind.signTransaction(call), /check its execution client/)
+    await assert.rejects(offline.signTransaction(call), /check its execution client/)
   })
 })

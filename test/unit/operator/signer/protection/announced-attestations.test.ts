@@ -24,7 +24,7 @@ const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch
 const upTo = { slot: 40 as Slot, vote: vote(4, 5) }
 
 /** The slashing protection of a node during one boot of its machine. */
-function nodeOn(database: ProtectionDatabase, boot: string) {
+function openNode(database: ProtectionDatabase, boot: string) {
   const announcements = openAnnouncements(database, boot)
   const protection = createSlashingProtection(database, announcements)
   return {
@@ -36,7 +36,7 @@ function nodeOn(database: ProtectionDatabase, boot: string) {
 /** Whether an attestation is on disk as soon as it is recorded. */
 function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
   const database = openTestDatabase(test)
-  const { protection, key } = nodeOn(database, 'first')
+  const { protection, key } = openNode(database, 'first')
   key.announce(upTo)
   protection.recordAttestation({ publicKey: '0xaa' as PublicKey, ...epochs, signingRoot: filledRoot(1) })
   return key.flush() === undefined
@@ -54,7 +54,7 @@ describe('announced attestations', () => {
 
   it('require an announced source: without one, every attestation is synced', (test) => {
     const database = openTestDatabase(test)
-    const { key } = nodeOn(database, 'first')
+    const { key } = openNode(database, 'first')
     key.announce({ slot: 40 as Slot })
     assert.equal(openAnnouncements(database, 'first').coversAttestation(vote(0, 0)), false)
   })
@@ -80,14 +80,14 @@ describe('announced attestations', () => {
     test.after(close)
     assert.equal(restoredIn, 40)
     // The backup lacks any pledge that this member gave in a rotation, so it only signs close to finality.
-    const learn = (finalizedEpoch: number) =>
+    const updateTerms = (finalizedEpoch: number) =>
       shares.updateTerms(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
-    learn(2)
+    updateTerms(2)
     const sign = (mark: number, source: number, target: number) =>
       shares.sign(attestationRequest(source, target, { mark }))
     const propose = (slot: number) => shares.sign(blockRequest(slot))
     assert.throws(() => sign(49, 4, 6), withCode('FINALITY_BEHIND'))
-    learn(3)
+    updateTerms(3)
     assert.throws(() => sign(41, 4, 5), withCode('TARGET_TOO_OLD'))
     assert.throws(() => sign(49, 3, 6), withCode('SOURCE_TOO_OLD'))
     assert.throws(() => propose(40), withCode('SLOT_TOO_OLD'))
@@ -95,7 +95,7 @@ describe('announced attestations', () => {
     propose(41)
     // Once the slot of the restore is finalized, finality may stall.
     assert.throws(() => sign(81, 9, 10), withCode('FINALITY_BEHIND'))
-    learn(6)
+    updateTerms(6)
     sign(81, 9, 10)
   })
 
@@ -129,10 +129,10 @@ describe('announced attestations', () => {
     const before = await open()
     await before.signer.operatorKey.announce({ slot: 40 as Slot })
     before.signer.close()
-    const soon = await open()
-    assert.equal(soon.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, since(40)), false)
-    soon.vote(5)()
-    soon.signer.close()
+    const reopenedEarly = await open()
+    assert.equal(reopenedEarly.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, since(40)), false)
+    reopenedEarly.vote(5)()
+    reopenedEarly.signer.close()
     const late = await open()
     assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, since(41)), true)
     assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
@@ -142,16 +142,16 @@ describe('announced attestations', () => {
     // It holds for the runs after it too, whose last record is new.
     await late.signer.operatorKey.announce({ slot: 51 as Slot })
     late.signer.close()
-    const again = await open()
-    test.after(() => again.signer.close())
-    assert.equal(again.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, since(45)), false)
-    assert.throws(again.vote(6), withCode('TARGET_TOO_OLD'))
+    const reopened = await open()
+    test.after(() => reopened.signer.close())
+    assert.equal(reopened.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, since(45)), false)
+    assert.throws(reopened.vote(6), withCode('TARGET_TOO_OLD'))
   })
 
   it('count as signed up to now on another machine or after a reboot, however new the last record is', async (test) => {
     const { dataDir, signer: first } = await newSigner(test)
     first.close()
-    const resumedOn = async (boot: string): Promise<boolean> => {
+    const canResume = async (boot: string): Promise<boolean> => {
       const { operatorKey, resume, close } = await openDeposited({ dataDir, password, boot })
       const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, since(36))
       await operatorKey.announce({ slot: 40 as Slot })
@@ -159,7 +159,7 @@ describe('announced attestations', () => {
       return isOld
     }
     assert.deepEqual(
-      [await resumedOn('first'), await resumedOn('first'), await resumedOn('second')],
+      [await canResume('first'), await canResume('first'), await canResume('second')],
       [false, false, true],
     )
   })

@@ -20,11 +20,11 @@ const at = (slot: number, type = 'prepare') => ({
 })
 const ceremony = { domain: 'QbftMessage', instance: '1/5/4', round: 1, type: 'prepare' }
 
-const gateOn = (database: ProtectionDatabase) => openGate(database, nothingLost)
+const createGate = (database: ProtectionDatabase) => openGate(database, nothingLost)
 
 /** Signs one message in each of the slots, and prunes after each as a node does. */
-function talk(database: ProtectionDatabase, slots: readonly number[]) {
-  const gate = gateOn(database)
+function runGate(database: ProtectionDatabase, slots: readonly number[]) {
+  const gate = createGate(database)
   for (const slot of slots) {
     gate.checkAndRecord(at(slot), filledRoot(1))
     gate.prune(slot as Slot)
@@ -36,7 +36,7 @@ const range = (from: number, to: number) => Array.from({ length: to - from + 1 }
 
 describe('openGate', () => {
   it('accepts one digest for each key, in whatever order the slots come', (test) => {
-    const gate = gateOn(openTestDatabase(test))
+    const gate = createGate(openTestDatabase(test))
     for (const slot of [9, 7, 8, 9, 7]) gate.checkAndRecord(at(slot), filledRoot(1))
     for (const slot of [7, 8, 9])
       assert.throws(() => gate.checkAndRecord(at(slot), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
@@ -53,8 +53,8 @@ describe('openGate', () => {
 
   it('loads the existing records when it opens, also after a failed write', (test) => {
     const database = openTestDatabase(test)
-    gateOn(database).checkAndRecord(at(9), filledRoot(1))
-    const gate = gateOn(database)
+    createGate(database).checkAndRecord(at(9), filledRoot(1))
+    const gate = createGate(database)
     assert.throws(() => gate.checkAndRecord(at(9), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
     const failing = (): unknown =>
       database.record(() => {
@@ -69,9 +69,9 @@ describe('openGate', () => {
 
   it('prunes duties after a day and refuses their slots from then on, also after a restart, but keeps ceremonies', (test) => {
     const database = openTestDatabase(test)
-    gateOn(database).checkAndRecord(ceremony, filledRoot(1))
-    talk(database, [...range(10, 60), DAY + 20])
-    for (const gate of [gateOn(database), gateOn(database)]) {
+    createGate(database).checkAndRecord(ceremony, filledRoot(1))
+    runGate(database, [...range(10, 60), DAY + 20])
+    for (const gate of [createGate(database), createGate(database)]) {
       for (const slot of [1, 10, 20]) {
         assert.deepEqual(gate.listSigned(at(slot)), [])
         assert.throws(() => gate.checkAndRecord(at(slot), filledRoot(1)), withCode('RECORDS_LOST'))
@@ -83,7 +83,7 @@ describe('openGate', () => {
   })
 
   it('never prunes future slots, even if a wrong clock made it sign far ahead', (test) => {
-    const gate = talk(openTestDatabase(test), [...range(10, 40), 3 * DAY])
+    const gate = runGate(openTestDatabase(test), [...range(10, 40), 3 * DAY])
     for (const slot of range(41, 200)) {
       gate.prune(slot as Slot)
       gate.checkAndRecord(at(slot), filledRoot(1))
@@ -93,7 +93,7 @@ describe('openGate', () => {
   it('keeps the database from growing after the first day', (test) => {
     const database = openTestDatabase(test)
     const [, second = 0, third = 0] = [0, 1, 2].map((day) => {
-      talk(database, range(day * DAY + 1, (day + 1) * DAY))
+      runGate(database, range(day * DAY + 1, (day + 1) * DAY))
       return Number(database.prepare('PRAGMA page_count').get()?.page_count)
     })
     assert.ok(second > 100 && third <= second * 1.05, `${second} pages after two days, ${third} after three`)
@@ -101,7 +101,7 @@ describe('openGate', () => {
 
   it('prunes in small batches, and keeps up', (test) => {
     const database = openTestDatabase(test)
-    const gate = talk(database, [...range(10, 200), DAY + 300])
+    const gate = runGate(database, [...range(10, 200), DAY + 300])
     assert.equal(gate.listSigned(at(41)).length, 0)
     assert.equal(gate.listSigned(at(42)).length, 1)
     for (let i = 0; i < 10; i++) gate.prune((DAY + 300) as Slot)
@@ -121,7 +121,7 @@ describe('the database of slashing protection records', () => {
     const path = createDatabaseFile(test)
     const database = openDatabase(path, 'test')
     test.after(() => database.close())
-    const gate = gateOn(database)
+    const gate = createGate(database)
     const size = statSync(path).size
     for (const slot of range(1, 2_000)) gate.checkAndRecord(at(slot), filledRoot(1))
     assert.equal(statSync(path).size, size)
@@ -135,7 +135,7 @@ describe('the database of slashing protection records', () => {
   it('refuses even a repeated message once the disk has failed', (test) => {
     const database = openTestDatabase(test)
     const failing = { ...database, assertDiskHealthy: () => assert.fail('the disk has failed') }
-    const gate = gateOn(failing)
+    const gate = createGate(failing)
     gate.checkAndRecord(at(9), filledRoot(1))
     assert.throws(() => gate.checkAndRecord(at(9), filledRoot(1)), /the disk has failed/)
     const protection = createSlashingProtection(failing, { coversAttestation: () => true })

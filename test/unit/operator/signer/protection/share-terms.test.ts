@@ -5,9 +5,9 @@ import type { KnownTerms } from '#operator/core/ports/signer.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
 import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
 import { checkAcrossClusters, type Vote } from '#operator/signer/protection/slashing-rule.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { poolWith } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
-import { partialMock } from '#test/support/mock.ts'
 
 const FINALIZED_EPOCH = 100
 const FINALIZED_SLOT = 32 * FINALIZED_EPOCH
@@ -24,7 +24,7 @@ const rotating: Pool = {
 const rotated: Pool = { ...serving, terms: [...serving.terms, { drawId: 2, from: 105 as Epoch }] }
 const pledge = { poolId: serving.id as number, drawId: 2 }
 
-const USUAL = {
+const DEFAULTS = {
   head: rotating,
   finalized: rotating,
   pledges: [] as (typeof pledge)[],
@@ -35,9 +35,13 @@ const USUAL = {
 }
 
 /** Returns the rule by which a share is refused. Undefined if it may sign. */
-function findRule(change: Partial<typeof USUAL>): string | undefined {
-  const { head, finalized, pledges, restoredIn, drawId, epoch, hasReadChain } = { ...USUAL, ...change }
-  const sources = partialMock<Parameters<typeof createShareTerms>[0]>({ shares: { list: () => [] }, listPledges: () => pledges, restoredIn })
+function findRule(change: Partial<typeof DEFAULTS>): string | undefined {
+  const { head, finalized, pledges, restoredIn, drawId, epoch, hasReadChain } = { ...DEFAULTS, ...change }
+  const sources = partialMock<Parameters<typeof createShareTerms>[0]>({
+    shares: { list: () => [] },
+    listPledges: () => pledges,
+    restoredIn,
+  })
   const terms = createShareTerms(sources)
   const view = partialMock<KnownTerms>({
     head: new Map([[head.id, head]]),
@@ -47,7 +51,10 @@ function findRule(change: Partial<typeof USUAL>): string | undefined {
     slotsPerEpoch: 32,
   })
   if (hasReadChain) terms.updateTerms(view)
-  const share = partialMock<Share>({ info: { poolId: serving.id, drawId }, origin: drawId === 1 ? 'generated' : 'rotated' })
+  const share = partialMock<Share>({
+    info: { poolId: serving.id, drawId },
+    origin: drawId === 1 ? 'generated' : 'rotated',
+  })
   return terms.findRefusal(share, epoch as Epoch)?.rule
 }
 

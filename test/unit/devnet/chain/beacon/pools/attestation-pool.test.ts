@@ -15,11 +15,11 @@ it('dropReshuffled drops only the attestations of committees that a late block h
     const data = { ...ssz.phase0.AttestationData.defaultValue(), slot }
     pool.add({ data, committeeIndex: 0, bits: BitArray.fromBoolArray([true]), signature })
   }
-  const kept = (): number[] => pool.all({}).map(({ data }) => data.slot)
+  const listRetained = (): number[] => pool.all({}).map(({ data }) => data.slot)
   // A timely block of epoch 3 only changes the committees from epoch 5 on.
   pool.dropReshuffled(15)
-  assert.deepEqual(kept(), slots)
+  assert.deepEqual(listRetained(), slots)
   // A block of epoch 1 arrives after attestations of epoch 3.
   pool.dropReshuffled(6)
-  assert.deepEqual(kept(), [5, 7, 8, 11])
+  assert.deepEqual(listRetained(), [5, 7, 8, 11])
 })
