@@ -11,6 +11,7 @@ import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
 import { startTestExecution, type TestExecution } from '#test/support/adapters/execution.ts'
 import { createFaultyProxy, type RpcFault } from '#test/support/adapters/faulty-proxy.ts'
 import type { TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { explain } from '#upkeep/contracts/revert.ts'
 
 const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
@@ -18,7 +19,7 @@ const value = parseEther('1')
 
 it('assertBalance refuses the public test account unless the chain is local', async () => {
   const check = (chainId: bigint) => {
-    const provider = { getNetwork: async () => ({ chainId }), getBalance: async () => value } as unknown as Provider
+    const provider = partialMock<Provider>({ getNetwork: async () => ({ chainId }), getBalance: async () => value })
     return assertBalance({ provider, address: computeAddress(TEST_KEY), value })
   }
   await check(31_337n)

@@ -11,6 +11,7 @@ import { openStore } from '#operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import { getAccount } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
 import { TransactionSender } from '#upkeep/transactions/sender.ts'
 
@@ -19,8 +20,8 @@ const to = toAddress(`0x${'aa'.repeat(20)}`)
 
 /** The gas limit with which an operator sends what is estimated at so much. */
 async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-gas-'))
-  const store = openStore(join(folder, 'state.sqlite'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-gas-'))
+  const store = openStore(join(dir, 'state.sqlite'))
   const stop = new AbortController()
   const sent: bigint[] = []
   const answers: Readonly<Record<string, (parameter: unknown) => unknown>> = {
@@ -31,11 +32,11 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
     eth_sendRawTransaction: (raw) => void sent.push(Transaction.from(String(raw)).gasLimit),
     eth_getTransactionReceipt: () => ({ status: '0x1', blockNumber: '0x1', gasUsed: '0x1' }),
   }
-  const rpc = {
+  const rpc = partialMock<ChainRpc>({
     identity: { chainId: 1n, genesis: '0x00' },
     getBlock: async () => ({ number: 1, baseFeePerGas: 1n, gasLimit: BLOCK_GAS }),
     request: async (method: string, [parameter]: readonly unknown[]) => answers[method]?.(parameter),
-  } as unknown as ChainRpc
+  })
   const options = {
     rpc,
     signer: getAccount(0),
@@ -58,7 +59,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
   } finally {
     stop.abort()
     store.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   }
   return sent[0] ?? 0n
 }
@@ -66,7 +67,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
 /** The same for a user's transaction. */
 async function getUserGasLimit(estimate: bigint): Promise<bigint> {
   let sent = 0n
-  const provider = {
+  const provider = partialMock<JsonRpcProvider>({
     getBalance: async () => 0n,
     getBlock: async () => ({ gasLimit: BLOCK_GAS }),
     getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
@@ -78,13 +79,13 @@ async function getUserGasLimit(estimate: bigint): Promise<bigint> {
     send: async (_: string, [raw]: readonly string[]) => {
       sent = Transaction.from(raw ?? '').gasLimit
     },
-  }
-  await transact(Wallet.createRandom(provider as unknown as JsonRpcProvider), { to })
+  })
+  await transact(Wallet.createRandom(provider), { to })
   return sent
 }
 
-for (const [who, getGasLimit] of Object.entries({ operator: getOperatorGasLimit, user: getUserGasLimit })) {
-  test(`the gas limit has a margin, but stays within the caps of a transaction and of a block: ${who}`, async () => {
+for (const [role, getGasLimit] of Object.entries({ operator: getOperatorGasLimit, user: getUserGasLimit })) {
+  test(`the gas limit has a margin, but stays within the caps of a transaction and of a block: ${role}`, async () => {
     assert.ok((await getGasLimit(1_000_000n)) >= 1_250_000n)
     assert.equal(await getGasLimit(14_000_000n), 16_777_216n)
     assert.equal(await getGasLimit(20_000_000n), 25_120_000n, 'state gas is beside the cap since Glamsterdam')

@@ -8,6 +8,7 @@ import { DutyError } from '#operator/duties/reasons.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { decodeOffer } from '#operator/protocol/messages/block.ts'
 import { decodeDutyFrame } from '#operator/protocol/messages/duty.ts'
+import { partialMock } from '#test/support/mock.ts'
 import {
   FEE_RECIPIENT,
   proposalDuty,
@@ -52,7 +53,7 @@ function block(change: Partial<Facts> = {}): ProducedBlock {
     ...change,
   }
   const ssz = Buffer.from(JSON.stringify(facts))
-  return { ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', ssz } as unknown as ProducedBlock
+  return partialMock<ProducedBlock>({ ...facts, blockRoot: root(ssz.toString()), fork: 'gloas', ssz })
 }
 
 /** Returns the member of four whose turn is the last, at the beginning of the slot. */
@@ -62,14 +63,14 @@ async function setUp({ headAfterMs = 1_000, hasParent = true } = {}) {
   const spec = { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32, values: {} }
   const time = new SlotClock(clock, spec)
   const reads: ProducedBlock[] = []
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec,
     hasSeparatePayloads: () => true,
     async readBlock(summary: ProducedBlock) {
       reads.push(summary)
       return block(JSON.parse(Buffer.from(summary.ssz).toString()))
     },
-  } as unknown as BeaconNode
+  })
   const view = new BeaconView({ beacon, time })
   view.onHead({ slot: slot(98), block: root('grandparent') })
   await clock.advanceTo(START - 12_000 + headAfterMs)
@@ -187,16 +188,16 @@ describe('BlockOffers.choose', () => {
   })
 
   it('accepts a sibling of the head only if that head arrived late, or if its own block is a sibling too', async () => {
-    const beside = block({ parentRoot: root('grandparent') })
+    const sibling = block({ parentRoot: root('grandparent') })
     const cases = [
       { headAfterMs: 1_000, own: block(), expected: SECOND },
       { headAfterMs: 3_100, own: block(), expected: FIRST },
-      { headAfterMs: 1_000, own: beside, expected: FIRST },
+      { headAfterMs: 1_000, own: sibling, expected: FIRST },
     ]
     for (const { headAfterMs, own, expected } of cases) {
       const { start, offer, builds, outcomeAt } = await setUp({ headAfterMs })
       void start()
-      offer(FIRST, beside)
+      offer(FIRST, sibling)
       offer(SECOND)
       builds[0]?.resolve(own)
       assert.equal(await outcomeAt(TIMEOUT), expected)

@@ -4,6 +4,7 @@ import type { Epoch, Slot } from '#common/ids.ts'
 import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { DutyTable } from '#operator/duties/duty-table.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { attestationDuty, recordingLog, root, slot, testPool } from './support.ts'
 
 const { signal } = new AbortController()
@@ -20,7 +21,7 @@ function setUp() {
     fails: undefined as Error | undefined,
     head: { root: root('head'), slot: slot(98) },
   }
-  const beacon = {
+  const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32, values: { FULU_FORK_EPOCH: '5' } },
     hasSeparatePayloads: (of: Slot) => of >= 32 * 9,
     getHeader: async (id: string) => {
@@ -34,17 +35,17 @@ function setUp() {
     },
     getProposerDuties: async (of: Epoch) => {
       calls.push(`proposer ${of}`)
-      const stranger = { publicKey: '0x', validatorIndex: 1, slot: slot(97) }
+      const stranger = { validatorIndex: 1, slot: slot(97) }
       return {
         dependentRoot: answer.root,
         duties: [stranger, { ...stranger, validatorIndex: pool.validatorIndex, slot: slot(98) }],
       }
     },
-  } as unknown as BeaconNode
+  })
   const table = new DutyTable({ beacon, pools: { at: () => pools }, log })
   const head = (current: string, previous: string, of = 3) =>
     table.onHead(
-      { currentDutyDependentRoot: root(current), previousDutyDependentRoot: root(previous) } as HeadEvent,
+      partialMock<HeadEvent>({ currentDutyDependentRoot: root(current), previousDutyDependentRoot: root(previous) }),
       epoch(of),
       signal,
     )
@@ -122,9 +123,9 @@ describe('DutyTable', () => {
     const { table, answer, head } = setUp()
     await table.ensure('attester', epoch(3), signal)
     answer.fails = new Error('no answer')
-    const again = head('whatever', 'second')
+    const repeated = head('whatever', 'second')
     assert.deepEqual(table.getAttestations(epoch(3)), [])
-    await again
+    await repeated
     assert.deepEqual(table.getAttestations(epoch(3)), [])
     answer.fails = undefined
     await table.ensure('attester', epoch(3), signal)

@@ -16,6 +16,7 @@ import {
   encodeQbftFrame,
 } from '#operator/protocol/messages/duty.ts'
 import type { QbftMessage } from '#operator/protocol/qbft/types.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { recordingLog, recordingMetrics, root, testPool } from './support.ts'
 
 const { pool } = testPool()
@@ -33,21 +34,21 @@ function setUp() {
   const { metrics, events } = recordingMetrics()
   const { log, lines } = recordingLog()
   const delivered: string[] = []
-  const consensus = {
+  const consensus = partialMock<Consensus>({
     receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`qbft ${slot} ${from}`),
-  } as unknown as Consensus
-  const partials = {
+  })
+  const partials = partialMock<Partials>({
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`partial ${type} ${from}`),
-  } as unknown as Partials
-  const offers = {
+  })
+  const offers = partialMock<BlockOffers>({
     receive: ({ slot }: { slot: number }, from: MemberIndex) => delivered.push(`offer ${slot} ${from}`),
-  } as unknown as BlockOffers
-  const heads = {
+  })
+  const heads = partialMock<HeadChoice>({
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
-  } as unknown as HeadChoice
-  const searched: Epoch[] = []
+  })
+  const searchedEpochs: Epoch[] = []
   const at = (epoch: Epoch) => {
-    searched.push(epoch)
+    searchedEpochs.push(epoch)
     return [pool]
   }
   const receive = createDutyRouter({
@@ -65,7 +66,7 @@ function setUp() {
     events,
     lines,
     delivered,
-    searched,
+    searchedEpochs,
   }
 }
 
@@ -141,10 +142,10 @@ describe('createDutyRouter', () => {
   })
 
   it('lists the pools of current epochs only, whichever epochs a member names', () => {
-    const { receive, events, searched } = setUp()
+    const { receive, events, searchedEpochs } = setUp()
     for (let epoch = 0; epoch < 100; epoch++)
       receive(12, encodeQbftFrame(instance({ height: epoch * 32 + 4 }), decided))
-    assert.deepEqual(searched, [3])
+    assert.deepEqual(searchedEpochs, [3])
     assert.equal(events.length, 99)
   })
 

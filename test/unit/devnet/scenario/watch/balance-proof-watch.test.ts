@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import { POOL_STAGES } from '#client/stages.ts'
 import { BalanceProofWatch } from '#devnet/scenario/watch/balance-proof-watch.ts'
 import type { Header } from '#devnet/scenario/watch/beacon-api.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const ETH = 10n ** 18n
 const SLOT = 10
@@ -12,35 +13,36 @@ const SNAPSHOT = { blockNumber: SLOT, index: 5, args: { snapshotId: 1n, timestam
  * Checks a balance proof that found `assets`. Pool 1 had 1 ETH before the snapshot's block, and the contracts had 100
  * ETH at the snapshot.
  */
-async function check(assets: bigint, more: Record<string, readonly object[]>): Promise<number> {
+async function check(assets: bigint, extraEvents: Record<string, readonly object[]>): Promise<number> {
   const first = { blockNumber: 2, index: 9, args: { poolId: 1n, publicKey: '0x01' } }
   const events: Record<string, readonly object[]> = {
-    ...more,
-    PoolDeposited: [first, ...(more.PoolDeposited ?? [])],
+    ...extraEvents,
+    PoolDeposited: [first, ...(extraEvents.PoolDeposited ?? [])],
     SnapshotTaken: [SNAPSHOT],
     BalanceProofCompleted: [{ args: { snapshotId: 1n, assets } }],
   }
   const contract = {
     filters: new Proxy({}, { get: (_, name) => () => name }),
-    queryFilter: async (name: string) => events[name] ?? [],
-    getSnapshot: async () => ({ balance: 100n * ETH }),
+    queryFilter: async (name: unknown) => events[String(name)] ?? [],
   }
-  const beacon = {
-    header: async () => ({}),
-    validators: async (_: string, keys: readonly string[]) => (keys.includes('0x01') ? [{ balance: 10n ** 9n }] : []),
-    pendingDeposits: async () => new Map(),
-  }
-  const sources = {
-    beacon,
-    provider: { getBlockNumber: async () => 0 },
-    contracts: { accounting: contract, pools: contract },
-  }
-  const watch = new BalanceProofWatch({
-    ...sources,
-    genesisTime: 0,
-    slotSeconds: 1,
-  } as unknown as ConstructorParameters<typeof BalanceProofWatch>[0])
-  await watch.catchUp({ slot: SLOT } as Header)
+  const watch = new BalanceProofWatch(
+    partialMock<ConstructorParameters<typeof BalanceProofWatch>[0]>({
+      beacon: {
+        header: async () => ({}),
+        validators: async (_: string, keys: readonly string[]) =>
+          keys.includes('0x01') ? [{ balance: 10n ** 9n }] : [],
+        pendingDeposits: async () => new Map(),
+      },
+      provider: { getBlockNumber: async () => 0 },
+      contracts: {
+        accounting: { ...contract, getSnapshot: async () => Object.assign([], { balance: 100n * ETH }) },
+        pools: contract,
+      },
+      genesisTime: 0,
+      slotSeconds: 1,
+    }),
+  )
+  await watch.catchUp(partialMock<Header>({ slot: SLOT }))
   return (await watch.check()).length
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import { type Blocks, estimateCurrentSlot } from '#operator/signer/chain/current-slot.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { fc } from '#test/support/properties.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
@@ -17,11 +18,11 @@ const SCHEDULE = {
 }
 const readingAt = (slot: number) => ({ block: { slot, timestamp: getSlotStartTime(SCHEDULE, slot) / 1_000 } })
 const knownAt = (head: number, finalized?: number) =>
-  ({
+  partialMock<Blocks>({
     deployment: DEPLOYMENT,
     head: readingAt(head),
     finalized: finalized === undefined ? undefined : readingAt(finalized),
-  }) as Blocks
+  })
 
 describe('estimateCurrentSlot', () => {
   it('stays correct for a month without an execution client, at each slot length', () => {
