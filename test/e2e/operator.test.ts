@@ -246,7 +246,7 @@ it('operator on a real chain', async (t) => {
     provider.destroy()
     const misconfigured = run('printed', 7, ['--registry', proxy])
     assert.equal(await misconfigured.ended, 1)
-    assert.match(misconfigured.said, /^openpools: send no ETH to the deployment /m)
+    assert.match(misconfigured.output, /^openpools: send no ETH to the deployment /m)
   })
 
   await t.test('checks in by itself, so that it can be drawn', async () => {

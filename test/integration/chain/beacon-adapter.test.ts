@@ -148,7 +148,7 @@ describe('beacon node adapter on a real chain', () => {
     const relay = await new CorruptingProxy(chain.beaconUrl, new Random(1)).start()
     t.after(() => relay.stop())
     const relayedNode = await connectBeaconNode({ url: relay.url, log: recordingLog() })
-    relay.lies = true
+    relay.isCorrupting = true
     const random = new Random(2)
     while (relay.mutated < 50)
       assert.deepEqual((await fuzzBeaconNode(relayedNode, { random, until: Date.now() + 1_000 })).faults, new Map())

@@ -207,7 +207,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const additional = await make(3, '--recover')
     assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
     assert.deepEqual(await make(1), additional)
-    const other = folderWithPassword('another password')
+    const other = createPasswordFolder('another password')
     const refused = await openpools([
       'init',
       '--data-dir',

@@ -14,7 +14,7 @@ import {
 } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { Backoff } from '#upkeep/backoff.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'

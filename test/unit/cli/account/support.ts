@@ -9,8 +9,8 @@ import { createPasswordFolder } from '#test/support/passwords.ts'
 export async function startMainnet(
   t: TestContext,
   network = MAINNET_NETWORK,
-): Promise<ReturnType<typeof folderWithPassword> & { readonly beaconUrl: string }> {
-  const created = folderWithPassword()
+): Promise<ReturnType<typeof createPasswordFolder> & { readonly beaconUrl: string }> {
+  const created = createPasswordFolder()
   const beacon = presentMainnet(network)
   await beacon.start()
   t.after(async () => {

@@ -9,7 +9,7 @@ import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecds
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { producerWith } from '#test/support/network-state.ts'
+import { mockProducer } from '#test/support/network-state.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
 import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'

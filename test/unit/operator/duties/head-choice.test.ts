@@ -12,7 +12,7 @@ import { SlotClock, withDeadline } from '#operator/duties/time.ts'
 import type { SyncMessageDuty } from '#operator/duties/types.ts'
 import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operator/protocol/messages/duty.ts'
 import { Random } from '#test/simulation/random.ts'
-import { forkAt, getMessageRoot, rootToSign } from '#test/support/duty-messages.ts'
+import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { crypto, member, recordingLog, root, slot, TestClock, testPool } from './support.ts'
 

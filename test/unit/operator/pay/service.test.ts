@@ -14,7 +14,7 @@ import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/p
 import { createPayCase, findRevertReason, type ParticipationArgs } from '#test/simulation/pay/payroll.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainView, Contracts } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'

@@ -78,7 +78,7 @@ describe('joinBeaconNodes in a chain split', () => {
       // Blocks of the other chain are unknown now, and nothing is built on it.
       assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
       await all.produceBlock(NOW, '0x' as BlsSignature)
-      assert.ok(!node(dissenter).asked.includes('produceBlock'))
+      assert.ok(!node(dissenter).calls.includes('produceBlock'))
     }
   })
 

@@ -5,7 +5,7 @@ import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { ChainFacts } from '#upkeep/ports/chain.ts'
 import { EMPTY_NETWORK, type NetworkState, type Producer } from '#upkeep/state/network.ts'
 

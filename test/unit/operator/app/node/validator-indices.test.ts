@@ -6,7 +6,7 @@ import type { BeaconNode, ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const self = 1 as ProducerId

@@ -6,7 +6,7 @@ import { watchAttesting } from '#operator/app/status/attesting.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const EPOCH_MS = 32 * 12_000

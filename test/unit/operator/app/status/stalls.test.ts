@@ -7,7 +7,7 @@ import type { CeremonyRecord } from '#operator/app/status.ts'
 import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 

@@ -42,7 +42,7 @@ describe('the shares of a rotation', () => {
       signer.shares.updateTerms(known)
       return {
         index: position,
-        signature: signer.shares.sign(requestFor(createMessage(epoch), { poolId: POOL, drawId: cluster.drawId })),
+        signature: signer.shares.sign(dutyRequest(createMessage(epoch), { poolId: POOL, drawId: cluster.drawId })),
       }
     }
     const holds = (partials: readonly ReturnType<typeof partial>[]) =>

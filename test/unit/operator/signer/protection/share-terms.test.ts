@@ -6,7 +6,7 @@ import type { Share } from '#operator/signer/keys/share-store.ts'
 import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
 import { checkAcrossClusters, type Vote } from '#operator/signer/protection/slashing-rule.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { Pool } from '#upkeep/state/network.ts'
 
 const FINALIZED_EPOCH = 100
