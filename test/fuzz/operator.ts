@@ -8,8 +8,8 @@ import type { RunningChain } from '#devnet/chain/start-chain.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import type { Random } from '../simulation/random.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
-import { folderWithPassword } from '../support/passwords.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
+import { createPasswordFolder } from '../support/passwords.ts'
 import { OperatorProcess, openpools } from '../support/processes/operator-process.ts'
 import { CorruptingProxy } from './relay.ts'
 
@@ -21,12 +21,12 @@ export async function fuzzOperatorEndpoints(
   chain: RunningChain,
   { random, ms }: { readonly random: Random; readonly ms: number },
 ): Promise<number> {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   const keys = ['--data-dir', join(folder, 'operator'), '--password-file', passwordFile]
   const [port = 0, httpPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 2 })
   const address = `/ip4/127.0.0.1/tcp/${port}`
   const provider = await connectProvider(chain.executionUrl)
-  const signer = deployerOn(provider)
+  const signer = connectDeployer(provider)
   const facts = await readChainFacts(chain.beaconUrl)
   const { addresses } = await deployNetwork({ signer, chain: facts, parameters: readParameters('devnet') })
   provider.destroy()
@@ -59,13 +59,13 @@ export async function fuzzOperatorEndpoints(
   const operator = new OperatorProcess({ args: [...keys, ...registry, ...urls, '--listen', address], httpPort })
   try {
     await operator.until('ready', ({ ready }) => ready)
-    for (const relay of relays) relay.lies = true
+    for (const relay of relays) relay.isCorrupting = true
     await sleep(ms)
-    for (const relay of relays) relay.lies = false
+    for (const relay of relays) relay.isCorrupting = false
     const seen = (await operator.status())?.head.block ?? 0
     await operator.until('ready again', ({ ready, head }) => ready && (head.block ?? 0) > seen, 120)
-    if (/an error that nobody handled/.test(operator.said))
-      throw new Error(`an error that nobody handled:\n${operator.said}`)
+    if (/an error that nobody handled/.test(operator.output))
+      throw new Error(`an error that nobody handled:\n${operator.output}`)
     return relays.reduce((sum, { mutated }) => sum + mutated, 0)
   } finally {
     await operator.stop('SIGKILL')

@@ -20,7 +20,7 @@ import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 import { sendJson, TestServer } from '../support/adapters/http.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { deployLive } from '../support/network/live-network.ts'
 
 const PRODUCERS = 7
@@ -98,7 +98,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       requestProof: createProverThread({ urls: [chain.beaconUrl], spec }, ended.signal),
     })
     writeFileSync(join(folder, 'key'), staker.privateKey)
-    await (await deployerOn(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
+    await (await connectDeployer(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
     network = await deployLive({
       provider,
       beaconUrl: chain.beaconUrl,
@@ -201,8 +201,11 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       const post = request.method === 'POST' ? { method: 'POST', body } : {}
       fetch(`${chain.beaconUrl}${request.url}`, { headers: { accept, 'content-type': type }, ...post })
         .then(async (answer) => {
-          const told = ['content-type', 'eth-consensus-version'].map((name) => [name, answer.headers.get(name) ?? ''])
-          response.writeHead(answer.status, Object.fromEntries(told))
+          const forwardedHeaders = ['content-type', 'eth-consensus-version'].map((name) => [
+            name,
+            answer.headers.get(name) ?? '',
+          ])
+          response.writeHead(answer.status, Object.fromEntries(forwardedHeaders))
           response.end(new Uint8Array(await answer.arrayBuffer()))
         })
         .catch(() => response.destroy())

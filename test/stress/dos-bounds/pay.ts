@@ -11,10 +11,10 @@ import {
   type ParticipationReport,
   type PayMessage,
 } from '#operator/protocol/messages/pay.ts'
-import { poolWith, producerWith } from '#test/support/network-state.ts'
+import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { recordingLog, settle } from '#test/unit/operator/duties/support.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
-import { deriveFaultyKey } from '../keygen/support/world.ts'
+import { deriveFaultyKey } from '../keygen/support/simulation.ts'
 import { operatorKey } from './duties.ts'
 import { type Flood, PEER, SELF, SIZE } from './qbft.ts'
 
@@ -31,19 +31,19 @@ const termAt = (at: number) => ({ poolId: (1 + (at % POOLS)) as PoolId, termStar
 export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array) => void }> {
   let handler: MessageHandler = () => {}
   const producers = new Map(
-    members.map((id) => [id, producerWith({ id, operator: privateKeyToAddress(deriveFaultyKey(id)) })]),
+    members.map((id) => [id, mockProducer({ id, operator: privateKeyToAddress(deriveFaultyKey(id)) })]),
   )
   const ceremony = { drawId: 2, isRotation: true, members, since: NOW }
   const pools = Array.from({ length: POOLS }, (_, at) =>
-    poolWith({ id: termAt(at).poolId, members, termStart: START, ceremony }),
+    mockPool({ id: termAt(at).poolId, members, termStart: START, ceremony }),
   )
   const state = { producers, pools: new Map(pools.map((pool) => [pool.id, pool])) }
   const contracts = {
     chainId: 7n,
-    addresses: { payroll: PAYROLL },
-    parameters: { term: NOW - START },
-    read: async () => ({ shares: 0n, cdt: 0n }),
-  } as unknown as Contracts
+    addresses: { payroll: PAYROLL } as Contracts['addresses'],
+    parameters: { term: NOW - START } as Contracts['parameters'],
+    read: (async () => ({ shares: 0n, cdt: 0n })) as Contracts['read'],
+  } as Contracts
   startPay(
     {
       self: SELF as ProducerId,
@@ -58,8 +58,8 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
       network: {
         self: SELF as ProducerId,
         send: () => {},
-        onMessage(_, given) {
-          handler = given
+        onMessage(_, listener) {
+          handler = listener
           return () => {}
         },
       },

@@ -13,7 +13,8 @@ import {
   toValidatorIndex,
 } from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
-import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { Backoff } from '#upkeep/backoff.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
@@ -30,7 +31,7 @@ export const RULES = { ...MAINNET.epochs, ...MAINNET.genesisEpochs, clusterSize:
 
 /** A producer that can be drawn. */
 export const createProducer = (id: number): Producer =>
-  producerWith({
+  mockProducer({
     id: toProducerId(id),
     operator: toAddress(`0x${id.toString(16).padStart(40, '0')}`),
     eligible: { from: 0, until: Number.POSITIVE_INFINITY },
@@ -40,7 +41,7 @@ const getKey = (id: number) => toPublicKey(`0x${id.toString(16).padStart(96, '0'
 
 /** A pool that earns. Its validator has the same number. */
 export const createPool = (id: number, changes: Partial<Pool> = {}): Pool =>
-  poolWith({
+  mockPool({
     id: toPoolId(id),
     stage: 'indexed',
     clusterStage: 'serving',
@@ -56,7 +57,7 @@ export const createNetworkState = (producers: readonly Producer[], pools: readon
 })
 
 export const createValidator = (index: number, changes: Partial<ValidatorInfo> = {}): ValidatorInfo =>
-  ({
+  partialMock<ValidatorInfo>({
     index: toValidatorIndex(index),
     publicKey: getKey(index),
     status: 'active_ongoing',
@@ -66,7 +67,7 @@ export const createValidator = (index: number, changes: Partial<ValidatorInfo> =
     exitEpoch: Number.POSITIVE_INFINITY,
     withdrawableEpoch: Number.POSITIVE_INFINITY,
     ...changes,
-  }) as ValidatorInfo
+  })
 
 const PENALTY_EPOCH = 5_000n
 
@@ -135,7 +136,7 @@ export function getProofCall<Kind extends ProofCall['kind']>(kind: Kind, call: C
 const STAKING_POOL: Hex = `0x${'cc'.repeat(20)}`
 
 /** A chain in memory with operators of all its producers. Calls that `due` names go through, all others are refused. */
-export class UpkeepWorld {
+export class UpkeepFixture {
   readonly log = recordingLog()
   readonly sent: { readonly by: number; readonly label: string; readonly call: Call }[] = []
   readonly proven: string[] = []
@@ -164,16 +165,16 @@ export class UpkeepWorld {
 
   constructor(network: NetworkState, answers: Answers = {}) {
     this.network = network
-    const ofNetwork: Answers = {
+    const networkAnswers: Answers = {
       'views.lastIds': () => ({
         producerId: BigInt(this.network.producers.size),
         poolId: BigInt(this.network.pools.size),
       }),
       'pools.pools': (first: number, count: number) =>
         [...this.network.pools.values()].slice(first - 1, first - 1 + count).map(packPool),
-      'producers.turnout': (...args: readonly unknown[]) => turnoutAmong(this.network.producers, args),
+      'producers.turnout': (...args: readonly unknown[]) => mockTurnout(this.network.producers, args),
     }
-    this.answers = { ...QUIET, ...ofNetwork, ...answers }
+    this.answers = { ...QUIET, ...networkAnswers, ...answers }
   }
 
   /** Starts an operator for each producer, or for several. It is known by the first. */
@@ -236,7 +237,7 @@ export class UpkeepWorld {
   #createPorts(producers: readonly [number, ...number[]]): Parameters<typeof startUpkeep>[0] {
     const [id] = producers
     const slot = () => this.epoch * SLOTS_PER_EPOCH + 1
-    const contracts = {
+    const contracts = partialMock<Contracts>({
       parameters: RULES,
       chain: { shardCommitteePeriod: 256, slotsPerEpoch: SLOTS_PER_EPOCH, secondsPerSlot: 12 },
       addresses: { stakingPool: STAKING_POOL },
@@ -252,13 +253,13 @@ export class UpkeepWorld {
       simulate: async (call: Call) => (this.due.has(`${call.contract}.${call.method}`) ? undefined : 'NoDrawDue'),
       send: async (call: Call) => {
         const label = `${call.contract}.${call.method}`
-        const happen = this.due.get(label)
-        if (happen === undefined || this.isRefused(call)) return REFUSED
+        const effect = this.due.get(label)
+        if (effect === undefined || this.isRefused(call)) return REFUSED
         this.sent.push({ by: id, label, call })
-        happen(call)
+        effect(call)
         return INCLUDED
       },
-    } as unknown as Contracts
+    })
     return {
       ownProducerIds: producers.map(toProducerId),
       payer: createProducer(id).operator,
@@ -272,12 +273,12 @@ export class UpkeepWorld {
         },
       },
       contracts,
-      beacon: {
+      beacon: partialMock({
         spec: { slotsPerEpoch: SLOTS_PER_EPOCH, genesisTimeMs: 0, slotDurationMs: 12_000 },
         getHeader: async () => ({ slot: slot(), parentRoot: 'parent' }),
         getFinality: async () => ({ finalized: { epoch: this.epoch - 2 } }),
         getValidators: async () => this.validators,
-      } as never,
+      }),
       proofs: {
         prove: async (call) => {
           this.proven.push(call.kind)

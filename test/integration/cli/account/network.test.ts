@@ -11,14 +11,14 @@ import { backUp } from '#operator/signer/backup.ts'
 import { bindKeysToNetwork, type KeysNetwork, readKeysNetwork } from '#operator/signer/network.ts'
 import { openSigner } from '#operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
-import { folderWithPassword } from '#test/support/passwords.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
 import { openpools } from '#test/support/processes/operator-process.ts'
 import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { startMainnet } from '#test/unit/cli/account/support.ts'
 
 describe('the network of the keys', () => {
   const password = 'correct horse battery'
-  const { folder, passwordFile } = folderWithPassword(password)
+  const { folder, passwordFile } = createPasswordFolder(password)
   const registered = join(folder, 'registered')
   let chain: ActiveNetwork
   let network: KeysNetwork
@@ -56,9 +56,18 @@ describe('the network of the keys', () => {
   })
 
   /** Runs the command, because this process has loaded Lodestar before it could choose a preset. */
-  const restore = (dataDir: string, beaconUrl: string, ...more: readonly string[]) => {
+  const restore = (dataDir: string, beaconUrl: string, ...extraArgs: readonly string[]) => {
     const nodes = ['--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry, '--beacon-url', beaconUrl]
-    return openpools(['restore', '--yes', '--data-dir', dataDir, '--password-file', passwordFile, ...nodes, ...more])
+    return openpools([
+      'restore',
+      '--yes',
+      '--data-dir',
+      dataDir,
+      '--password-file',
+      passwordFile,
+      ...nodes,
+      ...extraArgs,
+    ])
   }
 
   it('restore finds it by the registration, for a backup that does not name it', async (t) => {

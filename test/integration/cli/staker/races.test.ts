@@ -4,8 +4,10 @@ import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
 import { sendWithRetry } from '#cli/staker/connection.ts'
 import { ReceiptError } from '#client/rpc/receipt.ts'
 import { toAddress } from '#ethereum/spec/parse.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { type Account, StakerError } from '#upkeep/rescue/account.ts'
 import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
 import { createWalletSender } from '#upkeep/rescue/context.ts'
@@ -35,7 +37,7 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
   /** Sends a step. `statuses` are those of its receipts. */
   async function send(statuses: readonly number[], isRefusedThen: boolean) {
     let sent = 0
-    const provider = {
+    const provider = partialMock<JsonRpcProvider>({
       getBalance: async () => 0n,
       getBlock: async () => ({ gasLimit: 60_000_000n }),
       getFeeData: async () => ({ maxFeePerGas: 1n, maxPriorityFeePerGas: 1n }),
@@ -55,26 +57,26 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
       send: async (method: string) => {
         if (method === 'eth_sendRawTransaction') sent += 1
       },
-    }
-    const wallet = Wallet.createRandom(provider as unknown as JsonRpcProvider) as unknown as Wallet
-    const noted: string[] = []
-    const account = { send: (call) => sendWithRetry(wallet, call, {}) } as Account
-    const outcome = await createWalletSender(account, (label) => noted.push(label))
+    })
+    const wallet = Wallet.createRandom(provider) as unknown as Wallet
+    const labels: string[] = []
+    const account = partialMock<Account>({ send: (call) => sendWithRetry(wallet, call, {}) })
+    const outcome = await createWalletSender(account, (label) => labels.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)
-    return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, noted }
+    return { outcome: typeof outcome === 'string' ? outcome : outcome.status, sent, labels }
   }
 
   it('throws the contract’s error if somebody else has done the step', async () => {
-    assert.deepEqual(await send([0], true), { outcome: 'refused', sent: 1, noted: [] })
+    assert.deepEqual(await send([0], true), { outcome: 'refused', sent: 1, labels: [] })
   })
 
   it('sends it once more if the contract still accepts it', async () => {
-    assert.deepEqual(await send([0, 1], false), { outcome: 'included', sent: 2, noted: ['accounting.proveBalances'] })
+    assert.deepEqual(await send([0, 1], false), { outcome: 'included', sent: 2, labels: ['accounting.proveBalances'] })
   })
 
   it('throws if it reverts again', async () => {
-    assert.deepEqual(await send([0, 0], false), { outcome: 'REVERTED', sent: 2, noted: [] })
+    assert.deepEqual(await send([0, 0], false), { outcome: 'REVERTED', sent: 2, labels: [] })
   })
 })
 
@@ -90,7 +92,7 @@ describe('a balance proof that a staker sends', () => {
   const POOLS = 600n
 
   /** Contracts with a snapshot of many pools. An operator may have proven the first ones meanwhile. */
-  function workWith(onSend: (chain: { nextPoolId: bigint }) => TransactionOutcome['status']) {
+  function createWork(onSend: (chain: { nextPoolId: bigint }) => TransactionOutcome['status']) {
     const chain = { nextPoolId: 1n }
     const sent: Call[] = []
     const answers: Readonly<Record<string, (...args: readonly bigint[]) => unknown>> = {
@@ -103,7 +105,7 @@ describe('a balance proof that a staker sends', () => {
       getProofTargets: () => ({ poolIds: [], validators: [], queued: [] }),
       withdrawalCredentials: () => `0x${'02'.repeat(32)}`,
     }
-    const work = {
+    const work = partialMock<TaskContext>({
       epoch: 1_000,
       slot: 32_001,
       snapshots: new SnapshotSelector(),
@@ -115,7 +117,7 @@ describe('a balance proof that a staker sends', () => {
         estimate: async () => 1n,
       },
       proofs: {
-        prove: async ({ snapshotId, first, size }: Readonly<Record<string, number>>) => ({
+        prove: async ({ snapshotId, first, size }: Extract<ProofCall, { kind: 'proveBalances' }>) => ({
           contract: 'accounting',
           method: 'proveBalances',
           args: [snapshotId, first, size],
@@ -125,13 +127,13 @@ describe('a balance proof that a staker sends', () => {
         sent.push(call)
         return { status: onSend(chain), error: 'NothingToProve', args: { nextPoolId: chain.nextPoolId } }
       },
-    } as unknown as TaskContext
+    })
     return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
   }
   const need = { since: 384_000 }
 
   it('continues after the pools that an operator has proven first', async () => {
-    const { work, firstPools } = workWith((chain) => {
+    const { work, firstPools } = createWork((chain) => {
       const isFirst = chain.nextPoolId === 1n
       chain.nextPoolId = isFirst ? 301n : POOLS + 1n
       return isFirst ? 'refused' : 'included'
@@ -141,7 +143,7 @@ describe('a balance proof that a staker sends', () => {
   })
 
   it('gives up if the chain refuses a step that it still needs', async () => {
-    const { work, firstPools } = workWith(() => 'refused')
+    const { work, firstPools } = createWork(() => 'refused')
     await assert.rejects(completeBalanceProof(work, need), { code: 'REFUSED', message: /^the contract refused/ })
     assert.deepEqual(firstPools(), [1, 1])
   })

@@ -13,7 +13,7 @@ import { ChainListeners } from '#test/simulation/listeners.ts'
 import type { Random } from '#test/simulation/random.ts'
 import type { Scheduler } from '#test/simulation/scheduler.ts'
 import { aggregateKeys, verifyWords } from '#test/simulation/signatures.ts'
-import { poolWith, producerWith, turnoutAmong } from '#test/support/network-state.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type {
@@ -74,11 +74,11 @@ export type ResultArgs = {
   readonly dealers: bigint
   readonly signature: ReturnType<typeof toG2Struct>
 }
-/** A result that was once included at the head. `lasted` is in epochs since the draw. */
+/** A result that was once included at the head. `durationEpochs` is in epochs since the draw. */
 export type Completed = {
   readonly by: ProducerId
   readonly at: number
-  readonly lasted: number
+  readonly durationEpochs: number
   readonly groupKey: PublicKey
   readonly result: ResultArgs
 }
@@ -111,14 +111,14 @@ export class CeremonyChain {
   readonly spec: typeof SPEC
   readonly completed: Completed[] = []
   /** How often each member has tried to send. */
-  readonly tries = new Map<ProducerId, number>()
+  readonly sendAttempts = new Map<ProducerId, number>()
   /** The errors by which the contract has refused calls. */
   readonly refusals: string[] = []
   reorganized = 0
   /** Epochs by which finality is late now. */
   lag = 0
   /** Epochs from a draw until t current members have signed their participation. */
-  unsignedFor = 0
+  unsignedEpochs = 0
   /** Nodes with a stuck execution client. It shows the last state that it saw. */
   readonly stuck = new Set<ProducerId>()
   /** Called with the drawn cluster when a result is included, before any node sees it. */
@@ -130,7 +130,7 @@ export class CeremonyChain {
   /** When each draw was requested (seconds), by its number. */
   readonly #requests = new Map<unknown, number>()
   readonly #listeners = new ChainListeners()
-  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
+  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: mockPool({ id: POOL }), terms: [] }]
   #finalizedEpoch = 0
   #announced = 0
 
@@ -210,10 +210,10 @@ export class CeremonyChain {
 
   /** Reorgs away all changes from `since` on that are not finalized. */
   reorganize(since = 0): void {
-    const kept = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
-    if (kept.length === this.#history.length) return
+    const retained = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
+    if (retained.length === this.#history.length) return
     this.reorganized += 1
-    this.#history = kept
+    this.#history = retained
     this.#announce()
   }
 
@@ -275,7 +275,7 @@ export class CeremonyChain {
     const read = async ({ method, args }: Call) =>
       method === 'getDraw'
         ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) }
-        : turnoutAmong(this.#producers, args)
+        : mockTurnout(this.#producers, args)
     const unused = (): never => {
       throw new Error('ceremonies do not ask this')
     }
@@ -300,18 +300,18 @@ export class CeremonyChain {
   }
 
   #isSigned(): boolean {
-    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedFor
+    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedEpochs
   }
 
   #send(by: ProducerId, call: Call): Promise<TransactionOutcome> {
     const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
     INTERFACES[call.contract].encodeFunctionData(call.method, call.args)
-    const tries = (this.tries.get(by) ?? 0) + 1
-    this.tries.set(by, tries)
+    const count = (this.sendAttempts.get(by) ?? 0) + 1
+    this.sendAttempts.set(by, count)
     return new Promise((resolve, reject) => {
       scheduler.at(scheduler.now + random.int(10, SLOT_MS), () => {
-        const failure = sendFailure?.(by, tries)
+        const failure = sendFailure?.(by, count)
         if (failure === 'unreachable') return reject(new Error('no execution client'))
         const error = failure ?? this.#complete(by, call)
         if (error === undefined)
@@ -362,7 +362,13 @@ export class CeremonyChain {
       members,
       publicSharesHash: hashPublicShares(publicShares),
     }
-    this.completed.push({ by, at: this.#options.scheduler.now, lasted: this.epoch - ceremony.since, groupKey, result })
+    this.completed.push({
+      by,
+      at: this.#options.scheduler.now,
+      durationEpochs: this.epoch - ceremony.since,
+      groupKey,
+      result,
+    })
     this.onCompletion(members)
     const all = [...terms, term]
     const cluster = {
@@ -377,7 +383,7 @@ export class CeremonyChain {
   }
 
   #begin(pool: Partial<Pool>, terms: readonly FullTerm[]): void {
-    this.#history = [{ time: GENESIS_MS, pool: poolWith({ id: POOL, ...pool }), terms }]
+    this.#history = [{ time: GENESIS_MS, pool: mockPool({ id: POOL, ...pool }), terms }]
     this.#announce()
   }
 
@@ -425,7 +431,7 @@ export class CeremonyChain {
 }
 
 export const createProducer = (id: number, operator: Address, signingKey: PublicKey): Producer =>
-  producerWith({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
+  mockProducer({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
 
 const selectByBitmap = (members: readonly ProducerId[], bits: bigint): readonly ProducerId[] =>
   decodeMemberBitmap(bits).flatMap((memberIndex) => members[memberIndex - 1] ?? [])

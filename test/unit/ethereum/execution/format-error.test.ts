@@ -34,8 +34,13 @@ describe('isRevert and formatError', () => {
   })
 
   it('recognize a revert in each client’s format', async () => {
+<<<<<<< HEAD:test/unit/ethereum/execution/format-error.test.ts
     const reverts: readonly (readonly [refusal: RpcRefusal, said: string])[] = [
       [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
+=======
+    const reverts: readonly (readonly [refusal: RpcRefusal, message: string])[] = [
+      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'the contract refused: there is no producer 9'],
+>>>>>>> dialect2:test/unit/upkeep/contracts/revert.test.ts
       [new RpcRefusal(3, 'execution failed'), 'the contract refused, without a reason'],
       [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],
       [

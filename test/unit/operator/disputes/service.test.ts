@@ -8,6 +8,7 @@ import type { DealingDispute } from '#operator/core/ports/disputes.ts'
 import { buildDisputeCall, startDisputes } from '#operator/disputes/service.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainFollower, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
@@ -68,11 +69,11 @@ function createServices(send: Send) {
     return startDisputes({
       self,
       clock: new ProcessClock(scheduler),
-      chain: {
+      chain: partialMock<ChainFollower>({
         view: () => ({ headBlock: Math.floor(scheduler.now / SLOT_MS) }),
-      } as Partial<ChainFollower> as ChainFollower,
-      beacon: { spec: { slotDurationMs: SLOT_MS } } as BeaconNode,
-      contracts: { send: async (call: Call) => send(self, call) } as unknown as Contracts,
+      }),
+      beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: SLOT_MS } }),
+      contracts: partialMock<Contracts>({ send: async (call: Call) => send(self, call) }),
       queue: createJobQueue({ scheduler, disk, signal }),
       log,
     })
@@ -161,10 +162,10 @@ describe('startDisputes', () => {
       return included
     })
     const [first = 7 as ProducerId] = MEMBERS
-    const dies = new AbortController()
-    const disputes = start(first, dies.signal)
+    const crash = new AbortController()
+    const disputes = start(first, crash.signal)
     await disputes.raise(dispute)
-    dies.abort()
+    crash.abort()
     await pass(10)
     assert.equal(sent.length, 0)
     start(first)

@@ -9,6 +9,7 @@ import { MAX_IDLE_FINALIZATIONS, type NetworkFeed } from '#operator/adapters/cha
 import { SAMPLED_PRODUCERS, sampleProducers } from '#operator/adapters/chain/operator-scope.ts'
 import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { PEER_SEED, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { type Network, startNetwork } from '#test/support/network/network.ts'
 import { plantPools, plantProducers } from '#test/support/network/planted.ts'
 import { newProducer } from '#test/support/network/signing.ts'
@@ -55,10 +56,10 @@ describe('NetworkFeed in a large network', () => {
   beforeEach(async () => {
     await restore()
     const rows = new Map<string, string>()
-    store = {
+    store = partialMock({
       get: (_: string, key: string) => rows.get(key),
       put: (_: string, key: string, text: string) => rows.set(key, text),
-    } as never
+    })
     chain = new SimulatedChain(connection, net.addresses.registry)
     chain.operators.push(getOperator(SELF))
     chain.final = await net.networkHelpers.time.latestBlock()
@@ -136,12 +137,12 @@ describe('NetworkFeed in a large network', () => {
   })
 
   it("reads a new producer once, and follows it only if it proves this node's peer id", async () => {
-    const register = async (addressOf: (operator: string) => Promise<string>) => {
+    const register = async (getPeerAddress: (operator: string) => Promise<string>) => {
       const [owner, operator, signature, key, proof] = newProducer(
         net.verifier(net.producers),
         net.stranger.address,
       ).registration
-      return net.producers.register(owner, operator, signature, key, proof, await addressOf(String(operator)), {
+      return net.producers.register(owner, operator, signature, key, proof, await getPeerAddress(String(operator)), {
         value: net.parameters.bond,
       })
     }

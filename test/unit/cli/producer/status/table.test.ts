@@ -4,6 +4,7 @@ import { formatStatusTable, readStatus } from '#cli/producer/status/table.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const counts = { due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 }
 const KEY = `0x${'8a'.repeat(24)}${'01'.repeat(24)}`
@@ -65,8 +66,8 @@ const CEREMONY = {
 }
 
 /** A status as it comes over the wire. */
-function statusWith(change: object): OperatorStatus {
-  return {
+function createStatus(change: object): OperatorStatus {
+  return partialMock<OperatorStatus>({
     state: 'running',
     ready: true,
     notReady: [],
@@ -103,21 +104,21 @@ function statusWith(change: object): OperatorStatus {
     roundChanges: 0,
     lastProofAt: NOW - 80_000,
     ...change,
-  } as unknown as OperatorStatus
+  })
 }
 
 describe('formatStatusTable', () => {
   it('shows a healthy operator in a few lines', () => {
     const consensusMs = Array.from({ length: 100 }, (_, at) => at + 1)
     const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
-    const duties = { ...statusWith({}).duties, attestations, lastMissed: [MISSED] }
+    const duties = { ...createStatus({}).duties, attestations, lastMissed: [MISSED] }
     const waiting = { ...POOL, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
     const stalled = { ...POOL, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
     assert.match(
-      formatStatusTable(statusWith({ pools: [stalled] }), NOW)[1] ?? '',
+      formatStatusTable(createStatus({ pools: [stalled] }), NOW)[1] ?? '',
       /^warning +the rotation of pool \d+ is stalled: no proof .* made to exit/,
     )
-    const lines = formatStatusTable(statusWith({ consensusMs, pools: [POOL, waiting], duties }), NOW)
+    const lines = formatStatusTable(createStatus({ consensusMs, pools: [POOL, waiting], duties }), NOW)
     const text = lines.join('\n')
     assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
@@ -143,23 +144,23 @@ describe('formatStatusTable', () => {
 
   it('shows the table of a running ceremony, and why an earlier one failed', () => {
     const ceremonies = [{ ...CEREMONY, attempt: 1, outcome: 'no dealing of member 3' }, CEREMONY]
-    const text = formatStatusTable(statusWith({ ceremonies }), NOW).join('\n')
+    const text = formatStatusTable(createStatus({ ceremonies }), NOW).join('\n')
     assert.match(text, /^ceremonies\n {2}pool 7, producer 3, rotation, draw 2, attempt 2\n {4}stage +agree /m)
     assert.match(text, /^ {4}waits for +member 2 \(producer 1\)$/m)
     assert.match(text, /^ {2}pool 7, .* draw 2: failed at "agree": no dealing of member 3$/m)
-    assert.match(formatStatusTable(statusWith({})).join('\n'), /^ceremonies: none$/m)
+    assert.match(formatStatusTable(createStatus({})).join('\n'), /^ceremonies: none$/m)
   })
 
   it('names the date of a fork that this release does not know', () => {
     const text = formatStatusTable(
-      statusWith({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
+      createStatus({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
     ).join('\n')
     assert.match(text, /^update +install a newer release before 2027-01-31: this one does not know the fork heze$/m)
   })
 
   it('says when the operator has little left for gas, before its transactions fail', () => {
     const formatGas = (balance: string | null) =>
-      formatStatusTable(statusWith({ balance })).find((line) => line.startsWith('for gas'))
+      formatStatusTable(createStatus({ balance })).find((line) => line.startsWith('for gas'))
     assert.match(formatGas('49000000000000000') ?? '', /^for gas +0\.049 ETH: low, send some to 0x(ab){20}$/)
     assert.match(formatGas('0') ?? '', /^for gas +0 ETH: low/)
     assert.match(formatGas(null) ?? '', /^for gas +–$/)
@@ -167,7 +168,7 @@ describe('formatStatusTable', () => {
 
   it('says what to do when most others do not reach the port', () => {
     const getPort = (reached: object | null) =>
-      formatStatusTable(statusWith({ reached })).find((line) => line.startsWith('port'))
+      formatStatusTable(createStatus({ reached })).find((line) => line.startsWith('port'))
     assert.doesNotMatch(getPort({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
     assert.match(getPort({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
     assert.match(getPort({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
@@ -175,7 +176,7 @@ describe('formatStatusTable', () => {
 
   it('claims no relay that it does not have, and says if nobody has tried its port', () => {
     const getPort = (status: object) =>
-      formatStatusTable(statusWith({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
+      formatStatusTable(createStatus({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
     assert.match(getPort({ hasAddress: null }), /^port +–$/)
     assert.match(getPort({ hasAddress: true }), /no other operator has dialed it yet$/)
     assert.match(getPort({ hasAddress: false, notReady: [] }), /other operators relay for this one$/)
@@ -187,7 +188,7 @@ describe('formatStatusTable', () => {
 
   it('says whether a producer can be drawn, why it does not check in, and when its bond is free', () => {
     const getLine = (change: object) =>
-      formatStatusTable(statusWith({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) =>
+      formatStatusTable(createStatus({ producers: [{ ...PRODUCER, ...change }] }), NOW).find((line) =>
         line.includes('0xcdcd'),
       ) ?? ''
     assert.match(getLine({ checkedInAt: null, drawable: null }), /never +cannot be drawn until it checks in$/)
@@ -212,7 +213,7 @@ describe('formatStatusTable', () => {
       execution: [{ state: 'otherChain', since: 0, reason: 'it is of chain 1' }],
     }
     const notReady = [{ code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' }]
-    const status = statusWith({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
+    const status = createStatus({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
     const text = formatStatusTable(status).join('\n')
     assert.match(text, /^state +running, not ready\n +the beacon node is down: connect ECONNREFUSED$/m)
     assert.match(text, /^producers: none$/m)
@@ -227,7 +228,7 @@ describe('formatStatusTable', () => {
       { name: 'http://one:5052', state: 'behind', since: Date.UTC(2026, 0, 2), reason: 'its head is 9 slots older' },
       { name: 'http://two:5052', state: 'up', since: 0, reason: '', version: 'Lodestar/v1.46.0' },
     ]
-    const text = formatStatusTable(statusWith({ endpoints: { beacon, execution: [] } })).join('\n')
+    const text = formatStatusTable(createStatus({ endpoints: { beacon, execution: [] } })).join('\n')
     assert.match(
       text,
       /^beacon node +http:\/\/one:5052 behind since 2026-01-02T00:00:00\.000Z: its head is 9 slots older\n +http:\/\/two:5052 up, Lodestar\/v1\.46\.0$/m,
@@ -238,7 +239,7 @@ describe('formatStatusTable', () => {
     const state = 'waiting for the beacon node: connect ECONNREFUSED 127.0.0.1:5052'
     const endpoints = { beacon: [], execution: [] }
     const notReady = [{ code: 'STARTING', reason: `the operator is ${state}` }]
-    const text = formatStatusTable(statusWith({ state, ready: false, notReady, endpoints })).join('\n')
+    const text = formatStatusTable(createStatus({ state, ready: false, notReady, endpoints })).join('\n')
     assert.equal(text.match(/ECONNREFUSED/g)?.length, 1)
     assert.match(text, /^beacon node +–$/m)
     assert.doesNotMatch(text, /1970/)
@@ -255,7 +256,7 @@ function* plantEverywhere(value: unknown, text: string): Generator<unknown> {
 }
 
 describe('readStatus', () => {
-  let answer: () => readonly [status: number, body: unknown] = () => [200, statusWith({})]
+  let answer: () => readonly [status: number, body: unknown] = () => [200, createStatus({})]
   const server = new TestServer((request, response) => {
     const [status, body] = answer()
     if (request.url === '/status') sendJson(response, body, status)
@@ -273,7 +274,7 @@ describe('readStatus', () => {
     // Clears the screen in two ways, sets the title, rewrites the line, adds a line, and reverses the text.
     const attack = '\u001b[2J\u009b2J\u001b]0;title\u0007\r\n\u202e'
     const node = { name: 'one', state: 'down', since: 0, reason: 'refused' }
-    const full = statusWith({
+    const full = createStatus({
       notReady: [{ code: 'NO_RELAY', reason: 'no relay' }],
       networkWaitsFor: 'producers',
       unknownFork: { name: 'heze', at: NOW },
@@ -281,7 +282,7 @@ describe('readStatus', () => {
       endpoints: { beacon: [node, { ...node, state: 'up', version: 'v1' }], execution: [node] },
       pools: [{ ...POOL, deposit: { tries: 1, last: 'missed' }, stall: { code: 'BLOCKED', reason: 'no proof' } }],
       ceremonies: [CEREMONY, { ...CEREMONY, blocker: 'no finality' }, { ...CEREMONY, outcome: 'no dealing' }],
-      duties: { ...statusWith({}).duties, attestations: { ...counts, due: 1, missed: 1 }, lastMissed: [MISSED] },
+      duties: { ...createStatus({}).duties, attestations: { ...counts, due: 1, missed: 1 }, lastMissed: [MISSED] },
     })
     let escapedTables = 0
     for (const hostile of plantEverywhere(full, attack)) {
@@ -307,7 +308,7 @@ describe('readStatus', () => {
       [200, []],
       [200, 'hello'],
       [200, null],
-      [500, statusWith({})],
+      [500, createStatus({})],
     ] as const) {
       answer = () => other
       await assert.rejects(readStatus(server.url), {
@@ -320,7 +321,7 @@ describe('readStatus', () => {
 
 it('says when shares are in no backup', () => {
   const getLine = (change: object) =>
-    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('backup')) ?? ''
+    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('backup')) ?? ''
   assert.match(
     getLine({ backedUpAt: 0, sharesWithoutBackup: 2 }),
     /none: 2 shares are in no backup, check the signer’s --backup-dir and its log$/,
@@ -330,7 +331,7 @@ it('says when shares are in no backup', () => {
 
 it('formatStatusTable says what the network waits for, and nothing of it once there is a validator', () => {
   const findRow = (change: object) =>
-    formatStatusTable(statusWith(change), NOW).find((line) => line.startsWith('network'))
+    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('network'))
   assert.match(
     findRow({ networkWaitsFor: 'nobody has an open port' }) ?? '',
     /no validator yet: nobody has an open port$/,

@@ -8,6 +8,7 @@ import { buildLateAttestation } from '#operator/duties/late-attestation.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 describe('joinBeaconNodes in a chain split', () => {
   const FORK = 70
@@ -38,12 +39,12 @@ describe('joinBeaconNodes in a chain split', () => {
     node.finalize(source - 1)
   }
 
-  function nodesOn(...chains: readonly Chain[]) {
-    const spec = {
+  function createNodes(...chains: readonly Chain[]) {
+    const spec = partialMock<ChainSpec>({
       genesisTimeMs: Date.now() - NOW * SLOT_MS - 500,
       slotDurationMs: SLOT_MS,
       slotsPerEpoch: SLOTS_PER_EPOCH,
-    } as ChainSpec
+    })
     const nodes = chains.map((_, at) => new FakeNode(`http://node-${at}`))
     const all = joinBeaconNodes({ nodes: nodes.map(({ client }) => client), spec, log: recordingLog() })
     all.follow({ onHead: () => {}, onFinalized: () => {} }, new AbortController().signal)
@@ -63,10 +64,10 @@ describe('joinBeaconNodes in a chain split', () => {
   }
 
   it('follows the majority, also for a late attestation, whatever the rank of the node with the newer source', async () => {
-    for (const lone of [0, 1, 2]) {
-      const chains = [0, 1, 2].map((at) => (at === lone ? INVALID : VALID))
-      assert.equal(await nodesOn(...chains).lateSource(), VALID.source)
-      const { source, disputed, all, node } = nodesOn(...chains)
+    for (const dissenter of [0, 1, 2]) {
+      const chains = [0, 1, 2].map((at) => (at === dissenter ? INVALID : VALID))
+      assert.equal(await createNodes(...chains).lateSource(), VALID.source)
+      const { source, disputed, all, node } = createNodes(...chains)
       assert.equal(await source(), VALID.source)
       await source()
       assert.deepEqual(
@@ -77,7 +78,7 @@ describe('joinBeaconNodes in a chain split', () => {
       // Blocks of the other chain are unknown now, and nothing is built on it.
       assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
       await all.produceBlock(NOW, '0x' as BlsSignature)
-      assert.ok(!node(lone).asked.includes('produceBlock'))
+      assert.ok(!node(dissenter).calls.includes('produceBlock'))
     }
   })
 
@@ -91,15 +92,15 @@ describe('joinBeaconNodes in a chain split', () => {
       [VALID, INVALID, STUCK],
       [VALID, sameHead],
     ]) {
-      const { source, lateSource, disputed } = nodesOn(...chains)
+      const { source, lateSource, disputed } = createNodes(...chains)
       assert.deepEqual([await source(), await lateSource()], ['CHAIN_SPLIT', 'CHAIN_SPLIT'])
       assert.ok(disputed().every(Boolean))
     }
-    assert.equal(await nodesOn(sameHead, VALID, VALID).source(), VALID.source)
+    assert.equal(await createNodes(sameHead, VALID, VALID).source(), VALID.source)
   })
 
   it('does not follow the fastest node against the majority', async () => {
-    const { source, node } = nodesOn(INVALID, VALID, VALID)
+    const { source, node } = createNodes(INVALID, VALID, VALID)
     for (const { answers } of [node(1), node(2)]) {
       const attestation = answers.getAttestationData
       answers.getAttestationData = () => new Promise((resolve) => setImmediate(resolve, attestation))
@@ -108,24 +109,24 @@ describe('joinBeaconNodes in a chain split', () => {
   })
 
   it('does not follow an outvoted node if the others fail, but ends a tie if a node is down', async () => {
-    const three = nodesOn(INVALID, VALID, VALID)
+    const three = createNodes(INVALID, VALID, VALID)
     await three.source()
-    for (const at of [1, 2]) three.node(at).become('down')
+    for (const at of [1, 2]) three.node(at).setState('down')
     assert.equal(await three.source(), 'CHAIN_SPLIT')
 
-    const two = nodesOn(INVALID, VALID)
+    const two = createNodes(INVALID, VALID)
     await two.source()
     two.node(1).answers.getAttestationData = () =>
       Promise.reject(new BeaconError('NOT_FOUND', 'no block of the epoch yet'))
     assert.equal(await two.source(), 'CHAIN_SPLIT')
     follow(two.node(1), VALID)
-    two.node(0).become('down')
+    two.node(0).setState('down')
     await two.source()
     assert.equal(await two.source(), VALID.source)
   })
 
   it('clears the split once all nodes have the same head', async () => {
-    const { source, disputed, node } = nodesOn(INVALID, VALID)
+    const { source, disputed, node } = createNodes(INVALID, VALID)
     await source()
     for (const at of [0, 1]) follow(node(at), { ...VALID, head: NOW })
     assert.deepEqual([disputed(), await source()], [[false, false], VALID.source])
@@ -140,7 +141,7 @@ describe('joinBeaconNodes in a chain split', () => {
       [STUCK, lacksFirst, ahead],
       [lacksFirst, lacksFirst, ahead],
     ]) {
-      const { all, disputed } = nodesOn(...chains)
+      const { all, disputed } = createNodes(...chains)
       assert.equal((await all.getAttestationData(NOW)).beaconBlockRoot, blockAt(NOW))
       assert.ok(!disputed().some(Boolean))
     }

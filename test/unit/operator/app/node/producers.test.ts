@@ -4,16 +4,24 @@ import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
-import { poolWith } from '#test/support/network-state.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { mockPool } from '#test/support/network-state.ts'
 import type { ChainFacts } from '#upkeep/ports/chain.ts'
-import { EMPTY_NETWORK, type NetworkState } from '#upkeep/state/network.ts'
+import { EMPTY_NETWORK, type NetworkState, type Producer } from '#upkeep/state/network.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
-const producers = [1, 2, 3, 4].map((id) => [
-  id,
-  { id, operator: operator(id), peerAddress: `/ip4/127.0.0.1/tcp/${id}`, isBondWithdrawn: id === 4 },
-])
-const state: NetworkState = { ...EMPTY_NETWORK, producers: new Map(producers as never) }
+const producers = [1, 2, 3, 4].map((id) =>
+  partialMock<Producer>({
+    id,
+    operator: operator(id),
+    peerAddress: `/ip4/127.0.0.1/tcp/${id}`,
+    isBondWithdrawn: id === 4,
+  }),
+)
+const state: NetworkState = {
+  ...EMPTY_NETWORK,
+  producers: new Map(producers.map((producer) => [producer.id, producer])),
+}
 
 describe('findRegistered and toPeerView', () => {
   it('find own producers by operator key, and omit unregistered keys', () => {
@@ -42,8 +50,8 @@ describe('findRegistered and toPeerView', () => {
     const [one, two, three] = [1, 2, 3] as [ProducerId, ProducerId, ProducerId]
     const ceremony = { drawId: 2, isRotation: true, members: [one, two], since: 0 as Epoch }
     const pools = [
-      poolWith({ id: 1 as PoolId, members: [three], ceremony }),
-      poolWith({ id: 2 as PoolId, members: [two, three] }),
+      mockPool({ id: 1 as PoolId, members: [three], ceremony }),
+      mockPool({ id: 2 as PoolId, members: [two, three] }),
     ]
     const { clusters } = toPeerView({ ...state, pools: new Map(pools.map((pool) => [pool.id, pool])) }, [one])
     assert.deepEqual(clusters, [{ pool: 1, members: [3, 1, 2] }])
@@ -53,7 +61,7 @@ describe('findRegistered and toPeerView', () => {
 
   it('keep a producer whose seat outlasts its bond, until its pool is closed', () => {
     const peersAt = (stage: 'exiting' | 'closed') => {
-      const pool = poolWith({ stage, members: [4 as ProducerId] })
+      const pool = mockPool({ stage, members: [4 as ProducerId] })
       return toPeerView({ ...state, pools: new Map([[pool.id, pool]]) }, []).registered.length
     }
     assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])
@@ -61,13 +69,13 @@ describe('findRegistered and toPeerView', () => {
 })
 
 describe('the check of the endpoints', () => {
-  const spec = {
+  const spec = partialMock<ChainSpec>({
     depositChainId: 1n,
     genesisTimeMs: 1_606_824_023_000,
     slotDurationMs: 12_000,
     slotsPerEpoch: 32,
-  } as ChainSpec
-  const chain = { genesisTime: 1_606_824_023, secondsPerSlot: 12, slotsPerEpoch: 32 } as ChainFacts
+  })
+  const chain = partialMock<ChainFacts>({ genesisTime: 1_606_824_023, secondsPerSlot: 12, slotsPerEpoch: 32 })
 
   it('throws if they are on different chains', () => {
     assertSameChain({ spec, chainId: 1n })

@@ -12,10 +12,12 @@ import type { Readiness } from '#operator/app/status/readiness.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts'
 import type { OperatorMessage } from '#operator/core/ports/operator-messages.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { getSlotSchedule, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
 import { NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 import { createReader } from '#upkeep/contracts/contracts.ts'
@@ -47,9 +49,9 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
   const earnings = await readEarnings({ contracts, self })
 
   const dataDir = createTempDir(t)
-  const records = [
-    ...['missed', 'missed', 'missed', 'completed', 'running'].map((state) => ({
-      type: 'attestation',
+  const records: DeepPartial<DutyRecord>[] = [
+    ...(['missed', 'missed', 'missed', 'completed', 'running'] as const).map((state) => ({
+      type: 'attestation' as const,
       state,
       included: true,
     })),
@@ -57,35 +59,36 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
     { type: 'selection', state: 'completed' },
   ]
   const read = (shares: readonly object[] = []): OperatorStatus => {
-    const producer = {
-      self,
-      shares: { pools: () => shares },
-      earnings: () => earnings,
-      bond: () => undefined,
-      dutyRecords: () => records,
-      ceremonies: createCeremonyStatistics(recordingLog()),
-      checkInObstacle: () => undefined,
-      deposits: { getProgress: () => undefined },
-      nextDuty: () => undefined,
-    }
-    const sources = {
+    const sources = partialMock<StatusSources>({
       clock: { now: () => net.ethereum.now * 1_000 },
-      backups: () => ({ backedUpAt: 0 as never, sharesWithoutBackup: 2 }),
+      backups: () => ({ backedUpAt: 0, sharesWithoutBackup: 2 }),
       dataDir,
       statistics: createDutyStatistics(),
-      producers: [producer],
+      producers: [
+        {
+          self,
+          shares: { pools: () => shares },
+          earnings: () => earnings,
+          bond: () => undefined,
+          dutyRecords: () => records,
+          ceremonies: createCeremonyStatistics(recordingLog()),
+          checkInObstacle: () => undefined,
+          deposits: { getProgress: () => undefined },
+          nextDuty: () => undefined,
+        },
+      ],
       chain: { view },
       parameters: deployment.parameters,
       beacon: { spec: getSlotSchedule(deployment), latest: () => ({}) },
       versions: () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] }),
-    }
-    const readiness = {
+    })
+    const readiness = partialMock<Readiness>({
       getIssues: () => [],
       state: 'running',
       getHealth: () => [{ state: 'up' }, { state: 'down' }],
       add() {},
-    } as unknown as Readiness
-    return createStatusBoard(sources as unknown as StatusSources, { readiness }).read()
+    })
+    return createStatusBoard(sources, { readiness }).read()
   }
   const gauge = async (name: string): Promise<number> => {
     const line = (await createMetrics().expose(read()))
@@ -106,25 +109,25 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
     )
 
     /** Returns the same seat, earlier or later in its pool's life. */
-    const seatWith = (change: Partial<Pool>) => {
+    const readSeat = (change: Partial<Pool>) => {
       const before = head
       head = { ...head, pools: new Map([[POOL, { ...held, ...change }]]) }
       const [changed] = read().pools
       head = before
       return [changed?.phase, changed?.termEndsAt, changed?.rotationDeadlineAt]
     }
-    const ceremony = {
+    const ceremony = partialMock<Pool['ceremony']>({
       drawId: 2,
       isRotation: true,
       members: [self],
       since: (held.termStart ?? 0) + 12_599,
-    } as unknown as Pool['ceremony']
-    assert.deepEqual(seatWith({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
-    assert.deepEqual(seatWith({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
-    assert.deepEqual(seatWith({ clusterStage: 'retired' }), ['ending', null, null])
-    assert.equal(seatWith({ stage: 'deposited' })[0], 'entry queue')
-    assert.equal(seatWith({ stage: 'requested' })[0], 'deposit')
-    assert.equal(seatWith({ stage: 'requested', groupKey: undefined })[0], 'key generation')
+    })
+    assert.deepEqual(readSeat({ ceremony }), ['active', termEndsAt, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(readSeat({ ceremony, members: [toProducerId(99)] }), ['active', null, termEndsAt + 7 * DAY_MS])
+    assert.deepEqual(readSeat({ clusterStage: 'retired' }), ['ending', null, null])
+    assert.equal(readSeat({ stage: 'deposited' })[0], 'entry queue')
+    assert.equal(readSeat({ stage: 'requested' })[0], 'deposit')
+    assert.equal(readSeat({ stage: 'requested', groupKey: undefined })[0], 'key generation')
   })
 
   await t.test('its nodes, its participation, the last balance proof and its backup', async () => {
@@ -148,11 +151,11 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       const producers = [other, self].map((id) => ({
         self: id,
         operatorKey: {
-          sign: (message: OperatorMessage) =>
+          sign: async (message: OperatorMessage) =>
             signEcdsa(computeMessageDigest(message), hexToBytes(net.getMember(id).operatorKey)),
         },
       }))
-      const ports = {
+      const ports = partialMock<CheckInPorts>({
         producers,
         readiness: { canWork: () => true, isIsolated: () => false },
         log: recordingLog(),
@@ -164,8 +167,8 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
           },
         },
         contracts: { ...contracts, send: (sent: Call) => new Promise(() => send(sent)) },
-      }
-      startCheckIns(ports as unknown as CheckInPorts, t.signal)
+      })
+      startCheckIns(ports, t.signal)
     })
     await net.producers.getFunction(call.method)(...call.args)
     head = await chain.all('latest')
