@@ -25,7 +25,7 @@ export async function buildPage(): Promise<readonly PageFile[]> {
   }))
   const findAsset = (extension: string): string => files.find(({ name }) => name.endsWith(extension))?.name ?? ''
   const iconPath = findAsset('.svg')
-  const documents = await buildDocuments({ stylesheet: findAsset('.css'), icon: iconPath })
+  const documents = buildDocuments({ stylesheet: findAsset('.css'), icon: iconPath })
   // Safe lists a page as an app only if it has this manifest.
   const manifest = { name: 'Open Pools', description: 'Liquid staking on distributed validators.', iconPath }
   return [...files, ...documents, { name: 'manifest.json', content: JSON.stringify(manifest) }]

@@ -63,10 +63,10 @@ function renderDocument(title: string, content: string, { stylesheet, icon }: As
 }
 
 /** Builds the guides and the contracts' source as static HTML files, which the page links to. */
-export async function buildDocuments(assets: Assets): Promise<readonly PageFile[]> {
+export function buildDocuments(assets: Assets): readonly PageFile[] {
   const files: PageFile[] = []
   for (const name of GUIDE_NAMES) {
-    const html = await renderMarkdown(readSource(`docs/${name}.md`), renderLink)
+    const html = renderMarkdown(readSource(`docs/${name}.md`), renderLink)
     files.push({ name: getDocumentPath(name), content: renderDocument(GUIDES[name], html, assets) })
   }
   files.push({ name: getDocumentPath('source'), content: renderDocument('Source code', renderContracts(), assets) })
