@@ -1,66 +1,51 @@
+import * as Plot from '@observablehq/plot'
 import type { ModelNetwork } from '#client/economics/network.ts'
 import { plain } from '../show.ts'
 import { slashingLoss, slashingPenalty } from '../slashing.ts'
-import type { Chart, Line } from './svg.ts'
+import { type Chart, DASHED, HALO, namedCurve } from './svg.ts'
 
 /** Balances of a validator that Ethereum credits, ETH. */
 const BALANCES = [32, 64, 128, 256, 512, 1_024, 2_048] as const
 const SLASHED = [
-  { together: 0.0001, name: '0.01 % slashed', colour: 1 },
-  { together: 0.01, name: '1 % slashed', colour: 2 },
-  { together: 0.05, name: '5 % slashed', colour: 3 },
+  { together: 0.0001, name: '0.01 % slashed', colour: 'var(--blue)' },
+  { together: 0.01, name: '1 % slashed', colour: 'var(--orange)' },
+  { together: 0.05, name: '5 % slashed', colour: 'var(--purple)' },
 ] as const
-const MAX_LOSS = 1_000
-const MIN_LOSS = 0.05
 
 /** ETH that a slashing costs over the size of the pool, beside what the cluster pays for it. */
 export function slashingsChart(network: ModelNetwork): Chart {
   const charge = slashingPenalty(network)
-  const losses = SLASHED.map(({ together, name, colour }): Line => {
-    return {
-      name,
-      colour,
-      named: 'behind',
-      points: BALANCES.map((balance) => [balance, slashingLoss({ balance, together })]),
-    }
+  const losses = SLASHED.map(({ together, name, colour }) => {
+    const points = BALANCES.map((balance) => [balance, slashingLoss({ balance, together })])
+    return namedCurve(name, points, colour)
   })
   return {
     title: 'What a slashing costs',
     note: 'By the part of all staked ETH that is slashed with the pool. Dashed: what its cluster pays, and a full pool.',
     description: `The loss grows with the pool and with the ETH slashed at the same time. The cluster pays ${plain(charge)} ETH. A pool holds at most ${plain(network.maxPoolSize)} ETH.`,
-    panels: [
-      {
-        x: { label: 'ETH in the pool', from: 32, to: 2_048, ticks: BALANCES, scale: 'log', show: plain },
-        y: {
-          label: 'ETH lost',
-          from: MIN_LOSS,
-          to: MAX_LOSS,
-          ticks: [0.1, 1, 10, 100, 1_000],
-          scale: 'log',
-          show: plain,
-        },
-        lines: [
-          {
-            name: `charge: ${plain(charge)} ETH`,
-            dashed: true,
-            named: 'behind',
-            points: [
-              [32, charge],
-              [2_048, charge],
-            ],
-          },
-          {
-            name: `a full pool: ${plain(network.maxPoolSize)} ETH`,
-            dashed: true,
-            named: 'last',
-            points: [
-              [network.maxPoolSize, MIN_LOSS],
-              [network.maxPoolSize, MAX_LOSS * 0.6],
-            ],
-          },
-          ...losses,
-        ],
+    plot: {
+      x: { label: 'ETH in the pool', type: 'log', base: 2, ticks: BALANCES, tickFormat: (value) => plain(value) },
+      y: {
+        label: 'ETH lost',
+        type: 'log',
+        domain: [0.05, 1_000],
+        ticks: [0.1, 1, 10, 100, 1_000],
+        tickFormat: (value) => plain(value),
       },
-    ],
+      marks: [
+        Plot.ruleY([charge], DASHED),
+        Plot.text([`charge: ${plain(charge)} ETH`], { y: charge, frameAnchor: 'right', textAnchor: 'start', dx: 6 }),
+        Plot.ruleX([network.maxPoolSize], DASHED),
+        Plot.text([`a full pool: ${plain(network.maxPoolSize)} ETH`], {
+          ...HALO,
+          x: network.maxPoolSize,
+          frameAnchor: 'top',
+          textAnchor: 'end',
+          dx: -6,
+          dy: 6,
+        }),
+        losses,
+      ],
+    },
   }
 }
