@@ -37,7 +37,10 @@ export const checkDataDirNetwork = (
 export const bindDataDirToNetwork = (dataDir: string, network: KeysNetwork): Promise<void> =>
   callAsKeysOwner(import.meta.url, bindProducerDirs, { dataDir, network })
 
-/** The part of `checkDataDirNetwork` that opens the directories. */
+/**
+ * The part of `checkDataDirNetwork` that opens the directories.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export function checkProducerDirs({
   dataDir,
   from = dataDir,
@@ -47,7 +50,10 @@ export function checkProducerDirs({
   return checkKeysNetwork([...new Set([from, dataDir])].flatMap(listProducerDirs), found, flags)
 }
 
-/** The part of `bindDataDirToNetwork` that opens the directories. */
+/**
+ * The part of `bindDataDirToNetwork` that opens the directories.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export const bindProducerDirs = ({ dataDir, network }: KeyDirs & { readonly network: KeysNetwork }): Promise<void> =>
   bindKeysToNetwork(listProducerDirs(dataDir), network)
 

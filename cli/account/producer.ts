@@ -125,7 +125,10 @@ export type LocalOperator = {
   readonly producer: ProducerId | undefined
 }
 
-/** The part of `readOperators` that opens the data directory. */
+/**
+ * The part of `readOperators` that opens the data directory.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export const listOperatorKeys = ({
   dataDir,
 }: {

@@ -44,7 +44,10 @@ export const getPeerAddresses = (request: PeerAddressRequest): Promise<ReadonlyM
 export const getConsents = (request: ConsentRequest): Promise<readonly Consent[]> =>
   callAsKeysOwner(import.meta.url, signConsents, request)
 
-/** The part of `getPeerAddresses` that opens the keys. */
+/**
+ * The part of `getPeerAddresses` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export async function createPeerAddresses({ dataDir, passwordFile, address }: PeerAddressRequest) {
   const seed = openPeerIdentity({ dataDir, password: readOperatorPassword(passwordFile) })
   const addresses = new Map<Address, string>()
@@ -55,7 +58,10 @@ export async function createPeerAddresses({ dataDir, passwordFile, address }: Pe
   return addresses
 }
 
-/** The part of `getConsents` that opens the keys. */
+/**
+ * The part of `getConsents` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export async function signConsents({ dataDir, passwordFile, operators, network, domain, owner }: ConsentRequest) {
   const password = readOperatorPassword(passwordFile)
   const isNetworkKnown = listProducerDirs(dataDir).some((dir) => readKeysNetwork(dir) !== undefined)

@@ -21,7 +21,8 @@ export function becomeSignerUser(): void {
 /**
  * Calls a function that opens a data directory. If root calls it for the installation's, it runs in a new process of
  * the signer's user, which gets nothing but `input`. So the caller can hold the owner's key.
- * @param module the URL of the module that exports `task` under its own name
+ * @param module the URL of the module that exports `task` under its own name. Tag that export as a dynamic import
+ *   (see knip.jsonc), or lint calls it unused
  * @param input plain data, like the result
  * @throws what `task` throws, or `SignerUserError` with its message
  */

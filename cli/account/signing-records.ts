@@ -44,11 +44,17 @@ async function readPresentChain(request: RecordsRequest): Promise<KeysOnChain> {
   return { dataDir, passwordFile, chain: { genesisValidatorsRoot, slot, slotsPerEpoch } }
 }
 
-/** The part of `exportRecords` that opens the keys. */
+/**
+ * The part of `exportRecords` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export const readInterchange = (keys: KeysOnChain): Promise<string> =>
   withSigner(keys, ({ interchange }) => interchange.export(keys.chain.genesisValidatorsRoot))
 
-/** The part of `importRecords` that opens the keys. */
+/**
+ * The part of `importRecords` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export const addInterchange = (keys: KeysOnChain & { readonly text: string }): Promise<void> =>
   withSigner(keys, ({ interchange }) => interchange.import(keys.text, keys.chain))
 

@@ -119,7 +119,7 @@ type ErrorClass = {
 function parseErrorClasses(path: string): readonly ErrorClass[] {
   const text = readFileSync(path, 'utf8')
   const classes = text.matchAll(
-    /(\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n)?export class (\w+) extends OpenPoolsError<([^>]+)> \{\}/g,
+    /(\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n)?(?:export )?class (\w+) extends OpenPoolsError<([^>]+)> \{\}/g,
   )
   return [...classes].map(([, comment = '', name = '', type = '']) => {
     // An indented line continues the list item above it.

@@ -16,4 +16,5 @@ export const LINT_STEPS: readonly Step[] = [
     command: ['prettier', '--check', '--log-level', 'warn', SOLIDITY_FILES],
   },
   { name: 'floating promises', command: ['oxlint', '--type-aware', '--deny-warnings'] },
+  { name: 'unused code and packages', command: ['knip', '--no-progress'] },
 ]

@@ -29,7 +29,10 @@ export const inspectKeys = (keys: Keys) => callAsKeysOwner(import.meta.url, desc
 /** Creates the missing keys, and describes all. Throws like `createKeys`. */
 export const completeKeys = (request: CreateRequest) => callAsKeysOwner(import.meta.url, createMissingKeys, request)
 
-/** The part of `inspectKeys` that opens the keys. */
+/**
+ * The part of `inspectKeys` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export function describeKeys({ dataDir, passwordFile, count }: Keys) {
   // Throws if the directory is unreadable. Otherwise it would look like one without keys.
   if (existsSync(dataDir)) readdirSync(dataDir)
@@ -41,7 +44,10 @@ export function describeKeys({ dataDir, passwordFile, count }: Keys) {
   }
 }
 
-/** The part of `completeKeys` that opens the keys. */
+/**
+ * The part of `completeKeys` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export async function createMissingKeys({ words, usedOperators, ...request }: CreateRequest) {
   const { dataDir, passwordFile } = request
   const phrase = words === undefined ? undefined : parsePhrase(words)

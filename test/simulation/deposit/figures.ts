@@ -1,4 +1,4 @@
-// Prints the figures of docs/bound-key.md: `npm run tool test/simulation/deposit/figures.ts [seeds]`
+// Prints the figures of docs/bound-key.md: `node test/simulation/deposit/figures.ts [seeds]`
 import { FULU, GLOAS, SLOT_MS } from './chain.ts'
 import { BYZANTINE_BEHAVIORS, type Plan, runDeposits } from './run.ts'
 
