@@ -9,6 +9,17 @@ permissions:
   contents: read
 
 jobs:
+  # Known vulnerabilities in the packages that a release ships. This needs only the lock file.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+      - run: npm audit --omit=dev
+
   long-tests:
     runs-on: ubuntu-latest
     timeout-minutes: 300
