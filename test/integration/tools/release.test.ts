@@ -28,27 +28,35 @@ const packaged = (name: string): string => readFileSync(join(ROOT, 'operator/pac
 const IMPORT =
   /^(?:import|export)(?! type)[^;'"]*? from ['"]([^'"]+)['"]|(?:import\(['"]|new URL\('(?=\.[^']*ts'))([^'"]+)['"]/gm
 
-it('a release has every file and every package that its files load', () => {
+it('a release has every file and every package that its files load, and no other package', () => {
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const files = PARTS.flatMap((part) => globSync(`${part}/**/*.ts`, { cwd: ROOT })).filter(
     (file) => !BUILD_ONLY.includes(file),
   )
   const isReleased = (file: string): boolean =>
     PARTS.some((part) => file.startsWith(`${part}/`)) && !BUILD_ONLY.includes(file) && existsSync(join(ROOT, file))
+  const unused = new Set(Object.keys(dependencies))
   const missing = files.flatMap((file) =>
     [...readFileSync(join(ROOT, file), 'utf8').matchAll(IMPORT)].flatMap(([, loaded, later]) => {
       const name = loaded ?? later ?? ''
       if (name.startsWith('node:')) return []
-      const path = relative(ROOT, join(ROOT, dirname(file), name))
-      const isThere = name.startsWith('.')
-        ? [path, `${path}.ts`, `${path}/index.ts`].some(isReleased)
-        : Object.keys(dependencies).some((known) => name === known || name.startsWith(`${known}/`))
+      const dependency = Object.keys(dependencies).find((known) => name === known || name.startsWith(`${known}/`))
+      if (dependency !== undefined) {
+        unused.delete(dependency)
+        return []
+      }
+      const path = name.startsWith('#')
+        ? relative(ROOT, fileURLToPath(import.meta.resolve(name)))
+        : join(dirname(file), name)
+      const isThere = [path, `${path}.ts`, `${path}/index.ts`].some(isReleased)
       return isThere ? [] : [`${file}: ${name}`]
     }),
   )
   assert.ok(files.length > 300)
   // A release has the page built, and never runs this.
   assert.deepEqual(missing, ['cli/page/loader.ts: ./build-process.ts'])
+  // `openpools verify` reads its Solidity sources.
+  assert.deepEqual([...unused], ['@openzeppelin/contracts'])
 })
 
 it('a release says which Node it needs', (test) => {
