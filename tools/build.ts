@@ -1,12 +1,10 @@
 import { writeFileSync } from 'node:fs'
-import { parseFlags } from './support/flags.ts'
+import { ToolCommand } from './support/flags.ts'
 import { runAll } from './support/steps.ts'
 
-parseFlags({
-  name: 'build',
-  help: 'npm run build: compiles the contracts and generates their bindings (typechain-types/, and an excerpt for the signer).',
-  options: {},
-})
+new ToolCommand('build')
+  .description('Compiles the contracts and generates their bindings (typechain-types/, and an excerpt for the signer).')
+  .parse()
 
 await runAll([{ name: 'contracts and bindings', command: ['hardhat', 'build'] }])
 

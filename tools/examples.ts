@@ -2,24 +2,24 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { DEVNET_CHAIN_ID, serveTestNetwork } from '#test/support/network/served-test-network.ts'
-import { parseFlags, refuse } from './support/flags.ts'
+import { ToolCommand } from './support/flags.ts'
 import { installPackage, makePackage } from './support/package.ts'
 import { runAll } from './support/steps.ts'
 
-const { values } = parseFlags({
-  name: 'examples',
-  help: `npm run tool -- examples [--rpc-url URL --registry ADDRESS]: runs the tests of sdk/examples/ with the packed package.
-
-They run on a fork of that chain, such as the one of npm start. Nothing is sent to it.
-Without flags they run on a fork of a new Hardhat network, into which a network is deployed first.`,
-  options: { 'rpc-url': { type: 'string' }, registry: { type: 'string' } },
-})
-if ((values['rpc-url'] === undefined) !== (values.registry === undefined))
-  refuse('examples', 'expected --rpc-url and --registry together')
+const program = new ToolCommand('examples')
+  .description(
+    'Runs the tests of sdk/examples/ with the packed package, on a fork. Without flags, they fork a new Hardhat ' +
+      'network, into which the contracts are deployed first.',
+  )
+  .option('--rpc-url <url>', 'the chain to fork, such as that of npm start; nothing is sent to it')
+  .option('--registry <address>', 'the registry on that chain')
+  .parse()
+const { rpcUrl, registry } = program.opts<{ rpcUrl?: string; registry?: string }>()
+if ((rpcUrl === undefined) !== (registry === undefined)) program.error('expected --rpc-url and --registry together')
 
 /** Returns the chain to fork. Without flags, it serves a new one for as long as this process runs. */
 async function findSource() {
-  if (values.registry !== undefined) return { url: values['rpc-url'], registry: values.registry }
+  if (registry !== undefined) return { url: rpcUrl, registry }
   const { url, addresses } = await serveTestNetwork(DEVNET_CHAIN_ID)
   return { url, registry: addresses.registry }
 }

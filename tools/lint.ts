@@ -1,11 +1,9 @@
 import { LINT_STEPS } from './lint/steps.ts'
-import { parseFlags } from './support/flags.ts'
+import { ToolCommand } from './support/flags.ts'
 import { runAll } from './support/steps.ts'
 
-parseFlags({
-  name: 'lint',
-  help: 'npm run lint: types, layers, format, lint and floating promises. It changes nothing.',
-  options: {},
-})
+new ToolCommand('lint')
+  .description(`Checks ${LINT_STEPS.map(({ name }) => name).join(', ')}. It changes nothing.`)
+  .parse()
 
 await runAll(LINT_STEPS)

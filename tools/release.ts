@@ -6,25 +6,24 @@ import { fileURLToPath } from 'node:url'
 import { buildPage } from '#cli/page/build.ts'
 import { findTar, pack } from './release/archive.ts'
 import { createSbom } from './release/sbom.ts'
-import { parseFlags, refuse } from './support/flags.ts'
+import { ToolCommand } from './support/flags.ts'
 import { BUILD_ONLY, PARTS } from './support/release-parts.ts'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The documents that ship with a release. */
 const DOCUMENTS = ['docs', 'CHANGELOG.md', 'LICENSE']
 
-const { values } = parseFlags({
-  name: 'release',
-  help: `npm run release: makes a release of the program "openpools", with all packages that it needs and no others.
+const program = new ToolCommand('release')
+  .description(
+    'Makes a release of the program "openpools", with all packages that it needs and no others.\n\n' +
+      'It runs on machines with this system and processor. It lies beside the release that runs, and shares nothing ' +
+      'with it. No package runs a script. sbom.cdx.json lists the packages. Two builds of one commit have the same ' +
+      'SHA-256.',
+  )
+  .option('--to <folder>', 'where to make the release and its archive', 'cache/release')
+  .parse()
 
-It runs on machines with this system and processor. It lies beside the release that runs, and shares nothing with it.
-No package runs a script. sbom.cdx.json lists the packages. Two builds of one commit have the same SHA-256.
-  --to FOLDER   where to make the release and its archive (cache/release)`,
-  options: { to: { type: 'string', default: 'cache/release' } },
-})
-
-const tar =
-  findTar() ?? refuse('release', 'GNU tar is missing. Install it: "apt install tar", or "brew install gnu-tar"')
+const tar = findTar() ?? program.error('GNU tar is missing. Install it: "apt install tar", or "brew install gnu-tar"')
 // Vite would build another page for another NODE_ENV.
 process.env.NODE_ENV = 'production'
 
@@ -34,7 +33,7 @@ const {
   bin: ___,
   ...manifest
 } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-const to = resolve(values.to)
+const to = resolve(program.opts<{ to: string }>().to)
 const name = `open-pools-${manifest.version}`
 const release = join(to, name)
 const unfinished = `${release}.tmp`

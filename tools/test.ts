@@ -1,8 +1,9 @@
 import { rmSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { relative } from 'node:path'
+import { Option } from 'commander'
 import { LINT_STEPS } from './lint/steps.ts'
-import { parseFlags, refuse } from './support/flags.ts'
+import { ToolCommand } from './support/flags.ts'
 import { runInParallel } from './support/parts.ts'
 import { isInterrupted, runAll, type Step } from './support/steps.ts'
 import { findTests, isSuite, listSuites, SUITES, type Suite } from './support/suites.ts'
@@ -11,35 +12,32 @@ const QUICK = listSuites('quick')
 const HEAVY = listSuites('heavy')
 const EVERY = listSuites('quick', 'heavy', 'long')
 
-const HELP = `Runs the tests. A suite is a folder in test/.
-
+const program = new ToolCommand('test')
+  .description('Runs the tests. A suite is a folder in test/.')
+  .argument('[files...]', 'only these files, or those with such a part in their path')
+  .addOption(new Option('--suite <name>', 'the suite to run').choices(['all', ...EVERY]))
+  .option('--grep <regex>', 'only the tests whose titles match')
+  .option('--heavy', 'only what test:all adds to npm test')
+  .option('--coverage', 'measure TypeScript coverage')
+  .addHelpText(
+    'after',
+    `
+Scripts, which all take these arguments:
   npm test                   ${QUICK.join(', ')}. They need nothing but Node
   npm run test:all           also lint, ${HEAVY.join(', ')}
 ${EVERY.map((suite) => `  npm run test:${suite.padEnd(14)}${SUITES[suite].about}`).join('\n')}
   npm run coverage           TypeScript coverage of the unit, simulation and stress suites
 
-Each takes files, or parts of their paths, and then runs only those:
-
+Examples:
   npm run test:unit -- qbft
   npm run test:all -- test/integration/chain/chain.test.ts --grep finalizes
 
-  --grep REGEX   only the tests whose titles match
-  --heavy        only what test:all adds to npm test
-
 Without arguments, npm test and test:all show one line for each part and the errors of failed tests. The full output is
-in cache/test. With FAIL_ON_SKIP=1 they fail if a test is skipped.`
-
-const { values, words } = parseFlags({
-  name: 'test',
-  help: HELP,
-  options: {
-    suite: { type: 'string' },
-    grep: { type: 'string' },
-    coverage: { type: 'boolean' },
-    heavy: { type: 'boolean' },
-  },
-  words: true,
-})
+in cache/test. With FAIL_ON_SKIP=1 they fail if a test is skipped.`,
+  )
+  .parse()
+const options = program.opts<{ suite?: Suite | 'all'; grep?: string; heavy?: true; coverage?: true }>()
+const words = program.args
 
 const CORES = availableParallelism()
 /** Each of Mocha's processes deploys its own fixtures, so more of them would only cost memory. */
@@ -51,15 +49,14 @@ const NODE = [
 ] as const
 const COMPILE: Step = { name: 'contracts compile', command: ['hardhat', 'build'] }
 
-const isSelection = isSuite(values.suite ?? '') || values.grep !== undefined || values.coverage || words.length > 0
+const isSelection = isSuite(options.suite ?? '') || options.grep !== undefined || options.coverage || words.length > 0
 await (isSelection ? runFiles(selectFiles()) : runSuites(selectSuites()))
 
 function selectSuites(): readonly Suite[] {
-  if (values.coverage) return ['unit', 'simulation', 'stress', ...(words.length > 0 ? (['integration'] as const) : [])]
-  if (values.heavy) return HEAVY
-  if (values.suite === undefined) return QUICK
-  if (values.suite === 'all') return [...QUICK, ...HEAVY]
-  return isSuite(values.suite) ? [values.suite] : refuse('test', `--suite: expected all, ${EVERY.join(', ')}`)
+  if (options.coverage) return ['unit', 'simulation', 'stress', ...(words.length > 0 ? (['integration'] as const) : [])]
+  if (options.heavy) return HEAVY
+  if (options.suite === undefined) return QUICK
+  return options.suite === 'all' ? [...QUICK, ...HEAVY] : [options.suite]
 }
 
 /** Returns the files that the command line selects. Ends the process if a pattern matches none. */
@@ -71,7 +68,7 @@ function selectFiles(): readonly string[] {
     if (candidates.some(isMatch)) return candidates.filter(isMatch)
     const suite = EVERY.find((name) => findTests(name).some(isMatch))
     const advice = suite === undefined ? '' : `. Try npm run test:${suite} -- ${word}`
-    return refuse('test', `no test file here has "${word}" in its path${advice}`)
+    return program.error(`no test file here has "${word}" in its path${advice}`)
   })
   return [...new Set(matches)]
 }
@@ -115,21 +112,21 @@ async function runSuites(suites: readonly Suite[]): Promise<void> {
 async function runFiles(files: readonly string[]): Promise<void> {
   const mochaFiles = files.filter((file) => file.startsWith('test/contracts/'))
   const nodeFiles = files.filter((file) => !mochaFiles.includes(file))
-  const grep = values.grep === undefined ? [] : [`--grep=${values.grep}`]
+  const grep = options.grep === undefined ? [] : [`--grep=${options.grep}`]
   const steps: Step[] = []
   if (mochaFiles.length > 0) {
     process.env.MOCHA_JOBS ??= String(Math.min(MAX_MOCHA_JOBS, CORES, mochaFiles.length))
     steps.push({ name: 'contracts', command: ['hardhat', 'test', 'mocha', ...grep, ...mochaFiles] })
   }
-  if (values.suite === 'long') {
+  if (options.suite === 'long') {
     // Most long tests run a chain in real time, so each gets the whole machine. Some need the compiler's artifacts.
-    const titles = values.grep === undefined ? [] : [`--test-name-pattern=${values.grep}`]
+    const titles = options.grep === undefined ? [] : [`--test-name-pattern=${options.grep}`]
     steps.push(COMPILE, {
       name: 'long tests',
       command: [...NODE, '--test', '--test-concurrency=1', ...titles, ...nodeFiles],
     })
   } else if (nodeFiles.length > 0) {
-    steps.push(createNodeStep('tests', nodeFiles, CORES, [...grep, ...(values.coverage ? ['--coverage'] : [])]))
+    steps.push(createNodeStep('tests', nodeFiles, CORES, [...grep, ...(options.coverage ? ['--coverage'] : [])]))
   }
   await runAll(steps)
 }

@@ -82,7 +82,7 @@ export const shellQuote = (word: string): string =>
  * Returns an error message if npm consumed some of `flags` as its own options, because they stood before "--". The
  * program would silently run without them. Undefined if there are none, or if npm is not running the script `name`.
  */
-export function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): string | undefined {
+function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): string | undefined {
   if (process.env.npm_lifecycle_event !== name) return undefined
   // Some users have "yes" in their npm configuration. Losing --yes is harmless: the command prompts.
   const consumed = flags

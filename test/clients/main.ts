@@ -2,23 +2,21 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getErrorMessage } from '#common/errors.ts'
-import { parseFlags, parseNumberFlag } from '#tools/support/flags.ts'
+import { integer, ToolCommand } from '#tools/support/flags.ts'
 import { runScenario } from '../support/processes/scenario.ts'
 import { GETH_VERSION, installClients, PRYSM_VERSION } from './install.ts'
 import { startClients } from './network.ts'
 
-const { values } = parseFlags({
-  name: 'test:clients',
-  help: `npm run test:clients: runs the scenario of npm start on geth ${GETH_VERSION} and Prysm ${PRYSM_VERSION}, through a rotation.
-
-The first run builds both from their Go modules, which takes Go 1.25 and a C compiler.
-The chain has mainnet's preset and is in Fulu. Expect 90 minutes, on a machine with little else to do.
-
-  --slot-seconds N  length of a slot, from 2 to 12 (default: 4; with less, Prysm's blocks come late on 2 cores)
-  --keep            keep all data and logs, also if the test passes`,
-  options: { 'slot-seconds': { type: 'string', default: '4' }, keep: { type: 'boolean', default: false } },
-})
-const slotSeconds = parseNumberFlag('test:clients', { 'slot-seconds': values['slot-seconds'] }, { min: 2, max: 12 })
+const { slotSeconds, keep } = new ToolCommand('test:clients')
+  .description(
+    `Runs the scenario of npm start on geth ${GETH_VERSION} and Prysm ${PRYSM_VERSION}, through a rotation.\n\n` +
+      'The first run builds both from their Go modules, which takes Go 1.25 and a C compiler. The chain has ' +
+      'mainnet’s preset and is in Fulu. Expect 90 minutes, on a machine with little else to do.',
+  )
+  .option('--slot-seconds <n>', 'length of a slot; below 4, Prysm’s blocks come late on 2 cores', integer(2, 12), 4)
+  .option('--keep', 'keep all data and logs, also if the test passes')
+  .parse()
+  .opts<{ slotSeconds: number; keep?: true }>()
 
 async function main(): Promise<void> {
   const programs = await installClients(console.log)
@@ -32,7 +30,7 @@ async function main(): Promise<void> {
   } finally {
     await clients.stop()
   }
-  if (!values.keep) rmSync(folder, { recursive: true })
+  if (!keep) rmSync(folder, { recursive: true })
   console.log(`The scenario passed on geth ${GETH_VERSION} and Prysm ${PRYSM_VERSION}.`)
 }
 

@@ -1,6 +1,6 @@
 import { startChain } from '#devnet/chain/start-chain.ts'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
-import { parseFlags, parseNumberFlag } from '#tools/support/flags.ts'
+import { decimal, integer, ToolCommand } from '#tools/support/flags.ts'
 import { Random } from '../simulation/random.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { fuzzBeaconNode } from './beacon.ts'
@@ -11,22 +11,24 @@ import { fuzz } from './run.ts'
 import { fuzzTarget } from './target.ts'
 import { TARGETS } from './targets.ts'
 
-const HELP = `Gives the operator mutated messages and answers, for some minutes. Each quarter of the time goes to one part:
+const { minutes, seed } = new ToolCommand('fuzz')
+  .description('Gives the operator mutated messages and answers, for some minutes.')
+  .option('--minutes <n>', 'length of the run', decimal(0.1), 4)
+  .option('--seed <n>', 'decides the mutations', integer(0), 1)
+  .addHelpText(
+    'after',
+    `
+Each quarter of the time goes to one part:
   - messages of other producers
   - answers of a beacon node
   - a whole operator whose two clients give odd answers
   - heartbeats, challenges, dial-backs, port checks, registered addresses, the signer process, Redis, the HTTP port, and files
 Ends with status 1 if anything but a typed error comes of it, if a forgery counts, or if an honest input fails afterwards.
-Leaves out Redis if redis-server is not installed.
-
-  npm run tool -- fuzz [--minutes 4] [--seed 1]`
-const { values } = parseFlags({
-  name: 'fuzz',
-  help: HELP,
-  options: { minutes: { type: 'string', default: '4' }, seed: { type: 'string', default: '1' } },
-})
-const partMs = parseNumberFlag('fuzz', { minutes: values.minutes }, { min: 0.1, fraction: true }) * 15_000
-const seed = parseNumberFlag('fuzz', { seed: values.seed }, { min: 0 })
+Leaves out Redis if redis-server is not installed.`,
+  )
+  .parse()
+  .opts<{ minutes: number; seed: number }>()
+const partMs = minutes * 15_000
 /** Messages of one decoder in a row. */
 const BATCH = 2_000
 let hasFaults = false

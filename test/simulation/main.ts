@@ -1,4 +1,4 @@
-import { parseFlags, parseNumberFlag, refuse as refuseAs } from '#tools/support/flags.ts'
+import { integer, ToolCommand } from '#tools/support/flags.ts'
 import { runSearch } from './ceremony/run.ts'
 import { createHashCrypto, createRealCrypto } from './crypto.ts'
 import { runPay } from './pay/run.ts'
@@ -8,57 +8,53 @@ import { runSeed } from './run.ts'
 import { describeFailure, runSeeds } from './seeds.ts'
 import './memoized-bls.ts'
 
-const HELP = `Runs clusters of shipped duty services on a simulated clock, network and chain.
-  --seeds N     up to which schedule (10000)
-  --from N      from which on (1)
-  --seed N      replay one schedule, with everything its members log
-  --members N   4 or 7 (both, in turn); with --rotation 4 or 16
-  --rotation    rotations of a key between clusters of 4, instead of duties (200 schedules). With --members 16:
-                five Byzantine members, alone, after a week's outage, and after three weeks without finality (30 schedules)
-  --ceremony    key generations and rotations of 16 against up to five members that aim at the timers (200 schedules)
-  --pay         the participation that ends a term, instead of duties (1000 schedules)
-  --storm       bad networks last up to two epochs and a half, not a few slots
-  --bls         real BLS and secp256k1 signatures instead of keyed hashes`
+type Flags = { seeds?: number; from: number; seed?: number; members?: number } & Partial<
+  Record<'rotation' | 'ceremony' | 'pay' | 'storm' | 'bls', true>
+>
 
-const OPTIONS = {
-  seeds: { type: 'string' },
-  from: { type: 'string', default: '1' },
-  seed: { type: 'string' },
-  members: { type: 'string' },
-  rotation: { type: 'boolean', default: false },
-  ceremony: { type: 'boolean', default: false },
-  pay: { type: 'boolean', default: false },
-  storm: { type: 'boolean', default: false },
-  bls: { type: 'boolean', default: false },
-} as const
+/** The default of `--seeds`. */
+const LAST_SEED = { duties: 10_000, rotation: 200, rotationOf16: 30, ceremony: 200, pay: 1_000 } as const
 
-/** Exits with an error message. */
-const refuse = (reason: string): never => refuseAs('simulate', reason)
-
-const { values } = parseFlags({ name: 'simulate', help: HELP, options: OPTIONS })
-
-/** Parses a positive integer, or exits with an error message. */
-function parseCount(name: string, text: string): number {
-  return parseNumberFlag('simulate', { [name]: text }, { min: 1 })
-}
-
-const from = parseCount('from', values.from)
+const program = new ToolCommand('simulate')
+  .description('Runs clusters of shipped duty services on a simulated clock, network and chain.')
+  .option('--from <n>', 'the first schedule', integer(1), 1)
+  .option('--seeds <n>', `the last schedule (default for duties: ${LAST_SEED.duties})`, integer(1))
+  .option('--seed <n>', 'replay one schedule, with everything its members log', integer(1))
+  .option('--members <n>', '4 or 7 (default: both, in turn); with --rotation 4 or 16', integer(1))
+  .option(
+    '--rotation',
+    `rotations of a key between clusters of 4, instead of duties (${LAST_SEED.rotation} schedules). With --members ` +
+      '16: five Byzantine members, alone, after a week’s outage, and after three weeks without finality ' +
+      `(${LAST_SEED.rotationOf16} schedules)`,
+  )
+  .option(
+    '--ceremony',
+    'key generations and rotations of 16 against up to five members that aim at the timers ' +
+      `(${LAST_SEED.ceremony} schedules)`,
+  )
+  .option('--pay', `the participation that ends a term, instead of duties (${LAST_SEED.pay} schedules)`)
+  .option('--storm', 'bad networks last up to two epochs and a half, not a few slots')
+  .option('--bls', 'real BLS and secp256k1 signatures instead of keyed hashes')
+  .parse()
+const options = program.opts<Flags>()
+const { from, seed: only } = options
 
 /** Returns the last seed to run. Refuses an empty range, which would report that nothing failed. */
 function getLastSeed(standard: number): number {
-  const last = parseCount('seeds', values.seeds ?? String(standard))
-  return last >= from ? last : refuse(`--seeds: expected up to which schedule to run, ${from} or more, got ${last}`)
+  const last = options.seeds ?? standard
+  return last >= from ? last : program.error(`--seeds: expected the last schedule to run, ${from} or more, got ${last}`)
 }
 
-/** Parses `--members`, or exits if that size is not simulated. */
-function parseClusterSize(text: string): number {
-  const sizes = values.ceremony ? ['16'] : values.rotation ? ['4', '16'] : values.pay ? ['4', '7', '16'] : ['4', '7']
-  return sizes.includes(text) ? Number(text) : refuse(`--members: expected one of ${sizes.join(', ')}, got ${text}`)
+/** Returns `--members`, or exits if that size is not simulated. */
+function getClusterSize(): number | undefined {
+  const { members, ceremony, rotation, pay } = options
+  const sizes = ceremony ? [16] : rotation ? [4, 16] : pay ? [4, 7, 16] : [4, 7]
+  if (members === undefined || sizes.includes(members)) return members
+  return program.error(`--members: expected one of ${sizes.join(', ')}, got ${members}`)
 }
 
 async function simulatePay(size: number | undefined): Promise<number> {
-  const only = values.seed === undefined ? undefined : parseCount('seed', values.seed)
-  const last = only ?? getLastSeed(1000)
+  const last = only ?? getLastSeed(LAST_SEED.pay)
   const total = { schedules: 0, failed: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
     const members = size ?? (seed % 10 === 0 ? 16 : seed % 2 === 0 ? 4 : 7)
@@ -73,8 +69,7 @@ async function simulatePay(size: number | undefined): Promise<number> {
 }
 
 async function simulateRotations(size: number): Promise<number> {
-  const only = values.seed === undefined ? undefined : parseCount('seed', values.seed)
-  const last = only ?? getLastSeed(size === 4 ? 200 : 30)
+  const last = only ?? getLastSeed(size === 4 ? LAST_SEED.rotation : LAST_SEED.rotationOf16)
   const total = { schedules: 0, failed: 0, rotations: { completed: 0, failed: 0, reorganized: 0 }, crashes: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
     const change = size === 4 ? {} : createMainnetPlan(seed, TRIALS[seed % TRIALS.length] ?? 'byzantine')
@@ -93,8 +88,7 @@ async function simulateRotations(size: number): Promise<number> {
 }
 
 async function simulateCeremonies(): Promise<number> {
-  const only = values.seed === undefined ? undefined : parseCount('seed', values.seed)
-  const last = only ?? getLastSeed(200)
+  const last = only ?? getLastSeed(LAST_SEED.ceremony)
   const total = { schedules: 0, failed: 0, results: 0, longestSlots: 0 }
   for (let seed = only ?? from; seed <= last; seed++) {
     const { scenario, strategy, violations, slots, warnings } = await runSearch({ seed })
@@ -113,15 +107,15 @@ async function simulateCeremonies(): Promise<number> {
 }
 
 async function main(): Promise<number> {
-  const size = values.members === undefined ? undefined : parseClusterSize(values.members)
-  if (values.rotation) return simulateRotations(size ?? 4)
-  if (values.pay) return simulatePay(size)
-  if (values.ceremony) return simulateCeremonies()
-  const crypto = values.bls ? await createRealCrypto() : undefined
-  const storm = values.storm ? 'long' : 'short'
-  const flags = `${values.bls ? ' --bls' : ''}${values.storm ? ' --storm' : ''}`
-  if (values.seed !== undefined) {
-    const seed = parseCount('seed', values.seed)
+  const size = getClusterSize()
+  if (options.rotation) return simulateRotations(size ?? 4)
+  if (options.pay) return simulatePay(size)
+  if (options.ceremony) return simulateCeremonies()
+  const crypto = options.bls ? await createRealCrypto() : undefined
+  const storm = options.storm ? 'long' : 'short'
+  const flags = `${options.bls ? ' --bls' : ''}${options.storm ? ' --storm' : ''}`
+  if (only !== undefined) {
+    const seed = only
     const members = size ?? (seed % 2 === 0 ? 4 : 7)
     const violations = await runSeed({
       seed,
@@ -133,7 +127,7 @@ async function main(): Promise<number> {
     if (violations.length > 0) console.error(describeFailure({ seed, size: members, violations }, flags))
     return violations.length > 0 ? 1 : 0
   }
-  const seeds = getLastSeed(10000)
+  const seeds = getLastSeed(LAST_SEED.duties)
   const started = performance.now()
   const seconds = (): number => Math.round((performance.now() - started) / 100) / 10
   const failures = await runSeeds({
@@ -153,8 +147,8 @@ async function main(): Promise<number> {
 
 const status = await main()
 // The log above may show rules that Byzantine members broke on purpose, so print the verdict last.
-if (values.seed !== undefined)
+if (only !== undefined)
   console.log(
-    `seed ${values.seed} ${status === 0 ? 'passed: its faults did no harm' : 'failed: what it broke is listed above'}`,
+    `seed ${only} ${status === 0 ? 'passed: its faults did no harm' : 'failed: what it broke is listed above'}`,
   )
 process.exitCode = status

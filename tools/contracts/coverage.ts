@@ -1,28 +1,21 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseFlags, parseNumberFlag } from '../support/flags.ts'
+import { decimal, ToolCommand } from '../support/flags.ts'
 import { readSourceUnits } from './ast.ts'
 import { type Rewritten, separateBranches } from './branches.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
 
-const HELP = `Line and branch coverage of contracts/ by the contract tests.
-
-  npm run tool -- coverage [--bar 98] [--grep PATTERN] [TEST FILE ...]
-
-Runs the tests in a copy of the project. Lines are the compiler's statements; branches are both ways of every \`if\`, written or
-not. --grep takes only tests whose names match. Exits with status 1 when either is below the bar (per cent).
-`
-const { values, words } = parseFlags({
-  name: 'coverage',
-  help: HELP,
-  options: {
-    bar: { type: 'string', default: '98' },
-    grep: { type: 'string', default: '' },
-  },
-  words: true,
-})
-
-const bar = parseNumberFlag('coverage', { bar: values.bar }, { min: 0, max: 100, fraction: true })
+const program = new ToolCommand('coverage')
+  .description(
+    'Measures line and branch coverage of contracts/ by the contract tests, in a copy of the project. Lines are the ' +
+      'compiler’s statements. Branches are both ways of every `if`, written or not.',
+  )
+  .argument('[files...]', 'test files (default: all contract tests)')
+  .option('--bar <percent>', 'exit with status 1 if either coverage is lower', decimal(0, 100), 98)
+  .option('--grep <pattern>', 'only the tests whose titles match')
+  .parse()
+const { bar, grep } = program.opts<{ bar: number; grep?: string }>()
+const testFiles = program.args
 
 const TIMEOUT_SECONDS = 3600
 /**
@@ -42,14 +35,15 @@ const workspace = createWorkspace()
 try {
   const rewritten = new Map(readSourceUnits(workspace.root).map((unit) => [unit.path, separateBranches(unit)]))
   for (const [path, { text }] of rewritten) writeFileSync(join(workspace.root, path), text)
-  const tests = words.length > 0 ? words : globSync('test/contracts/**/*.test.ts', { cwd: workspace.root }).sort()
+  const tests =
+    testFiles.length > 0 ? testFiles : globSync('test/contracts/**/*.test.ts', { cwd: workspace.root }).sort()
   const { output, status } = await workspace.run(
     [
       'hardhat',
       'test',
       'mocha',
       '--coverage',
-      ...(values.grep === '' ? [] : ['--grep', values.grep]),
+      ...(grep === undefined ? [] : ['--grep', grep]),
       '--grep-exclude',
       EXCLUDED_TESTS,
       ...tests,

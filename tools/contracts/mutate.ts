@@ -1,42 +1,30 @@
 import { appendFileSync, existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { parseFlags, parseNumberFlag, refuse } from '../support/flags.ts'
+import { decimal, integer, ToolCommand } from '../support/flags.ts'
 import { readSourceUnits, type SourceUnit } from './ast.ts'
 import { listMutants, type Mutant, shuffle } from './mutants.ts'
 import { createRebuild } from './rebuild.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
 
 const REASONS = 'test/contracts/surviving-mutants.json'
-const HELP = `Mutation testing: changes one thing at a time in the contracts that hold or move ETH, and expects a test to fail.
+const HOLD_ETH = '/(staking|tokens|producers)/|/(Pools|PoolWithdrawals|Shares|WithdrawalRequests)\\.sol'
 
-  npm run tool -- mutate [--size 300] [--seed 1] [--only REGEX] [--bar 95] [--resume FILE] [TEST FILE ...]
-
-  --size N      mutants to try. Changes that do not compile, or compile to the same code, do not count
-  --seed S      another seed is another sample
-  --only REGEX  the paths of the contracts to change
-  --bar P       ends with status 1 when less than P % are killed
-  --resume FILE notes each killed mutant in FILE, and does not try those again. Start a new one when tests were removed
-
-Each mutant gets a build and a test run of its own, in a copy of the project, so the full run takes hours.
-Unchanged contracts go the same way first, and must survive. ${REASONS} has a reason for each survivor, by its id.
-`
-const { values, words } = parseFlags({
-  name: 'mutate',
-  help: HELP,
-  options: {
-    size: { type: 'string', default: '300' },
-    seed: { type: 'string', default: '1' },
-    only: {
-      type: 'string',
-      default: '/(staking|tokens|producers)/|/(Pools|PoolWithdrawals|Shares|WithdrawalRequests)\\.sol',
-    },
-    bar: { type: 'string', default: '95' },
-    resume: { type: 'string' },
-  },
-  words: true,
-})
-const size = parseNumberFlag('mutate', { size: values.size }, { min: 1 })
-const bar = parseNumberFlag('mutate', { bar: values.bar }, { min: 0, max: 100, fraction: true })
+const program = new ToolCommand('mutate')
+  .description(
+    'Mutation testing: changes one thing at a time in the contracts that hold or move ETH, and expects a test to ' +
+      'fail.\n\n' +
+      'Each mutant gets a build and a test run of its own, in a copy of the project, so the full run takes hours. ' +
+      `Unchanged contracts go the same way first, and must survive. ${REASONS} has a reason for each survivor.`,
+  )
+  .argument('[files...]', 'test files (default: all contract tests)')
+  .option('--size <n>', 'mutants to try, not counting those that fail to compile or change no code', integer(1), 300)
+  .option('--seed <text>', 'another seed is another sample', '1')
+  .option('--only <regex>', 'the paths of the contracts to change', HOLD_ETH)
+  .option('--bar <percent>', 'exit with status 1 if fewer mutants are killed', decimal(0, 100), 95)
+  .option('--resume <file>', 'note killed mutants there, and skip them; start a new file after removing tests')
+  .parse()
+type Flags = { size: number; seed: string; only: string; bar: number; resume?: string }
+const { size, seed, only, bar, resume } = program.opts<Flags>()
 
 const TIMEOUT_SECONDS = 3_600
 /** Tests of gas would kill nearly every mutant, whatever it does. */
@@ -48,9 +36,9 @@ const LIKELY_KILLERS = ['/staking/', '/tokens/', '/producers/', '/pools/Pool', '
 const isPartial = globSync('artifacts/build-info/*.output.json', { cwd: ROOT }).length > 1
 const built = await runIn(ROOT, ['hardhat', 'build', ...(isPartial ? ['--force'] : [])], TIMEOUT_SECONDS)
 if (built.status !== 0) throw new Error(`the contracts do not compile:\n${built.output}`)
-const units = readSourceUnits(ROOT).filter(({ path }) => new RegExp(values.only).test(path))
-const control = units[0] ?? refuse('mutate', `--only ${values.only} matches no contract`)
-const tests = words.length > 0 ? words : globSync('test/contracts/**/*.test.ts', { cwd: ROOT }).sort()
+const units = readSourceUnits(ROOT).filter(({ path }) => new RegExp(only).test(path))
+const control = units[0] ?? program.error(`--only ${only} matches no contract`)
+const tests = program.args.length > 0 ? program.args : globSync('test/contracts/**/*.test.ts', { cwd: ROOT }).sort()
 const reasons = JSON.parse(readFileSync(join(ROOT, REASONS), 'utf8')) as Readonly<Record<string, string>>
 
 const workspace = createWorkspace()
@@ -68,11 +56,10 @@ console.log('control: survived')
 // Some mutants send a test into an endless loop that fills the memory. The margin is for a busy machine.
 const mutantTimeoutSeconds = 60 + Math.ceil((3 * (performance.now() - controlStart)) / 1_000)
 
-const { resume } = values
 const killedBefore = new Set(resume && existsSync(resume) ? readFileSync(resume, 'utf8').split('\n') : [])
 const survivors: Mutant[] = []
 let tried = 0
-for (const mutant of shuffle(units.flatMap(listMutants), values.seed)) {
+for (const mutant of shuffle(units.flatMap(listMutants), seed)) {
   if (tried === size) break
   const { id, path, line, span, original, replacement } = mutant
   if (killedBefore.has(id)) {

@@ -1,6 +1,6 @@
 import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseFlags } from '../support/flags.ts'
+import { ToolCommand } from '../support/flags.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
 
 const VERSION = '0.11.6'
@@ -11,16 +11,18 @@ const INSTALL_SECONDS = 180
 /** For commands that should answer within a second or two. */
 const SHORT_SECONDS = 60
 
-const HELP = `Static analysis of contracts/ with Slither.
-
-  npm run tool -- slither [--list]
-
-Uses slither ${VERSION} if it is on the PATH. Otherwise it installs it into .data/slither with Python's own tools. Without Python, or without a
-package index within reach, it says so and ends with status 0, unless FAIL_ON_SKIP is set. test/contracts/slither.json has a reason for each finding, by detector or by
-finding. A finding without a reason makes it fail, and so does a reason without a finding. --list prints all findings
-by their keys.
-`
-const { values } = parseFlags({ name: 'slither', help: HELP, options: { list: { type: 'boolean', default: false } } })
+const { list } = new ToolCommand('slither')
+  .description(
+    'Static analysis of contracts/ with Slither.\n\n' +
+      `Uses slither ${VERSION} if it is on the PATH. Otherwise it installs it into .data/slither with Python’s own ` +
+      'tools. Without Python, or without a package index within reach, it says so and ends with status 0, unless ' +
+      'FAIL_ON_SKIP is set.\n\n' +
+      'test/contracts/slither.json has a reason for each finding, by detector or by finding. A finding without a ' +
+      'reason makes it fail, and so does a reason without a finding.',
+  )
+  .option('--list', 'print all findings by their keys')
+  .parse()
+  .opts<{ list?: true }>()
 
 type Element = {
   readonly type: string
@@ -49,7 +51,7 @@ const findings = await analyse(slither)
 const used = new Set<string>()
 const unexplained = findings.filter((finding) => {
   const key = getFindingKey(finding)
-  if (values.list) console.log(`${finding.impact.padEnd(13)} ${key}`)
+  if (list) console.log(`${finding.impact.padEnd(13)} ${key}`)
   if (finding.check in explained.detectors) used.add(finding.check)
   else if (key in explained.findings) used.add(key)
   else return true

@@ -2,34 +2,30 @@ import { readFileSync } from 'node:fs'
 import { toModelNetwork } from '#client/economics/network.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { parseParameters, readParameters } from '#deploy/parameters.ts'
-import { parseFlags, refuse } from '../support/flags.ts'
+import { ToolCommand } from '../support/flags.ts'
 import { PAGE } from './page.ts'
 import { terminalTables } from './tables.ts'
 
-const HELP = `What a producer earns, what a slashing costs, and how hard it is to capture a cluster.
-
-  npm run tool -- economics                                what the shipped parameters of mainnet lead to
-  npm run tool -- economics --parameters my.json        what other parameters would lead to
-
+const program = new ToolCommand('economics')
+  .description('Shows what a producer earns, what a slashing costs, and how hard it is to capture a cluster.')
+  .option('--parameters <file>', 'parameters to use instead of mainnet’s')
+  .addHelpText(
+    'after',
+    `
 To try other parameters, copy deploy/parameters/mainnet.json, change a number and name the copy.
-The assumptions stand in lib/client/economics/assumptions.ts and gas.ts, the sources in ${PAGE}.
-`
-const { values } = parseFlags({
-  name: 'economics',
-  help: HELP,
-  options: { parameters: { type: 'string' } },
-})
+The assumptions are in lib/client/economics/assumptions.ts and gas.ts, and their sources in ${PAGE}.`,
+  )
+  .parse()
+const { parameters } = program.opts<{ parameters?: string }>()
 
 console.log(
-  terminalTables(
-    toModelNetwork(values.parameters === undefined ? readParameters('mainnet') : parametersIn(values.parameters)),
-  ),
+  terminalTables(toModelNetwork(parameters === undefined ? readParameters('mainnet') : parametersIn(parameters))),
 )
 
 function parametersIn(path: string) {
   try {
     return parseParameters(JSON.parse(readFileSync(path, 'utf8')), path)
   } catch (error) {
-    return refuse('economics', `--parameters: ${getErrorMessage(error)}`)
+    return program.error(`--parameters: ${getErrorMessage(error)}`)
   }
 }

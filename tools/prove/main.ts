@@ -1,10 +1,13 @@
-import { parseFlags, refuse } from '../support/flags.ts'
+import { Argument } from 'commander'
+import { ToolCommand } from '../support/flags.ts'
 import { PROOFS } from './proofs.ts'
 
-const { words } = parseFlags({
-  name: 'prove',
-  help: `npm run prove [-- NAME…]: checks by machine what must never happen. It takes a few minutes.
-
+const program = new ToolCommand('prove')
+  .description('Checks by machine what must never happen. It takes a few minutes.')
+  .addArgument(new Argument('[names...]', 'run only these').choices(PROOFS.map(({ name }) => name)))
+  .addHelpText(
+    'after',
+    `
 A test tries some orders of events. A proof tries all, in a small model of the code (test/proofs).
 "shares" proves a library of the contracts for all numbers. "books" is a search by random calls.
 ${PROOFS.map(({ name, property }) => `  ${name.padEnd(10)}${property}`).join('\n')}
@@ -14,16 +17,13 @@ If you change a rule in the code, change the model too: its first lines name the
 The models need spin and gcc. docs/testing.md says what the proofs assume.
 
 Example: npm run prove -- qbft`,
-  options: {},
-  words: true,
-})
+  )
+  .parse()
 
-const names = PROOFS.map(({ name }) => name)
-for (const word of words) if (!names.includes(word)) refuse('prove', `expected one of ${names.join(', ')}, got ${word}`)
-const chosen = PROOFS.filter(({ name }) => words.length === 0 || words.includes(name))
+const chosen = PROOFS.filter(({ name }) => program.args.length === 0 || program.args.includes(name))
 for (const proof of chosen) {
   const advice = proof.missing()
-  if (advice !== undefined) refuse('prove', advice)
+  if (advice !== undefined) program.error(advice)
 }
 
 let failures = 0

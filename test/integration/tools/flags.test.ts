@@ -7,10 +7,13 @@ type Ended = { readonly code: number; readonly stdout: string; readonly stderr: 
 
 const typed = (name: string): string => (name in TOOLS ? `npm run tool -- ${name}` : `npm run ${name} --`)
 
-function run(script: string, args: readonly string[]): Promise<Ended> {
+function run(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Ended> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [...script.split(' '), ...args], (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
+    execFile(
+      process.execPath,
+      [...script.split(' '), ...args],
+      { env: { ...process.env, ...env } },
+      (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })
 }
@@ -39,16 +42,20 @@ describe('tools', { concurrency: 2 }, () => {
       assert.doesNotMatch(help.stdout, /^(ok|FAIL) /m)
       const bogus = await run(script, ['--bogus'])
       assert.deepEqual([bogus.code, bogus.stdout], [1, ''])
-      assert.equal(bogus.stderr, `${name}: Unknown option '--bogus'\nSee ${typed(name)} --help.\n`)
+      assert.equal(bogus.stderr, `${name}: unknown option '--bogus'\nSee ${typed(name)} --help.\n`)
     })
   }
 
   for (const [name, args, reason] of [
-    ['mutate', ['--size', 'many'], '--size: expected a whole number from 1, got many'],
-    ['mutate', ['--size', '0'], '--size: expected a whole number from 1, got 0'],
-    ['mutate', ['--bar', '101'], '--bar: expected a number from 0 to 100, got 101'],
-    ['coverage', ['--bar', 'high'], '--bar: expected a number from 0 to 100, got high'],
-    ['simulate', ['--from', '0'], '--from: expected a whole number from 1, got 0'],
+    ['mutate', ['--size', 'many'], "option '--size <n>' argument 'many' is invalid. Expected a whole number from 1."],
+    ['mutate', ['--size', '1.5'], "option '--size <n>' argument '1.5' is invalid. Expected a whole number from 1."],
+    [
+      'mutate',
+      ['--bar', '101'],
+      "option '--bar <percent>' argument '101' is invalid. Expected a number from 0 to 100.",
+    ],
+    ['coverage', ['--bar', ''], "option '--bar <percent>' argument '' is invalid. Expected a number from 0 to 100."],
+    ['simulate', ['--from', '0'], "option '--from <n>' argument '0' is invalid. Expected a whole number from 1."],
   ] as const) {
     it(`${name} refuses ${args.join(' ')} with the reason`, async () => {
       const ended = await run(SCRIPTS[name] ?? '', args)
@@ -59,6 +66,13 @@ describe('tools', { concurrency: 2 }, () => {
   it('build refuses a positional argument', async () => {
     const { code, stderr } = await run('tools/build.ts', ['everything'])
     assert.equal(code, 1)
-    assert.match(stderr, /^build: Unexpected argument 'everything'\nSee npm run build/)
+    assert.match(stderr, /^build: too many arguments\..*\nSee npm run build/)
+  })
+
+  it('says so if npm took a flag for itself', async () => {
+    const env = { npm_lifecycle_event: 'tool', npm_config_size: 'true' }
+    const { code, stderr } = await run('tools/tool.ts mutate', ['--bar', '101'], env)
+    assert.equal(code, 1)
+    assert.match(stderr, /^mutate: npm took --size for itself, as "--" is missing/)
   })
 })
