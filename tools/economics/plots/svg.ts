@@ -22,7 +22,7 @@ const STYLE = `
     font-family: system-ui, sans-serif; color: var(--grey);
   }
   svg { font-size: 12px }
-  [aria-label='y-grid'] { stroke-opacity: 0.22 }
+  [aria-label='y-grid'] line { stroke-opacity: 0.22 }
   @media (prefers-color-scheme: dark) {
     :root {
       --paper: #0d1117; --ink: #e6edf3; --grey: #9aa4af;
