@@ -124,7 +124,10 @@ export type LocalOperator = {
   readonly producer: ProducerId | undefined
 }
 
-/** The part of `readOperators` that opens the data directory. */
+/**
+ * The part of `readOperators` that opens the data directory.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export const listOperatorKeys = ({
   dataDir,
 }: {
