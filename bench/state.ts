@@ -1,6 +1,7 @@
+import { toPublicKey, toValidatorIndex } from '#common/parse.ts'
 import { DEPOSIT_BYTES } from '#ethereum/proofs/pending-deposits.ts'
 import { openState } from '#ethereum/proofs/provable-state.ts'
-import { bytesToHex, toPublicKey, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
 import { type BenchResult, figure } from './support/figures.ts'
 
@@ -20,7 +21,7 @@ function encodeQueue(deposits: number): Uint8Array {
 }
 
 /** Returns the SSZ of a Fulu state of this size, made without a tree of objects. */
-export function createStateBytes(validators: number, deposits = 0): Uint8Array {
+function createStateBytes(validators: number, deposits = 0): Uint8Array {
   const type = ssz.fulu.BeaconState
   const emptyState = type.serialize(type.defaultValue())
   const ranges = type.getFieldRanges(

@@ -3,9 +3,9 @@ import { formatEthPair } from '#client/amounts.ts'
 import { computeGasLimit } from '#client/rpc/gas-limit.ts'
 import { waitForReceipt } from '#client/rpc/receipt.ts'
 import { isRevert } from '#client/rpc/revert.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { broadcast, sign } from '#ethereum/transactions/broadcast.ts'
 import { chooseFees, type GasCeiling } from '#ethereum/transactions/quote.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 import { DeployError } from './errors.ts'
 import type { ContractName, Creation, NetworkAddresses } from './plan.ts'
 
@@ -152,7 +152,7 @@ async function wrapFailure<T>(name: string, sending: Promise<T>, advice = ''): P
   } catch (cause) {
     throw new DeployError(
       'DEPLOYMENT_FAILED',
-      `deploying ${name} failed: ${explain(cause)}${isRevert(cause) ? '' : advice}`,
+      `deploying ${name} failed: ${formatError(cause)}${isRevert(cause) ? '' : advice}`,
       { name },
       { cause },
     )

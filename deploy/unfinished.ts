@@ -2,7 +2,7 @@ import { getCreateAddress, type JsonRpcProvider } from 'ethers'
 import { MAX_DEPLOYMENT_BLOCKS as VERIFIED_BLOCKS } from '#client/creations.ts'
 import { DeployError } from './errors.ts'
 import { CONTRACT_NAMES, type NetworkPlan, planCreations, predictAddresses } from './plan.ts'
-import { readRegistry, verifyDeployment } from './verify/verify.ts'
+import { readPlan, verifyDeployment } from './verify/verify.ts'
 
 type Request = Omit<NetworkPlan, 'addresses'> & { readonly provider: JsonRpcProvider; readonly deployer: string }
 
@@ -19,7 +19,7 @@ export async function countDeployed({ provider, deployer, chain, parameters }: R
   for (let count = 1; count < CONTRACT_NAMES.length && count <= nextNonce; count++) {
     const firstNonce = nextNonce - count
     const registry = getCreateAddress({ from: deployer, nonce: firstNonce })
-    const found = await readRegistry(provider, registry).catch((error: unknown) => {
+    const found = await readPlan(provider, registry).catch((error: unknown) => {
       if (!(error instanceof DeployError)) throw error
     })
     if (found === undefined) continue

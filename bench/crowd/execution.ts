@@ -1,10 +1,10 @@
 import { network } from 'hardhat'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import type { ContractName } from '#client/typed-calls.ts'
 import { readParameters } from '#deploy/parameters.ts'
 import { type ChainFacts, planCreations, predictAddresses } from '#deploy/plan.ts'
 import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { CONTRACTS, type ContractName } from '#upkeep/ports/chain.ts'
 import { type BenchChain, SLOT_MS, SLOTS_PER_EPOCH } from '../seats/beacon.ts'
 import { createBlock, hex, MAINNET_CONSTANTS, parseBlockTag } from '../seats/execution.ts'
 import { encodeRoot } from '../seats/names.ts'
@@ -86,7 +86,7 @@ export async function crowdExecution(chain: BenchChain) {
     const { to = '', data = '' } =
       method === 'eth_call' ? (first as { readonly to?: string; readonly data?: string }) : {}
     const name = CONTRACTS.find((contract) => addresses[contract].toLowerCase() === to.toLowerCase())
-    requests.push(name === undefined ? method : `${name}.${INTERFACES[name].getFunction(data.slice(0, 10))?.name}`)
+    requests.push(name === undefined ? method : `${name}.${getInterface(name).getFunction(data.slice(0, 10))?.name}`)
     if (method === 'eth_getBlockByNumber') return createBlock(chain, getSlot(first))
     if (method === 'eth_getBlockByHash') return createBlock(chain, chain.decodeRootNumber(String(first)))
     if (method === 'eth_blockNumber') return hex(chain.head())
@@ -116,7 +116,7 @@ export async function crowdExecution(chain: BenchChain) {
     await request('eth_sendTransaction', {
       from,
       to: addresses[contract],
-      data: INTERFACES[contract].encodeFunctionData(method, args),
+      data: getInterface(contract).encodeFunctionData(method, args),
     })
   }
 
@@ -125,7 +125,7 @@ export async function crowdExecution(chain: BenchChain) {
     return Number(
       await request('eth_estimateGas', {
         to: addresses[contract],
-        data: INTERFACES[contract].encodeFunctionData(method, args),
+        data: getInterface(contract).encodeFunctionData(method, args),
       }),
     )
   }

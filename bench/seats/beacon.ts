@@ -5,7 +5,7 @@ import type { Clock } from '#common/clock.ts'
 import type { Epoch, Milliseconds, PublicKey, Root, Slot } from '#common/ids.ts'
 import { attestationDataToSsz } from '#ethereum/beacon/attestations.ts'
 import type { AttestationDataValue, HeadEvent } from '#ethereum/ports/beacon.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { encodeRoot } from './names.ts'
@@ -26,7 +26,7 @@ const FORKS = ['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU']
 export type BenchChain = ReturnType<typeof benchChain>
 
 /** Epochs before the pools' validators are active. */
-export const FIRST_EPOCH = 10
+const FIRST_EPOCH = 10
 /** Milliseconds from genesis to the first slot that counts. */
 export const FIRST_MS = FIRST_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
 

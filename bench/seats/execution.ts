@@ -1,12 +1,11 @@
 import type { ParamType } from 'ethers'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
 import { CLUSTER_STAGES, POOL_STAGES } from '#client/stages.ts'
 import { readParameters } from '#deploy/parameters.ts'
 import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
 import { publicKeyToEip2537 } from '#operator/protocol/bls/points.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { CONTRACTS } from '#upkeep/ports/chain.ts'
 import type { BenchChain } from './beacon.ts'
 import { ADDRESSES, DRAW_ID, encodeRoot } from './names.ts'
 import type { BenchPool } from './pools.ts'
@@ -112,13 +111,13 @@ export function createMockExecutionClient(
   }
   const call = ({ to, data }: { readonly to: string; readonly data: string }): unknown => {
     const name = CONTRACTS.find((contract) => ADDRESSES[contract] === to)
-    const method = name && INTERFACES[name].getFunction(data.slice(0, 10))
+    const method = name && getInterface(name).getFunction(data.slice(0, 10))
     if (!name || !method) throw new Error(`nobody answers a call of ${to} with ${data}`)
     const answer = answers[`${name}.${method.name}`]
     // Without an entry in `answers`, a call that changes state reverts, and a view returns zeros.
     if (answer === undefined && !method.constant) return new RpcRefusal(3, 'execution reverted', '0x')
-    const values = answer?.(...(INTERFACES[name].decodeFunctionData(method, data).toArray() as never[])) ?? []
-    return INTERFACES[name].encodeFunctionResult(
+    const values = answer?.(...(getInterface(name).decodeFunctionData(method, data).toArray() as never[])) ?? []
+    return getInterface(name).encodeFunctionResult(
       method,
       method.outputs.map((type, at) => withZeroDefaults(type, values[at])),
     )

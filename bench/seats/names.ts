@@ -1,6 +1,7 @@
+import { CONTRACTS } from '#client/contracts.ts'
+import type { ContractAddresses } from '#client/deployment.ts'
 import type { Root } from '#common/ids.ts'
-import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
-import { CONTRACTS, type ContractAddresses } from '#upkeep/ports/chain.ts'
+import { toAddress, toRoot } from '#common/parse.ts'
 
 /** The number of the draw that completes each cluster. */
 export const DRAW_ID = 1

@@ -3,15 +3,16 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { computeThreshold } from '#client/cluster.ts'
 import type { MemberIndex, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
+import { toPoolId, toProducerId, toPublicKey } from '#common/parse.ts'
 import { decryptWallet } from '#ethereum/keys/wallet-file.ts'
-import { bytesToHex, hexToBytes, toPoolId, toProducerId, toPublicKey } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { blst, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
 import { openShareStore } from '#operator/signer/keys/share-store.ts'
 import { FILES, readManifest, SIGNER_DIR } from '#operator/signer/open.ts'
 import { DRAW_ID } from './names.ts'
 
-export const SEATS = 200
+const SEATS = 200
 /** The producers of the operator that is measured: as many as 100 ETH pay for. */
 export const OWN = Array.from({ length: 25 }, (_, at) => toProducerId(at + 1))
 /** All other producers. Each has a node of its own. */

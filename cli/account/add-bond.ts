@@ -4,8 +4,6 @@ import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { computeBondShortfall } from '#operator/app/account/bond.ts'
 import { AppError } from '#operator/app/errors.ts'
-import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
-import { IStakingPool__factory } from '#typechain/factories/contracts/interfaces/IStakingPool__factory.ts'
 import {
   type Approve,
   buildProducersCall,

@@ -1,7 +1,7 @@
+import type { DeploymentParameters } from '#client/deployment.ts'
 import { ALL_COLUMNS, computeCustodyGb, estimateColumns } from '#client/economics/custody.ts'
 import { EPOCHS_PER_DAY } from '#client/economics/network.ts'
 import { getData } from '#ethereum/beacon/api/rest.ts'
-import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
 
 const TIMEOUT_MS = 5_000
 

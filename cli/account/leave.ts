@@ -2,18 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'ethers'
 import { formatEth, formatGwei } from '#client/amounts.ts'
 import { UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
+import { getStanding } from '#client/network-state.ts'
+import { decodeRevert } from '#client/reverts.ts'
 import { isRevert } from '#client/rpc/revert.ts'
+import { parseProducer } from '#client/views.ts'
 import type { Address, Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import { formatTime } from '#common/text.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { type GasCeiling, quoteGas, retryWhileHeldBack } from '#ethereum/transactions/quote.ts'
-import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
-import { IStakingPool__factory } from '#typechain/factories/contracts/interfaces/IStakingPool__factory.ts'
-import { getStanding } from '#client/network-state.ts'
-import { parseProducer } from '#client/views.ts'
 import type { RevertName } from '#upkeep/ports/chain.ts'
-import { decodeRevert, explain } from '#upkeep/contracts/revert.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import {
   type Approve,
@@ -86,7 +84,7 @@ export async function leave(
     const read = (): Promise<ExitStatus> => readExitStatus(chain, producerId)
     let lastMessage = ''
     const reportError = (error: unknown): void => {
-      const message = explain(error)
+      const message = formatError(error)
       if (message !== lastMessage) onError(message)
       lastMessage = message
     }

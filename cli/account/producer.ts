@@ -1,18 +1,17 @@
 import type { JsonRpcProvider, Wallet } from 'ethers'
 import { formatEth } from '#client/amounts.ts'
+import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
+import { type Deployment, readDeployment } from '#client/deployment.ts'
 import type { MethodArgs, MethodName, ReadContract } from '#client/typed-calls.ts'
 import type { Address, Hex, ProducerId, Root } from '#common/ids.ts'
+import { toProducerId, toRoot } from '#common/parse.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
-import { toProducerId, toRoot } from '#ethereum/spec/parse.ts'
 import { describeCeiling, type GasCeiling, quoteGas } from '#ethereum/transactions/quote.ts'
 import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
 import { AppError } from '#operator/app/errors.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
-import { IProducers__factory } from '#typechain/factories/contracts/interfaces/IProducers__factory.ts'
-import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
-import { type Deployment, readDeployment } from '#upkeep/contracts/deployment.ts'
 import { callAsKeysOwner } from './signer-user.ts'
 
 /**
@@ -28,7 +27,12 @@ export type ProducerRequest = GasCeiling & {
   readonly producer: ProducerChoice
 }
 
-export type Chain = { readonly provider: JsonRpcProvider; readonly chainId: bigint; readonly deployment: Deployment; readonly read: ReadContract }
+export type Chain = {
+  readonly provider: JsonRpcProvider
+  readonly chainId: bigint
+  readonly deployment: Deployment
+  readonly read: ReadContract
+}
 
 /**
  * A transaction for an external wallet to sign and send. It includes the chain id, because contracts on two chains can
@@ -139,10 +143,7 @@ export const listOperatorKeys = ({
   }))
 
 /** Returns the operator keys in a data directory, each with its producer id on the chain. */
-export async function readOperators(
-  dataDir: string,
-  { read }: Chain,
-): Promise<readonly LocalOperator[]> {
+export async function readOperators(dataDir: string, { read }: Chain): Promise<readonly LocalOperator[]> {
   const found: LocalOperator[] = []
   for (const { producerDir, operator } of await callAsKeysOwner(import.meta.url, listOperatorKeys, { dataDir })) {
     const producer = await read('producers', 'getProducerId', operator)

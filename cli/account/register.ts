@@ -1,13 +1,14 @@
 import type { JsonRpcProvider, TransactionReceipt, Wallet } from 'ethers'
 import { formatEth, formatEthPair, formatGwei } from '#client/amounts.ts'
-import { createContractReader } from '#client/contracts.ts'
+import { decodeEvent, getEventTopic } from '#client/events.ts'
 import { REGISTRATION_GAS } from '#client/gas.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 import type { Address, ProducerId, PublicKey, Root } from '#common/ids.ts'
+import { toAddress, toProducerId, toRoot } from '#common/parse.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
-import { toAddress, toProducerId, toRoot } from '#ethereum/spec/parse.ts'
 import { describeCeiling, type GasCeiling, quoteGas, readMarket } from '#ethereum/transactions/quote.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { transact } from '#ethereum/transactions/transact.ts'
@@ -17,8 +18,6 @@ import { AppError } from '#operator/app/errors.ts'
 import { publicKeyToEip2537, signatureToEip2537 } from '#operator/protocol/bls/points.ts'
 import { toG1Struct, toG2Struct } from '#operator/protocol/bls/words.ts'
 import { replaceAddress } from '#operator/protocol/state/protocols.ts'
-import { decodeEvent, getEventTopic } from '#upkeep/contracts/events.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 import { LOW_BALANCE } from '../producer/status/table.ts'
 import { describeExpectedCustody } from './custody.ts'
 import { bindDataDirToNetwork, checkDataDirNetwork, getChainNetwork, NETWORK_FLAGS } from './network.ts'
@@ -210,7 +209,7 @@ async function planFunding(
 
 function rethrowAsRefused(error: unknown): never {
   if (error instanceof OpenPoolsError) throw error
-  throw new AppError('REFUSED', `registering failed: ${explain(error)}`, {}, { cause: error })
+  throw new AppError('REFUSED', `registering failed: ${formatError(error)}`, {}, { cause: error })
 }
 
 /**
@@ -301,7 +300,7 @@ const describeBonds = (count: number, bond: bigint): string =>
  * any case.
  */
 async function fund(owner: Wallet, operator: Address, value: bigint, ceiling: GasCeiling): Promise<string | null> {
-  return value === 0n ? null : transact(owner, { to: operator, value }, ceiling).then(() => null, explain)
+  return value === 0n ? null : transact(owner, { to: operator, value }, ceiling).then(() => null, formatError)
 }
 
 /**

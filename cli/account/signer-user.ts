@@ -5,7 +5,7 @@ import { OpenPoolsError } from '#common/errors.ts'
 import { isInstalledDataDir, isRoot, SIGNER_USER } from '#operator/app/layout.ts'
 
 /** An error in the process of the signer's user. It has the code of the original error, if that had one. */
-export class SignerUserError extends OpenPoolsError {}
+class SignerUserError extends OpenPoolsError {}
 
 export type Call = { readonly module: string; readonly name: string; readonly input: unknown }
 export type Reply = { readonly result: unknown } | { readonly code: string; readonly message: string }

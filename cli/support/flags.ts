@@ -2,8 +2,8 @@ import { isIPv4, isIPv6 } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { getAddress } from 'ethers/address'
 import { WEI_PER_GWEI } from '#client/amounts.ts'
-import type { Address, PoolId, ProducerId } from '#common/ids.ts'
-import { toAddress, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import type { Address, ProducerId } from '#common/ids.ts'
+import { toAddress, toProducerId } from '#common/parse.ts'
 import { classifyReachability } from '#operator/app/account/reachability.ts'
 import { LOG_FORMATS, LOG_LEVELS } from '#operator/app/config.ts'
 import type { ProducerChoice } from '../account/producer.ts'
@@ -185,8 +185,7 @@ const parseId = <T>(convert: (id: number) => T, kind: string): ((text: string) =
     const id = /^[1-9]\d{0,9}$/.test(text) ? Number(text) : undefined
     return id !== undefined && id < 2 ** 32 ? convert(id) : undefined
   }, `the number of a ${kind}, from 1`)
-export const parseProducerId = parseId<ProducerId>(toProducerId, 'producer')
-export const parsePoolId = parseId<PoolId>(toPoolId, 'pool')
+const parseProducerId = parseId<ProducerId>(toProducerId, 'producer')
 
 /**
  * Returns a flag with a value, which the environment variable OPENPOOLS_<NAME> can set too. Boolean flags get no

@@ -2,10 +2,10 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { getErrorMessage } from '#common/errors.ts'
-import { toAddress, toEpoch, toSlot } from '#ethereum/spec/parse.ts'
-import { openClients } from '#upkeep/clients.ts'
-import { createReader, toTransactionRequest } from '#upkeep/contracts/contracts.ts'
+import { toAddress, toEpoch, toSlot } from '#common/parse.ts'
 import { formatTime } from '#common/text.ts'
+import { openClients } from '#upkeep/clients.ts'
+import { createReader, toTransactionRequest } from '#upkeep/contracts.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import { getSlotTimestamp } from '#upkeep/task.ts'
@@ -41,7 +41,9 @@ async function buildNextCall(requestId: bigint): Promise<ProofCall | undefined> 
   if (requestedAt === 0n) return undefined
   const since = Number(requestedAt) + getPeriodSeconds({ contracts: deployment }, 'minRequestAge')
   if (since > getSlotTimestamp(context))
-    throw new Error(`no balance proof can pay request ${requestId} before ${formatTime(Number(since) * 1_000)}, so try again then`)
+    throw new Error(
+      `no balance proof can pay request ${requestId} before ${formatTime(Number(since) * 1_000)}, so try again then`,
+    )
   const call = await getNextProofCall(context, { since })
   if (call === undefined) return undefined
   const { to, data } = toTransactionRequest(deployment, call)

@@ -1,4 +1,5 @@
-import { isClosed, type PackedPool } from '#client/pool-lifecycle.ts'
+import { isClosed } from '#client/network-state.ts'
+import type { PackedPool } from '#client/pool-lifecycle.ts'
 import { parseId } from './format.ts'
 import { getStageName } from './stages.ts'
 

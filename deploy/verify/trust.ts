@@ -8,7 +8,7 @@ import { listNetworksFor, readParameters } from '../parameters.ts'
 import { BINDINGS, CONTRACT_NAMES } from '../plan.ts'
 import { findDifferences } from './differences.ts'
 import { matchesInitCode } from './runtime.ts'
-import { readRegistry, verifyDeployment } from './verify.ts'
+import { readPlan, verifyDeployment } from './verify.ts'
 
 const MAINNET = 1n
 
@@ -43,7 +43,7 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
   const refuse = (why: string): DeployError =>
     new DeployError('NOT_VERIFIED', `send no ETH to the deployment ${registry}: ${why}`, { registry, chainId })
 
-  const { plan } = await readRegistry(provider, registry)
+  const { plan } = await readPlan(provider, registry)
   const { addresses } = plan
   // An attacker's contract could return the addresses of the genuine deployment, and so pass all checks below.
   if (addresses.registry.toLowerCase() !== registry.toLowerCase())

@@ -1,10 +1,7 @@
+import { getBytes, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
 import { createProviderCall } from '#client/contracts.ts'
-import { DeploymentError, readRegistry } from '#client/deployment.ts'
-import type { Result } from 'ethers'
-import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
 import { findCreations } from '#client/creations.ts'
-import { isRevert } from '#client/rpc/revert.ts'
-import { Registry__factory } from '#typechain/factories/contracts/Registry__factory.ts'
+import { DeploymentError, readRegistry } from '#client/deployment.ts'
 import { getProbeAddress, PROBE_CODE } from '../clock.ts'
 import { DeployError } from '../errors.ts'
 import { CONTRACT_NAMES, type ContractName, type Creation, type NetworkPlan, planCreations } from '../plan.ts'
@@ -93,4 +90,3 @@ export async function readPlan(
     throw new DeployError('NOT_VERIFIED', message, { registry }, { cause })
   }
 }
-

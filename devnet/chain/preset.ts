@@ -6,7 +6,7 @@ import { PresetName, setActivePreset } from '@lodestar/params/setPreset'
  * Overrides of the minimal preset (consensus-specs, presets/minimal), so that a validator's whole life cycle fits in a
  * minute. MAX_SEED_LOOKAHEAD stays above 0, because otherwise exits would take effect at once.
  */
-export const PRESET_OVERRIDES = {
+const PRESET_OVERRIDES = {
   SLOTS_PER_EPOCH: 4,
   MAX_SEED_LOOKAHEAD: 1,
   EPOCHS_PER_SLASHINGS_VECTOR: Number(process.env.CHAIN_SLASHINGS_EPOCHS ?? 8),

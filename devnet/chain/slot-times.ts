@@ -1,7 +1,7 @@
 // The local chain does not share the operators' slot clock, so that a bug in theirs shows.
 
 /** From this slot on, slots last so many milliseconds. */
-export type SlotLength = { readonly slot: number; readonly ms: number }
+type SlotLength = { readonly slot: number; readonly ms: number }
 
 /** When slots begin. `lengths` rise by slot, and the first one is of slot 0. */
 export type SlotTimes = { readonly genesisMs: number; readonly lengths: readonly SlotLength[] }

@@ -72,7 +72,7 @@ export type Deployment = {
 }
 
 /** Pools that are active, with their clusters as they are then. */
-export type Pools = { readonly pools: readonly PoolInfo[] }
+type Pools = { readonly pools: readonly PoolInfo[] }
 
 /** The pools, and the epoch from which all of them were active. */
 export type Activation = Pools & { readonly activeEpoch: number }
@@ -116,7 +116,7 @@ export type WithPools = Funded & Activation
 export type Finished = WithPools & DutyResults & Partial<Departure & Rotations & Withdrawals & BondReturn>
 
 /** What a stage adds to the world, a summary to print, and further lines to print below that. */
-export type StageResult<Added> = {
+type StageResult<Added> = {
   readonly added: Added
   readonly summary: string
   readonly details?: readonly string[]

@@ -2,11 +2,11 @@
 import { dataLength } from 'ethers'
 import type { Hex } from '#common/ids.ts'
 import { cutBatch } from './batch.ts'
-import { type ClientContractName, encodeCall } from './contracts.ts'
+import { encodeCall } from './contracts.ts'
 import type { Network } from './network.ts'
 import { computeStakeValue, type Overview, type Position } from './queries.ts'
 import { isRefusal } from './rpc/revert.ts'
-import type { MethodArgs, MethodName } from './typed-calls.ts'
+import type { ContractName, MethodArgs, MethodName } from './typed-calls.ts'
 
 /** An unsigned transaction. `sendTransaction` of ethers and of viem take it as it is, and so does a Safe. */
 export type Call = {
@@ -17,7 +17,7 @@ export type Call = {
 }
 
 /** Builds a call that sends no ETH. */
-function buildCall<C extends ClientContractName, M extends MethodName<C>>(
+function buildCall<C extends ContractName, M extends MethodName<C>>(
   { addresses }: Network,
   contract: C,
   method: M,

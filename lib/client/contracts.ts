@@ -4,10 +4,10 @@ import { IAccounting__factory } from '#typechain/factories/contracts/interfaces/
 import { ICdt__factory } from '#typechain/factories/contracts/interfaces/ICdt__factory.ts'
 import { ICdtStaking__factory } from '#typechain/factories/contracts/interfaces/ICdtStaking__factory.ts'
 import { ICeremonies__factory } from '#typechain/factories/contracts/interfaces/ICeremonies__factory.ts'
-import { IDkgDisputes__factory } from '#typechain/factories/contracts/interfaces/IDkgDisputes__factory.ts'
-import { IFeeRecipient__factory } from '#typechain/factories/contracts/interfaces/IFeeRecipient__factory.ts'
 import { IClock__factory } from '#typechain/factories/contracts/interfaces/IClock__factory.ts'
 import { IClusters__factory } from '#typechain/factories/contracts/interfaces/IClusters__factory.ts'
+import { IDkgDisputes__factory } from '#typechain/factories/contracts/interfaces/IDkgDisputes__factory.ts'
+import { IFeeRecipient__factory } from '#typechain/factories/contracts/interfaces/IFeeRecipient__factory.ts'
 import { INetworkViews__factory } from '#typechain/factories/contracts/interfaces/INetworkViews__factory.ts'
 import { IPayroll__factory } from '#typechain/factories/contracts/interfaces/IPayroll__factory.ts'
 import { IPools__factory } from '#typechain/factories/contracts/interfaces/IPools__factory.ts'
@@ -53,7 +53,7 @@ const FACTORIES = {
 export const CONTRACTS = Object.keys(FACTORIES) as readonly ContractName[]
 
 /** The ABI of any custom error of these contracts. */
-export type ErrorFragment = Extract<(typeof FACTORIES)[ContractName]['abi'][number], { type: 'error' }>
+export type ErrorAbi = Extract<(typeof FACTORIES)[ContractName]['abi'][number], { type: 'error' }>
 
 /** The address of each contract of a deployment, with its checksum (EIP-55). */
 export type Addresses = Readonly<Record<ContractName, Hex>>

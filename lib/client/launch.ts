@@ -8,7 +8,7 @@ import { stripPeerId } from './producers.ts'
 import { CLUSTER_STAGES, decodeStage, type PoolStage } from './stages.ts'
 
 /** The next step of the pool that is furthest on its way to a validator. `request` if there is no such pool. */
-export type LaunchStep = 'request' | 'draw' | 'keyGeneration' | 'deposit' | 'entryQueue'
+type LaunchStep = 'request' | 'draw' | 'keyGeneration' | 'deposit' | 'entryQueue'
 
 /** A network without a validator. Amounts are in wei, times in seconds since 1970. */
 export type Launch = {

@@ -1,5 +1,5 @@
-import type { ClusterStage, PoolStage } from './stages.ts'
 import type { Address, Epoch, Gwei, Hex, PoolId, ProducerId, PublicKey, Root, ValidatorIndex } from '#common/ids.ts'
+import type { ClusterStage, PoolStage } from './stages.ts'
 
 /**
  * When a pool's key has been reshared to the next cluster (a rotation), the new shares take over signing this many

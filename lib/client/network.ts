@@ -1,8 +1,8 @@
 import { type AbstractProvider, type Block, isError } from 'ethers'
 import {
   type Addresses,
-  createProviderCall,
   createContractReader,
+  createProviderCall,
   createWordReader,
   type ReadWords,
 } from './contracts.ts'

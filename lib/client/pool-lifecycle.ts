@@ -7,10 +7,10 @@ import { WEI_PER_GWEI } from './amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas } from './gas.ts'
 import { type BlockView, type Network, toBoundedCount } from './network.ts'
+import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 import { decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
 import { parsePool, parseProducer } from './views.ts'
-import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
 
 /** A pool's stage in its life cycle, and its size. */
 export type PoolState = {

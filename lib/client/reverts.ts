@@ -1,8 +1,9 @@
 // Decodes the custom errors of the contracts, and words them for the page, the commands and the package.
-import { Interface, isError } from 'ethers'
+import { ErrorFragment, Interface, isError } from 'ethers'
 import { formatTime } from '#common/text.ts'
 import { formatEth, formatEthPair, formatExactEth } from './amounts.ts'
-import { CONTRACTS, type ErrorFragment, getInterface } from './contracts.ts'
+import { CONTRACTS, type ErrorAbi, getInterface } from './contracts.ts'
+import { LIBRARY_ERRORS } from './library-errors.ts'
 import { SLASHING_PAUSE_NOTICE } from './notices.ts'
 
 /** Errors that the tokens inherit (ERC-6093), so that their interfaces do not declare them. */
@@ -11,25 +12,35 @@ const INHERITED_ERRORS = [
   {
     type: 'error',
     name: 'ERC20InsufficientAllowance',
-    inputs: [{ name: 'spender', type: 'address' }, { name: 'allowance', type: 'uint256' }, { name: 'needed', type: 'uint256' }],
+    inputs: [
+      { name: 'spender', type: 'address' },
+      { name: 'allowance', type: 'uint256' },
+      { name: 'needed', type: 'uint256' },
+    ],
   },
   {
     type: 'error',
     name: 'ERC20InsufficientBalance',
-    inputs: [{ name: 'sender', type: 'address' }, { name: 'balance', type: 'uint256' }, { name: 'needed', type: 'uint256' }],
+    inputs: [
+      { name: 'sender', type: 'address' },
+      { name: 'balance', type: 'uint256' },
+      { name: 'needed', type: 'uint256' },
+    ],
   },
 ] as const
 
-type KnownError = ErrorFragment | (typeof INHERITED_ERRORS)[number]
+type KnownError = ErrorAbi | (typeof INHERITED_ERRORS)[number]
 
 /** The name of a custom error that a contract of a deployment declares. */
-export type ErrorName = KnownError['name']
+export type ErrorName = KnownError['name'] | NameOf<(typeof LIBRARY_ERRORS)[number]>
+type NameOf<Signature> = Signature extends `error ${infer Name}(${string}` ? Name : never
 
 /** The arguments of a custom error, by name. */
-type ErrorArgs<Name extends ErrorName> = {
-  readonly [Input in Extract<KnownError, { name: Name }>['inputs'][number] as Input['name']]: Input['type'] extends `${'u' | ''}int${string}`
-    ? bigint
-    : string
+type ErrorArgs<Name extends KnownError['name']> = {
+  readonly [Input in Extract<
+    KnownError,
+    { name: Name }
+  >['inputs'][number] as Input['name']]: Input['type'] extends `${'u' | ''}int${string}` ? bigint : string
 }
 
 /** A decoded custom error of a contract. */
@@ -111,22 +122,26 @@ export const REVERT_MESSAGES = {
   BondLocked: ({ unlocksAt }) => `This bond is locked until ${formatSeconds(unlocksAt)}.`,
   PenaltiesTooHigh: ({ producerId, penalties }) =>
     `Producer ${producerId} has penalties of ${formatEth(penalties)}, more than half of a bond. Add to its bond, and it can check in again.`,
-} satisfies { readonly [Name in ErrorName]?: (args: ErrorArgs<Name>) => string }
+} satisfies { readonly [Name in KnownError['name']]?: (args: ErrorArgs<Name>) => string }
+
+let allErrors: Interface | undefined
 
 /** Decodes the custom error in revert data. Returns undefined if no contract of a deployment declares it. */
 export function decodeRevert(data: string): CustomError | undefined {
-  const selector = data.slice(0, '0x'.length + 8)
-  for (const abi of [...CONTRACTS.map(getInterface), new Interface(INHERITED_ERRORS)]) {
-    try {
-      const fragment = abi.getError(selector)
-      // ethers also finds Solidity's `Error(string)` and `Panic(uint256)`. Any contract can choose that string.
-      if (fragment === null || !abi.fragments.includes(fragment)) continue
-      return { name: fragment.name as ErrorName, args: abi.decodeErrorResult(fragment, data).toObject() }
-    } catch {
-      // The data is too short for a selector, or for the arguments.
-    }
+  allErrors ??= new Interface([
+    ...CONTRACTS.flatMap((contract) => getInterface(contract).fragments.filter(ErrorFragment.isFragment)),
+    ...INHERITED_ERRORS,
+    ...LIBRARY_ERRORS,
+  ])
+  try {
+    const error = allErrors.parseError(data)
+    // ethers also decodes Solidity's `Error(string)` and `Panic(uint256)`. Any contract can choose that string.
+    if (error === null || error.name === 'Error' || error.name === 'Panic') return undefined
+    return { name: error.name as ErrorName, args: error.args.toObject() }
+  } catch {
+    // The data is too short for a selector, or for the arguments.
+    return undefined
   }
-  return undefined
 }
 
 /** Returns a sentence for users about a custom error. One without a message is shown by its name and arguments. */

@@ -1,7 +1,7 @@
 import { WEI_PER_GWEI } from './amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
 import type { BlockView } from './network.ts'
-import type { Pool } from './pool-lifecycle.ts'
+import type { Pool } from './network-state.ts'
 import type { BalanceProof } from './proof-of-reserves.ts'
 import type { Overview } from './queries.ts'
 

@@ -1,9 +1,10 @@
 // Converts what `NetworkViews` returns. The signer loads this file, so it must not load ethers.
-import type { MethodResult } from './typed-calls.ts'
-import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from './stages.ts'
+
 import type { Epoch, Gwei } from '#common/ids.ts'
-import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toRoot, toValidatorIndex } from '#common/parse.ts'
 import type { OpenCeremony, Pool, ProducerRecord, Term } from './network-state.ts'
+import { CLUSTER_STAGES, decodeStage, POOL_STAGES } from './stages.ts'
+import type { MethodResult } from './typed-calls.ts'
 
 /** The fields of `INetworkViews.PoolView` that are used. The signer decodes only these, without ethers. */
 type RawPool = {

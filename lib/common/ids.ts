@@ -16,8 +16,6 @@ export type ProducerId = Brand<number, 'ProducerId'>
 export type MemberIndex = Brand<number, 'MemberIndex'>
 /** Balance in gwei. */
 export type Gwei = Brand<bigint, 'Gwei'>
-/** Balance in wei. */
-export type Wei = Brand<bigint, 'Wei'>
 /** Milliseconds since the Unix epoch. */
 export type Milliseconds = Brand<number, 'Milliseconds'>
 /** 0x-prefixed hex of any length. It is lower case, except for addresses with a checksum (EIP-55). */

@@ -4,7 +4,6 @@ import type {
   BlsSignature,
   Epoch,
   Hex,
-  MemberIndex,
   PoolId,
   ProducerId,
   PublicKey,
@@ -53,7 +52,6 @@ export const toValidatorIndex = (value: unknown): ValidatorIndex =>
 export const toNatural = (value: unknown): number => parseInteger('number', value, 0)
 export const toPoolId = (value: unknown): PoolId => parseInteger('pool id', value, 1) as PoolId
 export const toProducerId = (value: unknown): ProducerId => parseInteger('producer id', value, 1) as ProducerId
-export const toMemberIndex = (value: unknown): MemberIndex => parseInteger('member index', value, 1) as MemberIndex
 export const toRoot = (value: unknown): Root => parseHex('32-byte root', 32, value) as Root
 export const toAddress = (value: unknown): Address => parseHex('address', 20, value) as Address
 export const toPublicKey = (value: unknown): PublicKey => parseHex('BLS public key', 48, value) as PublicKey

@@ -9,7 +9,7 @@ import type { Hex } from './ids.ts'
  * be secret.
  * - SCHEMA_MISMATCH: a value is missing, of another type, or too large
  */
-export class SchemaError extends OpenPoolsError<'SCHEMA_MISMATCH'> {}
+class SchemaError extends OpenPoolsError<'SCHEMA_MISMATCH'> {}
 
 /** Returns a checked copy of a value. `path` names the value in error messages. Throws `SchemaError`. */
 export type Schema<T> = (value: unknown, path: string) => T
@@ -87,15 +87,6 @@ export const list =
     Array.isArray(value) && value.length >= min && value.length <= max
       ? Array.from(value, (element, index) => item(element, `${path}[${index}]`))
       : fail(`a list of ${min} to ${max} items`, path)
-
-export const map =
-  <K, V>(key: Schema<K>, item: Schema<V>, max: number): Schema<ReadonlyMap<K, V>> =>
-  (value, path) =>
-    value instanceof Map && value.size <= max
-      ? new Map(
-          [...value].map(([name, element]) => [key(name, `a key of ${path}`), item(element, `a value of ${path}`)]),
-        )
-      : fail(`a map of at most ${max} entries`, path)
 
 type Fields = Readonly<Record<string, Schema<unknown>>>
 type InferFields<F extends Fields> = { readonly [Name in keyof F]: Infer<F[Name]> }

@@ -7,7 +7,7 @@ import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
  * - THREAD_ENDED: the thread ended, mostly for lack of memory
  * - THREAD_TOO_SLOW: the thread took longer than a request may
  */
-export class ThreadError extends OpenPoolsError<'THREAD_ENDED' | 'THREAD_TOO_SLOW'> {}
+class ThreadError extends OpenPoolsError<'THREAD_ENDED' | 'THREAD_TOO_SLOW'> {}
 
 export type ThreadOptions = {
   /** What the thread does, for errors: "cannot …". */

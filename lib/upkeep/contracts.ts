@@ -1,16 +1,16 @@
 import { dataLength, keccak256 } from 'ethers'
 import { createContractReader, getInterface } from '#client/contracts.ts'
-import { keccakBytes } from '#ethereum/spec/keccak.ts'
+import type { Deployment } from '#client/deployment.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { parseHexData, parseQuantity, toQuantity } from '#client/rpc/quantity.ts'
 import { isRefusal } from '#client/rpc/revert.ts'
 import type { Hex } from '#common/ids.ts'
 import { requestAtBlock } from '#ethereum/execution/at-block.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
+import { keccakBytes } from '#ethereum/spec/keccak.ts'
 import type { Call, Contracts } from './ports/chain.ts'
 import type { TransactionRequest } from './transactions/pending.ts'
 import type { TransactionSender } from './transactions/sender.ts'
-import type { Deployment } from '#client/deployment.ts'
 
 // ethers hashes a signature for every call and event, so give it the faster WebAssembly hasher.
 keccak256.register(keccakBytes)

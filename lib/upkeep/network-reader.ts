@@ -1,9 +1,9 @@
+import type { NetworkState } from '#client/network-state.ts'
 import type { PackedPool } from '#client/pool-lifecycle.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
-import { readLastIds, readNetwork } from './contracts/views.ts'
 import type { Contracts, NetworkReader } from './ports/chain.ts'
-import type { NetworkState } from './state/network.ts'
 import { readPackedPools } from './state/packed-pools.ts'
+import { readLastIds, readNetwork } from './views.ts'
 
 /**
  * Creates a reader for the producers and pools of the latest block. It reads on demand, and only what is not in

@@ -1,21 +1,24 @@
-import { type PackedPool, unpackPool } from '#client/pool-lifecycle.ts'
+import {
+  type LastIds,
+  MAX_IDS,
+  type NetworkState,
+  type Pool,
+  type Producer,
+  splitIntoPages,
+} from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { MethodName } from '#client/typed-calls.ts'
+import { parsePool, parseProducer } from '#client/views.ts'
 import type { Hex, PoolId, ProducerId } from '#common/ids.ts'
 import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
 import type { CallResult, Contracts } from './ports/chain.ts'
-import { type LastIds, MAX_IDS, type NetworkState, type Pool, type Producer, splitIntoPages } from './state/network.ts'
-import { parsePool, parseProducer } from './state/pool-view.ts'
 
 /**
  * Producers or pools per `eth_call`. ethers copies the whole result for each word that it decodes, so ten small results
  * decode in a sixth of the time of one large result.
  */
 const IDS_PER_CALL = 10
-
-/** ethers needs a few milliseconds to decode this many. */
-const PACKED_POOLS_PER_CALL = 500
 
 /** Pools that one call of `poolsFor` examines. Each costs the execution client up to 70,000 gas. */
 export const POOLS_PER_FILTER_CALL = 250
@@ -33,20 +36,6 @@ export async function readLastIds({ read }: Reader, block: BlockId): Promise<Las
     'MALFORMED',
     `views.lastIds: expected at most ${MAX_IDS}, got ${last.producerId} and ${last.poolId}`,
   )
-}
-
-/**
- * Reads the pools with ids from 1 to `last` at the latest block.
- * @throws ChainError
- */
-export async function readPackedPools({ read }: Reader, last: number): Promise<readonly PackedPool[]> {
-  const found: PackedPool[] = []
-  for (let first = 1; first <= last; first += PACKED_POOLS_PER_CALL) {
-    const size = Math.min(PACKED_POOLS_PER_CALL, last + 1 - first)
-    const words = await read({ contract: 'pools', method: 'pools', args: [first, size] })
-    for (const word of words) found.push(unpackPool(word, found.length + 1))
-  }
-  return found
 }
 
 /**

@@ -6,7 +6,7 @@ import { rewriteHints } from './layout.ts'
 import type { NodeMetrics } from './metrics.ts'
 import type { OperatorStatus } from './status.ts'
 
-export class HttpError extends OpenPoolsError<'CANNOT_LISTEN'> {}
+class HttpError extends OpenPoolsError<'CANNOT_LISTEN'> {}
 
 export type HttpServer = { close(): Promise<void> }
 

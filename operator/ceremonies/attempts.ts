@@ -1,7 +1,7 @@
 import { computeThreshold } from '#client/cluster.ts'
+import type { DeploymentParameters } from '#client/deployment.ts'
+import type { OpenCeremony, Pool } from '#client/network-state.ts'
 import type { Epoch, MemberIndex } from '#common/ids.ts'
-import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
-import type { OpenCeremony, Pool } from '#upkeep/state/network.ts'
 
 /** The epoch in which a ceremony was drawn, and the last epoch in which its result is sure to be accepted. */
 export type CeremonySpan = { readonly since: Epoch; readonly deadline: Epoch }

@@ -7,10 +7,10 @@ import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
  * A member of the ceremony. Its position in the list, from 1, is its member index. In a rotation a producer that is in
  * both clusters is listed twice.
  */
-export type Participant = { readonly id: ProducerId; readonly operator: Address }
+type Participant = { readonly id: ProducerId; readonly operator: Address }
 
 /** A signature with the digest that it signs. The digest is computed only when it is needed. */
-export type SignedDigest = { readonly digest: () => Root; readonly signature: EcdsaSignature }
+type SignedDigest = { readonly digest: () => Root; readonly signature: EcdsaSignature }
 
 /** A decoded statement of a member. */
 export type Posting<Kind extends string, Body> = {

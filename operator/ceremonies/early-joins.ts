@@ -1,6 +1,6 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { Hex, MemberIndex, Milliseconds } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { getEpochStartTime, slotsToMs } from '#ethereum/spec/slots.ts'
 import { encodeCeremony } from '../protocol/messages/ceremony-codec.ts'
 import type { AttemptRun } from './run.ts'

@@ -1,9 +1,9 @@
+import type { Pool } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
 import { sleep } from '#common/time.ts'
 import { logFailure } from '#ethereum/background.ts'
 import { getEpochStartTime, getFinalizedEpochAt, slotsToMs } from '#ethereum/spec/slots.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import type { AttemptId } from '../core/ports/ceremony.ts'
 import { decodeCeremonyHeader } from '../protocol/messages/ceremony-codec.ts'
 import {

@@ -1,3 +1,4 @@
+import type { Producer } from '#client/network-state.ts'
 import type { CeremonyStage } from '#client/operator/ceremony-stages.ts'
 import type { Clock } from '#common/clock.ts'
 import type {
@@ -15,7 +16,6 @@ import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { ChainFollower, Contracts } from '#upkeep/ports/chain.ts'
-import type { Producer } from '#upkeep/state/network.ts'
 import type { CeremonyContext, CeremonySecrets } from '../core/ports/ceremony.ts'
 import type { Disputes } from '../core/ports/disputes.ts'
 import type { Network } from '../core/ports/network.ts'
@@ -78,7 +78,7 @@ export type CeremonyObserver = {
 }
 
 /** BLS signatures, by shares and by the producers' signing keys. */
-export type SignatureScheme = {
+type SignatureScheme = {
   verify(publicKey: PublicKey, root: Root, signature: BlsSignature): boolean
   /** Returns whether all signatures are valid. That is faster than `verify` for each. */
   verifyEach(

@@ -1,9 +1,9 @@
+import type { Producer } from '#client/network-state.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { logFailure } from '#ethereum/background.ts'
 import { type ChainFollower, type ChainView, type Contracts, DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
-import type { Producer } from '#upkeep/state/network.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import { toCompactSignature } from '../protocol/messages/ecdsa.ts'
@@ -24,7 +24,7 @@ const TIMESTAMP_REUSE_FRACTION = 1 / 64
 /** Further producers are checked in by the next call. */
 const MAX_PRODUCERS_PER_CALL = 128
 
-export type LocalProducer = { readonly self: ProducerId; readonly operatorKey: Pick<OperatorKey, 'sign'> }
+type LocalProducer = { readonly self: ProducerId; readonly operatorKey: Pick<OperatorKey, 'sign'> }
 
 export type CheckInPorts = {
   /** The producers of this process. */

@@ -1,11 +1,11 @@
 import { computeMaxFaulty } from '#client/cluster.ts'
+import type { Pool } from '#client/network-state.ts'
 import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import { sortForTask } from '#upkeep/state/turns.ts'
 
 /** The longest backoff of a member whose transactions miss their blocks: 3.4 hours on mainnet. */
-export const MAX_BACKOFF_SLOTS = 1_024
+const MAX_BACKOFF_SLOTS = 1_024
 
 /**
  * Returns the pools that can deposit: their key is finalized, and their `deadline` (in epochs since the request) has

@@ -1,7 +1,7 @@
+import type { Pool } from '#client/network-state.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { EcdsaSignature, Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import type { DutyWitness, WitnessedDuty } from '../core/ports/witness.ts'
 import type { TermId } from '../protocol/messages/participation.ts'
 import { FULL_PARTICIPATION, type SignedParticipation } from '../protocol/messages/pay.ts'

@@ -1,7 +1,7 @@
 import { computeThreshold } from '#client/cluster.ts'
 import type { Random } from '../simulation/random.ts'
 
-export const MEMBERS = 4
+const MEMBERS = 4
 /** This member is never restarted, so that its memory can be measured over the whole run. */
 const LASTING = 1
 const FIRST_MS = 10_000

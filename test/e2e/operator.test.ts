@@ -339,10 +339,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(printed.value, '0')
     const early = await leave('--take-bond', ...(await ownerFlags(2)))
     assert.equal(early.status, 1)
-    assert.match(
-      early.stderr,
-      /^openpools: Producer [12] has to leave before it can take its bond/,
-    )
+    assert.match(early.stderr, /^openpools: Producer [12] has to leave before it can take its bond/)
     const requested = await leave(...(await ownerFlags(2)))
     assert.equal(requested.status, 0, requested.stderr)
     assert.match(

@@ -1,13 +1,13 @@
 import { OpenPoolsError } from '#common/errors.ts'
+import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
-import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import type { Random } from '../simulation/random.ts'
 
 const VALIDATORS = [0, 1, 2, 3].map((index) => toValidatorIndex(index))
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
 /** Returns every request that an operator sends to a beacon node, for the current slot. */
-export function createRequests(node: BeaconNode): Readonly<Record<string, () => Promise<unknown>>> {
+function createRequests(node: BeaconNode): Readonly<Record<string, () => Promise<unknown>>> {
   const slot = toSlot(Math.max(0, Math.floor((Date.now() - node.spec.genesisTimeMs) / node.spec.slotDurationMs)))
   const epoch = toEpoch(Math.floor(slot / node.spec.slotsPerEpoch))
   return {
@@ -44,7 +44,7 @@ export function createRequests(node: BeaconNode): Readonly<Record<string, () => 
 /**
  * Sends one request. Returns a description of the fault if it throws an untyped error or returns an impossible value.
  */
-export async function findFault(ask: () => Promise<unknown>): Promise<string | undefined> {
+async function findFault(ask: () => Promise<unknown>): Promise<string | undefined> {
   try {
     return findInvalidValue(await ask())
   } catch (error) {

@@ -5,7 +5,7 @@ import { mutate } from './mutations.ts'
 /** The CPU time that decoding one message of a few KB may take. */
 const MAX_MS = 250
 
-export type Fault = {
+type Fault = {
   readonly decoder: string
   readonly seed: number
   readonly bytes: Uint8Array

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type EthersError, JsonRpcProvider } from 'ethers'
-import { toEpoch } from '#ethereum/spec/parse.ts'
+import { toEpoch } from '#common/parse.ts'
 import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, ignoringErrors, startChainCluster } from '../support/processes/chain-cluster.ts'
 

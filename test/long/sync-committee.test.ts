@@ -1,6 +1,6 @@
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { toEpoch } from '#ethereum/spec/parse.ts'
+import { toEpoch } from '#common/parse.ts'
 import { until } from '../support/adapters/wait.ts'
 import { type ChainCluster, ignoringErrors, startChainCluster } from '../support/processes/chain-cluster.ts'
 

@@ -1,5 +1,5 @@
 import type { Address } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import { createSigningKey } from '#operator/signer/keys/signing-key.ts'

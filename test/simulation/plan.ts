@@ -42,7 +42,7 @@ export type PlannedPool = {
   readonly isInSyncCommittee: boolean
 }
 
-export type Restart = { readonly producer: ProducerId; readonly at: number; readonly backAt: number }
+type Restart = { readonly producer: ProducerId; readonly at: number; readonly backAt: number }
 
 /** Everything that a seed decides before the clock starts. */
 export type Plan = {

@@ -1,6 +1,7 @@
 import blst from '@chainsafe/blst'
 import type { PartialSignature, PublicKey, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
+import { toPublicKey } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 
 export const aggregateKeys = (keys: readonly PublicKey[]): PublicKey =>

@@ -1,5 +1,5 @@
+import { toRoot } from '#common/parse.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
 
 /** Number of pools, and of slots in an epoch. So each validator attests once an epoch. */
 export const POOLS = 8

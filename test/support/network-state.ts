@@ -1,5 +1,5 @@
+import { isEligible, type NetworkState, type Pool, type Producer } from '#client/network-state.ts'
 import type { Address, Epoch, Gwei, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
-import { isEligible, type NetworkState, type Pool, type Producer } from '#upkeep/state/network.ts'
 
 /** Returns a pool that was just requested, with these changes. */
 export const mockPool = (changes: Partial<Pool> = {}): Pool => ({

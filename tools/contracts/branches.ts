@@ -4,7 +4,7 @@ import { type AstNode, getSpan, isNode, type SourceUnit, walk } from './ast.ts'
  * A branch of an `if`, moved to a line of its own. Hardhat measures only line and statement coverage, so this turns
  * branches into lines. A missing `else` is added with an empty assembly block.
  */
-export type Branch = { readonly line: number; readonly originalLine: number; readonly taken: 'then' | 'else' }
+type Branch = { readonly line: number; readonly originalLine: number; readonly taken: 'then' | 'else' }
 export type Rewritten = {
   readonly text: string
   readonly branches: readonly Branch[]

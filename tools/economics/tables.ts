@@ -29,7 +29,7 @@ const orDash = (part: number | undefined): string => (part === undefined ? '–'
 /**
  * Lists what each network pays on a bond. This network comes first, by the stakers' ETH that came.
  */
-export function payers(
+function payers(
   network: ModelNetwork,
 ): readonly { readonly name: string; readonly pays: (bond: number, c: Conditions) => string }[] {
   const full = getMaxStakerLeverage(network)

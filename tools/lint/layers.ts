@@ -31,6 +31,7 @@ const LOWER = ['lib/']
 
 /** What the package's test helpers share with the programs. sdk/package.json lists these files too. */
 const SDK_IMPORTS: readonly string[] = [
+  'deploy/known-chains.ts',
   'deploy/plan.ts',
   'deploy/parameters/mainnet.json',
   'lib/ethereum/execution/system-contracts.json',
@@ -49,7 +50,7 @@ const RESTRICTED_FOLDERS: Readonly<Record<string, readonly Pattern[]>> = {
   'operator/core/': CORE,
   'operator/protocol/': PROTOCOL,
   'operator/signer/': [...PROTOCOL, 'lib/ethereum/keys/', 'lib/client/rpc/json-rpc.ts'],
-  'operator/adapters/': [...PROTOCOL, ...LOWER],
+  'operator/adapters/': [...PROTOCOL, ...LOWER, 'typechain-types/'],
   'operator/ceremonies/': PROTOCOL,
   'operator/check-ins/': PROTOCOL,
   'operator/deposit/': PROTOCOL,

@@ -13,7 +13,7 @@ const VIOLATED = '4661'
 const DEPRECATED = '3993'
 
 /** Returns the contracts that state properties, each with the number of its assertions. */
-export function listProperties(): ReadonlyMap<string, number> {
+function listProperties(): ReadonlyMap<string, number> {
   const contracts = [...readSource(PROMISES).matchAll(/^contract (\w+) \{(.*?)^\}/gms)]
   return new Map(contracts.map(([, name = '', body = '']) => [name, body.split('assert(').length - 1]))
 }

@@ -15,14 +15,14 @@ import { formatEth } from '#client/amounts.ts'
 import { isLocalChain } from '#client/local-chain.ts'
 import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
 import type { Address } from '#common/ids.ts'
+import { toAddress } from '#common/parse.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import { isEncrypted, openWallet } from '#ethereum/keys/wallet.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { getBeaconNetwork } from '#operator/signer/network.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 import type { Answers, InitFlags } from './types.ts'
 
 const TIMEOUT_MS = 20_000
@@ -62,7 +62,7 @@ export async function promptUntilValid<T>(
       return value
     } catch (error) {
       if (!isInteractive || error instanceof ConfirmError) throw error
-      logLine(`  !! ${describeFileError(error) ?? explain(error)}`)
+      logLine(`  !! ${describeFileError(error) ?? formatError(error)}`)
     }
   }
 }

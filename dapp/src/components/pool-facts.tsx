@@ -1,6 +1,7 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
-import { isClosed, type Pool } from '#client/pool-lifecycle.ts'
-import { describeTerm, formatAmount } from '../format.ts'
+import { isClosed, type Pool } from '#client/network-state.ts'
+import { formatAmount } from '../format.ts'
+import { describeTerm } from '../terms.ts'
 import { ClusterDiagram } from './cluster-diagram.tsx'
 import { Fact } from './fact.tsx'
 import { Members, ValidatorLink } from './links.tsx'
@@ -23,9 +24,7 @@ export function PoolFacts({ pool }: { readonly pool: Pool }) {
             <ValidatorLink index={pool.validatorIndex} />
           </Fact>
         )}
-        {hasCluster && !isClosed(pool) && (
-          <Fact name="Term">{describeTerm(pool)}</Fact>
-        )}
+        {hasCluster && !isClosed(pool) && <Fact name="Term">{describeTerm(pool)}</Fact>}
         {pool.clusterStage === 'drawing' && <Fact name="Next cluster">is being drawn</Fact>}
         {pool.ceremony !== undefined && (
           <Fact name={hasCluster ? 'Next cluster' : 'First cluster'}>

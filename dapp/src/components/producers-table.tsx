@@ -1,4 +1,4 @@
-import { getProducers, getSeats, type BondedProducer, type Seats } from '#client/pool-lifecycle.ts'
+import { type BondedProducer, getProducers, getSeats, type Seats } from '#client/pool-lifecycle.ts'
 import {
   type DrawObstacle,
   findDrawObstacle,

@@ -97,7 +97,7 @@ function Terms({ id }: { readonly id: number }) {
 /** Shows one pool to everybody. `subject` is its number. */
 export function PoolScreen({ subject }: { readonly subject: string }) {
   const id = parseId(subject)
-  const result = useChainRead(async (network, view, overview) =>
+  const result = useChainRead(async (_, view) =>
     id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(view, [id]),
   )
   if (result === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
-import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
 import { getAddress } from 'ethers'
+import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
 import { getStanding, type Pool } from '#client/network-state.ts'
 import { type BondedProducer, getProducers, getSeats } from '#client/pool-lifecycle.ts'
 import {
@@ -81,7 +81,8 @@ function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'produce
       </details>
     )
   }
-  const lockMessage = store.overview.value?.isWoundDown === true ? undefined : describeBondLock(left?.bondUnlocksAt ?? 0)
+  const lockMessage =
+    store.overview.value?.isWoundDown === true ? undefined : describeBondLock(left?.bondUnlocksAt ?? 0)
   return (
     <>
       {seats.length > 0 && <p class="note">Keep its operator running until its terms have ended.</p>}

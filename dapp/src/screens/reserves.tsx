@@ -1,4 +1,5 @@
-import { getPools, type Pool } from '#client/pool-lifecycle.ts'
+import type { Pool } from '#client/network-state.ts'
+import { getPools } from '#client/pool-lifecycle.ts'
 import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
@@ -6,18 +7,11 @@ import { Hero } from '../components/hero.tsx'
 import { Members, PoolLink, TransactionLink, ValidatorLink } from '../components/links.tsx'
 import { LookUp } from '../components/look-up.tsx'
 import { TableHead } from '../components/table-head.tsx'
-import {
-  formatAmount,
-  formatCount,
-  formatDateTime,
-  formatFixed,
-  formatTermEnd,
-  NO_LOGS_MESSAGE,
-  parseId,
-} from '../format.ts'
+import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE, parseId } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
 import { getStageName } from '../stages.ts'
-import { store, useChainRead } from '../state.ts'
+import { useChainRead } from '../state.ts'
+import { formatTermEnd } from '../terms.ts'
 
 const TITLE = 'Proof of reserves'
 /** Pools on one page of the table. */
@@ -212,10 +206,7 @@ export function ReservesScreen({ subject }: { readonly subject: string }) {
     const page = Math.max(1, Math.min(parseId(subject) ?? 1, Math.ceil(proof.pools.length / PAGE_SIZE)))
     const pagePools = proof.pools.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)
     const ids = pagePools.map(({ id }) => id)
-    const [pools, { netDeposits }] = await Promise.all([
-      getPools(view, ids),
-      view.read('stakingPool', 'cashPosition'),
-    ])
+    const [pools, { netDeposits }] = await Promise.all([getPools(view, ids), view.read('stakingPool', 'cashPosition')])
     const rows = pagePools.flatMap((proven, index): Row[] =>
       pools[index] === undefined ? [] : [[proven, pools[index]]],
     )

@@ -1,5 +1,5 @@
 /** A JSON-RPC error answer, or an answer that is not JSON-RPC. */
-export class JsonRpcError extends Error {
+class JsonRpcError extends Error {
   readonly method: string
   readonly code: number
   constructor(args: { readonly method: string; readonly code: number; readonly reason: string }) {

@@ -7,6 +7,7 @@ import {
 } from '@lodestar/params'
 import type { altair, electra } from '@lodestar/types'
 import type { BlsSignature } from '#common/ids.ts'
+import { toBlsSignature, toRoot, toSlot } from '#common/parse.ts'
 import type {
   AttestationDataValue,
   AttesterDuty,
@@ -15,7 +16,7 @@ import type {
   SelectedAggregate,
   SyncDuty,
 } from '../ports/beacon.ts'
-import { bytesToHex, hexToBytes, toBlsSignature, toRoot, toSlot } from '../spec/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import { ssz } from '../ssz.ts'
 import type { BeaconSession } from './api/session.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'

@@ -1,7 +1,8 @@
 import type { electra, phase0 } from '@lodestar/types'
 import type { Slot } from '#common/ids.ts'
+import { toEpoch, toRoot, toSlot } from '#common/parse.ts'
 import { type AttestationDataValue, BeaconError, type IncludedCommittee } from '../ports/beacon.ts'
-import { bytesToHex, hexToBytes, toEpoch, toRoot, toSlot } from '../spec/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import { ssz } from '../ssz.ts'
 
 export function attestationDataToSsz(data: AttestationDataValue): phase0.AttestationData {

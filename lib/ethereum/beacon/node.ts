@@ -2,6 +2,7 @@ import { ForkSeq } from '@lodestar/params'
 import type { electra, phase0 } from '@lodestar/types'
 import type { Gwei, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { toEpoch, toNatural, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { logFailure } from '../background.ts'
 import { isUnavailable } from '../endpoints/failover.ts'
 import {
@@ -16,16 +17,7 @@ import {
 } from '../ports/beacon.ts'
 import type { EndpointHealth } from '../ports/health.ts'
 import { hasProposerLookahead } from '../spec/forks.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toEpoch,
-  toNatural,
-  toPublicKey,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../spec/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import { createAttestationAggregation, createContributionAggregation } from './aggregation.ts'
 import { withFallback } from './api/client.ts'
 import { follow } from './api/follow.ts'

@@ -1,6 +1,7 @@
 import { EPOCHS_PER_SYNC_COMMITTEE_PERIOD, SYNC_COMMITTEE_SIZE } from '@lodestar/params'
+import { toEpoch, toValidatorIndex } from '#common/parse.ts'
 import { BeaconError, type BeaconNode } from '../ports/beacon.ts'
-import { hexToBytes, toEpoch, toValidatorIndex } from '../spec/parse.ts'
+import { hexToBytes } from '../spec/hex.ts'
 import type { BeaconSession } from './api/session.ts'
 import type { BlockReader } from './blocks/cache.ts'
 

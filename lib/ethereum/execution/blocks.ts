@@ -1,8 +1,8 @@
 import { ChainError } from '#client/rpc/errors.ts'
 import { parseHexData, parseQuantity, parseSafeQuantity } from '#client/rpc/quantity.ts'
 import type { Address, Hex, Root } from '#common/ids.ts'
+import { toAddress, toRoot } from '#common/parse.ts'
 import { mapInSlices } from '../slices.ts'
-import { toAddress, toRoot } from '../spec/parse.ts'
 
 /** How many logs are parsed before yielding to the event loop. */
 export const LOGS_PER_SLICE = 64

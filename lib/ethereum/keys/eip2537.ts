@@ -1,6 +1,7 @@
 import blst from '@chainsafe/blst'
 import type { Hex, PublicKey } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, ParseError } from '../spec/parse.ts'
+import { ParseError } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 
 /** Two field elements of 48 bytes, each behind 16 zero bytes. None sets the top three bits. */
 const G1_POINT = /^0x0{32}([01][0-9a-f]{95})0{32}([01][0-9a-f]{95})$/i

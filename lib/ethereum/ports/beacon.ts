@@ -71,7 +71,7 @@ export type SelectedAggregate = { readonly aggregate: Uint8Array; readonly proof
 export type Duties<D> = { readonly dependentRoot: Root; readonly duties: readonly D[] }
 
 /** A builder's bid for a payload. The chain makes the builder pay `value` wei (EIP-7732). */
-export type Bid = { readonly value: bigint }
+type Bid = { readonly value: bigint }
 
 /**
  * A block to sign. `ssz` holds its summary: the block with its large fields replaced by their roots, which has the same

@@ -1,5 +1,5 @@
 import type { Hex, PublicKey } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '../spec/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import type { QueuedDepositArgs } from '../spec/proof-arguments.ts'
 import { ssz } from '../ssz.ts'
 

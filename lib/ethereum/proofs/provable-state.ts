@@ -1,7 +1,8 @@
 import type { CompositeTypeAny, Type } from '@chainsafe/ssz'
 import { OpenPoolsError } from '#common/errors.ts'
 import type { Epoch, Hex, PublicKey, Root, ValidatorIndex } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toRoot, toValidatorIndex } from '../spec/parse.ts'
+import { toRoot, toValidatorIndex } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import type {
   BalancesProofArgs,
   FinalityProofArgs,
@@ -45,7 +46,7 @@ export class ProofError extends OpenPoolsError<
 const FORKS = ['electra', 'fulu', 'gloas'] as const
 
 /** An entry of `pending_partial_withdrawals`. The amount is in gwei. */
-export type PendingWithdrawal = {
+type PendingWithdrawal = {
   readonly validatorIndex: bigint
   readonly amount: bigint
   readonly withdrawableEpoch: bigint

@@ -1,5 +1,5 @@
 import { hasher } from '@chainsafe/persistent-merkle-tree'
-import { bytesToHex } from '../spec/parse.ts'
+import { bytesToHex } from '../spec/hex.ts'
 import type { ValidatorArgs } from '../spec/proof-arguments.ts'
 import { BYTES_PER_CHUNK } from './flat-tree.ts'
 

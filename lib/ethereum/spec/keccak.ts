@@ -1,6 +1,6 @@
 import { createKeccak } from 'hash-wasm'
 import type { Hex } from '#common/ids.ts'
-import { hexToBytes } from './parse.ts'
+import { hexToBytes } from './hex.ts'
 
 // In WebAssembly a hash takes a tenth of the time.
 const hasher = await createKeccak(256)

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { Gwei, Hex, PublicKey, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, ParseError } from './parse.ts'
+import { ParseError } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from './hex.ts'
 import type {
   Aggregate,
   AttestationDataValue,
@@ -15,7 +16,7 @@ import type {
 // of `hash_tree_root` that these messages need. Each leaf function validates its own value.
 
 /** A DepositMessage. */
-export type DepositMessage = {
+type DepositMessage = {
   readonly type: 'deposit'
   readonly publicKey: PublicKey
   readonly withdrawalCredentials: Hex

@@ -83,7 +83,7 @@ export function getReplacementTarget(
 }
 
 /** Caps fees at a ceiling in wei per gas. The priority fee may take at most a quarter of it. */
-export function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: bigint): Fees {
+function capFees({ maxFeePerGas, maxPriorityFeePerGas }: Fees, ceiling: bigint): Fees {
   return {
     maxFeePerGas: min(maxFeePerGas, ceiling),
     maxPriorityFeePerGas: min(maxPriorityFeePerGas, ceiling / 4n),

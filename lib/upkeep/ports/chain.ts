@@ -1,10 +1,10 @@
 import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
-import type { ErrorName } from '#client/reverts.ts'
+import type { LastIds, NetworkState, Pool, Producer } from '#client/network-state.ts'
 import type { PackedPool } from '#client/pool-lifecycle.ts'
+import type { ErrorName } from '#client/reverts.ts'
 import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/typed-calls.ts'
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
-import type { LastIds, NetworkState, Pool, Producer } from '../state/network.ts'
 
 /** Reads producers and pools on demand. Results are in the order of the given ids. Throws `ChainError`. */
 export type NetworkReader = {

@@ -1,7 +1,7 @@
 import type { TransactionReceipt } from 'ethers'
 import type { Call } from '#client/actions.ts'
 import type { Network } from '#client/network.ts'
-import { explainRevert } from '#client/refusals.ts'
+import { explainRevert } from '#client/reverts.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 
 /**

@@ -1,8 +1,8 @@
 import type { Call } from '#client/actions.ts'
+import { describeRevert } from '#client/reverts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
 import { retryWhileHeldBack } from '#ethereum/transactions/quote.ts'
-import { describeContractError } from '../contracts/error-messages.ts'
 import { getSlotTimestamp, type TaskContext } from '../task.ts'
 import {
   getNextProvableCall,
@@ -57,7 +57,7 @@ export async function completeBalanceProof(context: TaskContext, target: ProofTa
       outcome.status === 'refused' &&
       (step === lastRefusedStep || context.snapshots.abandonedCount - abandonedBefore >= MAX_ABANDONED_SNAPSHOTS)
     ) {
-      throw new StakerError('REFUSED', describeContractError({ name: outcome.error, args: outcome.args }))
+      throw new StakerError('REFUSED', describeRevert({ name: outcome.error, args: outcome.args }))
     }
     lastRefusedStep = outcome.status === 'refused' ? step : ''
   }

@@ -1,6 +1,6 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
+import { EMPTY_BALANCE } from '#client/network-state.ts'
 import type { Call, TransactionOutcome } from '../ports/chain.ts'
-import { EMPTY_BALANCE } from '../state/network.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
 import { computePoolStatus } from '../state/validators.ts'
 import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'

@@ -3,9 +3,9 @@ import { type Call, unwrap } from '#client/actions.ts'
 import { formatEth, formatExactEth } from '#client/amounts.ts'
 import type { Network } from '#client/network.ts'
 import { ReceiptError } from '#client/rpc/receipt.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
 import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
-import { explain } from '../contracts/revert.ts'
 import { ProofsError } from '../ports/proofs.ts'
 import { isWoundDown, type PoolTaskContext } from '../task.ts'
 import { declareWindDown } from '../tasks/wind-down.ts'
@@ -44,7 +44,7 @@ export async function rescue(account: Account, request: RescueRequest): Promise<
       refusal = ''
     } catch (error) {
       if (isFatal(error, refusal)) throw error
-      refusal = explain(error)
+      refusal = formatError(error)
       progress.onWaiting(`${refusal}; trying again`)
     }
   }
@@ -119,7 +119,7 @@ export const needsNewRequest = (
 export const isFatal = (error: unknown, last: string): boolean =>
   error instanceof WalletError ||
   error instanceof ReceiptError ||
-  (error instanceof StakerError && explain(error) === last)
+  (error instanceof StakerError && formatError(error) === last)
 
 type AdvanceOptions = {
   readonly ids: ReadonlySet<bigint>

@@ -1,8 +1,8 @@
 import { formatEth } from '#client/amounts.ts'
+import { EMPTY_BALANCE } from '#client/network-state.ts'
+import { describeRevert } from '#client/reverts.ts'
 import { formatRoughDuration, formatTime } from '#common/text.ts'
-import { describeContractError } from '../contracts/error-messages.ts'
 import type { TransactionOutcome } from '../ports/chain.ts'
-import { EMPTY_BALANCE } from '../state/network.ts'
 import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'
 import { filterLivePools, type StakedPool, withValidators } from '../tasks/pools.ts'
 import { predictPauseEnd } from '../tasks/slashing-pause.ts'
@@ -60,7 +60,7 @@ async function describeMissingEther(context: PoolTaskContext, refusal: WaitState
     const why =
       refusal.error === 'FeeTooLow'
         ? 'the beacon chain has many requests, and its fee for one more is too high'
-        : describeContractError({ name: refusal.error, args: refusal.args })
+        : describeRevert({ name: refusal.error, args: refusal.args })
     return `no pool could be asked for ETH, and the next try is in the next epoch: ${why}${await describeWindDownDeadline(context)}`
   }
   const dated = describeEarliestEther(context, staked)

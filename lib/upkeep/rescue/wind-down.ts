@@ -1,7 +1,7 @@
 import { reclaimShares, redeem } from '#client/actions.ts'
 import { formatEth } from '#client/amounts.ts'
 import { getLatestView } from '#client/network.ts'
-import { EMPTY_BALANCE } from '../state/network.ts'
+import { EMPTY_BALANCE } from '#client/network-state.ts'
 import type { PoolTaskContext } from '../task.ts'
 import { filterLivePools, withValidators } from '../tasks/pools.ts'
 import { exitAll } from '../tasks/wind-down.ts'

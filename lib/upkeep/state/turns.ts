@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { ProducerId } from '#common/ids.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 
 /** 0.618…. Repeated steps of this fraction spread most evenly over a range (a low-discrepancy sequence). */
 export const GOLDEN_RATIO_CONJUGATE = (Math.sqrt(5) - 1) / 2

@@ -1,6 +1,6 @@
+import { EMPTY_BALANCE, type Pool } from '#client/network-state.ts'
 import { POOL_STAGES, type PoolStage } from '#client/stages.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
-import { EMPTY_BALANCE, type Pool } from './network.ts'
 
 /** A pool's progress through its lifecycle, either as the contracts know it or as a beacon state shows it. */
 export type PoolStatus = Pick<Pool, 'stage' | 'isSlashed'>

@@ -1,6 +1,6 @@
-import { toEpoch } from '#ethereum/spec/parse.ts'
-import type { DeploymentParameters } from '../ports/chain.ts'
-import type { Pool } from '../state/network.ts'
+import type { DeploymentParameters } from '#client/deployment.ts'
+import type { Pool } from '#client/network-state.ts'
+import { toEpoch } from '#common/parse.ts'
 import { isFinalizing } from '../state/stability.ts'
 import { readTurnout, type Turnout } from '../state/turnout.ts'
 import {

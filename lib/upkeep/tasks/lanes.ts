@@ -1,5 +1,5 @@
+import { listIds } from '#client/network-state.ts'
 import type { PoolId } from '#common/ids.ts'
-import { listIds } from '../state/network.ts'
 import { type Task, type TaskContext, withDeadlineUrgency } from '../task.ts'
 import { returnPay } from './chores.ts'
 import { exitPools, requestDraw } from './clusters.ts'

@@ -1,7 +1,7 @@
+import { isClosed, type Pool, splitIntoPages } from '#client/network-state.ts'
 import type { PackedPool } from '#client/pool-lifecycle.ts'
 import type { PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
-import { isClosed, type Pool, splitIntoPages } from '../state/network.ts'
 import { computePoolStatus, isAheadOf } from '../state/validators.ts'
 import { type PoolTaskContext, sendProven, type TaskContext, withDeadlineUrgency } from '../task.ts'
 

@@ -1,5 +1,5 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
-import { toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { toValidatorIndex } from '#common/parse.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
 import { getSlotTimestamp, read, type TaskContext } from '../task.ts'

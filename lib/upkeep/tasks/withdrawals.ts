@@ -1,7 +1,7 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
 import type { PoolId } from '#common/ids.ts'
+import { toEpoch, toPoolId } from '#common/parse.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
-import { toEpoch, toPoolId } from '#ethereum/spec/parse.ts'
 import { type CallResult, DEADLINE_URGENCY } from '../ports/chain.ts'
 import {
   isWoundDown,

@@ -1,7 +1,7 @@
+import { decodeRevert } from '#client/reverts.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { isRevert } from '#client/rpc/revert.ts'
 import { isOutbid } from '#ethereum/transactions/fees.ts'
-import { decodeRevert } from '../contracts/revert.ts'
 import type { TransactionOutcome } from '../ports/chain.ts'
 
 export type Refusal = Extract<TransactionOutcome, { status: 'refused' }>

@@ -5,6 +5,7 @@ import { findReceipt, type ReceiptWatch, waitUntilIncluded } from '#client/rpc/r
 import { getErrorMessage } from '#common/errors.ts'
 import type { Root } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { toAddress, toRoot } from '#common/parse.ts'
 import type { Store } from '#common/store.ts'
 import { hasElapsed, raceAbort } from '#common/time.ts'
 import { isHeldBack, logFailure } from '#ethereum/background.ts'
@@ -12,7 +13,6 @@ import type { BlockRef } from '#ethereum/execution/blocks.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import type { TransactionSigner } from '#ethereum/ports/transaction-signer.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
 import {
   bumpFees,
   capFirstFees,

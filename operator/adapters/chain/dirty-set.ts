@@ -1,12 +1,13 @@
+import { getInterface } from '#client/contracts.ts'
+import type { ContractAddresses } from '#client/deployment.ts'
+import { getEventTopic } from '#client/events.ts'
+import type { NetworkState } from '#client/network-state.ts'
+import type { ContractName } from '#client/typed-calls.ts'
 import type { Address, ProducerId, Root } from '#common/ids.ts'
+import { toPoolId, toProducerId } from '#common/parse.ts'
 import type { RpcLog } from '#ethereum/execution/blocks.ts'
 import type { EventTopics } from '#ethereum/execution/logs.ts'
-import { toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
-import { getEventTopic } from '#upkeep/contracts/events.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import type { Ids } from '#upkeep/contracts/views.ts'
-import type { ContractAddresses, ContractName } from '#upkeep/ports/chain.ts'
-import type { NetworkState } from '#upkeep/state/network.ts'
+import type { Ids } from '#upkeep/views.ts'
 import type { DirtyIds } from './operator-scope.ts'
 
 /**
@@ -23,7 +24,7 @@ const ID_KINDS: Readonly<Record<string, keyof Ids>> = { producerId: 'producers',
 const ID_TOPICS: ReadonlyMap<string, IdTopic> = new Map(
   WATCHED.flatMap((contract) => {
     const idTopics: [string, IdTopic][] = []
-    INTERFACES[contract].forEachEvent(({ topicHash, inputs }) => {
+    getInterface(contract).forEachEvent(({ topicHash, inputs }) => {
       const indexed = inputs.filter((input) => input.indexed)
       const index = indexed.findIndex(({ name }) => ID_KINDS[name] !== undefined)
       const kind = ID_KINDS[indexed[index]?.name ?? '']
@@ -38,7 +39,7 @@ export function listWatchedEvents(addresses: ContractAddresses): EventTopics {
   return new Map<Address, readonly Root[]>(
     WATCHED.map((contract) => {
       const topics: Root[] = []
-      INTERFACES[contract].forEachEvent(({ topicHash }) => {
+      getInterface(contract).forEachEvent(({ topicHash }) => {
         if (ID_TOPICS.has(topicHash)) topics.push(topicHash as Root)
       })
       return [addresses[contract], topics]

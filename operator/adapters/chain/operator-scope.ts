@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { listIds, type NetworkState, type Pool, type Producer } from '#client/network-state.ts'
 import type { Address, PoolId, ProducerId } from '#common/ids.ts'
+import { toProducerId } from '#common/parse.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
-import { type Ids, readLastIds, readNetwork, readPoolsFor } from '#upkeep/contracts/views.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
-import { listIds, type NetworkState, type Pool, type Producer } from '#upkeep/state/network.ts'
+import { type Ids, readLastIds, readNetwork, readPoolsFor } from '#upkeep/views.ts'
 import { hasPeerId } from '../p2p/identity.ts'
 
 /**

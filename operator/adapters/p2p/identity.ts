@@ -8,7 +8,7 @@ import type { Address } from '#common/ids.ts'
  * Says why a registered address cannot be used.
  * - NOT_A_PEER_ADDRESS: the text is no address with the peer id and proof of its producer
  */
-export class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
+class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
 
 /**
  * A verified peer address, such as /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…. A node without an open port registers only

@@ -44,7 +44,7 @@ const LISTEN_BACKOFF_MS = { first: 1_000, last: 600_000 }
  * Says why the peer network cannot start.
  * - CANNOT_LISTEN: the port is taken, or the address is not of this machine
  */
-export class NetworkError extends OpenPoolsError<'CANNOT_LISTEN'> {}
+class NetworkError extends OpenPoolsError<'CANNOT_LISTEN'> {}
 
 export type NetworkOptions = ListenConfig & {
   /** The producers that this node serves. */

@@ -9,13 +9,13 @@ import { MAX_INBOUND_PEERS } from './limits.ts'
 import { Peer, type PeerHost } from './peer.ts'
 
 /** The members of a pool's current and next cluster, if one of them is a producer of this node. */
-export type ClusterMembers = { readonly pool: PoolId; readonly members: readonly ProducerId[] }
+type ClusterMembers = { readonly pool: PoolId; readonly members: readonly ProducerId[] }
 
 /** What the chain says: this node's clusters, and the registrations of all producers that it follows. */
 export type PeerView = { readonly clusters: readonly ClusterMembers[]; readonly registered: readonly RegisteredPeer[] }
 
 /** Inbound peers are accepted only while they and the connections of wanted peers stay below this total. */
-export const MAX_CONNECTIONS = 200
+const MAX_CONNECTIONS = 200
 /**
  * Witnesses are nodes that store this node's heartbeats, so that it can detect a second process with its keys (see
  * heartbeats.ts). This node draws `drawn` candidates, and uses the first `wanted` of them that are reachable.

@@ -21,16 +21,16 @@ const MAX_UINT32 = 2 ** 32 - 1
 export const natural = integer()
 const uint32 = integer(0, MAX_UINT32)
 export const slot = integer<Slot>()
-export const epoch = integer<Epoch>()
-export const poolId = integer<PoolId>(1)
-export const root = hex<Root>(32)
-export const address = hex<Address>(20)
-export const publicKey = hex<PublicKey>(48)
+const epoch = integer<Epoch>()
+const poolId = integer<PoolId>(1)
+const root = hex<Root>(32)
+const address = hex<Address>(20)
+const publicKey = hex<PublicKey>(48)
 /**
  * A member's index in a key ceremony, from 1. In a rotation, which reshares a key to a new cluster, the new members
  * come first and the old members' indices continue after theirs. Hence twice the size of a cluster.
  */
-export const member = integer<MemberIndex>(1, 2 * MAX_MEMBERS)
+const member = integer<MemberIndex>(1, 2 * MAX_MEMBERS)
 export const publicShares = list(publicKey, MAX_MEMBERS)
 
 // Slashing protection.

@@ -10,7 +10,7 @@ import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '#operator/co
  * - DATA_DIR_IN_USE: another process uses the directory
  * - CANNOT_LOCK: the directory cannot be written, or its file system has no locks
  */
-export class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'> {}
+class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'> {}
 
 /**
  * Locks a directory until `release` is called or this process ends. Node has no file locks, so it holds an exclusive

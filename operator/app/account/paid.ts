@@ -1,3 +1,4 @@
+import { decodeEvent, encodeEventFilter } from '#client/events.ts'
 import { LogPager } from '#client/rpc/logs.ts'
 import { parseSafeQuantity, toQuantity } from '#client/rpc/quantity.ts'
 import { isRefusal } from '#client/rpc/revert.ts'
@@ -5,7 +6,6 @@ import type { Address, Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Store } from '#common/store.ts'
 import { MIN_KEPT_BLOCKS } from '#ethereum/execution/logs.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
-import { decodeEvent, encodeEventFilter } from '#upkeep/contracts/events.ts'
 import type { ChainView, Contracts } from '#upkeep/ports/chain.ts'
 
 const STORE_NAMESPACE = 'paid'

@@ -1,3 +1,4 @@
+import { needsOperator } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Epoch, ProducerId } from '#common/ids.ts'
@@ -8,7 +9,6 @@ import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
 import { replaceAddress, withProtocolVersion } from '#operator/protocol/state/protocols.ts'
 import type { Call, ChainFollower, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
-import { needsOperator } from '#upkeep/state/network.ts'
 import { AppError } from '../errors.ts'
 import { assertReachable } from './reachability.ts'
 

@@ -1,7 +1,7 @@
 import { computeMaxFaulty } from '#client/cluster.ts'
+import type { Pool } from '#client/network-state.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 
 type Clusters = Pick<Pool, 'id' | 'members'> & {
   readonly ceremony?: { readonly members: readonly ProducerId[] } | undefined

@@ -1,4 +1,6 @@
 import { computeThreshold } from '#client/cluster.ts'
+import type { ContractAddresses } from '#client/deployment.ts'
+import { isClosed } from '#client/network-state.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Epoch, Hex, PublicKey } from '#common/ids.ts'
 import type { PoolShareInfo, ShareSigner } from '#operator/core/ports/signer.ts'
@@ -7,8 +9,7 @@ import { computeBoundPublicShares } from '#operator/protocol/bls/bound-key.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { getClusterProtocol } from '#operator/protocol/state/protocols.ts'
 import { findSigningTerm } from '#operator/protocol/state/terms.ts'
-import type { ChainFollower, ChainView, ContractAddresses } from '#upkeep/ports/chain.ts'
-import { isClosed } from '#upkeep/state/network.ts'
+import type { ChainFollower, ChainView } from '#upkeep/ports/chain.ts'
 import type { ValidatorIndices } from './validator-indices.ts'
 
 /** How many epochs are cached. Duties request the previous, the current and the next one. */

@@ -17,7 +17,7 @@ type Host = {
 }
 
 /** What a standby process needs to become the active one of the operator processes that share a signer. */
-export type TakeoverOptions = ProcessHealth & {
+type TakeoverOptions = ProcessHealth & {
   readonly network: NetworkIdentity
   /** Called with what this process is waiting for. */
   readonly enter: (state: string) => void

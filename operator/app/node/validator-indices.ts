@@ -1,3 +1,4 @@
+import { listProducerPools } from '#client/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
@@ -6,7 +7,6 @@ import { logFailure } from '#ethereum/background.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { slotsToMs } from '#ethereum/spec/slots.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
-import { listProducerPools } from '#upkeep/state/network.ts'
 
 /** Returns validator indices by public key. Each change creates a new map, so callers can cache by identity. */
 export type ValidatorIndices = () => ReadonlyMap<PublicKey, ValidatorIndex>

@@ -13,7 +13,7 @@ import { parseSettingsToMap, SETTINGS_FILE } from '../settings-file.ts'
  * Says why the signer cannot start.
  * - BAD_SIGNER_SETTING: a flag is unknown, or a setting is missing or wrong
  */
-export class SignerSettingsError extends OpenPoolsError<'BAD_SIGNER_SETTING'> {}
+class SignerSettingsError extends OpenPoolsError<'BAD_SIGNER_SETTING'> {}
 
 /** The signer's own settings. An operator of another user cannot change them. */
 export type SignerSettings = {

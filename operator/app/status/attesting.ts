@@ -1,3 +1,4 @@
+import { isClosed, listProducerPools, type Pool } from '#client/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { ProducerId, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
@@ -9,7 +10,6 @@ import { SlotClock } from '#operator/duties/time.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { findSigningTerm } from '#operator/protocol/state/terms.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
-import { isClosed, listProducerPools, type Pool } from '#upkeep/state/network.ts'
 
 /**
  * After this many epochs without an attestation, a producer counts as stalled. A validator attests once in each epoch,

@@ -1,7 +1,7 @@
+import type { NetworkState } from '#client/network-state.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { getEpochStartTime } from '#ethereum/spec/slots.ts'
-import type { NetworkState } from '#upkeep/state/network.ts'
 import type { CeremonyRecord, CeremonyStatus } from '../status.ts'
 
 type Context = {

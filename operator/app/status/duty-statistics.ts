@@ -5,7 +5,7 @@ import type { DutyType } from '#operator/duties/types.ts'
 
 const MAX_DURATIONS = 1_000
 
-export type DutyCounts = {
+type DutyCounts = {
   due: number
   done: number
   missed: number

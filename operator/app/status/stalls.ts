@@ -1,3 +1,5 @@
+import type { DeploymentParameters } from '#client/deployment.ts'
+import { listProducerPools, type Pool } from '#client/network-state.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
@@ -5,8 +7,7 @@ import { getEpochAt, getEpochStartTime, getFinalizedEpochAt, type SlotSchedule }
 import { getSpan } from '#operator/ceremonies/attempts.ts'
 import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
 import { getLastSafeSigningEpoch } from '#operator/protocol/state/terms.ts'
-import type { ChainFollower, ChainView, DeploymentParameters } from '#upkeep/ports/chain.ts'
-import { listProducerPools, type Pool } from '#upkeep/state/network.ts'
+import type { ChainFollower, ChainView } from '#upkeep/ports/chain.ts'
 import type { CeremonyRecord, Stall, StallCode } from '../status.ts'
 
 export type StallContext = {

@@ -1,3 +1,4 @@
+import type { Pool } from '#client/network-state.ts'
 import type {
   Address,
   EcdsaSignature,
@@ -11,7 +12,6 @@ import type {
   Slot,
 } from '#common/ids.ts'
 import type { DutyMessage, Fork } from '#ethereum/spec/validator-messages.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import type { DepositDomain } from './deposit.ts'
 import type { OperatorMessage } from './operator-messages.ts'
 

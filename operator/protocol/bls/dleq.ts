@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import type { Hex } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 import type { Dleq } from '#operator/core/ports/ceremony.ts'
 import { type G1, GROUP_ORDER, type Scalar } from './backend.ts'
 import { g1ToEip2537, multiply, multiplyPublic, sumPoints } from './points.ts'

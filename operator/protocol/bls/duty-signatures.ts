@@ -3,7 +3,7 @@
 import bls from '@chainsafe/bls/blst-native'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 
 /** Parsing a public key costs a tenth of a verification, and a node verifies against the same keys for weeks. */
 const MAX_CACHED_KEYS = 4096

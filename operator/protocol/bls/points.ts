@@ -1,6 +1,6 @@
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Hex, PublicKey } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst, type G1, herumi, type Scalar } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { evaluatePolynomial, scalarFromBigInt } from './scalars.ts'

@@ -15,7 +15,7 @@ export function evaluateCommitments(commitments: readonly G1[], at: number): G1 
 }
 
 /** Checks that the member indices are valid and distinct, and that there is at least one. Throws `BlsError`. */
-export function assertDistinct(indices: readonly number[]): void {
+function assertDistinct(indices: readonly number[]): void {
   indices.forEach(assertIndex)
   if (indices.length === 0 || new Set(indices).size !== indices.length) {
     throw new BlsError('BAD_INDEX', `expected distinct member indices, got [${indices.join(', ')}]`, { indices })

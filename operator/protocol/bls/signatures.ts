@@ -1,6 +1,6 @@
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst } from './backend.ts'
 import { BlsError } from './errors.ts'
 

@@ -1,5 +1,5 @@
 import type { BlsSignature, PartialSignature } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst, FIELD_ORDER, type G2, herumi } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { INFINITY_FLAG } from './points.ts'

@@ -1,5 +1,5 @@
 import type { Hex } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import type { AttemptContext, AttemptId, Complaint, Dealing } from '#operator/core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../bls/dleq.ts'
@@ -13,7 +13,7 @@ import { DkgError } from './errors.ts'
  * The fault of a dealing, as `DkgDisputes` names it. `none`: the dealing is good, and the
  * complaining member is at fault.
  */
-export type DealingFault = 'none' | 'shape' | 'join-key' | 'commitment' | 'share-range' | 'share'
+type DealingFault = 'none' | 'shape' | 'join-key' | 'commitment' | 'share-range' | 'share'
 
 /**
  * The verdict on a complaint. If the complaint's own proof is invalid, the complainer is guilty whatever the dealing is

@@ -1,5 +1,6 @@
 import type { Hex, PoolId } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toAddress } from '#ethereum/spec/parse.ts'
+import { toAddress } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import type { AttemptId } from '#operator/core/ports/ceremony.ts'
 
 const ATTEMPT_ID_BYTES = 64

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import type { Hex, MemberIndex, PublicKey } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import type { AttemptContext, AttemptId, Dealing } from '#operator/core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../bls/dleq.ts'
@@ -92,7 +92,7 @@ export function makeDealing(
 const isCiphertext = (value: Hex | null): boolean => value !== null && /^0x[0-9a-f]{64}$/.test(value)
 
 /** Checks the lengths and the points of a dealing. Returns the commitments. Throws `DkgError`. */
-export function checkWellFormed(sizes: ClusterSizes, dealing: Dealing): readonly G1[] {
+function checkWellFormed(sizes: ClusterSizes, dealing: Dealing): readonly G1[] {
   const { dealer, joinKeys, commitments, ciphertexts } = dealing
   const createError = (expected: string) =>
     new DkgError('BAD_DEALING_SHAPE', `expected the dealing of member ${dealer} to ${expected}`, { member: dealer })

@@ -2,7 +2,7 @@ import { CodecError } from './bytes.ts'
 import { anyBytes, assertWellFormed, bool, container, decode, encode, mapped, uint, uint256, union } from './ssz.ts'
 
 /** A block as members exchange it: the name of its fork, whether it is blinded, and its SSZ summary. */
-export type BlockSummary = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
+type BlockSummary = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
 
 /**
  * When a pool has to propose a block, its members take turns at offering the block that their own beacon node has

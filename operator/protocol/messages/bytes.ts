@@ -1,6 +1,6 @@
 import { OpenPoolsError } from '#common/errors.ts'
 import type { Hex } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 
 /**
  * A peer's bytes are not a valid message.

@@ -1,9 +1,9 @@
 import secp256k1 from 'secp256k1'
 import type { Address, EcdsaSignature, Hex, Root } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
 
-export type EcdsaCheck = { readonly digest: Root; readonly signature: EcdsaSignature; readonly address: Address }
+type EcdsaCheck = { readonly digest: Root; readonly signature: EcdsaSignature; readonly address: Address }
 
 /** Returns whether this address has signed the digest. */
 export type EcdsaVerifier = (check: EcdsaCheck) => boolean

@@ -1,7 +1,7 @@
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Hex, Root } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
 
 const WORD = 32
 

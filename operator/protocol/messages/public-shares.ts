@@ -1,6 +1,6 @@
 import type { Hex, PublicKey, Root } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
 
 /** Returns the public shares of a cluster as the contracts take them: compressed, and ordered by member index. */
 export const packPublicShares = (publicShares: readonly PublicKey[]): Hex =>

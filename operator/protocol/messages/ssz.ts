@@ -1,7 +1,7 @@
 import * as ssz from '@chainsafe/ssz'
 import { getErrorMessage } from '#common/errors.ts'
 import type { BlsSignature, EcdsaSignature, Hex, MemberIndex, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { CodecError, zeroToNull } from './bytes.ts'
 import { BLS, ECDSA, HASH } from './lengths.ts'
 

@@ -4,7 +4,7 @@ import { ZERO_ROOT } from './types.ts'
 
 export type Verify = (signed: SignedStatement) => boolean
 
-export type QuorumCheck = {
+type QuorumCheck = {
   readonly statements: readonly SignedStatement[]
   readonly quorum: number
   readonly type: StatementType
@@ -17,7 +17,7 @@ export type QuorumCheck = {
  * Returns whether these are a quorum of signed statements, by different members, of one type, round
  * and value.
  */
-export function isQuorum({ statements, quorum, type, round, value }: QuorumCheck, verify: Verify): boolean {
+function isQuorum({ statements, quorum, type, round, value }: QuorumCheck, verify: Verify): boolean {
   if (statements.length < quorum) return false
   const senders = new Set<number>()
   for (const statement of statements) {
@@ -29,13 +29,7 @@ export function isQuorum({ statements, quorum, type, round, value }: QuorumCheck
 }
 
 /** Returns whether a round change names either a value prepared in an earlier round, or no value and no round. */
-export function isWellFormedRoundChange({
-  type,
-  round,
-  value,
-  preparedRound,
-  preparedValue,
-}: SignedStatement): boolean {
+function isWellFormedRoundChange({ type, round, value, preparedRound, preparedValue }: SignedStatement): boolean {
   if (type !== 'round-change' || round < 2 || value !== ZERO_ROOT) return false
   return preparedRound < round && (preparedRound === 0) === (preparedValue === ZERO_ROOT)
 }

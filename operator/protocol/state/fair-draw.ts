@@ -7,7 +7,7 @@ import { readTurnout } from '#upkeep/state/turnout.ts'
  * A member of the current cluster refuses to deal its share to the next cluster.
  * - UNFAIR: fewer than half of the producers were eligible for the draw, so a few may have got all seats
  */
-export class DrawError extends OpenPoolsError<'UNFAIR'> {}
+class DrawError extends OpenPoolsError<'UNFAIR'> {}
 
 /**
  * Checks the random draw of a pool's next cluster, before a member of the current cluster reshares the key to it.

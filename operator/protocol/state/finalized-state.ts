@@ -1,5 +1,5 @@
+import { type NetworkState, type Pool, TAKEOVER_DELAY } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
-import { type NetworkState, type Pool, TAKEOVER_DELAY } from '#upkeep/state/network.ts'
 
 /**
  * How far the chain is finalized. All blocks before `epoch` are finalized, and `timestamp` is that of the last

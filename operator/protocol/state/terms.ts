@@ -1,5 +1,5 @@
+import { type Pool, TAKEOVER_DELAY, type Term } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
-import { type Pool, TAKEOVER_DELAY, type Term } from '#upkeep/state/network.ts'
 
 /**
  * Returns the term that covers an epoch. A term is the period in which one cluster signs for a pool. Undefined before

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { Hex } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst, type Scalar } from '#operator/protocol/bls/backend.ts'
 import { sampleScalar, scalarFromBytes, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
 

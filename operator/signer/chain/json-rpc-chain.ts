@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { Pool } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { isRevert } from '#client/rpc/revert.ts'
 import type { ContractName as AnyContract, MethodName } from '#client/typed-calls.ts'
 import type { Address, Hex } from '#common/ids.ts'
 import type { CallResult, MethodCall } from '#upkeep/ports/chain.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import { SELECTORS } from './abi.generated.ts'
 import {
   decodeDeployment,

@@ -1,5 +1,6 @@
 import type { BlsSignature, PartialSignature, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
+import { toPublicKey } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import type { NativeSecretKey } from './keystore.ts'
 
 /** Signs a 32-byte root. Returns a compressed signature. */

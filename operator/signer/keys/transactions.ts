@@ -1,12 +1,13 @@
 import type { Address, Hex } from '#common/ids.ts'
+import { toRoot } from '#common/parse.ts'
 import {
   MAX_CALL_VALUE,
   MAX_PRIORITY_FEE,
   type TransactionSigner,
   type UnsignedTransaction,
 } from '#ethereum/ports/transaction-signer.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { bytesToHex, hexToBytes, toRoot } from '#ethereum/spec/parse.ts'
 import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { SELECTORS } from '../chain/abi.generated.ts'
 import type { ContractName, SignerDeployment } from '../chain/port.ts'

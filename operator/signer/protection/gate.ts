@@ -1,5 +1,5 @@
 import type { Root, Slot } from '#common/ids.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
+import { toRoot } from '#common/parse.ts'
 import type { RecordedMessage, SignOnceKey } from '#operator/core/ports/signer.ts'
 import { GateError } from '../errors.ts'
 import type { Announcements } from './announcements.ts'

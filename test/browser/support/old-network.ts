@@ -8,8 +8,6 @@ const REQUESTS_A_DAY = 7
 const TERM_DAYS = 57
 const FULL = 10_000
 
-export type OldNetwork = Awaited<ReturnType<typeof startOldNetwork>>
-
 /**
  * A network with two years of daily counts and 5,000 withdrawal requests, all made by real calls. A user has staked from the first month on,
  * owns a producer, and has asked for ETH now and then.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
 import type { Address, BlsSignature, PoolId, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst, FIELD_ORDER, type G1, GROUP_ORDER, type Scalar } from '#operator/protocol/bls/backend.ts'
 import {
   type Binding,

@@ -19,7 +19,7 @@ import { createDepositSigner } from '#operator/signer/bound-shares.ts'
 import { SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
 import { assertReverts } from '#test/support/network/checks.ts'
 import { NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
-import { createReader } from '#upkeep/contracts/contracts.ts'
+import { createReader } from '#upkeep/contracts.ts'
 import type { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 const poolId = 1 as PoolId

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId } from '#common/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { findRevertReason, type ParticipationArgs, type PayCase } from '#test/simulation/pay/payroll.ts'
 import { runPay } from '#test/simulation/pay/run.ts'
 import { decodeRevert } from '#test/support/network/checks.ts'

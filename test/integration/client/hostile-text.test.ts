@@ -7,18 +7,18 @@ import { buildAddBondTransaction } from '#cli/account/add-bond.ts'
 import { createKeys } from '#cli/account/keys.ts'
 import { buildRegistrationTransactions, register } from '#cli/account/register.ts'
 import { sampleNodesByUrl } from '#cli/producer/doctor/port.ts'
+import type { ContractAddresses } from '#client/deployment.ts'
+import { decodeEvent } from '#client/events.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
 import { getProducers } from '#client/pool-lifecycle.ts'
 import { getOverview } from '#client/queries.ts'
+import { toAddress } from '#common/parse.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
 import { HOSTILE_TEXTS, setRawPeerAddress } from '#test/support/hostile-text.ts'
 import { createPasswordFolder } from '#test/support/passwords.ts'
-import { createReader } from '#upkeep/contracts/contracts.ts'
-import { decodeEvent } from '#upkeep/contracts/events.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
-import type { ContractAddresses } from '#upkeep/ports/chain.ts'
+import { createReader } from '#upkeep/contracts.ts'
 
 describe('a peer address', () => {
   const { folder, passwordFile } = createPasswordFolder()
@@ -80,11 +80,11 @@ describe('a peer address', () => {
   }
 })
 
-it('explain prints the revert reason of a stranger’s contract as one short line without controls', () => {
+it('formatError prints the revert reason of a stranger’s contract as one short line without controls', () => {
   const texts = Object.values(HOSTILE_TEXTS).map((bytes) => toUtf8String(bytes, Utf8ErrorFuncs.replace))
   for (const reason of [...texts, 'x'.repeat(100_000)]) {
     const data = concat(['0x08c379a0', AbiCoder.defaultAbiCoder().encode(['string'], [reason])])
-    const message = explain(AbiCoder.getBuiltinCallException('call', {}, data))
+    const message = formatError(AbiCoder.getBuiltinCallException('call', {}, data))
     assert.match(message, /^the contract refused: [^\p{Cc}\p{Cf}]{1,500}$/u)
   }
 })

@@ -151,7 +151,7 @@ describe('the client against the real contracts', () => {
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
     const [paid] = await getPoolTerms(network, view, overview, 1)
     assert.deepEqual(paid?.members[1], { producerId: members[1], participation: 0.975, ether: term?.ether })
-    const nonMember = [1, 2, 3, 4, 5, 6].find((id) => !members.includes(id)) ?? 0
+    const nonMember = [1, 2, 3, 4, 5, 6].find((id) => members.every((member) => member !== id)) ?? 0
     assert.deepEqual(await getPaidTerms(network, view, overview, nonMember), [])
     // Cached events of a reorganized chain are dropped.
     await restore()

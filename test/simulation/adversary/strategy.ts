@@ -41,7 +41,7 @@ function drawAction(space: Space, kind: string, random: Random): Action {
 }
 
 /** Returns a strategy that differs in one choice. */
-export function mutate(strategy: Strategy, space: Space, random: Random): Strategy {
+function mutate(strategy: Strategy, space: Space, random: Random): Strategy {
   const traits = Object.entries(space.traits)
   if (traits.length > 0 && random.chance(0.3)) {
     const [name, options] = random.pick(traits)

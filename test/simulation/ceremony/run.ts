@@ -1,7 +1,8 @@
 import { computeMaxFaulty, computeThreshold } from '#client/cluster.ts'
 import type { Epoch, ProducerId, Root } from '#common/ids.ts'
+import { toPublicKey } from '#common/parse.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
-import { bytesToHex, toPublicKey } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { getQbftInstance } from '#operator/ceremonies/agreement.ts'
 import { getWaits } from '#operator/ceremonies/attempts.ts'
 import { scalarFromBytes } from '#operator/protocol/bls/scalars.ts'
@@ -45,9 +46,9 @@ const FINALITY_EPOCHS = 2
 const MAX_DOWNTIME_SLOTS = 4
 
 /** `overlap`: both clusters have the same producers. `disjoint`: only the Byzantine ones sit in both. */
-export const CEREMONIES = ['key generation', 'overlap', 'disjoint'] as const
+const CEREMONIES = ['key generation', 'overlap', 'disjoint'] as const
 
-export type Scenario = {
+type Scenario = {
   readonly ceremony: (typeof CEREMONIES)[number]
   readonly byzantine: number
   readonly attack: Attack

@@ -3,11 +3,11 @@ import type { Waits } from '#operator/ceremonies/attempts.ts'
 import type { Random } from '../random.ts'
 
 /** What the adversary can see happen in an attempt. `proposal` is each one of an honest leader. */
-export const EVENTS = ['start', 'gathered', 'dealing', 'proposal'] as const
+const EVENTS = ['start', 'gathered', 'dealing', 'proposal'] as const
 export type Event = (typeof EVENTS)[number]
 
-export const DEALING_FLAWS = ['none', 'leaves out', 'bad share', 'bad proof', 'other secret', 'no point'] as const
-export const PROPOSALS = ['none', 'own dealings', 'two values', 'one dealing repeated', 'unknown dealings'] as const
+const DEALING_FLAWS = ['none', 'leaves out', 'bad share', 'bad proof', 'other secret', 'no point'] as const
+const PROPOSALS = ['none', 'own dealings', 'two values', 'one dealing repeated', 'unknown dealings'] as const
 
 export type Action =
   /** Key 0 is the one that the member deals and complains with. */
@@ -26,7 +26,7 @@ export type Move = {
 }
 
 /** The Byzantine members stay silent until a time of their choice, in an attempt that cannot end without them. */
-export type Ambush = {
+type Ambush = {
   /** Selects the attempt: the one that can end without so many members. */
   readonly spareMembers: number
   /** They make no move until so many slots before the attempt's end. */

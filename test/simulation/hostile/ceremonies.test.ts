@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { Pool } from '#client/network-state.ts'
 import type {
   BlsSignature,
   Epoch,
@@ -36,7 +37,6 @@ import { attestationRequest } from '#test/support/duty-messages.ts'
 import { mockPool } from '#test/support/network-state.ts'
 import { createPrepare, DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { filledRoot, TWEAK } from '#test/unit/operator/signer/support.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import { createInitialShares } from '../rotation/crypto.ts'
 import {
   ATTACKER_ID,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { EcdsaSignature, Hex, MemberIndex, ProducerId } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { CALLS } from '#operator/adapters/remote-signer/calls.ts'
 import { createHandlers } from '#operator/adapters/remote-signer/serve.ts'
 import type { AttemptId, Dealing, Dleq, SignedDealing, SignedJoinKey } from '#operator/core/ports/ceremony.ts'

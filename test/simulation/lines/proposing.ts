@@ -21,7 +21,7 @@ import {
 } from './cluster.ts'
 
 /** Milliseconds in which a beacon node builds a block. */
-export const BUILD_MS = { min: 300, max: 2_200 }
+const BUILD_MS = { min: 300, max: 2_200 }
 /** Milliseconds that a published block is assumed to need until attesters have received and imported it. */
 export const PROPAGATION_MS = 500
 /** Nodes build past a late parent only if it has less than this part of the votes (REORG_HEAD_WEIGHT_THRESHOLD). */

@@ -1,6 +1,6 @@
 import { computeThreshold } from '#client/cluster.ts'
 import type { Epoch, PublicKey } from '#common/ids.ts'
-import { bytesToHex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { attemptIdFromHex } from '#operator/protocol/dkg/context.ts'

@@ -1,6 +1,7 @@
 import blst from '@chainsafe/blst'
 import type { MemberIndex, ProducerId, PublicKey } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '#ethereum/spec/parse.ts'
+import { toPublicKey } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { evaluatePolynomial, scalarFromBigInt, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
 import { POOL } from '#test/stress/keygen/support/chain.ts'

@@ -1,5 +1,5 @@
 import type { Hex, MemberIndex, ProducerId } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import type { AttemptId, Dealing, Dleq, OpenedDealing } from '#operator/core/ports/ceremony.ts'
 import type { OperatorMessage } from '#operator/core/ports/operator-messages.ts'
 import { proveDleq } from '#operator/protocol/bls/dleq.ts'

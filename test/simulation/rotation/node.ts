@@ -1,7 +1,7 @@
 import type { ProducerId } from '#common/ids.ts'
 import type { Log, LogData } from '#common/log.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { notifySignerOfChanges } from '#operator/app/node/notify-signer.ts'
 import { startCeremonies } from '#operator/ceremonies/service.ts'
 import type { CeremonyPorts } from '#operator/ceremonies/types.ts'

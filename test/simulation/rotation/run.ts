@@ -1,6 +1,8 @@
 import { computeThreshold } from '#client/cluster.ts'
+import { getInterface } from '#client/contracts.ts'
 import type { ProducerId } from '#common/ids.ts'
-import { bytesToHex, toPublicKey } from '#ethereum/spec/parse.ts'
+import { toPublicKey } from '#common/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { buildDisputeCall } from '#operator/disputes/service.ts'
 import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import {
@@ -11,7 +13,6 @@ import {
   type SendFailure,
   SLOT_MS,
 } from '#test/stress/keygen/support/chain.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { type NetworkFactory, SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
 import { Scheduler } from '../scheduler.ts'
@@ -224,7 +225,7 @@ export async function runRotations({
       const isBlamed = plan.faults.has(id) || plan.faults.has(dispute.guilty)
       if (!isBlamed) invariants.addViolation('dispute', `${id} takes honest producer ${dispute.guilty} to the chain`)
       const { contract, method, args } = buildDisputeCall(dispute)
-      INTERFACES[contract].encodeFunctionData(method, args)
+      getInterface(contract).encodeFunctionData(method, args)
     }
   }
   for (const node of nodes) {

@@ -1,7 +1,7 @@
 import { computeThreshold } from '#client/cluster.ts'
 import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import type { OperatorKey, ShareSigner } from '#operator/core/ports/signer.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { BlockOffers } from '#operator/duties/block-offers.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
+import { toRoot } from '#common/parse.ts'
 import { decodeCeremony, decodeCeremonyHeader, encodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
 import { getKeys } from '#test/simulation/keys.ts'
 import { Random } from '#test/simulation/random.ts'

@@ -97,11 +97,11 @@ export async function deploy(
   return getCreateAddress({ from: account.address, nonce }).toLowerCase() as `0x${string}`
 }
 
-export async function readChainId(execution: TestExecution): Promise<bigint> {
+async function readChainId(execution: TestExecution): Promise<bigint> {
   return BigInt(String(await execution.rpc('eth_chainId', [])))
 }
 
-export const FEES = { maxFeePerGas: 10n ** 11n, maxPriorityFeePerGas: 10n ** 9n }
+const FEES = { maxFeePerGas: 10n ** 11n, maxPriorityFeePerGas: 10n ** 9n }
 
 /** Emits one log with the first word of the call data as its topic. */
 export const EMITTER = '60003560006000a100'

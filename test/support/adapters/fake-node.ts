@@ -1,4 +1,5 @@
 import type { Root } from '#common/ids.ts'
+import { toRoot, toSlot } from '#common/parse.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import {
   BeaconError,
@@ -8,7 +9,6 @@ import {
   type HeadEvent,
 } from '#ethereum/ports/beacon.ts'
 import type { EndpointHealth, EndpointState } from '#ethereum/ports/health.ts'
-import { toRoot, toSlot } from '#ethereum/spec/parse.ts'
 
 export const SLOT_MS = 3_000
 export const SLOTS_PER_EPOCH = 8

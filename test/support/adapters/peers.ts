@@ -1,6 +1,6 @@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Address, PoolId } from '#common/ids.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
 import { createPeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'

@@ -1,13 +1,13 @@
 import { AbiCoder, type ParamType, toBeHex } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
+import type { Pool } from '#client/network-state.ts'
 import { CLUSTER_STAGES, POOL_STAGES } from '#client/stages.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import { DEPLOYMENT } from '../signer-chain.ts'
 import type { TestServer } from './http.ts'
 import { rpcServer } from './json-rpc.ts'
 
-const registry = INTERFACES.registry
-const views = INTERFACES.views
+const registry = getInterface('registry')
+const views = getInterface('views')
 
 /** Returns a struct of this type with zeros in all fields. */
 function createZeroStruct(type: ParamType | null | undefined): object {

@@ -1,6 +1,7 @@
 import type { SecretKey } from '@chainsafe/blst'
+import { toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
 import { rootAt } from '../duty-messages.ts'
 

@@ -1,5 +1,5 @@
+import { toAddress, toRoot } from '#common/parse.ts'
 import type { ChainFacts } from '#deploy/plan.ts'
-import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
 import type { KeysNetwork } from '#operator/signer/network.ts'
 import { sendJson, TestServer } from '../adapters/http.ts'
 

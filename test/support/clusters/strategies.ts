@@ -60,7 +60,7 @@ const EXIT_DAYS = 1
 const NO_SUMS = { captures: 0, terms: 0, ownSeats: 0, seats: 0 }
 
 /** Returns uniform integers below a bound (mulberry32). */
-export function createRandom(seed: number): (below: number) => number {
+function createRandom(seed: number): (below: number) => number {
   let state = seed
   return (below) => {
     state = (state + 0x6d2b79f5) | 0

@@ -1,4 +1,4 @@
-import { aggregatePublicKeys, aggregateSignatures, type PublicKey, SecretKey, type Signature } from '@chainsafe/blst'
+import { aggregatePublicKeys, type PublicKey, SecretKey, type Signature } from '@chainsafe/blst'
 import { Signature as EcdsaSignature, getBytes, hexlify, TypedDataEncoder } from 'ethers'
 import secp256k1 from 'secp256k1'
 import { randomBytes } from '../randomness.ts'
@@ -10,7 +10,6 @@ export type Verifier = { readonly chainId: bigint; readonly verifyingContract: s
 export const newKey = (): SecretKey => SecretKey.fromKeygen(randomBytes(32))
 export const g1 = (key: PublicKey): G1Words => g1FromBlst(key.toBytes(false))
 export const g2 = (signature: Signature): G2Words => g2FromBlst(signature.toBytes(false))
-export const aggregateG2 = (signatures: readonly Signature[]): G2Words => g2(aggregateSignatures([...signatures]))
 export const aggregateG1 = (keys: readonly PublicKey[]): G1Words => g1(aggregatePublicKeys([...keys]))
 
 /** The 128 bytes of a point, as the contracts hash it. */

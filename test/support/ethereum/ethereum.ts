@@ -237,7 +237,7 @@ function getDeposit(data: string): Deposit {
 }
 
 /** Reads the log of EIP-7002: the source address, the key and the amount. */
-export function parseWithdrawalRequest(data: string): WithdrawalRequest {
+function parseWithdrawalRequest(data: string): WithdrawalRequest {
   return {
     source: data.slice(0, 42),
     publicKey: `0x${data.slice(42, 138)}`,

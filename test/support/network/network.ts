@@ -26,7 +26,7 @@ import { poolSteps } from './steps/pools.ts'
 import { producerSteps } from './steps/producers.ts'
 
 export { getEvents, getReceipt, type NetworkOptions } from './deployment.ts'
-export { type Member, toBitmap } from './signing.ts'
+export type { Member } from './signing.ts'
 export { NO_BALANCE, NO_PARTICIPATION, NO_SEED, REQUEST_FEE, STAGE } from './steps/pools.ts'
 
 /** Parameters for tests in which the size of clusters does not matter. */

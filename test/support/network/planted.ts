@@ -2,10 +2,10 @@
 // storage of the real contracts, and read it back through the views. So they fail when a layout changes.
 import assert from 'node:assert/strict'
 import type { NetworkConnection } from 'hardhat/types/network'
+import { splitIntoPages } from '#client/network-state.ts'
 import { CLUSTER_STAGES, POOL_STAGES } from '#client/stages.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
 import { NetworkViews__factory } from '#typechain/factories/contracts/views/NetworkViews__factory.ts'
-import { splitIntoPages } from '#upkeep/state/network.ts'
 
 export type StorageTarget = {
   readonly connection: NetworkConnection

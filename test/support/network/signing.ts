@@ -28,7 +28,7 @@ export type Member = {
   readonly key: SecretKey
 }
 
-export const toBitmap = (indices: readonly number[]): bigint =>
+const toBitmap = (indices: readonly number[]): bigint =>
   indices.reduce((bits, index) => bits | (1n << BigInt(index)), 0n)
 export const toScalar = (key: SecretKey): bigint => BigInt(hexlify(key.toBytes()))
 export const toSecretKey = (scalar: bigint): SecretKey => SecretKey.fromBytes(getBytes(toBeHex(scalar % ORDER, 32)))
@@ -81,8 +81,7 @@ export type Outcome = {
 /** A cluster, and the indices of the members that sign, from 0. */
 export type Signers = { readonly cluster: readonly Member[]; readonly indices: readonly number[] }
 
-export const membersAt = ({ cluster, indices }: Signers): Member[] =>
-  cluster.filter((_, index) => indices.includes(index))
+const membersAt = ({ cluster, indices }: Signers): Member[] => cluster.filter((_, index) => indices.includes(index))
 export const randomShares = (members: number): string => concat([randomBytes(48 * members)])
 
 /** Returns a ceremony's result, signed by the drawn members and the dealers. */

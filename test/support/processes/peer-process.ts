@@ -2,7 +2,7 @@
 // twice a second, and then prints one line with its connections and the peers that it has received messages from.
 import { createInterface } from 'node:readline'
 import { silentLog } from '#common/log.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
 import { startNetwork } from '#operator/adapters/p2p/network.ts'
 import type { PeerStatus } from '#operator/adapters/p2p/peer.ts'

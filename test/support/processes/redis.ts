@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 /** The Redis server of this machine. Undefined if there is none. */
-export const REDIS = (process.env.PATH ?? '')
+const REDIS = (process.env.PATH ?? '')
   .split(delimiter)
   .map((folder) => join(folder, 'redis-server'))
   .find((path) => {

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { AbiCoder, concat, ErrorFragment, MaxUint256, type ParamType, parseEther } from 'ethers'
-import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import { AbiCoder, concat, ErrorFragment, Interface, MaxUint256, type ParamType, parseEther } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
 import { explainError } from '#client/refusals.ts'
 import { decodeRevert, type ErrorName, REVERT_MESSAGES } from '#client/reverts.ts'
 import type { ContractName } from '#client/typed-calls.ts'
+import { BINDINGS } from '#deploy/plan.ts'
 import { formatError } from '#ethereum/execution/format-error.ts'
 
 const coder = AbiCoder.defaultAbiCoder()
@@ -22,7 +24,11 @@ function fill({ type }: ParamType, byte: string): unknown {
 }
 
 it('the page and the commands show the same short sentence for every custom error, whatever its arguments', () => {
-  const errors = CONTRACTS.flatMap((contract) => getInterface(contract).fragments.filter(ErrorFragment.isFragment))
+  const sources = globSync('contracts/**/*.sol').map((path) => readFileSync(path, 'utf8'))
+  // The whole contracts, and not their interfaces, without the errors that only OpenZeppelin declares.
+  const errors = Object.values(BINDINGS)
+    .flatMap(({ abi }) => new Interface(abi).fragments.filter(ErrorFragment.isFragment))
+    .filter(({ name }) => sources.some((source) => source.includes(`error ${name}(`)))
   assert.ok(errors.length > 100)
   for (const { selector, name, inputs } of errors) {
     for (const byte of ['00', '1b', 'ff']) {

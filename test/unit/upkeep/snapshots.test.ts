@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import type { Epoch } from '#common/ids.ts'
-import { toSlot } from '#ethereum/spec/parse.ts'
+import { toSlot } from '#common/parse.ts'
 import { createCeilingError } from '#ethereum/transactions/quote.ts'
 import { completeBalanceProof, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { SNAPSHOT_BLOCKS } from '#upkeep/state/snapshots.ts'
@@ -156,10 +156,10 @@ describe('a balance proof of three calls', () => {
 
   it('is continued by prove-balances after gas was above its ceiling in the middle', async () => {
     const accounting = new MockAccounting()
-    const context = world.createRescueContext()
+    const context = fixture.createRescueContext()
     const reasons: string[] = []
     const send: TaskContext['send'] = async (call) => {
-      if (world.sent.length === 2 && reasons.length < 3) throw createCeilingError(30n * 10n ** 9n)
+      if (fixture.sent.length === 2 && reasons.length < 3) throw createCeilingError(30n * 10n ** 9n)
       return context.send(call)
     }
     // Slots of 1 ms make the waits short.
@@ -169,7 +169,7 @@ describe('a balance proof of three calls', () => {
       (reason) => reasons.push(reason),
     )
     assert.ok(accounting.isComplete)
-    assert.equal(world.sent.length, 4, 'no step is paid twice')
+    assert.equal(fixture.sent.length, 4, 'no step is paid twice')
     assert.match(reasons[2] ?? '', /above the limit of 30 gwei.*--max-gas-price; trying again$/)
   })
 

@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict'
+import type { NetworkState, Pool, Producer } from '#client/network-state.ts'
 import { POOL_STAGES } from '#client/stages.ts'
 import type { Epoch, Hex } from '#common/ids.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toSlot, toValidatorIndex } from '#common/parse.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
-import {
-  toAddress,
-  toEpoch,
-  toPoolId,
-  toProducerId,
-  toPublicKey,
-  toSlot,
-  toValidatorIndex,
-} from '#ethereum/spec/parse.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
@@ -19,11 +12,10 @@ import { Backoff } from '#upkeep/backoff.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
 import { startUpkeep } from '#upkeep/service.ts'
-import type { NetworkState, Pool, Producer } from '#upkeep/state/network.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import type { TaskContext } from '#upkeep/task.ts'
 
-export const SLOTS_PER_EPOCH = 32
+const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
 export const SECONDS_PER_EPOCH = 12 * SLOTS_PER_EPOCH
 /** The parameters of mainnet, except that one producer is enough for a pool. */

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { encodeCalldata } from '#upkeep/contracts/contracts.ts'
-import { decodeEvent, getEventTopic } from '#upkeep/contracts/events.ts'
-import type { CallResult, ChainFacts, ContractAddresses, DeploymentParameters } from '#upkeep/ports/chain.ts'
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
+import { decodeEvent, getEventTopic } from '#client/events.ts'
+import { encodeCalldata } from '#upkeep/contracts.ts'
+import type { CallResult } from '#upkeep/ports/chain.ts'
 import { read, type TaskContext } from '#upkeep/task.ts'
 
 const ACCOUNT = `0x${'aa'.repeat(20)}`

@@ -1,6 +1,6 @@
 import { type BeaconConfig, chainConfigFromJson, createBeaconConfig } from '@lodestar/config'
 import { BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 
 const NEVER = '18446744073709551615'
 const FORKS = ['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU', 'GLOAS', 'HEZE']

@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Root } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { toEpoch, toRoot, toSlot } from '#common/parse.ts'
 import { hasElapsed } from '#common/time.ts'
 import { logFailure } from '#ethereum/background.ts'
 import type { BeaconNode, ChainSpec, FinalizedEvent, HeadEvent } from '#ethereum/ports/beacon.ts'
-import { toEpoch, toRoot, toSlot } from '#ethereum/spec/parse.ts'
 import { getEpochStartTime, getSlotDurationMs } from '#ethereum/spec/slots.ts'
 import { createHeadStream, isHead, type ServerEvent } from './event-stream.ts'
 
@@ -136,7 +136,7 @@ function createDelivery(
  * Reads the event `head_v2` or `head` of the Beacon API. Undefined if it names no dependent roots.
  * Throws `ParseError`.
  */
-export function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefined {
+function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefined {
   const json = (event.data ?? event) as typeof event
   const head = { slot: toSlot(json.slot), block: toRoot(json.block) }
   const previous = json.current_epoch_dependent_root ?? json.previous_duty_dependent_root
@@ -146,6 +146,6 @@ export function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent |
 }
 
 /** Reads the `finalized_checkpoint` event of the Beacon API. Throws `ParseError`. */
-export function parseFinalized(json: Readonly<Record<string, unknown>>): FinalizedEvent {
+function parseFinalized(json: Readonly<Record<string, unknown>>): FinalizedEvent {
   return { epoch: toEpoch(json.epoch), block: toRoot(json.block) }
 }

@@ -1,7 +1,7 @@
 import type { Hex } from '#common/ids.ts'
+import { toRoot } from '#common/parse.ts'
 import { describeNotABeaconNode, servesJsonRpc } from '#ethereum/endpoints/kinds.ts'
 import { BeaconError, type ChainSpec, type SlotChange } from '#ethereum/ports/beacon.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
 import { getData } from './rest.ts'
 import { parseSlotSchedule } from './slot-schedule.ts'
 

@@ -2,7 +2,7 @@ import { ForkName } from '@lodestar/params'
 import type { electra } from '@lodestar/types'
 import type { BlsSignature } from '#common/ids.ts'
 import { BeaconError, type ProducedBlock } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, hexToBytes } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
 import {
   decodeBuilderBlock,

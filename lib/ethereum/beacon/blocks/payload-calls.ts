@@ -2,8 +2,9 @@ import { type ApiClient, type ApiRequestInit, type Endpoints, routes } from '@lo
 import type { BeaconConfig } from '@lodestar/config'
 import type { gloas } from '@lodestar/types'
 import type { BlsSignature, Slot } from '#common/ids.ts'
+import { toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNode, PayloadStatus, ProposerPreferences } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, hexToBytes, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { type Route, withFallback } from '../api/client.ts'
 import type { BeaconSession } from '../api/session.ts'
 import { toSignedEnvelope } from './separate-payloads.ts'
@@ -18,11 +19,11 @@ type PayloadCalls = Pick<
   | 'publishPreferences'
 >
 
-export function payloadStatusToSsz({ beaconBlockRoot, ...status }: PayloadStatus): gloas.PayloadAttestationData {
+function payloadStatusToSsz({ beaconBlockRoot, ...status }: PayloadStatus): gloas.PayloadAttestationData {
   return { ...status, beaconBlockRoot: hexToBytes(beaconBlockRoot) }
 }
 
-export function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }: ProposerPreferences) {
+function preferencesToSsz({ dependentRoot, slot, validatorIndex, feeRecipient, gasLimit }: ProposerPreferences) {
   const root = hexToBytes(dependentRoot)
   const address = hexToBytes(feeRecipient)
   return { dependentRoot: root, proposalSlot: slot, validatorIndex, feeRecipient: address, targetGasLimit: gasLimit }

@@ -1,8 +1,9 @@
 import { ContainerType, ProgressiveContainerType, type Type } from '@chainsafe/ssz'
 import type { phase0 } from '@lodestar/types'
 import { getErrorMessage } from '#common/errors.ts'
+import { toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { BeaconError, type BlockHeader, type ProducedBlock } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { ssz } from '#ethereum/ssz.ts'
 
 // A summary of an SSZ container replaces some fields by their roots, so it has the same root as the container

@@ -15,7 +15,7 @@ const SYN = 1
 const ACK = 2
 
 /** The limit for concurrent streams of a connection, in each direction. */
-export const MAX_STREAMS = 64
+const MAX_STREAMS = 64
 /**
  * How many bytes a peer may send on a stream that has no protocol yet, or that this node has opened. The library would
  * buffer megabytes there, or respond to each line of multistream-select.

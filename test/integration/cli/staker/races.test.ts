@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
 import { sendWithRetry } from '#cli/staker/connection.ts'
+import { getInterface } from '#client/contracts.ts'
 import { ReceiptError } from '#client/rpc/receipt.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
+import { toAddress } from '#common/parse.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { type Account, StakerError } from '#upkeep/rescue/account.ts'
@@ -30,7 +30,7 @@ const nothingToProve = () =>
     invocation: null,
     revert: null,
     transaction: { to: null, data: '' },
-    data: INTERFACES.accounting.encodeErrorResult('NothingToProve', [3n]),
+    data: getInterface('accounting').encodeErrorResult('NothingToProve', [3n]),
   })
 
 describe('sendWithRetry, if the transaction reverts in its block', () => {

@@ -6,11 +6,11 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { toQuantity } from 'ethers'
 import { deposit } from '#client/actions.ts'
+import { getInterface } from '#client/contracts.ts'
 import { openNetwork } from '#client/network.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
 import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { openpools } from '#test/support/processes/operator-process.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { readHoldings } from '#upkeep/rescue/requests.ts'
 import { advance } from '#upkeep/rescue/rescue.ts'
 import type { PoolTaskContext } from '#upkeep/task.ts'
@@ -31,7 +31,7 @@ describe('a rescue', () => {
     const staker = await chain.createUser(ETH)
     const stranger = await chain.createUser(2n * ETH)
     await stranger.sendTransaction(deposit(network, ETH))
-    const data = INTERFACES.withdrawalQueue.encodeFunctionData('requestWithdrawals', [
+    const data = getInterface('withdrawalQueue').encodeFunctionData('requestWithdrawals', [
       [ETH / 100n, ETH / 100n],
       staker.address,
     ])

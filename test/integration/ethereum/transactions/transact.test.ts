@@ -5,6 +5,7 @@ import { computeAddress, HDNodeWallet, type JsonRpcProvider, type Provider, pars
 import { TEST_KEY } from '#client/local-chain.ts'
 import { waitForReceipt } from '#client/rpc/receipt.ts'
 import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { broadcast, sign } from '#ethereum/transactions/broadcast.ts'
 import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
@@ -12,7 +13,6 @@ import { startTestExecution, type TestExecution } from '#test/support/adapters/e
 import { createFaultyProxy, type RpcFault } from '#test/support/adapters/faulty-proxy.ts'
 import type { TestServer } from '#test/support/adapters/http.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 
 const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
 const value = parseEther('1')
@@ -93,7 +93,7 @@ describe('transact on a real execution client, over an unreliable connection', (
     faults = { eth_sendRawTransaction: [rejection, rejection, rejection] }
     const nonce = await wallet.getNonce('pending')
     await assert.rejects(transact(wallet, { to: wallet.address, value }), (error) => {
-      assert.equal(explain(error), 'the execution client refused: txpool is full')
+      assert.equal(formatError(error), 'the execution client refused: txpool is full')
       return true
     })
     assert.equal(await wallet.getNonce('pending'), nonce)

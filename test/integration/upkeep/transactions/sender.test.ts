@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Transaction } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
 import { toRefusedError } from '#client/rpc/revert.ts'
 import type { Hex, Root } from '#common/ids.ts'
+import { toAddress } from '#common/parse.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import type { UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { openStore, type SqliteStore } from '#operator/adapters/store/sqlite.ts'
 import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import {
@@ -22,16 +23,15 @@ import {
 } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { until } from '#test/support/adapters/wait.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
 import type { TransactionRequest } from '#upkeep/transactions/pending.ts'
 import { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 // Refusals as the contracts make them: the call data of the ONCE contract is what it reverts with.
-const [errorName] = INTERFACES.clusters.fragments
-  .filter((fragment) => fragment.type === 'error')
+const [errorName] = getInterface('clusters')
+  .fragments.filter((fragment) => fragment.type === 'error')
   .map((fragment) => fragment.format().split('(')[0])
-const ERROR = INTERFACES.clusters.getError(errorName ?? '')
+const ERROR = getInterface('clusters').getError(errorName ?? '')
 
 describe('TransactionSender on a real execution client', () => {
   let execution: TestExecution

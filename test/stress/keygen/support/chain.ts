@@ -1,9 +1,18 @@
-import type { RevertName } from '#upkeep/ports/chain.ts'
 import { AbiCoder } from 'ethers'
 import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
+import {
+  getAttemptAt,
+  type NetworkState,
+  type Pool,
+  type Producer,
+  TAKEOVER_DELAY,
+  type Term,
+} from '#client/network-state.ts'
 import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import { toAddress, toPublicKey } from '#common/parse.ts'
 import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
-import { toAddress, toPublicKey } from '#ethereum/spec/parse.ts'
 import type { TermEvidence } from '#operator/core/ports/term.ts'
 import type { toG1Struct, toG2Struct } from '#operator/protocol/bls/words.ts'
 import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
@@ -15,26 +24,7 @@ import type { Scheduler } from '#test/simulation/scheduler.ts'
 import { aggregateKeys, verifyWords } from '#test/simulation/signatures.ts'
 import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import type {
-  Call,
-  ChainFacts,
-  ChainFollower,
-  ChainView,
-  ContractAddresses,
-  Contracts,
-  DeploymentParameters,
-  TransactionOutcome,
-} from '#upkeep/ports/chain.ts'
-import { CONTRACTS } from '#upkeep/ports/chain.ts'
-import {
-  getAttemptAt,
-  type NetworkState,
-  type Pool,
-  type Producer,
-  TAKEOVER_DELAY,
-  type Term,
-} from '#upkeep/state/network.ts'
+import type { Call, ChainFollower, ChainView, Contracts, RevertName, TransactionOutcome } from '#upkeep/ports/chain.ts'
 
 export const SLOT_MS = 2_000
 export const GENESIS_MS = 1_000_000
@@ -66,7 +56,7 @@ export const ONE_ATTEMPT: Periods = { deadline: 64, ceremonyDeadline: 32 }
 export const HALF_TIME_MS = GENESIS_MS + (ONE_ATTEMPT.deadline / 2) * EPOCH_MS
 
 /** `ICeremonies.Result`. */
-export type ResultArgs = {
+type ResultArgs = {
   readonly attempt: number
   readonly publicShares: Hex
   readonly transcriptRoot: Root
@@ -100,7 +90,9 @@ type Options = {
 
 /** A placeholder for the participation and the balance proof, which only has the types of the contract's arguments. */
 const EVIDENCE = [
-  ...AbiCoder.defaultAbiCoder().getDefaultValue(INTERFACES.ceremonies.getFunction('endTerm')?.inputs.slice(2) ?? []),
+  ...AbiCoder.defaultAbiCoder().getDefaultValue(
+    getInterface('ceremonies').getFunction('endTerm')?.inputs.slice(2) ?? [],
+  ),
 ]
 
 /**
@@ -306,7 +298,7 @@ export class CeremonyChain {
   #send(by: ProducerId, call: Call): Promise<TransactionOutcome> {
     const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
-    INTERFACES[call.contract].encodeFunctionData(call.method, call.args)
+    getInterface(call.contract).encodeFunctionData(call.method, call.args)
     const count = (this.sendAttempts.get(by) ?? 0) + 1
     this.sendAttempts.set(by, count)
     return new Promise((resolve, reject) => {

@@ -4,7 +4,7 @@ import type { Scheduler } from '#test/simulation/scheduler.ts'
 const RETRY_MS = 1_000
 
 /** What a job queue keeps on disk. */
-export type StoredJob = {
+type StoredJob = {
   readonly id: string
   readonly data: Job['data']
   dueAt: number

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test'
 import type { Hex, ProducerId } from '#common/ids.ts'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { createSigner } from '#operator/signer/open.ts'
 import { sha } from '#test/simulation/crypto.ts'
 import { type NetworkConditions, SimNetwork } from '#test/simulation/network.ts'
@@ -20,7 +20,7 @@ import {
 import type { Environment } from './environment.ts'
 import { Member, type Tamper } from './member.ts'
 
-export const CALM: NetworkConditions = { drop: 0, duplicate: 0, maxDelayMs: 50, partitions: 0 }
+const CALM: NetworkConditions = { drop: 0, duplicate: 0, maxDelayMs: 50, partitions: 0 }
 export const STORM: NetworkConditions = { drop: 0.3, duplicate: 0.2, maxDelayMs: 3_000, partitions: 2 }
 
 export type Simulation = Environment & {

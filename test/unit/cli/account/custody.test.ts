@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { describeExpectedCustody } from '#cli/account/custody.ts'
+import type { DeploymentParameters } from '#client/deployment.ts'
 import { computeColumns } from '#client/economics/custody.ts'
 import { partialMock } from '#test/support/mock.ts'
-import type { DeploymentParameters } from '#upkeep/ports/chain.ts'
 
 const ETH = 10n ** 18n
 const MAINNET = partialMock<DeploymentParameters>({

@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { formatExitStatus } from '#cli/account/exit-status-text.ts'
 import type { ExitStatus } from '#cli/account/leave.ts'
 import type { Milliseconds } from '#common/ids.ts'
-import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
+import { toAddress, toProducerId } from '#common/parse.ts'
 
 const LEAVING: ExitStatus = {
   producerId: toProducerId(9),

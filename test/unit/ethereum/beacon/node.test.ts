@@ -1,18 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Gwei } from '#common/ids.ts'
+import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toBlsSignature,
-  toEpoch,
-  toPublicKey,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
 import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
 import { sendJson } from '#test/support/adapters/http.ts'

@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
+import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toBlsSignature,
-  toEpoch,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
+import { toAddress, toRoot } from '#common/parse.ts'
 import { requestAtBlock } from '#ethereum/execution/at-block.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
-import { toAddress, toRoot } from '#ethereum/spec/parse.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
 const root = (byte: string) => toRoot(`0x${byte.repeat(32)}`)

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { Root } from '#common/ids.ts'
+import { toRoot } from '#common/parse.ts'
 import type { BlockRef } from '#ethereum/execution/blocks.ts'
 import { getFinalizedBlock } from '#ethereum/execution/finality.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 const hash = (number: number): Root => toRoot(`0x${number.toString(16).padStart(64, '0')}`)

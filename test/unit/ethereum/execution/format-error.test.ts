@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { JsonRpcProvider } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
+import { readDeployment } from '#client/deployment.ts'
 import { isRevert } from '#client/rpc/revert.ts'
 import type { Hex } from '#common/ids.ts'
+import { toAddress } from '#common/parse.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
-import { readDeployment } from '#upkeep/contracts/deployment.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { explain } from '#upkeep/contracts/revert.ts'
 
 const to = toAddress(`0x${'ab'.repeat(20)}`)
-const UNKNOWN = INTERFACES.producers.encodeErrorResult('UnknownProducer', [9])
+const UNKNOWN = getInterface('producers').encodeErrorResult('UnknownProducer', [9])
 
 describe('isRevert and formatError', () => {
   let refusal: RpcRefusal
@@ -34,23 +34,15 @@ describe('isRevert and formatError', () => {
   })
 
   it('recognize a revert in each client’s format', async () => {
-<<<<<<< HEAD:test/unit/ethereum/execution/format-error.test.ts
-    const reverts: readonly (readonly [refusal: RpcRefusal, said: string])[] = [
-      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
-=======
     const reverts: readonly (readonly [refusal: RpcRefusal, message: string])[] = [
-      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'the contract refused: there is no producer 9'],
->>>>>>> dialect2:test/unit/upkeep/contracts/revert.test.ts
+      [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
       [new RpcRefusal(3, 'execution failed'), 'the contract refused, without a reason'],
       [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],
-      [
-        new RpcRefusal(-32015, 'VM execution error.', `Reverted ${UNKNOWN}`),
-        'There is no producer 9.',
-      ],
+      [new RpcRefusal(-32015, 'VM execution error.', `Reverted ${UNKNOWN}`), 'There is no producer 9.'],
     ]
     for (const [by, message] of reverts) {
       const error = await refused(by)
-      assert.deepEqual([isRevert(error), explain(error)], [true, message])
+      assert.deepEqual([isRevert(error), formatError(error)], [true, message])
     }
   })
 
@@ -61,7 +53,7 @@ describe('isRevert and formatError', () => {
       [-32000, 'missing trie node 12ab (path )'],
     ] as const) {
       const error = await refused(new RpcRefusal(code, message))
-      assert.deepEqual([isRevert(error), explain(error)], [false, `the execution client refused: ${message}`])
+      assert.deepEqual([isRevert(error), formatError(error)], [false, `the execution client refused: ${message}`])
       const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
       await assert.rejects(readDeployment(call, to), { code: 'REFUSED' })
     }
@@ -73,6 +65,6 @@ describe('isRevert and formatError', () => {
 
   it('report the first failed address if a host name has several', () => {
     const reasons = ['::1:8545', '127.0.0.1:8545'].map((address) => new Error(`connect ECONNREFUSED ${address}`))
-    assert.equal(explain(new AggregateError(reasons)), 'connect ECONNREFUSED ::1:8545')
+    assert.equal(formatError(new AggregateError(reasons)), 'connect ECONNREFUSED ::1:8545')
   })
 })

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Tree } from '@chainsafe/persistent-merkle-tree'
+import { toEpoch, toPublicKey, toValidatorIndex } from '#common/parse.ts'
 import { openState, ProofError } from '#ethereum/proofs/provable-state.ts'
 import { createRecordFinder } from '#ethereum/proofs/records.ts'
 import { VALIDATOR_BYTES } from '#ethereum/proofs/validators.ts'
-import { toEpoch, toPublicKey, toValidatorIndex } from '#ethereum/spec/parse.ts'
 import { ssz } from '#ethereum/ssz.ts'
 
 const toHex = (bytes: Uint8Array) => `0x${Buffer.from(bytes).toString('hex')}`

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { runDoctor } from '#cli/producer/doctor/checks.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
+import { toAddress } from '#common/parse.ts'
 import { systemClock as clock } from '#operator/adapters/clock.ts'
 import { watchNodes } from '#operator/app/status/node-checks.ts'
 import { Readiness, STANDING_BY } from '#operator/app/status/readiness.ts'

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computeThreshold } from '#client/cluster.ts'
+import type { Pool } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 import devnet from '#deploy/parameters/devnet.json' with { type: 'json' }
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import { getRequiredMemberCount, getSpan, getWaits } from '#operator/ceremonies/attempts.ts'
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
 import { mockPool } from '#test/support/network-state.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 
 const { deadline, ceremonyDeadline } = mainnet.epochs
 const epoch = (value: number): Epoch => value as Epoch

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { recoverAddress, Signature, TypedDataEncoder } from 'ethers'
+import type { Producer } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
 import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
@@ -11,7 +12,6 @@ import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockProducer } from '#test/support/network-state.ts'
 import type { Call, ChainView } from '#upkeep/ports/chain.ts'
-import type { Producer } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
 
 const HOUR = 3_600

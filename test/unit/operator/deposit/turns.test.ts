@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Pool } from '#client/network-state.ts'
 import type { Epoch, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 import { getBackoffSlots, listWaitingPools, selectPool, selectSenders } from '#operator/deposit/turns.ts'
 import { mockPool } from '#test/support/network-state.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 
 const upTo = <Id extends number>(count: number): readonly Id[] =>
   Array.from({ length: count }, (_, at) => (at + 1) as Id)

@@ -1,6 +1,6 @@
-import type { RevertName } from '#upkeep/ports/chain.ts'
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { getInterface } from '#client/contracts.ts'
 import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
@@ -9,8 +9,7 @@ import { buildDisputeCall, startDisputes } from '#operator/disputes/service.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import type { Call, ChainFollower, Contracts, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import type { Call, ChainFollower, Contracts, RevertName, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 
 const SLOT_MS = 1_000
@@ -120,7 +119,7 @@ describe('startDisputes', () => {
     const sent: ProducerId[] = []
     const { start, pass, areDone } = createServices((by) => {
       sent.push(by)
-      return sent.length < 3 ? refused('UnexpectedState') : sent.length === 3 ? included : refused('AlreadyJudged')
+      return sent.length < 3 ? refused('Reverted') : sent.length === 3 ? included : refused('AlreadyJudged')
     })
     for (const id of MEMBERS) await start(id).raise(dispute)
     await pass(40)
@@ -178,7 +177,7 @@ describe('startDisputes', () => {
   it('encodes the signed dealing and each kind of evidence as the contract takes them', () => {
     const { contract, method, args } = buildDisputeCall(dispute)
     assert.deepEqual([contract, method], ['dkgDisputes', 'disputeDealing'])
-    assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(method, args))
+    assert.ok(getInterface('dkgDisputes').encodeFunctionData(method, args))
     const [poolId, dealing, complaint] = args as readonly [number, Record<string, unknown>, Record<string, unknown>]
     assert.equal(poolId, 4)
     assert.equal(dealing.joinKeys, `0x${'1'.repeat(256)}${'0'.repeat(256)}${'3'.repeat(256)}${'4'.repeat(256)}`)
@@ -193,7 +192,7 @@ describe('startDisputes', () => {
     ] as const) {
       const other = buildDisputeCall({ ...dispute, against })
       assert.deepEqual([other.method, other.args], [expected, [4, dealing, last]])
-      assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(other.method, other.args))
+      assert.ok(getInterface('dkgDisputes').encodeFunctionData(other.method, other.args))
     }
   })
 })

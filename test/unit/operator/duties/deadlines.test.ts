@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { toSlot } from '#common/parse.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { toSlot } from '#ethereum/spec/parse.ts'
 import { getDueTimes } from '#operator/duties/deadlines.ts'
 import { partialMock } from '#test/support/mock.ts'
 

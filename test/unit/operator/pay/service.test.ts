@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { getInterface } from '#client/contracts.ts'
 import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/gas.ts'
+import type { Pool } from '#client/network-state.ts'
 import type { Epoch, MemberIndex, Milliseconds, ProducerId, ValidatorIndex } from '#common/ids.ts'
 import type { MessageHandler } from '#operator/core/ports/network.ts'
 import { ParticipationTracker } from '#operator/pay/participation-tracker.ts'
@@ -15,9 +17,7 @@ import { createPayCase, findRevertReason, type ParticipationArgs } from '#test/s
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool, mockProducer } from '#test/support/network-state.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { Call, ChainView, Contracts } from '#upkeep/ports/chain.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 import { settle } from '../duties/support.ts'
 import { memoryStore } from './support.ts'
 
@@ -165,8 +165,10 @@ describe('startPay', () => {
   it('returns empty arguments for a pool without a validator index, and is ready when the index appears', async () => {
     const { fixture, start, receive } = setUp(2, { ...ROTATION, stage: 'deposited', validatorIndex: undefined })
     const evidence = start()
-    const [, , ...types] = INTERFACES.ceremonies.getFunction('endTerm')?.inputs ?? []
-    INTERFACES.ceremonies.getAbiCoder().encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
+    const [, , ...types] = getInterface('ceremonies').getFunction('endTerm')?.inputs ?? []
+    getInterface('ceremonies')
+      .getAbiCoder()
+      .encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
     fixture.pool = { ...fixture.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
     assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
     receive(3, createSignedMessage([1, 2, 3]))

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
+import { getInterface } from '#client/contracts.ts'
+import { toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { applyPreset } from '#ethereum/beacon/api/preset.ts'
 import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
-import { bytesToHex, toEpoch, toRoot, toSlot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 import type { ProofCall } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread, type ProverRequest, type RequestProof } from '#upkeep/proofs/prover.ts'
 
@@ -100,7 +101,7 @@ describe('createProverThread', () => {
       },
       128,
     ]
-    const data = INTERFACES.clusters.encodeFunctionData('draw', args)
+    const data = getInterface('clusters').encodeFunctionData('draw', args)
     assert.deepEqual(drawn, { answer: { contract: 'clusters', method: 'draw', args, data } })
     assert.deepEqual(served, [knownRoot])
   })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { computeRank, getBlocksUntilTurn, listTurnCandidates, TURN_BLOCKS } from '#upkeep/state/turns.ts'
 
 const producers = Array.from({ length: 50 }, (_, at) => toProducerId(at + 1))

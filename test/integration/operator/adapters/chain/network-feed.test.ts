@@ -5,15 +5,15 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { BrowserProvider } from 'ethers'
 import { network } from 'hardhat'
+import { getInterface } from '#client/contracts.ts'
 import { openNetwork } from '#client/network.ts'
+import type { NetworkState } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
-import { toAddress, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
 import { NetworkStore } from '#operator/adapters/chain/network-store.ts'
 import { openStore, type SqliteStore } from '#operator/adapters/store/sqlite.ts'
 import { SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
 import { NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import type { NetworkState } from '#upkeep/state/network.ts'
 
 function newStore(t: TestContext): SqliteStore {
   const dir = mkdtempSync(join(tmpdir(), 'open-pools-feed-'))
@@ -203,7 +203,7 @@ test('NetworkFeed rejects a client that reports more producers than fit in memor
   const { chain, store, helpers } = await begin(t)
   chain.final = await helpers.time.latestBlock()
   const word = (value: bigint): string => value.toString(16).padStart(64, '0')
-  const data = INTERFACES.views.encodeFunctionData('lastIds')
+  const data = getInterface('views').encodeFunctionData('lastIds')
   for (const last of [2n ** 32n - 1n, 2n ** 256n - 1n]) {
     chain.answer = (method, [call]) =>
       method === 'eth_call' && (call as { readonly data: string }).data === data

@@ -3,8 +3,10 @@ import { after, before, beforeEach, describe, it } from 'node:test'
 import { toBeHex, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
+import { getInterface } from '#client/contracts.ts'
+import { listIds } from '#client/network-state.ts'
+import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
 import type { Store } from '#common/store.ts'
-import { toAddress, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
 import { MAX_IDLE_FINALIZATIONS, type NetworkFeed } from '#operator/adapters/chain/network-feed.ts'
 import { SAMPLED_PRODUCERS, sampleProducers } from '#operator/adapters/chain/operator-scope.ts'
 import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
@@ -13,8 +15,6 @@ import { partialMock } from '#test/support/mock.ts'
 import { type Network, startNetwork } from '#test/support/network/network.ts'
 import { plantPools, plantProducers } from '#test/support/network/planted.ts'
 import { newProducer } from '#test/support/network/signing.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { listIds } from '#upkeep/state/network.ts'
 
 const PRODUCERS = 320
 const POOLS = 20
@@ -65,7 +65,8 @@ describe('NetworkFeed in a large network', () => {
     chain.final = await net.networkHelpers.time.latestBlock()
     calls = []
     chain.answer = (method, [call]) => {
-      const parsed = method === 'eth_call' ? INTERFACES.views.parseTransaction(call as { readonly data: string }) : null
+      const parsed =
+        method === 'eth_call' ? getInterface('views').parseTransaction(call as { readonly data: string }) : null
       if (parsed !== null && parsed.args.length > 0) calls.push(`${parsed.name} ${parsed.args.at(-1).length}`)
     }
     feed = await chain.follow(store)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { formatCeremonyTable } from '#cli/producer/status/ceremony-table.ts'
+import type { NetworkState } from '#client/network-state.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { toCeremonyStatus } from '#operator/app/status/ceremony-status.ts'
 import type { CeremonyRecord, OperatorStatus } from '#operator/app/status.ts'
 import { partialMock } from '#test/support/mock.ts'
-import type { NetworkState } from '#upkeep/state/network.ts'
 
 const NOW = Date.UTC(2026, 0, 2)
 const formatTable = (ceremonies: readonly object[], pools: readonly object[] = []): string =>

@@ -1,16 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { SecretKey } from '@chainsafe/blst'
+import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toBlsSignature,
-  toEpoch,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '#ethereum/spec/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { sendJson } from '#test/support/adapters/http.ts'
 import { GENESIS, root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
 import { rootAt } from '#test/support/duty-messages.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { BlsSignature, Root, Slot } from '#common/ids.ts'
+import { toEpoch, toSlot } from '#common/parse.ts'
 import { joinBeaconNodes } from '#ethereum/beacon/multi-node/multi-node.ts'
 import {
   type AttestationDataValue,
@@ -11,7 +12,6 @@ import {
   type ProducedBlock,
 } from '#ethereum/ports/beacon.ts'
 import type { EndpointState } from '#ethereum/ports/health.ts'
-import { toEpoch, toSlot } from '#ethereum/spec/parse.ts'
 import { blockAt, FakeNode, NOW, SLOT_MS, SLOTS_PER_EPOCH } from '#test/support/adapters/fake-node.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import '#test/support/steady-time.ts'

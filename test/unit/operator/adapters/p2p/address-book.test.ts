@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { AddressBook } from '#operator/adapters/p2p/address-book.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { derivePeerId, getOperatorAddress, getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'

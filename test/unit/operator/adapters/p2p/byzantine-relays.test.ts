@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { DialScheduler } from '#operator/adapters/p2p/dial-scheduler.ts'
 import { CONNECTION_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { TICK_MS } from '#operator/adapters/p2p/link.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { CHANNEL_LIMITS, STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
 import { Outbox } from '#operator/adapters/p2p/outbox.ts'
 import { partialMock } from '#test/support/mock.ts'

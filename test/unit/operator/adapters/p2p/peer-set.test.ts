@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ProducerId } from '#common/ids.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { monotonicClock } from '#operator/adapters/clock.ts'
 import {
   ADDRESS_CHANGE_RATE,

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test'
 import type { PoolId } from '#common/ids.ts'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import type { ProducerLookup, RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
 import { type P2pNetwork, startNetwork } from '#operator/adapters/p2p/network.ts'
 import type { PeerStatus } from '#operator/adapters/p2p/peer.ts'
@@ -19,7 +19,7 @@ export type TestPeer = Network & {
   readonly registrations: RegisteredPeer[]
 }
 
-export const createLookup = (registrations: readonly RegisteredPeer[]): ProducerLookup => ({
+const createLookup = (registrations: readonly RegisteredPeer[]): ProducerLookup => ({
   last: async () => Math.max(...registrations.map(({ producer }) => producer)),
   read: async (producers) => registrations.filter(({ producer }) => producers.includes(producer)),
 })

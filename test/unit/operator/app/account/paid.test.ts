@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { getInterface } from '#client/contracts.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { toQuantity } from '#client/rpc/quantity.ts'
-import { toAddress, toProducerId } from '#ethereum/spec/parse.ts'
+import { toAddress, toProducerId } from '#common/parse.ts'
 import { readPaid } from '#operator/app/account/paid.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { memoryStore } from '#test/unit/operator/pay/support.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
 
 const SELF = toProducerId(1)
 const PAYROLL = toAddress(`0x${'11'.repeat(20)}`)
 
 const claim = (blockNumber: number, producer: number, shares: bigint) => ({
   blockNumber: toQuantity(blockNumber),
-  ...INTERFACES.payroll.encodeEventLog('PayClaimed', [producer, PAYROLL, shares, 1n]),
+  ...getInterface('payroll').encodeEventLog('PayClaimed', [producer, PAYROLL, shares, 1n]),
 })
 
 /** Returns a function that calls `readPaid` with one store, on a client whose logs come from `getLogs`. */

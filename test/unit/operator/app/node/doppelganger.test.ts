@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { toProducerId } from '#ethereum/spec/parse.ts'
+import { toProducerId } from '#common/parse.ts'
 import { type HeartbeatReport, Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
 import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import { startNetwork } from '#operator/adapters/p2p/network.ts'

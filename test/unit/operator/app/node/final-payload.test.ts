@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Epoch, Root } from '#common/ids.ts'
-import { toRoot } from '#ethereum/spec/parse.ts'
+import { toRoot } from '#common/parse.ts'
 import { createFinalPayload } from '#operator/app/node/final-payload.ts'
 
 const root = (byte: string): Root => toRoot(`0x${byte.repeat(32)}`)

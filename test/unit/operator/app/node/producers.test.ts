@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { ChainFacts } from '#client/deployment.ts'
+import { EMPTY_NETWORK, type NetworkState, type Producer } from '#client/network-state.ts'
 import type { Address, Epoch, PoolId, ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { findRegistered, requireRegistered, toPeerView } from '#operator/app/node/producers.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool } from '#test/support/network-state.ts'
-import type { ChainFacts } from '#upkeep/ports/chain.ts'
-import { EMPTY_NETWORK, type NetworkState, type Producer } from '#upkeep/state/network.ts'
 
 const operator = (id: number) => `0x${String(id).repeat(40)}` as Address
 const producers = [1, 2, 3, 4].map((id) =>

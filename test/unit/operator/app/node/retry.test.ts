@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { toAddress } from '#common/parse.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
 import { connectExecution } from '#operator/app/node/execution.ts'
 import { waitFor } from '#operator/app/node/retry.ts'
 import type { StatusBoard } from '#operator/app/status/board.ts'

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import type { Pool } from '#client/network-state.ts'
 import type { PoolId, ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import type { BeaconNode, ValidatorInfo } from '#ethereum/ports/beacon.ts'
@@ -7,7 +8,6 @@ import { watchValidatorIndices } from '#operator/app/node/validator-indices.ts'
 import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool } from '#test/support/network-state.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 
 const self = 1 as ProducerId
 const SLOT_MS = 12_000

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Epoch, PublicKey } from '#common/ids.ts'
-import { toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { toPoolId, toProducerId } from '#common/parse.ts'
 import { watchAttesting } from '#operator/app/status/attesting.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'

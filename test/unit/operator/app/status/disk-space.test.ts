@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { it, type TestContext } from 'node:test'
 import { runDoctor } from '#cli/producer/doctor/checks.ts'
-import { toAddress } from '#ethereum/spec/parse.ts'
+import { toAddress } from '#common/parse.ts'
 import { readFreeBytes } from '#operator/app/status/disk-space.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counter, Histogram, Registry } from 'prom-client'
-import { toPoolId, toProducerId, toSlot } from '#ethereum/spec/parse.ts'
+import { toPoolId, toProducerId, toSlot } from '#common/parse.ts'
 import { combineDutyMetrics, createMetrics } from '#operator/app/metrics.ts'
 import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
 import { partialMock } from '#test/support/mock.ts'

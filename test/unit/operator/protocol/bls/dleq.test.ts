@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { keccak256 } from 'ethers'
-import { hexToBytes } from '#ethereum/spec/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '#operator/protocol/bls/dleq.ts'
 import { G, g1FromCompressed, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
 import { bigIntToBytes, sampleScalar, scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'

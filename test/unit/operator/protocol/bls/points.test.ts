@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
+import { toBlsSignature } from '#common/parse.ts'
 import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
-import { bytesToHex, toBlsSignature } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { assertNativeBls, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
 import { BlsError } from '#operator/protocol/bls/errors.ts'
 import {

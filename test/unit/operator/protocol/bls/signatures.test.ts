@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { BlsSignature, Root } from '#common/ids.ts'
-import { bytesToHex, hexToBytes, toBlsSignature } from '#ethereum/spec/parse.ts'
+import { toBlsSignature } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { verifyDutySignature } from '#operator/protocol/bls/duty-signatures.ts'
 import {

@@ -1,6 +1,7 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import type { BlsSignature, PublicKey, Root } from '#common/ids.ts'
-import { bytesToHex, toBlsSignature, toPublicKey, toRoot } from '#ethereum/spec/parse.ts'
+import { toBlsSignature, toPublicKey, toRoot } from '#common/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { bigIntToBytes } from '#operator/protocol/bls/scalars.ts'
 import { fc } from '#test/support/properties.ts'
 

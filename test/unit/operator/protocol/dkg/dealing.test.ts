@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Hex, MemberIndex } from '#common/ids.ts'
-import { bytesToHex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import type { Dealing } from '#operator/core/ports/ceremony.ts'
 import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
 import { bigIntToBytes, scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PublicKey } from '#common/ids.ts'
-import { toBlsSignature } from '#ethereum/spec/parse.ts'
+import { toBlsSignature } from '#common/parse.ts'
 import type { SignedDealing } from '#operator/core/ports/ceremony.ts'
 import type { Scalar } from '#operator/protocol/bls/backend.ts'
 import { g1FromCompressed, g1FromPublicShare } from '#operator/protocol/bls/points.ts'

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { computeThreshold } from '#client/cluster.ts'
 import type { EcdsaSignature, Hex, MemberIndex, Root } from '#common/ids.ts'
-import { hexToBytes, toAddress, toPoolId } from '#ethereum/spec/parse.ts'
+import { toAddress, toPoolId } from '#common/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
 import type { CeremonyContext, Dealing } from '#operator/core/ports/ceremony.ts'
 import type { Scalar } from '#operator/protocol/bls/backend.ts'
 import { proveDleq } from '#operator/protocol/bls/dleq.ts'
@@ -22,7 +23,7 @@ export const noProof = { challenge: `0x${'00'.repeat(32)}` as Hex, response: `0x
 export const listMembers = (size: number) => Array.from({ length: size }, (_, i) => (i + 1) as MemberIndex)
 
 /** Signs with the operator key of a member of `createCeremony`. */
-export const signAs = (member: number, digest: Root): EcdsaSignature => signEcdsa(digest, deriveOperatorKey(member))
+const signAs = (member: number, digest: Root): EcdsaSignature => signEcdsa(digest, deriveOperatorKey(member))
 const deriveOperatorKey = (member: number): Uint8Array => hexToBytes(sha('member', member))
 
 /** Returns a function that derives scalars from a seed and a path. */

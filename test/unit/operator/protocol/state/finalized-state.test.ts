@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '#ethereum/spec/parse.ts'
+import { EMPTY_NETWORK, isClosed, type NetworkState, type Pool } from '#client/network-state.ts'
+import { toEpoch, toProducerId, toRoot, toValidatorIndex } from '#common/parse.ts'
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
 import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts'
 import { findSigningTerm, isCeremonyOver } from '#operator/protocol/state/terms.ts'
 import { mockPool, mockProducer } from '#test/support/network-state.ts'
-import { EMPTY_NETWORK, isClosed, type NetworkState, type Pool } from '#upkeep/state/network.ts'
 
 const first = { drawId: 1, from: toEpoch(0) }
 const serving = mockPool({

@@ -1,7 +1,8 @@
 import type { TestContext } from 'node:test'
 import { computeThreshold } from '#client/cluster.ts'
+import type { Term } from '#client/network-state.ts'
 import type { Epoch, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '#common/ids.ts'
-import { toAddress, toPoolId, toProducerId } from '#ethereum/spec/parse.ts'
+import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
 import type { AttemptId } from '#operator/core/ports/ceremony.ts'
 import type { KnownTerms } from '#operator/core/ports/signer.ts'
 import { G, g1ToCompressed, multiply } from '#operator/protocol/bls/points.ts'
@@ -11,7 +12,6 @@ import { randomScalar, toHex, toNativeKey } from '#operator/signer/ceremonies/se
 import type { Share } from '#operator/signer/keys/share-store.ts'
 import { openSigner, type Signer } from '#operator/signer/open.ts'
 import { attestationRequest, blockRequest } from '#test/support/duty-messages.ts'
-import type { Term } from '#upkeep/state/network.ts'
 import { ANY_TIME, newSigner, password } from '../support.ts'
 
 export const POOL: PoolId = toPoolId(3)

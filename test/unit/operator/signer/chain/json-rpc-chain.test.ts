@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { type ParamType, toBeHex } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
+import { readDeployment } from '#client/deployment.ts'
+import { parsePool } from '#client/views.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import { decodeOperators, decodePools, parseNonce, prepareDrawView } from '#operator/signer/chain/abi.ts'
 import { createJsonRpcChain, DEPLOYMENT_TTL_MS } from '#operator/signer/chain/json-rpc-chain.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
-import { readDeployment } from '#upkeep/contracts/deployment.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { parsePool } from '#upkeep/state/pool-view.ts'
 import { filledRoot, withCode } from '../support.ts'
 
 const { registry } = DEPLOYMENT.addresses
@@ -26,8 +26,8 @@ function filled(type: ParamType): unknown {
   return toBeHex(last, { address: 20, bytes: 48, bytes4: 4 }[type.type] ?? 32)
 }
 const fillOutputs = (contract: 'registry' | 'views', method: string) =>
-  INTERFACES[contract].getFunction(method)?.outputs.map(filled) ?? []
-const deployment = INTERFACES.registry.encodeFunctionResult('deployment', fillOutputs('registry', 'deployment'))
+  getInterface(contract).getFunction(method)?.outputs.map(filled) ?? []
+const deployment = getInterface('registry').encodeFunctionResult('deployment', fillOutputs('registry', 'deployment'))
 const [[view]] = fillOutputs('views', 'pools') as [[Parameters<typeof parsePool>[0]]]
 const [producers] = fillOutputs('views', 'producers') as [{ readonly operator: string }[]]
 
@@ -38,11 +38,13 @@ const header = (number: number) => ({
 })
 
 function call({ data }: { readonly data: string }): string {
-  if (INTERFACES.registry.parseTransaction({ data })?.name === 'deployment') return deployment
-  const parsed = INTERFACES.views.parseTransaction({ data })
-  if (parsed?.name === 'producers') return INTERFACES.views.encodeFunctionResult('producers', [producers])
+  if (getInterface('registry').parseTransaction({ data })?.name === 'deployment') return deployment
+  const parsed = getInterface('views').parseTransaction({ data })
+  if (parsed?.name === 'producers') return getInterface('views').encodeFunctionResult('producers', [producers])
   if (parsed?.name !== 'pools') return toBeHex(1, 32)
-  return INTERFACES.views.encodeFunctionResult('pools', [[...parsed.args[0]].map((poolId) => ({ ...view, poolId }))])
+  return getInterface('views').encodeFunctionResult('pools', [
+    [...parsed.args[0]].map((poolId) => ({ ...view, poolId })),
+  ])
 }
 
 async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0] = {}): Promise<string> {
@@ -65,7 +67,7 @@ describe('createJsonRpcChain', () => {
     ] as const
     for (const query of queries) {
       const { contract, method, args } = query
-      const outputs = INTERFACES[contract].getFunction(method)?.outputs ?? []
+      const outputs = getInterface(contract).getFunction(method)?.outputs ?? []
       const values = outputs.map(filled)
       const named = Object.assign(
         {},
@@ -73,8 +75,8 @@ describe('createJsonRpcChain', () => {
       )
       const eth_call = ({ to, data }: { readonly to: string; readonly data: string }): string => {
         if (to === registry) return deployment
-        assert.deepEqual([to, data], [addresses[contract], INTERFACES[contract].encodeFunctionData(method, args)])
-        return INTERFACES[contract].encodeFunctionResult(method, values)
+        assert.deepEqual([to, data], [addresses[contract], getInterface(contract).encodeFunctionData(method, args)])
+        return getInterface(contract).encodeFunctionResult(method, values)
       }
       const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
       const { addresses } = await chain.getDeployment()
@@ -226,7 +228,7 @@ describe('createJsonRpcChain', () => {
 
 describe('the decoders of the signer', () => {
   it('refuse another pool, or another number of items, than was asked for', () => {
-    const pools = INTERFACES.views.encodeFunctionResult('pools', [[{ ...view, poolId: 1 }]])
+    const pools = getInterface('views').encodeFunctionResult('pools', [[{ ...view, poolId: 1 }]])
     for (const ids of [[2], [1, 2]]) assert.throws(() => decodePools(pools, ids as PoolId[]), withCode('MALFORMED'))
   })
 

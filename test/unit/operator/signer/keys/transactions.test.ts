@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { Wallet } from 'ethers'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import type { ContractName } from '#client/typed-calls.ts'
 import type { Address, Hex } from '#common/ids.ts'
 import { MAX_CALL_VALUE, MAX_PRIORITY_FEE, type UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
-import { bytesToHex } from '#ethereum/spec/parse.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { randomOperatorKey } from '#operator/signer/keys/operator-key.ts'
 import {
   createTransactionSigner,
@@ -14,8 +16,6 @@ import {
 } from '#operator/signer/keys/transactions.ts'
 import { fc } from '#test/support/properties.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
-import { INTERFACES } from '#upkeep/contracts/interfaces.ts'
-import { CONTRACTS, type ContractName } from '#upkeep/ports/chain.ts'
 import { withCode } from '../support.ts'
 
 const ROOT = new URL('../../../../../', import.meta.url).pathname
@@ -36,7 +36,7 @@ const DEFAULTS = {
 const createCall = (contract: ContractName, method: string): UnsignedTransaction => ({
   ...DEFAULTS,
   to: DEPLOYMENT.addresses[contract],
-  data: (INTERFACES[contract].getFunction(method)?.selector ?? assert.fail(method)) as Hex,
+  data: (getInterface(contract).getFunction(method)?.selector ?? assert.fail(method)) as Hex,
 })
 const refuses = (transaction: UnsignedTransaction, why?: string) =>
   assert.rejects(signer.signTransaction(transaction), withCode('NOT_OUR_WORK'), why)
@@ -49,7 +49,7 @@ const WRITING = CONTRACTS.flatMap((contract) => {
     readonly selector: string
     readonly isPayable: boolean
   }[] = []
-  INTERFACES[contract].forEachFunction(({ name, selector, constant, payable }) => {
+  getInterface(contract).forEachFunction(({ name, selector, constant, payable }) => {
     if (!constant) found.push({ contract, name, selector, isPayable: payable })
   })
   return found

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Pool } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 import type { KnownTerms } from '#operator/core/ports/signer.ts'
 import type { Share } from '#operator/signer/keys/share-store.ts'
@@ -7,7 +8,6 @@ import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
 import { checkAcrossClusters, type Vote } from '#operator/signer/protection/slashing-rule.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool } from '#test/support/network-state.ts'
-import type { Pool } from '#upkeep/state/network.ts'
 
 const FINALIZED_EPOCH = 100
 const FINALIZED_SLOT = 32 * FINALIZED_EPOCH

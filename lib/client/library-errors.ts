@@ -1,0 +1,35 @@
+/**
+ * The custom errors that the contracts' libraries declare. The ABIs of the interfaces lack them, and those of the
+ * contracts come with their bytecode, which is too large for the page. A test keeps this list complete.
+ */
+export const LIBRARY_ERRORS = [
+  'error BadBranchLength(uint256 gindex, uint256 length)',
+  'error BadPairs(uint256 points, uint256 scalars)',
+  'error BalancesNotProven(bytes32 expected, bytes32 actual)',
+  'error BlockHashUnavailable(uint256 blockNumber)',
+  'error DepositsNotProven(bytes32 expected, bytes32 actual)',
+  'error HashFailed()',
+  'error HashToFieldFailed()',
+  'error HeaderMismatch(bytes32 expected, bytes32 actual)',
+  'error IndexOutOfCapacity(uint256 index, uint256 capacity)',
+  'error InvalidClusterSignature()',
+  'error LayoutNotProven(uint256 branchLength)',
+  'error LeafNotProven(uint256 gindex)',
+  'error MixNotFinal(uint64 epoch, uint64 stateEpoch)',
+  'error MixReplaced(uint64 epoch, uint64 stateEpoch)',
+  'error NoBlockHash()',
+  'error PointAtInfinity()',
+  'error PositionsNotAscending(uint64 position)',
+  'error PrecompileFailed(address precompile)',
+  'error PrecompileMissing(address precompile)',
+  'error RepeatedValidator(uint64 index)',
+  'error RootUnavailable(uint256 timestamp)',
+  'error SignerOutOfRange(uint256 members, uint256 bitmap)',
+  'error TooFewSigners(uint256 minimum, uint256 actual)',
+  'error ValidatorIndexOutOfRange(uint64 index, uint64 length)',
+  'error WithdrawalRequestFailed()',
+  'error WrongLeafCount(uint256 expected, uint256 actual)',
+  'error WrongLength(uint256 expected, uint256 actual)',
+  'error WrongSiblingCount(uint256 expected, uint256 actual)',
+  'error ZeroAddress()',
+] as const
