@@ -1,3 +1,4 @@
+import type { Ethereum, Funded, Rescue, Setup, Stage } from './context.ts'
 import type { Outcome } from './report/outcome.ts'
 import { accountingStage } from './stages/accounting.ts'
 import { activationStage } from './stages/activation.ts'
@@ -13,7 +14,6 @@ import { rewardStage } from './stages/reward.ts'
 import { termStage } from './stages/term.ts'
 import { claimStage, exitStage, requestStage } from './stages/withdrawals.ts'
 import { Story } from './story.ts'
-import type { Ethereum, Funded, Rescue, Setup, Stage } from './world.ts'
 
 type CompleteStory = Story<Funded & Partial<Rescue> & { readonly outcome: Outcome }>
 

@@ -2,15 +2,15 @@ import { dirname, join } from 'node:path'
 import { shellQuote } from '#cli/support/arguments.ts'
 import { TEST_KEY } from '#client/local-chain.ts'
 import { LOCALHOST } from '#devnet/ports.ts'
+import type { Deployed } from '../context.ts'
 import { type Endpoints, OPERATOR_GAS } from '../operators.ts'
-import type { Deployed } from '../world.ts'
 import { formatAddressLines, formatNetworkExportLine, formatWatchCommand, getWatchedOperator } from './addresses.ts'
 
 /** A network that users can try. */
-export type RunningWorld = Pick<Deployed, 'network' | 'stakers' | 'operators' | 'testKeyFile'>
+export type RunningContext = Pick<Deployed, 'network' | 'stakers' | 'operators' | 'testKeyFile'>
 
 /** Returns instructions for a network that stays up after the scenario, with commands that can be copied. */
-export function formatHints({ network, stakers, operators, testKeyFile }: RunningWorld): readonly string[] {
+export function formatHints({ network, stakers, operators, testKeyFile }: RunningContext): readonly string[] {
   const [staker] = stakers
   if (staker === undefined) throw new Error('expected a staker, found none')
   const operator = getWatchedOperator(operators)

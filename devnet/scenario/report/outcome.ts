@@ -1,3 +1,4 @@
+import type { Finished } from '../context.ts'
 import { readTraffic } from '../network/homes.ts'
 import { fetchStatus, type OperatorStatus } from '../operators.ts'
 import { judgeDuties, wasMachineBusy } from '../verdict.ts'
@@ -5,7 +6,6 @@ import { until } from '../wait.ts'
 import { checkAccounting } from '../watch/accounting.ts'
 import type { Tally } from '../watch/duty-watch.ts'
 import { type ExplainedMiss, explainMissed, formatMissed } from '../watch/missed.ts'
-import type { Finished } from '../world.ts'
 
 const MIN_BALANCE_PROOFS = 3
 
@@ -26,33 +26,33 @@ function mergeSorted(
  * Reads the outcome from the contracts, the Beacon API and the operators. Waits until there are enough duties and
  * balance proofs to judge. Throws if the outcome violates one of the scenario's expectations.
  */
-export async function readOutcome(world: Finished, signal: AbortSignal) {
-  const { contracts, pools, provider, memory } = world
-  const { head, all, keptUp, broken } = await until(() => judgeDutiesSoFar(world), signal, world.slotSeconds * 1000)
+export async function readOutcome(context: Finished, signal: AbortSignal) {
+  const { contracts, pools, provider, memory } = context
+  const { head, all, keptUp, broken } = await until(() => judgeDutiesSoFar(context), signal, context.slotSeconds * 1000)
   const { attestations, proposals, syncMessages } = all
   const countMissed = ({ due, included }: Tally): number => due - included
   // Operators keep sending transactions, so everything is read at one block. Not at the head, whose logs may be indexed
   // late.
   const block = (await provider.getBlockNumber()) - 1
-  const accounting = await checkAccounting(world, block)
+  const accounting = await checkAccounting(context, block)
   const termPayments = await contracts.payroll.queryFilter(contracts.payroll.filters.TermPaid(), 0, block)
-  const statuses = await Promise.all(world.operators.map(fetchStatus))
+  const statuses = await Promise.all(context.operators.map(fetchStatus))
   const dkg = mergeSorted(statuses, ({ dkgMs }) => dkgMs)
   const consensus = mergeSorted(statuses, ({ consensusMs }) => consensusMs)
   memory.sample()
   const stakerBalances = await Promise.all(
-    world.stakers.map(({ address }) => contracts.stakingPool.balanceOf(address, { blockTag: block })),
+    context.stakers.map(({ address }) => contracts.stakingPool.balanceOf(address, { blockTag: block })),
   )
-  const { profile, operators } = world
+  const { profile, operators } = context
   const outcome = {
     profile: {
       clusterSize: Number(profile.parameters.clusterSize),
       producers: operators.flatMap(({ producerIds }) => producerIds).length,
       operators: operators.length,
       withoutOpenPort: operators.filter(({ home }) => home.publicHost === undefined).length,
-      slotSeconds: world.slotSeconds,
+      slotSeconds: context.slotSeconds,
     },
-    traffic: readTraffic(world.site),
+    traffic: readTraffic(context.site),
     validatorPubkeys: pools.map(({ publicKey }) => publicKey),
     validatorIndices: pools.map(({ validatorIndex }) => validatorIndex),
     dkgMs: Math.round(getQuantile(dkg, 0.5)),
@@ -71,24 +71,24 @@ export async function readOutcome(world: Finished, signal: AbortSignal) {
       proposals: keptUp.proposals,
       syncMessages: keptUp.syncMessages,
     },
-    roundChangesWhileKilled: world.roundChangesWhileKilled,
-    operatorKilled: world.operatorKilled,
-    operatorLeaving: world.leaver?.name,
-    rotations: world.rotated ?? [],
-    activeEpoch: world.activeEpoch,
-    takeoverEpoch: world.takeoverEpoch,
+    roundChangesWhileKilled: context.roundChangesWhileKilled,
+    operatorKilled: context.operatorKilled,
+    operatorLeaving: context.leaver?.name,
+    rotations: context.rotated ?? [],
+    activeEpoch: context.activeEpoch,
+    takeoverEpoch: context.takeoverEpoch,
     termsPaid: termPayments.filter(({ args }) => args.shares > 0n).length,
-    bondReturned: world.bondReturned?.toString(),
+    bondReturned: context.bondReturned?.toString(),
     balanceProofs: accounting.balanceProofs,
     balanceProofsWithQueue: accounting.balanceProofsWithQueue,
     profit: accounting.profit.toString(),
     growthPpm: accounting.growth,
-    deposited: world.deposited.toString(),
-    claimed: (world.claimed ?? 0n).toString(),
-    withdrawals: { partial: world.partialWithdrawals ?? 0, exits: world.exitedPools ?? 0 },
+    deposited: context.deposited.toString(),
+    claimed: (context.claimed ?? 0n).toString(),
+    withdrawals: { partial: context.partialWithdrawals ?? 0, exits: context.exitedPools ?? 0 },
     stakersStillHold: stakerBalances.reduce((sum, balance) => sum + balance, 0n).toString(),
     slots: head,
-    seconds: Math.round((Date.now() - world.startedAt) / 1000),
+    seconds: Math.round((Date.now() - context.startedAt) / 1000),
     peakRssMb: {
       execution: memory.peak('execution'),
       beacon: memory.peak('beacon'),

@@ -1,5 +1,5 @@
 // Phrases that say what a stage is waiting for.
-import type { Watched } from '../world.ts'
+import type { Watched } from '../context.ts'
 
 /** On a healthy chain, all blocks of epoch e are final when epoch e + 3 begins. */
 const FINALITY_EPOCHS = 3

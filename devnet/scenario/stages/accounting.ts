@@ -1,5 +1,5 @@
+import type { Finished, Stage } from '../context.ts'
 import { type Outcome, readOutcome } from '../report/outcome.ts'
-import type { Finished, Stage } from '../world.ts'
 
 /**
  * The stage of the devnet scenario that audits the run while the network keeps going. It compares the contracts'
@@ -10,9 +10,9 @@ export const accountingStage: Stage<Finished, { readonly outcome: Outcome }> = {
   name: 'the accounting is checked',
   // Long, because on a machine that was overloaded earlier this stage waits until it has enough duties to evaluate.
   timeoutSeconds: 600,
-  async run(world, signal) {
+  async run(context, signal) {
     return {
-      added: { outcome: await readOutcome(world, signal) },
+      added: { outcome: await readOutcome(context, signal) },
       summary: 'every balance proof matches the Beacon API',
     }
   },

@@ -1,15 +1,15 @@
+import type { PoolInfo, Stage, WithPools } from '../context.ts'
 import { hasSignedAttestation } from '../operators.ts'
 import { until } from '../wait.ts'
-import type { PoolInfo, Stage, WithPools } from '../world.ts'
 
 /**
  * Describes the first attestation of a pool from `fromSlot` on that a block includes, or returns undefined if there is
  * none yet. A threshold signature does not show its signers, so their names come from the operators' logs.
  */
-export function describeAttestation(world: WithPools, pool: PoolInfo, fromSlot: number): string | undefined {
-  const slot = world.duties.findAttestation(pool.validatorIndex, fromSlot)
+export function describeAttestation(context: WithPools, pool: PoolInfo, fromSlot: number): string | undefined {
+  const slot = context.duties.findAttestation(pool.validatorIndex, fromSlot)
   if (slot === undefined) return undefined
-  const signers = world.operators.filter((operator) => hasSignedAttestation(operator, pool.poolId, slot))
+  const signers = context.operators.filter((operator) => hasSignedAttestation(operator, pool.poolId, slot))
   if (signers.length === 0) return undefined
   return `slot ${slot}, signed by operators ${signers.map(({ producerId }) => producerId).join(', ')}`
 }
@@ -18,10 +18,10 @@ export function describeAttestation(world: WithPools, pool: PoolInfo, fromSlot: 
 export const attestationStage: Stage<WithPools, object> = {
   name: 'the cluster attests by QBFT',
   timeoutSeconds: 90,
-  async run(world, signal) {
-    const [pool] = world.pools
+  async run(context, signal) {
+    const [pool] = context.pools
     if (pool === undefined) throw new Error('expected an active pool')
-    world.screen.status('a validator attests once in each epoch: waiting for a block that includes it')
-    return { added: {}, summary: await until(async () => describeAttestation(world, pool, 0), signal) }
+    context.screen.status('a validator attests once in each epoch: waiting for a block that includes it')
+    return { added: {}, summary: await until(async () => describeAttestation(context, pool, 0), signal) }
   },
 }

@@ -3,25 +3,25 @@ import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
 import { servePage } from '#dapp/server/serve.ts'
 import { deployNetwork } from '#deploy/deploy.ts'
 import { choosePort } from '#devnet/ports.ts'
+import type { Deployment, OnEthereum, Stage } from '../context.ts'
 import { connectContracts } from '../contracts.ts'
 import { registerOperator } from '../operators.ts'
 import { formatAddressLines, formatNetworkExportLine } from '../report/addresses.ts'
 import { mapWithProgress, until } from '../wait.ts'
 import { BalanceProofWatch } from '../watch/balance-proof-watch.ts'
-import type { Deployment, OnEthereum, Stage } from '../world.ts'
 
 /** Deploys the contracts, serves the web page, and registers all producers with their bonds. */
 export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
   name: 'contracts deploy, block producers bond',
   timeoutSeconds: 120,
-  async run(world, signal) {
-    const { chain, clients, deployer, provider, screen, slotSeconds } = world
+  async run(context, signal) {
+    const { chain, clients, deployer, provider, screen, slotSeconds } = context
     await until(async () => ((await provider.getBlockNumber()) > 0 ? true : undefined), signal)
     screen.status('deploying')
     const { addresses, contracts: deployed } = await deployNetwork({
       signer: deployer,
       chain,
-      parameters: world.profile.parameters,
+      parameters: context.profile.parameters,
     })
     const contracts = connectContracts(addresses, provider)
     const { registry } = addresses
@@ -33,31 +33,31 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       files: createPageLoader(),
       buildProofCall: createProofCallBuilder(sources, pageClosed.signal),
     }
-    const page = await servePage(pageSource, await choosePort(world.ports.page))
-    world.atEnd(() => {
+    const page = await servePage(pageSource, await choosePort(context.ports.page))
+    context.atEnd(() => {
       pageClosed.abort()
       page.close()
     })
     const network = { executionUrl: clients.rpcUrl, beaconUrl: clients.beaconUrl, registry, pageUrl: page.url }
     const details = [...formatAddressLines(network)]
-    if (world.testKeyFile !== undefined) details.push(formatNetworkExportLine(network, world.testKeyFile))
+    if (context.testKeyFile !== undefined) details.push(formatNetworkExportLine(network, context.testKeyFile))
     const balanceProofs = new BalanceProofWatch({
-      beacon: world.beacon,
+      beacon: context.beacon,
       provider,
       contracts,
       genesisTime: Number(chain.genesisTime),
       slotSeconds,
     })
-    world.heads.onHead((head) => balanceProofs.catchUp(head))
+    context.heads.onHead((head) => balanceProofs.catchUp(head))
     await mapWithProgress({
-      items: world.operators,
-      concurrency: world.operators.length,
-      work: (operator) => registerOperator(operator, network, world.processes),
-      onProgress: (done) => screen.status(`operators registered: ${done} of ${world.operators.length}`),
+      items: context.operators,
+      concurrency: context.operators.length,
+      work: (operator) => registerOperator(operator, network, context.processes),
+      onProgress: (done) => screen.status(`operators registered: ${done} of ${context.operators.length}`),
     })
-    world.operators.sort((a, b) => a.producerId - b.producerId)
+    context.operators.sort((a, b) => a.producerId - b.producerId)
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
-    const summary = `${deployed.length} contracts (${gas} gas), ${world.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
+    const summary = `${deployed.length} contracts (${gas} gas), ${context.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
     return { added: { network, contracts, balanceProofs }, summary, details }
   },
 }

@@ -1,10 +1,10 @@
+import type { Departure, DutyResults, OnEthereum, Stage, WithPools } from '../context.ts'
 import { fetchStatus, type Operator, startOperator } from '../operators.ts'
 import { until } from '../wait.ts'
 import { listBlockLeaders } from '../watch/leaders.ts'
-import type { Departure, DutyResults, OnEthereum, Stage, WithPools } from '../world.ts'
 import { describeAttestation } from './attestation.ts'
 
-type World = WithPools & Partial<Departure>
+type Context = WithPools & Partial<Departure>
 
 /**
  * How long to wait for a block proposal of one of the pools. The preferred victim is the leader of that proposal: the
@@ -51,7 +51,7 @@ async function findNextBlockLeader({
   operators,
   slotsPerEpoch,
   leaver,
-}: World): Promise<Operator | undefined> {
+}: Context): Promise<Operator | undefined> {
   const head = (await beacon.header('head'))?.slot ?? 0
   // The duties of later epochs are not known yet.
   const epoch = Math.floor(head / slotsPerEpoch)
@@ -65,21 +65,21 @@ async function findNextBlockLeader({
 }
 
 /** Returns an operator that is a member of some cluster. */
-function findSeatedOperator({ pools, operators, leaver }: World): Operator | undefined {
+function findSeatedOperator({ pools, operators, leaver }: Context): Operator | undefined {
   const seated = new Set(pools.flatMap(({ members }) => members))
   return operators.find((operator) => operator !== leaver && operator.producerIds.some((id) => seated.has(id)))
 }
 
-const getHeadSlot = ({ heads }: World): number => heads.latest?.slot ?? 0
+const getHeadSlot = ({ heads }: Context): number => heads.latest?.slot ?? 0
 
-function chooseVictim(world: World, signal: AbortSignal): Promise<Operator> {
-  const lastSlotToWait = getHeadSlot(world) + WAIT_FOR_BLOCK_EPOCHS * world.slotsPerEpoch
+function chooseVictim(context: Context, signal: AbortSignal): Promise<Operator> {
+  const lastSlotToWait = getHeadSlot(context) + WAIT_FOR_BLOCK_EPOCHS * context.slotsPerEpoch
   return until(async () => {
-    if (!world.profile.killsBlockLeader || getHeadSlot(world) > lastSlotToWait) return findSeatedOperator(world)
-    world.screen.status('waiting for a block of one of the pools, whose leader will be killed')
+    if (!context.profile.killsBlockLeader || getHeadSlot(context) > lastSlotToWait) return findSeatedOperator(context)
+    context.screen.status('waiting for a block of one of the pools, whose leader will be killed')
     // Duties count only from some epochs after the activation, and this block must count.
-    const isCounting = world.duties.counts(getHeadSlot(world)).attestations.due > 0
-    return isCounting ? findNextBlockLeader(world) : undefined
+    const isCounting = context.duties.counts(getHeadSlot(context)).attestations.due > 0
+    return isCounting ? findNextBlockLeader(context) : undefined
   }, signal)
 }
 
@@ -87,31 +87,31 @@ function chooseVictim(world: World, signal: AbortSignal): Promise<Operator> {
  * The stage of the devnet scenario that tests fault tolerance: the validators have to go on with their duties while one
  * member of a cluster is killed and restarted.
  */
-export const outageStage: Stage<World, DutyResults> = {
+export const outageStage: Stage<Context, DutyResults> = {
   name: 'one operator is killed, the rest go on',
   timeoutSeconds: 220,
-  async run(world, signal) {
-    const { slotsPerEpoch, screen, profile } = world
-    const victim = await chooseVictim(world, signal)
-    const pool = world.pools.find(({ members }) => victim.producerIds.some((id) => members.includes(id)))
+  async run(context, signal) {
+    const { slotsPerEpoch, screen, profile } = context
+    const victim = await chooseVictim(context, signal)
+    const pool = context.pools.find(({ members }) => victim.producerIds.some((id) => members.includes(id)))
     if (pool === undefined) throw new Error(`expected ${victim.name} to have a seat`)
-    const before = await fetchRoundChanges(world)
-    const killedAt = getHeadSlot(world)
+    const before = await fetchRoundChanges(context)
+    const killedAt = getHeadSlot(context)
     victim.process?.signal('SIGKILL')
     victim.state = 'killed'
 
     let changes = 0
     const attestation = await until(async () => {
-      changes = Math.max(changes, countRoundChangesSince(before, await fetchRoundChanges(world)))
-      const included = describeAttestation(world, pool, killedAt + SLOTS_TO_KILL)
+      changes = Math.max(changes, countRoundChangesSince(before, await fetchRoundChanges(context)))
+      const included = describeAttestation(context, pool, killedAt + SLOTS_TO_KILL)
       screen.status(`${victim.name} is down; attestation: ${included ?? 'waiting for the next one'}`)
-      const epochs = (getHeadSlot(world) - killedAt) / slotsPerEpoch
+      const epochs = (getHeadSlot(context) - killedAt) / slotsPerEpoch
       const awaitsRoundChange = profile.requiresRoundChange && changes === 0 && epochs < WAIT_FOR_ROUND_CHANGE_EPOCHS
       return epochs >= DEAD_EPOCHS && !awaitsRoundChange ? included : undefined
     }, signal)
 
     screen.status(`${victim.name} restarts`)
-    startOperator(victim, world.network, world)
+    startOperator(victim, context.network, context)
     await until(async () => ((await fetchStatus(victim))?.ready ? true : undefined), signal)
     return {
       added: { operatorKilled: victim.name, roundChangesWhileKilled: changes },

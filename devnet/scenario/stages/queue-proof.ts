@@ -1,7 +1,7 @@
 import { formatEther } from 'ethers'
 import { getNetworkFlags, getStakerFlags } from '../cli-flags.ts'
+import type { Funded, Stage } from '../context.ts'
 import { until } from '../wait.ts'
-import type { Funded, Stage } from '../world.ts'
 
 /**
  * From this many blocks after a deposit, the beacon state has it in `pending_deposits`, where a balance proof must find

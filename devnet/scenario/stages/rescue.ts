@@ -1,6 +1,6 @@
 import { formatEther, parseEther } from 'ethers'
 import { getNetworkFlags, getStakerFlags } from '../cli-flags.ts'
-import type { Rescue, Stage, WithPools } from '../world.ts'
+import type { Rescue, Stage, WithPools } from '../context.ts'
 
 /** The staker withdraws this much more than the contract has at hand, so that a validator has to release ETH. */
 const BEYOND_FREE = parseEther('5')
@@ -9,8 +9,8 @@ const BEYOND_FREE = parseEther('5')
 export const rescueStage: Stage<WithPools, Rescue> = {
   name: 'operators stop, a staker withdraws alone',
   timeoutSeconds: 300,
-  async run(world) {
-    const { operators, network, processes, contracts, stakers, screen, beacon, slotsPerEpoch, duties, pools } = world
+  async run(context) {
+    const { operators, network, processes, contracts, stakers, screen, beacon, slotsPerEpoch, duties, pools } = context
     const epoch = Math.floor(((await beacon.header('head'))?.slot ?? 0) / slotsPerEpoch)
     for (const { validatorIndex } of pools) duties.unwatch(validatorIndex, epoch)
     for (const operator of operators) {

@@ -1,16 +1,16 @@
 import { formatEth } from '#client/amounts.ts'
+import type { Stage, WithPools } from '../context.ts'
 import { until } from '../wait.ts'
 import { checkAccounting } from '../watch/accounting.ts'
-import type { Stage, WithPools } from '../world.ts'
 
 /** The stage of the devnet scenario that waits until a balance proof has booked a reward, and bETH has grown by it. */
 export const rewardStage: Stage<WithPools, object> = {
   name: 'a reward is proven, bETH grows',
   timeoutSeconds: 200,
-  async run(world, signal) {
-    const { provider, screen, slotSeconds } = world
+  async run(context, signal) {
+    const { provider, screen, slotSeconds } = context
     const readReward = async () => {
-      const { profit, growth } = await checkAccounting(world, (await provider.getBlockNumber()) - 1)
+      const { profit, growth } = await checkAccounting(context, (await provider.getBlockNumber()) - 1)
       screen.status(profit > 0n ? 'the reward reaches the price gradually' : 'waiting for the next balance proof')
       return profit > 0n && growth > 0 ? profit : undefined
     }

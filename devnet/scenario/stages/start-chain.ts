@@ -4,9 +4,9 @@ import { startChain } from '#devnet/chain/start-chain.ts'
 import { writeTestKeyFile } from '#devnet/environment.ts'
 import { choosePort } from '#devnet/ports.ts'
 import { createAccounts } from '../accounts.ts'
+import type { Ethereum, Setup, Stage } from '../context.ts'
 import { deriveWallet } from '../wallets.ts'
 import { startWatchers } from '../watch/watchers.ts'
-import type { Ethereum, Setup, Stage } from '../world.ts'
 
 /** The accounts of this mnemonic have ETH on the local chain. */
 const MNEMONIC = 'test test test test test test test test test test test junk'
@@ -18,18 +18,18 @@ const MNEMONIC = 'test test test test test test test test test test test junk'
 export const startChainStage: Stage<Setup, Ethereum> = {
   name: 'a local Ethereum starts',
   timeoutSeconds: 120,
-  async run(world) {
-    const { screen, dataDir, slotSeconds, memory, exits, atEnd } = world
-    const accounts = await createAccounts(world, MNEMONIC)
+  async run(context) {
+    const { screen, dataDir, slotSeconds, memory, exits, atEnd } = context
+    const accounts = await createAccounts(context, MNEMONIC)
     screen.status('execution client and beacon chain')
     const chainDir = join(dataDir, 'chain')
     const logFile = join(chainDir, 'beacon.log')
-    const host = world.site.chainHost
+    const host = context.site.chainHost
     const running = await startChain({
-      ...world.profile.chain,
+      ...context.profile.chain,
       host,
-      executionPort: await choosePort(world.ports.rpc, host),
-      beaconPort: await choosePort(world.ports.beacon, host),
+      executionPort: await choosePort(context.ports.rpc, host),
+      beaconPort: await choosePort(context.ports.beacon, host),
       slotSeconds,
       dataDir: chainDir,
       logFile,
@@ -46,7 +46,7 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     memory.watch('execution', running.executionPid)
     const connected = await connectChain({ rpcUrl: running.executionUrl, beaconUrl: running.beaconUrl })
     atEnd(() => connected.provider.destroy())
-    const watchers = await startWatchers(world, connected, accounts.operators)
+    const watchers = await startWatchers(context, connected, accounts.operators)
     return {
       added: {
         ...watchers,

@@ -1,4 +1,4 @@
-import type { PoolInfo } from '../world.ts'
+import type { PoolInfo } from '../context.ts'
 
 /** The code of the proposal duty in the operators' messages. */
 const PROPOSAL_DUTY_CODE = 2

@@ -1,7 +1,7 @@
 import type { Connected } from '#deploy/chain.ts'
+import type { Setup, Watched } from '../context.ts'
 import type { Operator } from '../operators.ts'
 import { formatStatusLine } from '../report/status-line.ts'
-import type { Setup, Watched } from '../world.ts'
 import { BeaconApi } from './beacon-api.ts'
 import { DutyWatch } from './duty-watch.ts'
 import { HeadWatch } from './heads.ts'

@@ -23,7 +23,7 @@ export type PoolInfo = {
   readonly validatorIndex: number
 }
 
-/** The "world" is the scenario's state. It begins as this setup, and each stage adds its results. */
+/** The context is the scenario's state. It begins as this setup, and each stage adds its results. */
 export type Setup = {
   /** Unix ms. */
   readonly startedAt: number
@@ -41,7 +41,7 @@ export type Setup = {
   readonly machine: MachineWatch
   readonly exits: ProcessExits
   /** Called as soon as users can try the network. From then on it stays up even if a stage fails. */
-  readonly onRunning: (world: Funded) => void
+  readonly onRunning: (context: Funded) => void
   /** Registers a cleanup that runs when the scenario ends, however it ends. Cleanups run in reverse order. */
   readonly atEnd: (close: () => unknown) => void
 }
@@ -107,15 +107,15 @@ export type BondReturn = { readonly bondReturned: bigint }
 /** Wei that a staker has withdrawn with no operator running. */
 export type Rescue = { readonly rescued: bigint }
 
-// The world that each stage receives, from the first to the last.
+// The context that each stage receives, from the first to the last.
 export type OnEthereum = Setup & Ethereum
 export type Deployed = OnEthereum & Deployment
 export type Funded = Deployed & Deposits
 export type WithPools = Funded & Activation
-/** The world at the end of any story. The optional results are those of stages that a story may leave out. */
+/** The context at the end of any story. The optional results are those of stages that a story may leave out. */
 export type Finished = WithPools & DutyResults & Partial<Departure & Rotations & Withdrawals & BondReturn>
 
-/** What a stage adds to the world, a summary to print, and further lines to print below that. */
+/** What a stage adds to the context, a summary to print, and further lines to print below that. */
 type StageResult<Added> = {
   readonly added: Added
   readonly summary: string
@@ -126,5 +126,5 @@ export type Stage<Found extends Setup, Added> = {
   readonly name: string
   /** The stage's timeout with epochs of 4 s. Longer epochs and a busy machine extend it. */
   readonly timeoutSeconds: number
-  readonly run: (world: Found, signal: AbortSignal) => Promise<StageResult<Added>>
+  readonly run: (context: Found, signal: AbortSignal) => Promise<StageResult<Added>>
 }
