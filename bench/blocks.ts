@@ -77,7 +77,7 @@ async function benchHonest(what: string, runs: number, change: Partial<Clusters>
   }
 }
 
-/** Throws if the worst attack that the search finds costs more than the limit. */
+/** @throws Error if the worst attack that the search finds costs more than the limit. */
 async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchResult> {
   const setting = withFaulty(faultyCount)
   const [worst] = await search({

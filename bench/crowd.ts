@@ -144,7 +144,10 @@ type Running = {
 
 type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly detail?: string }
 
-/** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
+/**
+ * Waits until the operator is ready, and then makes blocks.
+ * @throws Error if it misses its turns.
+ */
 async function measure({
   operator,
   execution,

@@ -105,7 +105,10 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
   }
 }
 
-/** Waits until all members are connected, and measures. Throws if they do not connect in time. */
+/**
+ * Waits until all members are connected, and measures.
+ * @throws Error if they do not connect in time.
+ */
 async function measure(
   operator: OperatorProcess,
   members: readonly Member[],

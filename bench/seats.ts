@@ -27,8 +27,8 @@ async function readWarnings(operator: OperatorProcess) {
 }
 
 /**
- * Throws unless a process has done each recorded duty, and has no new complaint. A process that
- * ignores the replay would look cheap. A bad signature makes a warning.
+ * @throws Error unless a process has done each recorded duty, and has no new complaint. A process that ignores the
+ *   replay would look cheap. A bad signature makes a warning.
  */
 async function assertFollowed(
   operator: OperatorProcess,

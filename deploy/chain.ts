@@ -18,7 +18,8 @@ const POWERS_OF_TWO = [
 
 /**
  * Reads from a beacon node the chain constants that a deployment stores.
- * @throws BeaconError if the node does not respond, DeployError if a value is missing or unusable.
+ * @throws BeaconError if the node does not respond.
+ * @throws DeployError if a value is missing or unusable.
  */
 export async function readChainFacts(beaconUrl: string, signal?: AbortSignal): Promise<ChainFacts> {
   return toChainFacts(await loadBeaconSpec(beaconUrl, signal))
@@ -29,7 +30,8 @@ export type Connected = { readonly clients: Clients; readonly provider: JsonRpcP
 
 /**
  * Connects to both clients of a chain.
- * @throws DeployError WRONG_CHAIN if they follow different chains, BeaconError, WalletError
+ * @throws DeployError WRONG_CHAIN if they follow different chains.
+ * @throws BeaconError or WalletError
  */
 export async function connectChain({ rpcUrl, beaconUrl }: Clients): Promise<Connected> {
   const spec = await loadBeaconSpec(beaconUrl)
@@ -44,7 +46,8 @@ export async function connectChain({ rpcUrl, beaconUrl }: Clients): Promise<Conn
 
 /**
  * Connects to a private test chain, with the wallet of a key file.
- * @throws DeployError BAD_ARGUMENT if the chain is a public one, and whatever `connectChain` throws.
+ * @throws DeployError BAD_ARGUMENT if the chain is a public one.
+ * @throws Like `connectChain`.
  */
 export async function connectPrivateChain(
   clients: Clients,

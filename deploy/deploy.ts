@@ -28,7 +28,10 @@ type PlanRequest = Pick<NetworkRequest, 'chain' | 'parameters'> & {
 }
 type PreparedNetwork = { readonly addresses: NetworkAddresses; readonly creations: readonly PreparedCreation[] }
 
-/** Returns the transactions that deploy all contracts. Needs no key. Throws `DeployError`. */
+/**
+ * Returns the transactions that deploy all contracts. Needs no key.
+ * @throws DeployError
+ */
 export async function prepareNetwork(request: PlanRequest): Promise<PreparedNetwork> {
   const { deployed = 0 } = request
   const firstNonce = (await waitUntilEstimable(request)) - deployed

@@ -199,8 +199,8 @@ export function readParameters(network: NetworkName): ProtocolParameters {
 }
 
 /**
- * Reads a file of the same form as those in `deploy/parameters`. Throws a `DeployError` that names
- * the file.
+ * Reads a file of the same form as those in `deploy/parameters`.
+ * @throws DeployError that names the file.
  */
 export function readParametersFile(path: string): ProtocolParameters {
   let text: string
@@ -224,8 +224,8 @@ export function readParametersFile(path: string): ProtocolParameters {
 }
 
 /**
- * Checks the content of a parameter file. Throws a `DeployError` that lists all that is wrong in
- * it.
+ * Checks the content of a parameter file.
+ * @throws DeployError that lists all that is wrong in it.
  */
 export function parseParameters(content: unknown, name: string): ProtocolParameters {
   const parsed = fileSchema.safeParse(content)

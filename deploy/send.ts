@@ -80,8 +80,8 @@ export async function prepareCreations({
 
 /**
  * Signs all creations first, then sends them in order.
- * @throws DeployError BALANCE_TOO_LOW, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
- * @throws ChainError HELD_BACK if gas costs more than `maxGasPrice`
+ * @throws DeployError BALANCE_TOO_LOW, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract.
+ * @throws ChainError HELD_BACK if gas costs more than `maxGasPrice`.
  */
 export async function sendCreations({
   signer,

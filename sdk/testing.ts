@@ -30,12 +30,12 @@ export type TestNetwork = Network & {
   /**
    * Proves that the validators have earned `amount`. The fee is taken, and the rest goes into the reserve. From there
    * it raises the price as time passes, at no more than the network's maximum growth rate.
-   * @throws TestingError `NO_ACTIVE_POOL` if no validator is active, because the price could then not rise.
+   * @throws TestingError NO_ACTIVE_POOL if no validator is active, because the price could then not rise.
    */
   gain(amount: bigint): Promise<void>
   /**
    * Proves that the validators have lost `amount`. The price falls by the part that exceeds `cover()`.
-   * @throws TestingError `BAD_ARGUMENT` if the validators hold less.
+   * @throws TestingError BAD_ARGUMENT if the validators hold less.
    */
   lose(amount: bigint): Promise<void>
   /**
@@ -48,7 +48,7 @@ export type TestNetwork = Network & {
   /**
    * Makes all withdrawal requests claimable. The validators return the missing ETH at once, so only `minRequestAge`
    * passes, whereas Ethereum can take months.
-   * @throws TestingError `NOT_PAID` during a slashing pause.
+   * @throws TestingError NOT_PAID during a slashing pause.
    */
   payRequests(): Promise<void>
   /**
@@ -62,7 +62,8 @@ export type TestNetwork = Network & {
  * Opens an existing deployment on a fork.
  * @param node Hardhat's provider, any other EIP-1193 provider, or the URL of the fork.
  * @param registry Without it, the published deployment of the fork's chain is opened.
- * @throws TestingError `NOT_A_TEST_NODE`, and what `openNetwork` throws.
+ * @throws TestingError NOT_A_TEST_NODE
+ * @throws Like `openNetwork`.
  * @example
  * const openPools = await openTestNetwork('http://127.0.0.1:8545', registry)
  * await openPools.payRequests()
@@ -76,7 +77,8 @@ export async function openTestNetwork(node: Eip1193Provider | string, registry?:
  * time advances by the producers' `activationDelay`.
  * @param node Hardhat's provider, any other EIP-1193 provider, or a URL. The node needs Prague or a later hard fork.
  * @param options `pools` asks for more full pools. The producers' bonds allow up to 6.
- * @throws TestingError `NOT_A_TEST_NODE`, or `BAD_ARGUMENT` for another number of pools.
+ * @throws TestingError NOT_A_TEST_NODE
+ * @throws TestingError BAD_ARGUMENT for another number of pools.
  * @example
  * const openPools = await deployTestNetwork('http://127.0.0.1:8545')
  * await openPools.gain(parseEther('0.1'))

@@ -26,7 +26,10 @@ function percentile(sorted: readonly number[], share: number): number {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN
 }
 
-/** Returns percentiles and mean of samples. Throws if there are none. */
+/**
+ * Returns percentiles and mean of samples.
+ * @throws Error if there are none.
+ */
 export function figure(what: string, samples: readonly number[], unit: Unit = 'ms'): Figure {
   if (samples.length === 0) throw new Error(`expected samples of "${what}", got none`)
   const sorted = [...samples].sort((a, b) => a - b)

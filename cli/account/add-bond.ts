@@ -28,10 +28,10 @@ export type RestoredBond = {
 }
 
 /**
- * Tops up a producer's bond by what penalties and losses have taken. Any wallet may pay. Throws `AppError`
- * NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the execution client's error (see `formatError`).
+ * Tops up a producer's bond by what penalties and losses have taken. Any wallet may pay.
  * @param request.onlyOwnBond refuses a bond that is not the wallet's. A compromised signer could put a thief's operator
  * key into the data directory that names the producer.
+ * @throws AppError NOT_REGISTERED, OTHER_PRODUCER or REFUSED, or the execution client's error (see `formatError`).
  */
 export function addBond(
   request: BondRequest & { readonly onlyOwnBond?: boolean },

@@ -59,7 +59,8 @@ export async function findLastRegistered(
 
 /**
  * Creates the keys that the data directory lacks, and leaves existing ones alone. Returns the public keys of all its
- * producers. Throws `KeyFileError` BAD_PHRASE, BAD_PASSWORD or WRONG_PASSWORD.
+ * producers.
+ * @throws KeyFileError BAD_PHRASE, BAD_PASSWORD or WRONG_PASSWORD
  */
 export async function createKeys({
   dataDir,
@@ -96,8 +97,8 @@ export async function createKeys({
 }
 
 /**
- * Throws `KeyFileError` BAD_PHRASE if the data directory has keys of another phrase, or of none.
  * @param firstOperator the result of `readFirstOperator`
+ * @throws KeyFileError BAD_PHRASE if the data directory has keys of another phrase, or of none.
  */
 export function assertSamePhrase(dataDir: string, firstOperator: Address | undefined, phrase: RecoveryPhrase): void {
   if (firstOperator === undefined || firstOperator === phrase.deriveOperatorAddress(1)) return
@@ -106,8 +107,8 @@ export function assertSamePhrase(dataDir: string, firstOperator: Address | undef
 }
 
 /**
- * Reads the password file, and verifies it against the existing keys, which all share one password. Throws
- * `KeyFileError` BAD_PASSWORD or WRONG_PASSWORD.
+ * Reads the password file, and verifies it against the existing keys, which all share one password.
+ * @throws KeyFileError BAD_PASSWORD or WRONG_PASSWORD
  */
 export function readVerifiedPassword(dataDir: string, passwordFile: string): string {
   const password = readOperatorPassword(passwordFile)

@@ -65,10 +65,9 @@ export type LeaveListener = {
 /**
  * Performs one of the two steps by which a producer quits. First it leaves the network: it is drawn into no more
  * clusters, but serves its current ones to the end. After the unbonding period its bond, the collateral, can be
- * withdrawn.
- * Without a wallet this only reads the status. A step that is done already is skipped. Throws `AppError` NOT_REGISTERED
- * or OTHER_PRODUCER, or the execution client's error (see `formatError`).
+ * withdrawn. Without a wallet this only reads the status. A step that is done already is skipped.
  * @param options.wait also waits until the bond can be withdrawn
+ * @throws AppError NOT_REGISTERED or OTHER_PRODUCER, or the execution client's error (see `formatError`).
  */
 export async function leave(
   request: LeaveRequest,

@@ -62,7 +62,7 @@ export const bindProducerDirs = ({ dataDir, network }: KeyDirs & { readonly netw
  * from that node. Keys from release 0.2.0 or from a recovery phrase do not name their network. It is then the one in
  * which they are registered, because a registration is signed for one chain and one contract.
  * @param request.from a backup whose keys will replace those of the data directory
- * @throws ChainError OTHER_CHAIN, UnknownNetworkError, or like `withDeployment`
+ * @throws ChainError OTHER_CHAIN, UnknownNetworkError, or like `withDeployment`.
  */
 export async function requireKeysNetwork(
   request: RegistrationSource & { readonly dataDir: string; readonly from?: string },

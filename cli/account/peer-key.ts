@@ -6,7 +6,8 @@ import type { Approve } from './producer.ts'
 
 /**
  * Replaces the data directory's peer key with a random one, and returns the new peer id. The operator registers it at
- * its next start (`updatePeerAddresses`). Throws `KeyFileError`.
+ * its next start (`updatePeerAddresses`).
+ * @throws KeyFileError
  */
 export async function replacePeerKey(
   { dataDir, passwordFile }: { readonly dataDir: string; readonly passwordFile: string },

@@ -45,12 +45,16 @@ export type UnsentTransaction = {
   readonly value: bigint
 }
 
-/** Shows the user what is about to happen. Rejects if the user declines. */
+/**
+ * Shows the user what is about to happen.
+ * @throws ConfirmError if the user declines.
+ */
 export type Approve = (summary: readonly string[]) => Promise<void>
 
 /**
  * Simulates a transaction, asks for approval with its gas cost, and sends it. The user is not asked about a transaction
- * that would revert. Throws like `transact` and `approve`.
+ * that would revert.
+ * @throws Like `transact` and `approve`.
  */
 export async function sendApproved(
   wallet: Wallet,
@@ -85,8 +89,9 @@ export function buildProducersCall<M extends MethodName<'producers'>>(
 }
 
 /**
- * Connects to the deployment, runs `work`, and disconnects. Throws `WalletError` or `DeploymentError`.
+ * Connects to the deployment, runs `work`, and disconnects.
  * @param check runs before the deployment is read, and may throw
+ * @throws WalletError or DeploymentError
  */
 export async function withDeployment<T>(
   { rpcUrl, registry }: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
@@ -106,7 +111,11 @@ export async function withDeployment<T>(
   }
 }
 
-/** Like `withDeployment`, and resolves the producer first. Also throws `AppError` NOT_REGISTERED or OTHER_PRODUCER. */
+/**
+ * Like `withDeployment`, and resolves the producer first.
+ * @throws Like `withDeployment`.
+ * @throws AppError NOT_REGISTERED or OTHER_PRODUCER
+ */
 export function withProducer<T>(
   request: ProducerRequest,
   work: (chain: Chain, producerId: ProducerId) => Promise<T>,
@@ -114,7 +123,10 @@ export function withProducer<T>(
   return withDeployment(request, async (chain) => work(chain, await resolveProducerId(chain, request.producer)))
 }
 
-/** Returns whether an operator key is registered. Throws like `withDeployment`. */
+/**
+ * Returns whether an operator key is registered.
+ * @throws Like `withDeployment`.
+ */
 export const isRegistered = (
   network: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
   operator: Address,

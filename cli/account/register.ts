@@ -92,9 +92,10 @@ type RegistrationContext = Chain & {
  * Carries out `openpools register`, by which a node operator joins the network after creating its keys. Each
  * unregistered producer of the data directory is registered with its public keys, its peer address and a bond (ETH
  * collateral) from the owner's wallet. Then the account that pays the operator's gas is funded.
- * Throws `AppError` ALREADY_REGISTERED, OUT_OF_REACH or REFUSED, or `KeyFileError`, `WalletError`, `DeploymentError` or
- * `ReceiptError`. Calling it again finishes what is left.
+ * After an error, calling it again finishes what is left.
  * @param onRegistered called as soon as each producer is registered
+ * @throws AppError ALREADY_REGISTERED, OTHER_PRODUCER, OUT_OF_REACH or REFUSED
+ * @throws KeyFileError, WalletError, DeploymentError or ReceiptError
  */
 export async function register(
   request: RegisterRequest,
@@ -172,7 +173,7 @@ export async function register(
  * - address changes of registered producers, which only the owner can send;
  * - the registrations, which anybody can send;
  * - the funding of the operator's gas, if its balance is low.
- * Throws like `register`.
+ * @throws Like `register`.
  */
 export function buildRegistrationTransactions(
   request: RegistrationOptions & Pick<RegisterRequest, 'fundOperator'> & { readonly owner: Address },
@@ -213,9 +214,9 @@ function rethrowAsRefused(error: unknown): never {
 }
 
 /**
- * Runs the checks that a registration needs, reads which producers are unregistered, and calls `work`. Throws
- * `ChainError` OTHER_CHAIN for keys of another network: they could never run here, and the bond would be locked for
- * nothing.
+ * Runs the checks that a registration needs, reads which producers are unregistered, and calls `work`.
+ * @throws ChainError OTHER_CHAIN for keys of another network: they could never run here, and the bond would be locked
+ *   for nothing.
  */
 async function withRegistrationContext<T>(
   request: RegistrationOptions,
@@ -251,7 +252,7 @@ async function withRegistrationContext<T>(
   })
 }
 
-/** Throws `AppError` ALREADY_REGISTERED if all producers are registered. */
+/** @throws AppError ALREADY_REGISTERED if all producers are registered. */
 function assertAnyUnregistered({ operators, missing }: RegistrationContext): void {
   if (missing.length > 0) return
   const { operator, producer } = operators[0] ?? {}
@@ -275,10 +276,7 @@ async function buildAddressChanges(context: RegistrationContext): Promise<readon
   return addressChanges
 }
 
-/**
- * Throws `WalletError` BALANCE_TOO_LOW unless the owner has enough for the bond, the transfer and the
- * gas.
- */
+/** @throws WalletError BALANCE_TOO_LOW unless the owner has enough for the bond, the transfer and the gas. */
 async function assertAffords(
   { address, provider }: Wallet,
   { bond, count, fundOperator }: { readonly bond: bigint; readonly count: number; readonly fundOperator: bigint },

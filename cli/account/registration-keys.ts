@@ -36,11 +36,17 @@ export type Consent = {
   readonly possession: BlsSignature
 }
 
-/** Returns the address to register for each operator key, with the peer id. Throws `KeyFileError`. */
+/**
+ * Returns the address to register for each operator key, with the peer id.
+ * @throws KeyFileError
+ */
 export const getPeerAddresses = (request: PeerAddressRequest): Promise<ReadonlyMap<Address, string>> =>
   callAsKeysOwner(import.meta.url, createPeerAddresses, request)
 
-/** Returns the consent of each of `operators`. Throws `KeyFileError`, `ProtectionLostError` or `ChainError`. */
+/**
+ * Returns the consent of each of `operators`.
+ * @throws KeyFileError, ProtectionLostError or ChainError
+ */
 export const getConsents = (request: ConsentRequest): Promise<readonly Consent[]> =>
   callAsKeysOwner(import.meta.url, signConsents, request)
 

@@ -23,8 +23,8 @@ export type RestoreRequest = RegistrationSource & {
 /**
  * Makes a data directory usable again after its slashing protection records were lost, or restores it from a backup,
  * which contains no such records. It is then unknown what the keys have signed. So everything up to the current slot
- * and epoch is assumed to be signed: that is the low watermark (EIP-3076), which is returned. Throws `KeyFileError`,
- * `BeaconError`, `AppError` SYNCING, or like `requireKeysNetwork`.
+ * and epoch is assumed to be signed: that is the low watermark (EIP-3076), which is returned.
+ * @throws KeyFileError, BeaconError, AppError SYNCING, or like `requireKeysNetwork`.
  */
 export async function restore(request: RestoreRequest, approve?: Approve): Promise<ChainTime> {
   const { dataDir, passwordFile, beaconUrl, from } = request

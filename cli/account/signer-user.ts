@@ -24,7 +24,7 @@ export function becomeSignerUser(): void {
  * @param module the URL of the module that exports `task` under its own name. Tag that export as a dynamic import
  *   (see knip.jsonc), or lint calls it unused
  * @param input plain data, like the result
- * @throws what `task` throws, or `SignerUserError` with its message
+ * @throws The error of `task`, or SignerUserError with its message.
  */
 export async function callAsKeysOwner<Input extends { readonly dataDir: string }, Result>(
   module: string,

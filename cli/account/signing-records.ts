@@ -16,8 +16,8 @@ export type RecordsRequest = RegistrationSource & {
 }
 
 /**
- * Exports this operator's slashing protection records in the EIP-3076 interchange format. Throws `KeyFileError`,
- * `BeaconError`, the file system's error, or like `requireKeysNetwork`.
+ * Exports this operator's slashing protection records in the EIP-3076 interchange format.
+ * @throws KeyFileError, BeaconError, the file system's error, or like `requireKeysNetwork`.
  */
 export async function exportRecords(request: RecordsRequest, path: string): Promise<void> {
   const records = await callAsKeysOwner(import.meta.url, readInterchange, await readPresentChain(request))
@@ -25,8 +25,9 @@ export async function exportRecords(request: RecordsRequest, path: string): Prom
 }
 
 /**
- * Imports an EIP-3076 interchange file. Throws like `exportRecords`, or `InterchangeError` if the file is malformed or
- * for another chain. Then nothing is imported.
+ * Imports an EIP-3076 interchange file.
+ * @throws Like `exportRecords`, or InterchangeError if the file is malformed or for another chain. Then nothing is
+ *   imported.
  */
 export async function importRecords(request: RecordsRequest, path: string): Promise<void> {
   const text = readFileSync(path, 'utf8')

@@ -38,7 +38,10 @@ type KeyFlags = {
 }
 type Flags = Omit<OperatorConfig, 'rpcUrls' | 'beaconUrls' | 'keys'> & NodeFlags & KeyFlags
 
-/** Returns where the keys are. Throws if the flags do not say it. */
+/**
+ * Returns where the keys are.
+ * @throws InvalidArgumentError if the flags do not say it.
+ */
 function resolveKeys({
   passwordFile: own,
   signer,

@@ -6,7 +6,10 @@ import { runService } from '#operator/app/node/lifecycle.ts'
 import { startOperator } from '#operator/app/node/wiring.ts'
 import { createPageLoader } from '../page/loader.ts'
 
-/** Runs the operator with its status page until it is stopped. Rejects if it cannot start. */
+/**
+ * Runs the operator with its status page until it is stopped.
+ * @throws Error if it cannot start.
+ */
 export function run(config: OperatorConfig): Promise<void> {
   const page = createStatusPageHandler(createPageLoader())
   const verifyDeployment = async (log: Log): Promise<void> => {

@@ -92,7 +92,7 @@ const POLL_GROWTH = 1.2
 /**
  * Returns the account's open requests. If those that the user wants to claim are all unpaid, it first waits for a
  * payment: with --wait, or if the user agrees in a terminal. --yes alone does not wait, so that no script hangs for days.
- * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait
+ * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait.
  */
 async function waitForPayment(
   account: Account,

@@ -13,7 +13,10 @@ export type PayerFlags = KeyFlags & GasCeiling & { readonly from?: string; reado
 
 type Payer = { readonly address: string; readonly wallet?: Wallet }
 
-/** Returns the account that pays. With --print it has no wallet. Throws if the flags name no account. */
+/**
+ * Returns the account that pays. With --print it has no wallet.
+ * @throws InvalidArgumentError if the flags name no account.
+ */
 export async function resolvePayer({ from, keyFile, keyPasswordFile, print: isPrintOnly }: PayerFlags): Promise<Payer> {
   if (from !== undefined) return { address: getAddress(from) }
   if (keyFile === undefined)
@@ -49,7 +52,7 @@ export type Plan = {
  * Gets the user's approval before a staker's or deployer's command sends anything. Simulates the transactions, prints
  * the summary and the cost to stderr, and prompts. With --print, it prints each transaction as a JSON line instead.
  * @returns The approved prices. Undefined if the caller must send nothing.
- * @throws `ConfirmError`, `WalletError` BALANCE_TOO_LOW, or the simulation's revert.
+ * @throws ConfirmError, WalletError BALANCE_TOO_LOW, or the simulation's revert.
  */
 export async function approve(
   flags: PayerFlags,

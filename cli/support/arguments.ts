@@ -33,7 +33,7 @@ const SHELL_ARTIFACTS: readonly (readonly [RegExp, string])[] = [
   [/…|^<.*>$/, 'the placeholder of an example: put your own value there'],
 ]
 
-/** Throws `InvalidArgumentError` if a value has one of `SHELL_ARTIFACTS`, which the user cannot have meant. */
+/** @throws InvalidArgumentError if a value has one of `SHELL_ARTIFACTS`, which the user cannot have meant. */
 export function assertNoShellArtifacts(text: string): void {
   const [, artifact] = SHELL_ARTIFACTS.find(([pattern]) => pattern.test(text)) ?? []
   if (artifact !== undefined) throw new InvalidArgumentError(`Expected the value alone, got ${artifact}.`)

@@ -13,7 +13,8 @@ export const yes = (): Option => new Option('-y, --yes', 'skip the confirmation'
 
 /**
  * Prints a summary to stderr, and asks whether to go on, unless --yes was given. Call it before
- * anything is sent or changed. Throws `ConfirmError`.
+ * anything is sent or changed.
+ * @throws ConfirmError
  */
 export async function confirm(summary: readonly string[], flags: { readonly yes?: true }): Promise<void> {
   process.stderr.write(summary.map((line) => `${line}\n`).join(''))

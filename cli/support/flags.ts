@@ -283,7 +283,10 @@ export const producerFlags = (): readonly Option[] => [
   setting('--data-dir <dir>', "directory of the operator's keys, which identify the producer").argParser(parsePath),
   flag('--producer <id>', 'the producer’s id, if you do not have its data directory').argParser(parseProducerId),
 ]
-/** Returns the producer that the two flags name. Throws if neither is given. */
+/**
+ * Returns the producer that the two flags name.
+ * @throws InvalidArgumentError if neither is given.
+ */
 export function resolveProducer(
   { dataDir: dir, producer }: Pick<ProducerFlags, 'dataDir' | 'producer'>,
   invoked: Command,

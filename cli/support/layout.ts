@@ -68,7 +68,7 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
 
 /**
  * Makes this process of root one of the signer's user.
- * @throws LayoutError NEEDS_SUDO if that user cannot read the program
+ * @throws LayoutError NEEDS_SUDO if that user cannot read the program.
  */
 export function continueAsSignerUser(): void {
   becomeSignerUser()

@@ -6,7 +6,7 @@ import { ConfirmError } from './confirm.ts'
 /**
  * Prompts in the terminal, and returns the answer.
  * @param isSecret Whether to hide what the user types.
- * @throws ConfirmError DECLINED after Ctrl-C or Ctrl-D
+ * @throws ConfirmError DECLINED after Ctrl-C or Ctrl-D.
  */
 export async function prompt(question: string, isSecret = false): Promise<string> {
   const output = isSecret ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr

@@ -23,7 +23,10 @@ export const getSettingsPath = (dataDir: string): string =>
   isInstalledDataDir(dataDir) ? INSTALLED_SETTINGS : join(dataDir, SETTINGS_FILE)
 export const getDefaultPasswordFile = (dataDir: string): string => join(dataDir, 'password')
 
-/** Returns ~/.openpools. Throws `SettingsError` if the user has no home directory. */
+/**
+ * Returns ~/.openpools.
+ * @throws SettingsError if the user has no home directory.
+ */
 export function getDefaultDataDir(): string {
   const home = findHomeDir()
   if (home === undefined) throw new SettingsError('NO_HOME', 'HOME is not set: set it, or give --data-dir')
@@ -56,7 +59,10 @@ function findFlagValue(args: readonly string[], long = ''): string | undefined {
   return args[index] === long ? (args[index + 1] ?? '') : args[index]?.slice(long.length + 1)
 }
 
-/** Reads and validates a settings file. Throws `SettingsError`, whose message never has a value: it may be a secret. */
+/**
+ * Reads and validates a settings file.
+ * @throws SettingsError, whose message never has a value: it may be a secret.
+ */
 function readSettings(file: string, dataDir: string, known: readonly Option[]): Map<string, string> {
   const settings = new Map<string, string>()
   for (const { name, value, line } of parseSettings(readText(file), file)) {
@@ -91,7 +97,10 @@ function findPath(args: readonly string[], long: string, variable: string): stri
 /** A settings file, and the data directory that it describes. */
 type Source = { readonly file: string; readonly dataDir: string; readonly isInstalled?: true }
 
-/** Finds the settings file for a command line. Undefined if there is none. Throws `LayoutError`. */
+/**
+ * Finds the settings file for a command line. Undefined if there is none.
+ * @throws LayoutError
+ */
 function findSource(command: string, args: readonly string[]): Source | undefined {
   const named = findPath(args, '--data-dir', DATA_DIR)
   const configDir = command === 'run' ? findPath(args, '--config-dir', CONFIG_DIR) : undefined

@@ -2,7 +2,11 @@ import { OpenPoolsError } from '#common/errors.ts'
 import { assertTrusted, type TrustRequest } from '#deploy/verify/trust.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 
-/** Connects to `rpcUrl` and runs `assertTrusted`, for commands that have no provider yet. Also throws `WalletError`. */
+/**
+ * Connects to `rpcUrl` and runs `assertTrusted`, for commands that have no provider yet.
+ * @throws Like `assertTrusted`.
+ * @throws WalletError
+ */
 export async function assertDeploymentTrusted(flags: TrustRequest & { readonly rpcUrl: string }): Promise<string> {
   const provider = await connectProvider(flags.rpcUrl)
   try {
@@ -12,7 +16,10 @@ export async function assertDeploymentTrusted(flags: TrustRequest & { readonly r
   }
 }
 
-/** Does `assertDeploymentTrusted` with the first execution client that answers. Throws `WalletError` UNREACHABLE if none does. */
+/**
+ * Does `assertDeploymentTrusted` with the first execution client that answers.
+ * @throws WalletError UNREACHABLE if none does.
+ */
 export async function assertDeploymentTrustedByAny({
   rpcUrls: [rpcUrl = '', ...fallbackUrls],
   ...request

@@ -28,8 +28,8 @@ const DELEGATION_PREFIX = '0xef0100'
 export const isContractCode = (code: string): boolean => code !== '0x' && !code.startsWith(DELEGATION_PREFIX)
 
 /**
- * Throws unless the wallet is on the page's chain. Some wallets switch without a `chainChanged` event, and ETH sent to
- * the same address on another chain is lost.
+ * @throws Error unless the wallet is on the page's chain. Some wallets switch without a `chainChanged` event, and ETH
+ *   sent to the same address on another chain is lost.
  */
 async function assertChain(wallet: Connection): Promise<void> {
   const id = await readChainId(wallet.provider)
@@ -41,8 +41,8 @@ async function assertChain(wallet: Connection): Promise<void> {
 const verifiedNetworks = new WeakMap<Connection['provider'], Network>()
 
 /**
- * Throws unless the wallet is on the page's chain, and its node reports the same contract addresses as the page's node.
- * Otherwise a single malicious node could direct users' ETH to any address.
+ * @throws Error unless the wallet is on the page's chain, and its node reports the same contract addresses as the
+ *   page's node. Otherwise a single malicious node could direct users' ETH to any address.
  */
 export async function assertSameDeployment(wallet: Connection, network: Network): Promise<void> {
   await assertChain(wallet)

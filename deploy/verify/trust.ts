@@ -32,7 +32,8 @@ export type TrustRequest = {
  * - On any other chain nothing passes, because the deposit contract could be an attacker's.
  *
  * @returns A description of what was checked, for the user.
- * @throws DeployError NOT_VERIFIED, or ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks.
+ * @throws DeployError NOT_VERIFIED
+ * @throws ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks.
  */
 export async function assertTrusted(provider: JsonRpcProvider, request: TrustRequest): Promise<string> {
   const { registry, testChain, allowPrunedHistory = false } = request

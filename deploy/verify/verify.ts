@@ -29,7 +29,7 @@ export type Verification = {
  * put anything into storage. So each contract must have been created by this release's init code, with the arguments
  * that follow from the registry.
  * @throws DeployError NOT_VERIFIED if there is no registry at the address. All other differences are returned as
- * `faults`.
+ *   `faults`.
  */
 export async function verifyDeployment(provider: JsonRpcProvider, registry: string): Promise<Verification> {
   const { plan, deploymentBlock } = await readPlan(provider, registry)
@@ -74,8 +74,8 @@ function findFaults({ code, creation, transaction }: OnChainContract): string[] 
 }
 
 /**
- * Reads the plan of a deployment from its registry. Throws `DeployError` NOT_VERIFIED if there is no registry at the
- * address.
+ * Reads the plan of a deployment from its registry.
+ * @throws DeployError NOT_VERIFIED if there is no registry at the address.
  */
 export async function readPlan(
   provider: JsonRpcProvider,

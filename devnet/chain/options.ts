@@ -69,7 +69,10 @@ export const GETH_STATE_HISTORY = 128
 /** From this epoch on, slots last so many seconds. */
 export type SlotChange = { readonly epoch: number; readonly seconds: number }
 
-/** Reads `slotSchedule`. Throws an error that says which form is expected. */
+/**
+ * Reads `slotSchedule`.
+ * @throws Error that says which form is expected.
+ */
 export function parseSlotSchedule(text: string | undefined): readonly SlotChange[] {
   let previousEpoch = 0
   return (text?.split(',') ?? []).map((entry) => {

@@ -19,10 +19,11 @@ export type RunningChain = ChainReady & {
 const STOP_GRACE_MS = 5_000
 
 /**
- * Starts a local chain as a child process, which exits when this process does. Resolves when it is ready, and throws
- * with its last output if it exits before. With `verbose` its log goes to this process's stderr.
+ * Starts a local chain as a child process, which exits when this process does. Resolves when it is ready. With
+ * `verbose` its log goes to this process's stderr.
  * @param options.logFile receives the chain's log from when it is ready, with a line for every slot. It may be inside
  * `dataDir`.
+ * @throws Error with its last output if it exits before it is ready.
  */
 export async function startChain(
   options: Partial<ChainOptions> & { readonly logFile?: string } = {},

@@ -15,7 +15,7 @@ const COMMAND = /^(?:rebond|(gain|lose|skip)\s+(\d{1,4}(?:\.\d{1,9})?))$/
 /**
  * Runs a command that the user has typed, and returns the text to print: the network's new state, or the list of
  * commands if `line` is none of them.
- * @throws TestingError BAD_ARGUMENT if a loss exceeds the validators' balances
+ * @throws TestingError BAD_ARGUMENT if a loss exceeds the validators' balances.
  */
 export async function runCommand(network: TestNetwork, line: string): Promise<string> {
   const match = COMMAND.exec(line.trim())

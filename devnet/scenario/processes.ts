@@ -47,7 +47,10 @@ export class Processes {
     return [...this.#running].flatMap(({ pid }) => pid ?? [])
   }
 
-  /** Runs a script of the project to completion, and returns its stdout. Throws with its stderr if it fails. */
+  /**
+   * Runs a script of the project to completion, and returns its stdout.
+   * @throws Error with its stderr if it fails.
+   */
   async run(script: string, args: readonly string[]): Promise<string> {
     const child = spawn(process.execPath, [...NODE_FLAGS, script, ...args], {
       cwd: ROOT,

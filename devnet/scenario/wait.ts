@@ -2,7 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 const POLL_MS = 300
 
-/** Polls `probe` until it returns a value other than undefined. Rejects if the signal aborts or `probe` throws. */
+/**
+ * Polls `probe` until it returns a value other than undefined.
+ * @throws The error of `probe`, or an error when the signal aborts.
+ */
 export async function until<T>(probe: () => Promise<T | undefined>, signal: AbortSignal, pollMs = POLL_MS): Promise<T> {
   for (;;) {
     signal.throwIfAborted()

@@ -11,7 +11,7 @@ export const MAX_DEPLOYMENT_BLOCKS = 512
 /**
  * Returns the transactions that created contracts, by address in lower case. Leaves out contracts
  * whose transaction was not found.
- * @throws ChainError HISTORY_PRUNED if the client lacks a block
+ * @throws ChainError HISTORY_PRUNED if the client lacks a block.
  */
 export async function findCreations(
   provider: Pick<AbstractProvider, 'getBlock' | 'getBlockNumber'>,

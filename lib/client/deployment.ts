@@ -84,7 +84,8 @@ export type Deployment = {
 
 /**
  * Reads what a registry lists, with all numbers as bigint and all addresses with their checksum.
- * @throws DeploymentError if there is no registry at the address, or what `call` throws if the node fails.
+ * @throws DeploymentError if there is no registry at the address.
+ * @throws The error of `call` if the node fails.
  */
 export async function readRegistry(call: EthCall, registry: string) {
   const read = createContractReader({ registry }, call)

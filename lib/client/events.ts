@@ -64,8 +64,8 @@ export const createMissingLogsError = (): ChainError =>
   new ChainError('HISTORY_PRUNED', 'This node does not serve old logs. Use one that keeps them.')
 
 /**
- * Throws `ChainError` HISTORY_PRUNED unless the node has logs as old as the deployment. Some nodes leave pruned logs
- * out without an error, so this asks for one that must exist: the staking pool's constructor mints the dead shares.
+ * @throws ChainError HISTORY_PRUNED unless the node has logs as old as the deployment. Some nodes leave pruned logs out
+ *   without an error, so this asks for one that must exist: the staking pool's constructor mints the dead shares.
  */
 export async function assertServesOldLogs(
   { provider, addresses, deploymentBlock }: Network,
@@ -117,7 +117,8 @@ export type EventQuery<C extends ContractName, E extends EventName<C>> = {
 
 /**
  * Returns the logs of an event from the deployment up to the view's block, the oldest first. They are cached, so a
- * later call reads only the new blocks. Throws like `assertServesOldLogs`.
+ * later call reads only the new blocks.
+ * @throws Like `assertServesOldLogs`.
  */
 export async function getEventLogs<C extends ContractName, E extends EventName<C>>(
   network: Network,

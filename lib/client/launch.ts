@@ -82,7 +82,8 @@ const STAGES_WITHOUT_VALIDATOR: readonly PoolStage[] = ['requested', 'expired', 
  * Reads how far a network is on its way to a first validator. Returns undefined once it has had one, or is wound down,
  * and neither is ever undone. The contracts learn of a validator when it leaves the entry queue, some epochs before its
  * first duty.
- * @throws Whatever `read` throws, and ClientError `NO_ANSWER` if the node returns counts that no deployment can have.
+ * @throws ClientError NO_ANSWER if the node returns counts that no deployment can have.
+ * @throws Like `read`.
  */
 export async function getLaunch({ read }: Reader): Promise<Launch | undefined> {
   const { producerId: lastProducerId, poolId: lastPoolId } = await read('views', 'lastIds')

@@ -66,8 +66,10 @@ export type BlockView = {
  * Reads a deployment's addresses and parameters from its registry. It does not verify the deployment's code, so take
  * the address from a source that you trust, or check it with `openpools verify`.
  * @param registryAddress Without it, the published deployment of the provider's chain is opened.
- * @throws ClientError `NO_NETWORK` if there is no registry at the address, `NOT_PUBLISHED` if an address is needed,
- * `NO_ANSWER` if the node fails, `FRESH_FORK` if a Hardhat fork has to mine a block first.
+ * @throws ClientError NO_NETWORK if there is no registry at the address.
+ * @throws ClientError NOT_PUBLISHED if an address is needed.
+ * @throws ClientError NO_ANSWER if the node fails.
+ * @throws ClientError FRESH_FORK if a Hardhat fork has to mine a block first.
  * @example
  * const network = await openNetwork(new JsonRpcProvider('http://127.0.0.1:8545'), registry)
  * console.log(network.addresses.stakingPool)
@@ -110,7 +112,7 @@ export async function openNetwork(provider: AbstractProvider, registryAddress?: 
 
 /**
  * Returns a view of the latest block. It stays at that block, so get a new one to see a later transaction.
- * @throws ClientError `NO_ANSWER` if the node returns no block.
+ * @throws ClientError NO_ANSWER if the node returns no block.
  * @example
  * const view = await getLatestView(network)
  * const balance = await view.read('stakingPool', 'balanceOf', account)
@@ -125,7 +127,7 @@ export async function getLatestView(network: Network): Promise<BlockView> {
 
 /**
  * Converts a length that a node has returned. A faulty or malicious node could otherwise make us read pages for ever.
- * @throws ClientError `NO_ANSWER` if it is above `max`.
+ * @throws ClientError NO_ANSWER if it is above `max`.
  */
 export function toBoundedCount(count: bigint, max: number): number {
   if (count > BigInt(max)) throw new ClientError('NO_ANSWER', { expectedAtMost: max, actual: count })

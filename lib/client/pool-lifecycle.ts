@@ -32,7 +32,7 @@ const MAX_LISTED_IDS = 1_000_000
 
 /**
  * Returns the ids from 1 to `lastId`.
- * @throws ClientError `NO_ANSWER` if no real network has that many.
+ * @throws ClientError NO_ANSWER if no real network has that many.
  */
 export const listAllIds = (lastId: bigint): readonly number[] => listIds(toBoundedCount(lastId, MAX_LISTED_IDS))
 

@@ -136,7 +136,7 @@ const RECENT_TERMS = 3
 
 /**
  * Returns the paid terms of each producer that began within about `RECENT_TERMS` term lengths, by its id.
- * @throws ChainError `HISTORY_PRUNED` if the node lacks old logs.
+ * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
  */
 export async function getPayByProducer(
   network: Network,
@@ -155,7 +155,7 @@ export async function getPayByProducer(
 /**
  * Returns the ids of the producers that an address owns or operates, in ascending order. The contracts have no index of
  * owners, so they come from the logs.
- * @throws ChainError `HISTORY_PRUNED` if the node lacks old logs.
+ * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
  */
 export async function findProducersOf(network: Network, view: BlockView, address: string): Promise<readonly number[]> {
   const [operatedId, registrations, transfers] = await Promise.all([

@@ -117,7 +117,7 @@ async function readProvenPools(
 
 /**
  * Reads the last completed balance proof with each of its pools. Returns undefined before the first one.
- * @throws ClientError `NO_ANSWER` if the node does not return the proof's events.
+ * @throws ClientError NO_ANSWER if the node does not return the proof's events.
  */
 export async function getLastBalanceProof(
   network: Network,

@@ -45,7 +45,7 @@ export type Overview = {
 
 /**
  * Reads the state of the whole network: the share price, the deposit limit, and whether anything is paused.
- * @throws ClientError `NO_ANSWER` if the node returns values that no deployment can have.
+ * @throws ClientError NO_ANSWER if the node returns values that no deployment can have.
  * @example
  * const { totalAssets, maxDeposit } = await getOverview(network, await getLatestView(network))
  * console.log(`${formatEther(totalAssets)} ETH staked, capacity for ${formatEther(maxDeposit)} more`)

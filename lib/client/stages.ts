@@ -31,7 +31,10 @@ export type PoolStage = (typeof POOL_STAGES)[number]
 export const CLUSTER_STAGES = ['none', 'drawing', 'ceremony', 'serving', 'retired'] as const
 export type ClusterStage = (typeof CLUSTER_STAGES)[number]
 
-/** Returns the name of a Solidity enum value. Throws `RangeError` for an unknown one. */
+/**
+ * Returns the name of a Solidity enum value.
+ * @throws RangeError for an unknown one.
+ */
 export function decodeStage<Stage>(stages: readonly Stage[], value: bigint): Stage {
   const stage = stages[Number(value)]
   if (stage === undefined) throw new RangeError(`expected a stage below ${stages.length}, got ${value}`)

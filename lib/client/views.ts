@@ -25,7 +25,10 @@ type RawPool = {
   > & { readonly members: readonly bigint[]; readonly next: readonly bigint[]; readonly publicSharesHash: string }
 }
 
-/** Converts the view of a pool from `NetworkViews`. Throws if a value is out of range. */
+/**
+ * Converts the view of a pool from `NetworkViews`.
+ * @throws ParseError or RangeError if a value is out of range.
+ */
 export function parsePool({ pool, keys, cluster }: RawPool, id: number): Pool {
   const stage = decodeStage(POOL_STAGES, pool.stage)
   const clusterStage = decodeStage(CLUSTER_STAGES, cluster.stage)

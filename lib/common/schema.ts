@@ -11,7 +11,10 @@ import type { Hex } from './ids.ts'
  */
 class SchemaError extends OpenPoolsError<'SCHEMA_MISMATCH'> {}
 
-/** Returns a checked copy of a value. `path` names the value in error messages. Throws `SchemaError`. */
+/**
+ * Returns a checked copy of a value. `path` names the value in error messages.
+ * @throws SchemaError
+ */
 export type Schema<T> = (value: unknown, path: string) => T
 /** The type that a schema returns. */
 export type Infer<S> = S extends Schema<infer T> ? T : never

@@ -1,7 +1,10 @@
 import type { Clock } from './clock.ts'
 import type { Milliseconds } from './ids.ts'
 
-/** Resolves after `afterMs` milliseconds. Rejects with the signal's reason when it aborts. */
+/**
+ * Resolves after `afterMs` milliseconds.
+ * @throws The signal's reason when it aborts.
+ */
 export function sleep(clock: Clock, afterMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) {
@@ -20,7 +23,10 @@ export function sleep(clock: Clock, afterMs: number, signal: AbortSignal): Promi
   })
 }
 
-/** Settles like the promise, or rejects with `failure()` or the reason when the signal aborts. */
+/**
+ * Settles like the promise, unless the signal aborts first.
+ * @throws The result of `failure()`, or the signal's reason, when the signal aborts.
+ */
 export function raceAbort<T>(
   promise: Promise<T>,
   signal: AbortSignal | undefined,

@@ -72,8 +72,8 @@ export function openThread<Request, Answer>(options: ThreadOptions) {
   }
   return {
     /**
-     * Sends a request to the thread. Requests run one at a time. Rejects with `ThreadError`, after which the next
-     * request starts a new thread.
+     * Sends a request to the thread. Requests run one at a time.
+     * @throws ThreadError, after which the next request starts a new thread.
      */
     request: (request: Request): Promise<Answer> => queue.add(() => handleRequest(request)),
     /** Starts the thread before it is needed. */

@@ -7,7 +7,8 @@ import { readLastIds, readNetwork } from './views.ts'
 
 /**
  * Creates a reader for the producers and pools of the latest block. It reads on demand, and only what is not in
- * `cached`. It keeps `lastIds` and the packed pools, so create a new one for each block. Throws `ChainError`.
+ * `cached`. It keeps `lastIds` and the packed pools, so create a new one for each block.
+ * @throws ChainError
  */
 export async function createNetworkReader(
   reader: Pick<Contracts, 'read'>,

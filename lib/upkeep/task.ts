@@ -89,7 +89,10 @@ export type Task = {
 
 export type ReadContext = { readonly contracts: Pick<Contracts, 'read'> }
 
-/** Calls a view, or simulates a function to get its return value, at the latest block. Throws `ChainError`. */
+/**
+ * Calls a view, or simulates a function to get its return value, at the latest block.
+ * @throws ChainError
+ */
 export function read<C extends ContractName, M extends MethodName<C>>(
   { contracts }: ReadContext,
   contract: C,

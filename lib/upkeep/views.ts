@@ -27,7 +27,10 @@ export type Ids = { readonly producers: readonly ProducerId[]; readonly pools: r
 
 type Reader = Pick<Contracts, 'read'>
 
-/** Returns the highest ids at a block. Ids start at 1 and have no gaps. Throws `ChainError`. */
+/**
+ * Returns the highest ids at a block. Ids start at 1 and have no gaps.
+ * @throws ChainError
+ */
 export async function readLastIds({ read }: Reader, block: BlockId): Promise<LastIds> {
   const last = await read({ contract: 'views', method: 'lastIds', args: [] }, block)
   const ids = { producerId: Number(last.producerId), poolId: Number(last.poolId) }
@@ -40,7 +43,8 @@ export async function readLastIds({ read }: Reader, block: BlockId): Promise<Las
 
 /**
  * Returns those of `pools` in which one of `producers` has a seat in the current or the next cluster, and those that
- * wait for their deposit. The view contract does the filtering. Throws `ChainError`.
+ * wait for their deposit. The view contract does the filtering.
+ * @throws ChainError
  */
 export async function readPoolsFor(
   { read }: Reader,
@@ -58,8 +62,8 @@ export async function readPoolsFor(
 }
 
 /**
- * Reads these producers and pools at a block. Throws `ChainError`: MALFORMED if the client returns something that the
- * contracts cannot have returned.
+ * Reads these producers and pools at a block.
+ * @throws ChainError, with MALFORMED if the client returns something that the contracts cannot have returned.
  */
 export async function readNetwork({ read }: Reader, ids: Ids, block: BlockId): Promise<NetworkState> {
   const producers: Producer[] = []
@@ -78,7 +82,10 @@ export async function readNetwork({ read }: Reader, ids: Ids, block: BlockId): P
   }
 }
 
-/** Parses the view of each id. Throws `ChainError` MALFORMED if one is missing or invalid. */
+/**
+ * Parses the view of each id.
+ * @throws ChainError MALFORMED if one is missing or invalid.
+ */
 function parseViews<View, T>(
   method: MethodName<'views'>,
   ids: readonly number[],

@@ -28,7 +28,10 @@ export type Check<Node> = {
   readonly intervalSlots: number
   /** Slots until a node that has not passed is checked again, if that is to be sooner than usual. */
   readonly retrySlots?: number
-  /** Throws if the node does not respond. Call it through `runCheck`. */
+  /**
+   * Checks a node. Call it through `runCheck`.
+   * @throws Error if the node does not respond.
+   */
   readonly run: (node: Node, signal: AbortSignal) => Promise<CheckResult>
 }
 

@@ -21,13 +21,13 @@ const json = (value: object, code = 200): HttpResponse => ({
 })
 
 /**
- * Serves the monitoring endpoints, which expose no secrets, and the status page. Throws `HttpError` when the
- * port is taken.
+ * Serves the monitoring endpoints, which expose no secrets, and the status page.
  * - /health: 200 as long as the process answers
  * - /ready: 200 when the operator is ready, otherwise 503 with the reasons
  * - /status: everything, as JSON (`OperatorStatus`)
  * - /metrics: for Prometheus
  * - all others: the status page, under the name 127.0.0.1 or localhost
+ * @throws HttpError when the port is taken.
  */
 export async function startHttp(options: {
   readonly host: string

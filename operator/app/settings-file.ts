@@ -28,7 +28,7 @@ export const createLineError = (file: string, line: number, reason: string): Set
 /**
  * Parses lines of `NAME=value`. A line may begin with `export`, quote its value, and end with a comment.
  * @param file the path, for messages
- * @throws SettingsError BAD_SETTING for any other line, or a name that is set twice
+ * @throws SettingsError BAD_SETTING for any other line, or a name that is set twice.
  */
 export function parseSettings(text: string, file: string): readonly SettingsLine[] {
   const settings: SettingsLine[] = []
@@ -49,13 +49,16 @@ export function parseSettings(text: string, file: string): readonly SettingsLine
   return settings
 }
 
-/** Returns the values of a settings file by their names. Throws like `parseSettings`. */
+/**
+ * Returns the values of a settings file by their names.
+ * @throws Like `parseSettings`.
+ */
 export const parseSettingsToMap = (text: string, file: string): ReadonlyMap<string, string> =>
   new Map(parseSettings(text, file).map(({ name, value }) => [name, value]))
 
 /**
  * Returns the line that `parseSettings` reads as this value.
- * @throws SettingsError BAD_SETTING if no line can hold the value
+ * @throws SettingsError BAD_SETTING if no line can hold the value.
  */
 export function formatSetting(name: string, value: string): string {
   if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}`

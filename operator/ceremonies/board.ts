@@ -236,7 +236,8 @@ export class Board<Kinds extends object> {
 
   /**
    * Resolves with the first value other than undefined that `probe` returns. Calls it now, and after each new statement
-   * or `notifyWaiters`. Rejects with what it throws, or with the signal's reason.
+   * or `notifyWaiters`.
+   * @throws The error of `probe`, or the signal's reason.
    */
   until<T>(probe: () => T | undefined, signal: AbortSignal): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -20,7 +20,10 @@ export function sleepSlots(run: AttemptRun, slots: number): Promise<void> {
   return sleep(run.ports.clock, slotsToMs(run.ports, slots), run.signal)
 }
 
-/** Never resolves: rejects with the signal's reason when the attempt is over. */
+/**
+ * Never resolves.
+ * @throws The signal's reason when the attempt is over.
+ */
 export function waitForEnd({ session, signal }: AttemptRun): Promise<never> {
   return session.board.until<never>(() => undefined, signal)
 }

@@ -34,7 +34,8 @@ type Findings = {
  * 4. agree: the drawn members pick a threshold of dealings by QBFT.
  * 5. result: each combines its shares of these dealings, and proves that it holds the new share.
  *
- * Never resolves: rejects with the signal's reason.
+ * Never resolves.
+ * @throws The signal's reason.
  */
 export async function makeShares(run: AttemptRun): Promise<never> {
   const { ports, ceremony, session, signal } = run

@@ -90,7 +90,10 @@ class CheckIns {
     this.#activationDelay = getPeriodSeconds({ contracts: { chain, parameters } }, 'activationDelay')
   }
 
-  /** Sends a check-in if one is due. Throws `ChainError`, or the signer's error. */
+  /**
+   * Sends a check-in if one is due.
+   * @throws ChainError, or the signer's error.
+   */
   async poll(view: ChainView): Promise<void> {
     const { producers, log } = this.#ports
     const now = view.headTimestamp

@@ -7,10 +7,11 @@ import type { ChainFollower } from '#upkeep/ports/chain.ts'
 type Ports = { readonly clock: Clock; readonly chain: ChainFollower; readonly beacon: BeaconNode }
 
 /**
- * Resolves after `count` more execution blocks. Rejects with the signal's reason when it aborts.
+ * Resolves after `count` more execution blocks.
  *
  * When any member of a cluster could send a transaction, each waits for a different delay, so that usually only one
  * pays for it. The delay counts blocks and not time, because only a new block can show that another member has sent it.
+ * @throws The signal's reason when it aborts.
  */
 export async function waitForBlocks(
   { clock, chain, beacon }: Ports,

@@ -26,7 +26,10 @@ export class DepositPartials {
     this.#onMessage?.()
   }
 
-  /** Resolves with the verified signature of a root. Rejects when the signal aborts first. */
+  /**
+   * Resolves with the verified signature of a root.
+   * @throws The signal's reason if it aborts first.
+   */
   async combine(key: SharedKey, root: Root, signal: AbortSignal): Promise<BlsSignature> {
     const { promise, resolve } = Promise.withResolvers<BlsSignature>()
     /** Each member's first partial signature for this root. Undefined once it has turned out to be invalid. */

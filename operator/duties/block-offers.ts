@@ -116,7 +116,8 @@ export class BlockOffers {
 
   /**
    * Offers the block that `build` returns, and chooses a block. A further round follows only if no
-   * member had a good block. Rejects with `DutyError` if the slot ends, or the signal aborts.
+   * member had a good block.
+   * @throws DutyError if the slot ends, or the signal aborts.
    */
   async choose(duty: ProposalDuty, build: () => Promise<ProducedBlock>, signal: AbortSignal): Promise<Choice> {
     const chosen = new AbortController()
@@ -228,7 +229,10 @@ export class BlockOffers {
     return isPresent()
   }
 
-  /** Resolves when the condition holds, or at the time `timeout`. Rejects when the signal aborts. */
+  /**
+   * Resolves when the condition holds, or at the time `timeout`.
+   * @throws DutyError if the signal aborts.
+   */
   async #waitUntil(
     proposal: Proposal,
     { condition, timeout }: { readonly condition: () => boolean; readonly timeout: Milliseconds },
@@ -301,7 +305,10 @@ function isForDuty(block: ProducedBlock, { slot, pool }: ProposalDuty): boolean 
   )
 }
 
-/** Returns this node's own block. Throws `DutyError` if the other members would refuse it. */
+/**
+ * Returns this node's own block.
+ * @throws DutyError if the other members would refuse it.
+ */
 function checkOwnBlock(block: ProducedBlock, duty: ProposalDuty): ProducedBlock {
   if (isForDuty(block, duty)) return block
   const found = `of slot ${block.slot} and validator ${block.proposerIndex}, and pays ${block.feeRecipient}`

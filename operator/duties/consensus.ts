@@ -121,7 +121,8 @@ export class Consensus {
   }
 
   /**
-   * Processes the body of a member's QBFT frame, or buffers it if the duty has not started here. Throws `CodecError`.
+   * Processes the body of a member's QBFT frame, or buffers it if the duty has not started here.
+   * @throws CodecError
    */
   receive(key: Pick<ConsensusDuty, 'type' | 'pool' | 'slot'>, from: MemberIndex, body: Uint8Array): void {
     const instance = this.#getInstance(key)
@@ -148,7 +149,10 @@ export class Consensus {
     this.#earlyBytes.set(producer, producerBytes)
   }
 
-  /** Agrees with the cluster on a value. Rejects with `DutyError` when the signal aborts first. */
+  /**
+   * Agrees with the cluster on a value.
+   * @throws DutyError when the signal aborts first.
+   */
   async agree(request: ConsensusRequest, signal: AbortSignal): Promise<Decision> {
     const { duty, fetchEveryRound, input, onChange } = request
     const instance = this.#getInstance(duty)

@@ -51,7 +51,10 @@ export class HeadChoice {
     if (isNew) choice.reconsider()
   }
 
-  /** Signs a head with this member's share. Throws `DutyError`. */
+  /**
+   * Signs a head with this member's share.
+   * @throws DutyError
+   */
   sign(duty: SyncMessageDuty, head: Root): Promise<Signed> {
     // Register the head before awaiting the signer, so that a message that arrives meanwhile does not request it again.
     this.#getChoice(duty).own.set(this.#computeSigningRoot(duty, head), head)
@@ -88,8 +91,8 @@ export class HeadChoice {
   }
 
   /**
-   * Returns the group signature of the head that won. Rejects with `DutyError` when the signal
-   * aborts first.
+   * Returns the group signature of the head that won.
+   * @throws DutyError when the signal aborts first.
    */
   async aggregate(duty: SyncMessageDuty, signal: AbortSignal): Promise<BlsSignature> {
     const { winner, signers } = this.#getChoice(duty)

@@ -35,7 +35,8 @@ export class InclusionReader {
 
   /**
    * Returns a head and its ancestors back to the last block before `from`, oldest first. The branch is shorter if the
-   * beacon node lacks an ancestor. Throws `BeaconError`.
+   * beacon node lacks an ancestor.
+   * @throws BeaconError
    */
   async readBranch(head: Root, from: number, signal: AbortSignal): Promise<readonly BranchBlock[]> {
     const headers: BeaconHeaderInfo[] = []
@@ -51,7 +52,10 @@ export class InclusionReader {
     return headers.map((header, index) => ({ ...header, parentSlot: headers[index - 1]?.slot }))
   }
 
-  /** Returns what a block means for a duty. Reads the block's body only if it could have the duty. Throws `BeaconError`. */
+  /**
+   * Returns what a block means for a duty. Reads the block's body only if it could have the duty.
+   * @throws BeaconError
+   */
   async readInclusion(duty: VisibleDuty, block: BranchBlock, signal: AbortSignal): Promise<Inclusion> {
     const isFirstAfter = (slot: number): boolean =>
       block.parentSlot !== undefined && block.parentSlot <= slot && slot < block.slot

@@ -11,11 +11,12 @@ const createError = (slot: Slot, reason: string): BeaconError =>
 
 /**
  * Builds the attestation data for a past slot. Blocks include an attestation until the end of the next epoch
- * (EIP-7045), but beacon nodes need not serve data for past slots. Takes about five requests. Throws `BeaconError`.
+ * (EIP-7045), but beacon nodes need not serve data for past slots. Takes about five requests.
  * - block: the latest one at or before the slot
  * - target: the latest block at or before the first slot of the epoch
  * - source: the epoch's justified checkpoint, which states of the next epoch call "previous justified". Blocks include
  *   no attestation with another source
+ * @throws BeaconError
  */
 export function buildLateAttestation(
   beacon: BeaconNode,

@@ -94,7 +94,8 @@ export class Partials {
   }
 
   /**
-   * Returns the verified group signature. Rejects with `DutyError` when the signal aborts first.
+   * Returns the verified group signature.
+   * @throws DutyError when the signal aborts first.
    */
   aggregate(duty: DutyKey, signal: AbortSignal): Promise<BlsSignature> {
     const { own, partials, signature } = this.#getCollection(duty)

@@ -6,7 +6,10 @@ import type { Agreed, Duty, Signed } from './types.ts'
 export const STAGES = ['wait', 'fetch', 'agree', 'sign', 'share', 'aggregate', 'broadcast'] as const
 export type Stage = (typeof STAGES)[number]
 
-/** What each stage does for one type of duty. Every stage rejects with `DutyError`. */
+/**
+ * What each stage does for one type of duty.
+ * @throws DutyError from any stage.
+ */
 export type DutyStages<D extends Duty, V> = {
   /** Waits until the duty can be done. An attestation waits for the slot's block. */
   wait(duty: D, signal: AbortSignal): Promise<void>

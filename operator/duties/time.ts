@@ -39,7 +39,10 @@ export class SlotClock {
   }
 }
 
-/** Waits `ms` milliseconds. Rejects with `createError()` when the signal aborts. */
+/**
+ * Waits `ms` milliseconds.
+ * @throws The result of `createError()` when the signal aborts.
+ */
 export function sleepOrThrow(clock: Clock, ms: number, signal: AbortSignal, createError: () => Error): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const cancel = clock.at((clock.now() + ms) as Milliseconds, resolve)

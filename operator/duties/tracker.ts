@@ -152,7 +152,10 @@ export class DutyTracker {
     }
   }
 
-  /** Gives each duty the verdict of the first block that decides it. Throws if a block could not be read. */
+  /**
+   * Gives each duty the verdict of the first block that decides it.
+   * @throws The error of the read if a block could not be read.
+   */
   async #judgeBranch(branch: readonly BranchBlock[], signal: AbortSignal): Promise<void> {
     const head = branch.at(-1)
     const [oldest] = branch

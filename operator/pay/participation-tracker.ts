@@ -71,13 +71,19 @@ export class ParticipationTracker implements DutyWitness {
     return signed && fromStored(signed)
   }
 
-  /** Stores a signed participation. Throws the store's errors. */
+  /**
+   * Stores a signed participation.
+   * @throws The store's errors.
+   */
   saveSigned(term: TermId, signed: SignedParticipation): void {
     this.#unsaved.set(toStoreKey(term), { ...this.#getRecord(term), signed: toStored(signed) })
     this.save()
   }
 
-  /** Writes the changed counters, and deletes the terms for which `isOver` holds. Throws the store's errors. */
+  /**
+   * Writes the changed counters, and deletes the terms for which `isOver` holds.
+   * @throws The store's errors.
+   */
   save(isOver?: (term: TermId) => boolean): void {
     const { store } = this.#ports
     store.transaction(() => {

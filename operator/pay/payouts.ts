@@ -20,10 +20,11 @@ type LastPay = { readonly isLeft: boolean; readonly since: number; readonly read
 const hasStopped = ({ stage }: Pool): boolean => stage === 'stopped' || stage === 'closed'
 
 /**
- * Sends a producer's two calls to the `Payroll` contract. Its methods throw `ChainError`.
+ * Sends a producer's two calls to the `Payroll` contract.
  * - `endLastTerm` splits the pay of a stopped pool among its last cluster. Earlier terms are paid by the rotation that
  * ends them, but no rotation follows the last.
  * - `claimPay` transfers the producer's accumulated pay to its owner.
+ * @throws ChainError from any method.
  */
 export class Payouts {
   readonly #ports: PayPorts

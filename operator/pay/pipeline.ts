@@ -65,7 +65,10 @@ export class TermEnd {
   #signed: SignedParticipation | undefined
   #blocks = 0
 
-  /** Broadcasts this member's report, unless a result is stored already. Throws the store's errors. */
+  /**
+   * Broadcasts this member's report, unless a result is stored already.
+   * @throws The store's errors.
+   */
   constructor(ports: PayPorts, term: EndedTerm) {
     const { members, next } = term
     this.term = term
@@ -108,7 +111,10 @@ export class TermEnd {
     }
   }
 
-  /** Processes a peer's message about this term. Throws the store's errors. */
+  /**
+   * Processes a peer's message about this term.
+   * @throws The store's errors.
+   */
   receive(from: ProducerId, message: PayBody): void {
     const count = this.#messageCounts.get(from) ?? 0
     if (count >= MAX_MESSAGES_PER_BLOCK || !this.#peers.includes(from)) return

@@ -56,7 +56,7 @@ class PayService implements TermEvidence {
     this.#payouts = new Payouts(ports, signal)
   }
 
-  /** Throws `ProofsError` or `BeaconError`. */
+  /** @throws ProofsError or BeaconError */
   async getEndTermArgs(poolId: PoolId, signal = this.#signal): ReturnType<TermEvidence['getEndTermArgs']> {
     const { chain, proofs, contracts, beacon } = this.#ports
     const validator = chain.view().head.pools.get(poolId)?.validatorIndex

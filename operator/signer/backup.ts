@@ -43,11 +43,12 @@ export function readShareFiles(dataDir: string, name: string): ShareFiles {
 /**
  * Updates the backup of a data directory: the producer's keys, its peer identity and its shares, all encrypted, and the
  * name of their network. Signing records are not copied, because an outdated copy is less safe than new records that
- * start now. Throws `KeyFileError` KEYS_EXIST if the target holds anything but a backup of the same keys, or a file
- * system error.
+ * start now.
  *
  * The signer calls this while it signs. So all access to the backup is asynchronous: its disk may be slow, or a network
  * mount that hangs.
+ * @throws KeyFileError KEYS_EXIST if the target holds anything but a backup of the same keys.
+ * @throws The file system's error.
  */
 export async function backUp(
   { from, to }: Directories,
@@ -138,8 +139,9 @@ const readShares = (dataDir: string): readonly ShareFiles[] =>
   listShares(dataDir).map((name) => readShareFiles(dataDir, name))
 
 /**
- * Copies a backup into a data directory that has no keys, or the same keys without slashing protection records. Copies all keys or
- * none. Throws `KeyFileError` KEYS_EXIST or NO_KEYS.
+ * Copies a backup into a data directory that has no keys, or the same keys without slashing protection records. Copies
+ * all keys or none.
+ * @throws KeyFileError KEYS_EXIST or NO_KEYS
  */
 export async function restoreBackup({ from, to }: Directories): Promise<void> {
   const source = join(from, SIGNER_DIR)

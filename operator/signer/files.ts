@@ -53,8 +53,9 @@ function writeAll(descriptor: number, bytes: Uint8Array): void {
 }
 
 /**
- * Creates a directory and its parents, accessible to the owner only. Throws `KeyFileError` NO_DATA_DIR on a file system
- * that allows no directories, such as /proc, where Node's recursive `mkdir` would loop forever.
+ * Creates a directory and its parents, accessible to the owner only.
+ * @throws KeyFileError NO_DATA_DIR on a file system that allows no directories, such as /proc, where Node's recursive
+ *   `mkdir` would loop forever.
  */
 export function createPrivateDirectory(path: string): void {
   try {
@@ -92,7 +93,8 @@ export async function writeDurably(target: string, content: Uint8Array | string)
 
 /**
  * Returns whether there is anything at a path. Unlike `existsSync`, it does not take a link to an unmounted disk for
- * nothing, and throws for a directory that may not be searched.
+ * nothing.
+ * @throws The file system's error if a directory may not be searched.
  */
 export const isPresent = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined
 

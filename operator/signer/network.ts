@@ -111,7 +111,7 @@ export function checkKeysNetwork(
 
 /**
  * Stores the network with the keys that do not name one yet. That is final.
- * @throws ChainError OTHER_CHAIN if any of them names another
+ * @throws ChainError OTHER_CHAIN if any of them names another.
  */
 export async function bindKeysToNetwork(producerDirs: readonly string[], network: KeysNetwork): Promise<void> {
   checkKeysNetwork(producerDirs, network, '--rpc-url and --registry')

@@ -96,7 +96,7 @@ export type PublicKeys = { readonly operatorAddress: Address; readonly signingKe
 
 /**
  * Creates the two keys of a producer, and its database of slashing protection records. Makes all or nothing.
- * Throws `KeyFileError` if there are keys already.
+ * @throws KeyFileError if there are keys already.
  */
 export async function createSigner(options: {
   readonly dataDir: string
@@ -137,7 +137,10 @@ export async function createSigner(options: {
   }
 }
 
-/** Reads the manifest of a directory. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
+/**
+ * Reads the manifest of a directory.
+ * @throws KeyFileError NO_KEYS or BAD_FILE
+ */
 export function readManifest(directory: string): Infer<typeof manifestFile> {
   const manifestText = readIfPresent(join(directory, FILES.manifest))?.toString('utf8')
   if (manifestText === undefined)
@@ -154,7 +157,10 @@ export function readManifest(directory: string): Infer<typeof manifestFile> {
 /** Returns whether a data directory has a database of slashing protection records. */
 export const hasRecords = (dataDir: string): boolean => existsSync(join(dataDir, SIGNER_DIR, FILES.database))
 
-/** Returns the public keys of a data directory. Needs no password. Throws `KeyFileError`. */
+/**
+ * Returns the public keys of a data directory. Needs no password.
+ * @throws KeyFileError
+ */
 export function readPublicKeys(dataDir: string): PublicKeys {
   const { operatorAddress, signingKey } = readManifest(join(dataDir, SIGNER_DIR))
   return { operatorAddress, signingKey }
@@ -173,8 +179,8 @@ async function openSigningKey(path: string, password: string) {
 
 /**
  * Decrypts the keys of a data directory and assembles the signer: the process that holds a producer's secrets, and
- * checks each request of the operator process before it signs. Locks the directory against other processes. Throws
- * `KeyFileError`, or `ProtectionLostError` if the keys' database of slashing protection records is missing.
+ * checks each request of the operator process before it signs. Locks the directory against other processes.
+ * @throws KeyFileError, or ProtectionLostError if the keys' database of slashing protection records is missing.
  */
 export async function openSigner(options: {
   readonly dataDir: string

@@ -26,7 +26,7 @@ export class TestNode {
   /**
    * Connects, and mines a block: Hardhat runs no call at the block at which it forked an unknown
    * chain.
-   * @throws TestingError NOT_A_TEST_NODE, before anything has changed
+   * @throws TestingError NOT_A_TEST_NODE, before anything has changed.
    */
   static async connect(target: Eip1193Provider | string): Promise<TestNode> {
     const transport = typeof target === 'string' ? new JsonRpc(target) : createWalletTransport(target)
@@ -54,7 +54,7 @@ export class TestNode {
 
   /**
    * Sends a transaction in a block of its own, a second after the last one.
-   * @throws ReceiptError, or the node's own error
+   * @throws ReceiptError, or the node's own error.
    */
   async send(transaction: TransactionRequest | Promise<TransactionRequest>, from = HELPER_ACCOUNT): Promise<void> {
     const [request, head] = await Promise.all([transaction, this.getHead()])

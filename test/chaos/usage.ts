@@ -11,7 +11,10 @@ const TOLERANCE: Usage = { memoryMb: 15, descriptors: 5, databasesKb: 256 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
 
-/** Measures a running operator. Throws if it has ended. */
+/**
+ * Measures a running operator.
+ * @throws Error if it has ended.
+ */
 export function measureUsage(pid: number, dataDir: string): Usage {
   const pids = [pid, ...listChildPids(pid)]
   const databases = globSync(join(dataDir, '**/*.{sqlite,sqlite-wal}'))

@@ -29,7 +29,7 @@ const INSTALL_DIR = fileURLToPath(
 /** Paths of the three programs. */
 export type Programs = { readonly geth: string; readonly beacon: string; readonly validator: string }
 
-/** Throws an error that says what to install if Go or a C compiler is missing. */
+/** @throws Error that says what to install if Go or a C compiler is missing. */
 function assertToolchain(): void {
   const go = spawnSync('go', ['env', 'GOVERSION', 'CC'], { encoding: 'utf8' })
   const [version = '', compiler = ''] = go.status === 0 ? go.stdout.split('\n') : []

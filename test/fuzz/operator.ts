@@ -15,7 +15,8 @@ import { CorruptingProxy } from './relay.ts'
 
 /**
  * Runs the real operator while the responses of both its clients are corrupted for `ms`. Returns how many were
- * corrupted. Throws if the operator exits, or does not become ready again afterwards.
+ * corrupted.
+ * @throws Error if the operator exits, or does not become ready again afterwards.
  */
 export async function fuzzOperatorEndpoints(
   chain: RunningChain,

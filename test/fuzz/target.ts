@@ -49,7 +49,10 @@ function createNoise(random: Random): Noise {
   return { random, bytes, json }
 }
 
-/** Returns `refused` for a typed error. Throws any other error. */
+/**
+ * Returns `refused` for a typed error.
+ * @throws Any other error.
+ */
 export function toVerdict(error: unknown): Verdict {
   if (error instanceof OpenPoolsError) return 'refused'
   throw error

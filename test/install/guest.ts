@@ -65,7 +65,10 @@ export class Guest {
     return run('nsenter', [...this.#enter(), 'sh', '-ec', script])
   }
 
-  /** Types commands into a login shell in a terminal, and returns the output. Throws at the first one that fails. */
+  /**
+   * Types commands into a login shell in a terminal, and returns the output.
+   * @throws Error at the first command that fails.
+   */
   async type(commands: string, answers: readonly Answer[] = []): Promise<string> {
     const log = (text: string): void => appendFileSync(join(this.#paths.logs, 'terminal.log'), text)
     log(`\n${commands.replace(/^/gm, `${USER}$ `)}\n`)

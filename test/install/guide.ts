@@ -12,7 +12,10 @@ function readSection(file: string, heading: string): string {
   return section
 }
 
-/** Returns a section's code blocks by name. Throws if it has more or fewer, so that none is left untested. */
+/**
+ * Returns a section's code blocks by name.
+ * @throws Error if it has more or fewer, so that none is left untested.
+ */
 function readBlocks<const Name extends string>(file: string, heading: string, names: readonly Name[]) {
   const blocks = listCodeBlocks(readSection(file, heading))
   if (blocks.length !== names.length)
@@ -29,7 +32,10 @@ function readInlineCode(file: string, heading: string, start: string): string {
   return code
 }
 
-/** Returns the commands and settings that `npm run test:install` takes from the guides. Throws if one is missing. */
+/**
+ * Returns the commands and settings that `npm run test:install` takes from the guides.
+ * @throws Error if one is missing.
+ */
 export function readGuide() {
   const { setUp } = readBlocks(PRODUCERS, 'Set up', ['setUp'])
   return {

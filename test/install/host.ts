@@ -19,7 +19,10 @@ const PACKAGES = {
 const UNSHARE = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
 const MAX_OUTPUT_BYTES = 2 ** 26
 
-/** Runs a program, and returns its stdout. Throws with its stderr if it fails. */
+/**
+ * Runs a program, and returns its stdout.
+ * @throws Error with its stderr if it fails.
+ */
 export async function run(program: string, args: readonly string[], cwd = '.'): Promise<string> {
   const { stdout } = await promisify(execFile)(program, args, { cwd, maxBuffer: MAX_OUTPUT_BYTES })
   return stdout.trim()

@@ -15,7 +15,7 @@ const TAIL_LENGTH = 4_000
 /**
  * Runs a program that is connected to a terminal, and answers its prompts. Returns its output without escape codes.
  * @param log receives the output as it comes
- * @throws if the program fails, rejects an answer, or shows a prompt that has no answer
+ * @throws Error if the program fails, rejects an answer, or shows a prompt that has no answer.
  */
 export async function interact(
   [program = '', ...args]: readonly string[],

@@ -31,7 +31,10 @@ export function* walk(
   }
 }
 
-/** Reads the sources under contracts/ with their ASTs from the newest build in `root`. Throws if there is no build. */
+/**
+ * Reads the sources under contracts/ with their ASTs from the newest build in `root`.
+ * @throws Error if there is no build.
+ */
 export function readSourceUnits(root: string): readonly SourceUnit[] {
   const outputs = globSync('artifacts/build-info/*.output.json', { cwd: root }).map((path) => join(root, path))
   const newest = outputs.sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)

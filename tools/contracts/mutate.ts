@@ -84,7 +84,10 @@ const unexplained = survivors.filter(({ id }) => reasons[id] === undefined)
 console.log(`${killed} of ${tried} mutants killed. Survivors without a reason in ${REASONS}: ${unexplained.length}`)
 if (tried === 0 || 100 * killed < bar * tried || unexplained.length > 0) process.exitCode = 1
 
-/** Runs the tests up to the first that fails, and returns its title. Throws if the runner itself breaks: that is no kill. */
+/**
+ * Runs the tests up to the first that fails, and returns its title.
+ * @throws Error if the runner itself breaks: that is no kill.
+ */
 async function findFailingTest({ path }: SourceUnit, timeoutSeconds: number): Promise<string | undefined> {
   // The contract's own tests are the likeliest to fail.
   const order = [`/${basename(path, '.sol')}.`, ...LIKELY_KILLERS, '']

@@ -87,8 +87,8 @@ async function renderMetricsPage(): Promise<string> {
 }
 
 /**
- * Lists the codes of all errors, from the comments of their classes. Throws if a code has no
- * explanation.
+ * Lists the codes of all errors, from the comments of their classes.
+ * @throws Error if a code has no explanation.
  */
 function renderErrorsPage(): string {
   const classes = globSync('{lib,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)

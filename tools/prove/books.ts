@@ -107,7 +107,10 @@ function run(folder: string, fault?: BooksFault) {
   return { isPassed, invariant: /invariant: .*/.exec(output)?.[0], reached }
 }
 
-/** Returns how often the calls reached each goal that the tests name. Throws if one is missed. */
+/**
+ * Returns how often the calls reached each goal that the tests name.
+ * @throws Error if one is missed.
+ */
 export function countGoals(reached: readonly string[]): ReadonlyMap<string, number> {
   const sources = globSync(join(ROOT, TESTS, '*.sol')).map((path) => readFileSync(path, 'utf8'))
   const goals = [...sources.join('').matchAll(/\b_reach\("([^"]+)"\)/g)].map(([, goal = '']) => goal)

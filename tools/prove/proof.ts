@@ -1,7 +1,10 @@
 /** One run of a prover. */
 export type Check = {
   readonly name: string
-  /** Returns what the run has shown. Throws an error that tells what to do next if it fails. */
+  /**
+   * Returns what the run has shown.
+   * @throws Error that tells what to do next if it fails.
+   */
   run(): string
 }
 

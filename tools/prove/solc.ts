@@ -42,7 +42,10 @@ type Solc = { compile(input: string, callbacks: { readonly import: Callback; rea
 export const readSource = (path: string): string =>
   readFileSync(join(ROOT, path.startsWith('@') ? 'node_modules' : '', path), 'utf8')
 
-/** Returns the source that has the fault, by its path. Throws if the source has changed there. */
+/**
+ * Returns the source that has the fault, by its path.
+ * @throws Error if the source has changed there.
+ */
 export function plant({ file, text, faulty }: Fault): Job['overrides'] {
   const parts = readSource(file).split(text)
   if (parts.length !== 2)
@@ -50,7 +53,10 @@ export function plant({ file, text, faulty }: Fault): Job['overrides'] {
   return { [file]: parts.join(faulty) }
 }
 
-/** Runs npm's Solidity compiler. Throws if the sources have an error. */
+/**
+ * Runs npm's Solidity compiler.
+ * @throws Error if the sources have an error.
+ */
 export function compile({ file, overrides, settings, solve = () => 'unknown' }: Job): Output {
   const require = createRequire(import.meta.url)
   const read = (path: string): string => overrides[path] ?? readSource(path)

@@ -56,7 +56,10 @@ function search(file: string, { defines, folder }: { readonly defines: Defines; 
 /** The verifier reports an invalid array index as a violated assertion too, but that is a bug of the model. */
 const isRefuted = (report: string): boolean => /assertion violated (?!- invalid array index)/.test(report)
 
-/** Returns how many states a search has seen. Throws unless that was all. */
+/**
+ * Returns how many states a search has seen.
+ * @throws Error unless that was all.
+ */
 function statesIn(report: string): number {
   const isComplete =
     /^Full statespace search/m.test(report) && /errors: 0$/m.test(report) && !/not completed|too small/.test(report)
@@ -64,7 +67,7 @@ function statesIn(report: string): number {
   return Number(/(\S+) states, stored/.exec(report)?.[1])
 }
 
-/** Throws unless the search has reached each goal of the model (test/proofs/goal.h). */
+/** @throws Error unless the search has reached each goal of the model (test/proofs/goal.h). */
 function assertGoals(file: string, report: string): void {
   const goals = [...readFileSync(file, 'utf8').matchAll(/\bgoal\(\s*"([^"]+)"/g)].map(([, name]) => name)
   if (goals.length === 0)

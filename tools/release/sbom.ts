@@ -28,7 +28,7 @@ const byText = (a: string, b: string): number => Number(a > b) - Number(a < b)
 /**
  * Returns the list of the packages that are installed in a folder, as CycloneDX. Leaves out what
  * `npm sbom` says about the build: its time, folder, registry, npm and a random serial number.
- * Throws if the lock file has no SHA-512 for a package.
+ * @throws Error if the lock file has no SHA-512 for a package.
  */
 export function createSbom(folder: string): string {
   const flags = ['--sbom-format=cyclonedx', '--sbom-type=application']

@@ -128,7 +128,10 @@ function probeAll<T>(kind: string, urls: readonly string[], request: (url: strin
   }))
 }
 
-/** Returns the first successful response, in the order of preference. Throws one of the errors if all fail. */
+/**
+ * Returns the first successful response, in the order of preference.
+ * @throws The error of one of the nodes if all fail.
+ */
 const getFirstResponse = <T>(nodes: readonly Probe<T>[]): Promise<T> =>
   withFailover({ servers: nodes, request: ({ response }) => response, hedgeAfterMs: FAILOVER_DELAY_MS })
 

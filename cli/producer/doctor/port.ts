@@ -19,7 +19,10 @@ import { describeReachability, LOOPBACK_ADVICE } from '../status/table.ts'
 const SAMPLED_PRODUCERS = 100
 const MAX_NODES = 10
 
-/** Returns the endpoints of a random sample of registered nodes. Throws `ChainError`. */
+/**
+ * Returns the endpoints of a random sample of registered nodes.
+ * @throws ChainError
+ */
 export async function sampleNodes(reader: Pick<Contracts, 'read'>): Promise<readonly Multiaddr[]> {
   const { producerId: last } = await readLastIds(reader, 'latest')
   const ids = new Set<number>()

@@ -23,10 +23,16 @@ type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {
   readonly usedOperators: readonly Address[]
 }
 
-/** Describes the keys that a data directory has, and verifies the password. Throws `KeyFileError`. */
+/**
+ * Describes the keys that a data directory has, and verifies the password.
+ * @throws KeyFileError
+ */
 export const inspectKeys = (keys: Keys) => callAsKeysOwner(import.meta.url, describeKeys, keys)
 
-/** Creates the missing keys, and describes all. Throws like `createKeys`. */
+/**
+ * Creates the missing keys, and describes all.
+ * @throws Like `createKeys`.
+ */
 export const completeKeys = (request: CreateRequest) => callAsKeysOwner(import.meta.url, createMissingKeys, request)
 
 /**

@@ -11,7 +11,7 @@ const CLEAR_TERMINAL = '\x1b[H\x1b[2J\x1b[3J'
 /**
  * Shows a new recovery phrase, clears the terminal, and prompts for some of its words. Repeats until the user gets them
  * right.
- * @throws ConfirmError DECLINED after Ctrl-C
+ * @throws ConfirmError DECLINED after Ctrl-C.
  */
 export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
   const words = phrase.words.split(' ')

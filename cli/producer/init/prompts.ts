@@ -35,13 +35,17 @@ type Prompt<T> = {
   readonly suggestion?: string | undefined
   readonly isSecret?: true
   readonly read: (text: string) => T
-  /** Validates a value, and returns a status line for the user. Throws if the value cannot be used. */
+  /**
+   * Validates a value, and returns a status line for the user.
+   * @throws Error if the value cannot be used.
+   */
   readonly check: (value: T) => Promise<string> | string
 }
 
 /**
  * Returns a value that passes `check`: `preset`, or else the user's answer. Undefined if there is neither.
- * After a failed check, an interactive run prompts again, and any other run throws the check's error.
+ * After a failed check, an interactive run prompts again.
+ * @throws The check's error if the run is not interactive.
  */
 export async function promptUntilValid<T>(
   definition: Prompt<T>,

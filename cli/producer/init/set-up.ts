@@ -31,7 +31,11 @@ const REQUIRED_SETTINGS = ['rpcUrl', 'beaconUrl', 'registry', 'owner'] as const
 
 const toFlagName = (name: string): string => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 
-/** Reads the user's existing recovery phrase from `phraseFile` or from a prompt. Throws `KeyFileError` BAD_PHRASE. */
+/**
+ * Reads the user's existing recovery phrase from `phraseFile` or from a prompt.
+ * @throws KeyFileError BAD_PHRASE
+ * @throws InvalidArgumentError if there is neither a file nor a terminal.
+ */
 async function readExistingPhrase(
   { dataDir, firstOperator }: { readonly dataDir: string; readonly firstOperator: Address | undefined },
   phraseFile: string | undefined,

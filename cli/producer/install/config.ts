@@ -29,7 +29,7 @@ export function readConfig(dir: string): Config | undefined {
 /**
  * Reads the files of an installation by release 0.2.0, which kept them next to the keys, as the signer's user.
  * @param dir the directory that has the keys
- * @throws InstallError if there are no such settings
+ * @throws InstallError if there are no such settings.
  */
 export function readOldConfig(machine: Machine, dir: string): Config {
   const read = (name: string): string | undefined => {

@@ -21,7 +21,10 @@ export function createDataDir(machine: Machine = THIS_MACHINE): void {
   runStep(machine, 'chown', OWNER, dir)
 }
 
-/** Lets the signer's user read a backup, unless it can already, as on a read-only disk. Throws like `handOverBackup`. */
+/**
+ * Lets the signer's user read a backup, unless it can already, as on a read-only disk.
+ * @throws Like `handOverBackup`.
+ */
 export function makeBackupReadable(path: string): void {
   if (!testAsSigner(THIS_MACHINE, '-r', join(path, PEER_IDENTITY))) handOverBackup(path)
 }
@@ -29,7 +32,8 @@ export function makeBackupReadable(path: string): void {
 /**
  * Gives a backup directory to the signer's user. It may belong to whoever ran `init`, or to the id that this user had
  * on a lost system. Other files stay with their owners, and if there are any, so does the directory itself.
- * @throws InstallError, or `LayoutError` UNSAFE_PATH if a service could redirect the path
+ * @throws InstallError
+ * @throws LayoutError UNSAFE_PATH if a service could redirect the path.
  */
 export function handOverBackup(path: string, machine: Machine = THIS_MACHINE): void {
   assertSafeForRoot(path, { isSignerDir: true })

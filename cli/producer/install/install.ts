@@ -168,7 +168,10 @@ const hasKeys = (dir: string): boolean => lstatSync(join(dir, SIGNER_DIR), { thr
 /** Returns the temporary name of a data directory while it is moved. No operator looks for keys there. */
 const toMovingPath = (source: string): string => `${source}.moving`
 
-/** Returns the directory that has the keys now. Throws if there is none, or if the move would overwrite files. */
+/**
+ * Returns the directory that has the keys now.
+ * @throws InstallError if there is none, or if the move would overwrite files.
+ */
 function findKeys(source: string | undefined, target: string): string {
   if (source !== undefined) for (const dir of [source, toMovingPath(source)]) assertSafeForRoot(dir)
   if (source !== undefined && hasKeys(source)) {
@@ -189,8 +192,8 @@ function findKeys(source: string | undefined, target: string): string {
 }
 
 /**
- * Returns the paths outside the data directory that the settings name. Throws if the signer's unit would hide one that
- * it needs, or if the signer would get a wallet's key.
+ * Returns the paths outside the data directory that the settings name.
+ * @throws InstallError if the signer's unit would hide one that it needs, or if the signer would get a wallet's key.
  */
 function readPaths({ file, text }: Config, dataDir: string) {
   const settings = parseSettingsToMap(text, file)
@@ -253,7 +256,8 @@ function moveKeys(source: string, target: string, machine: Machine): void {
 }
 
 /**
- * Throws if a signer is running on `dir`. A signer holds the lock of its slashing protection database until it exits.
+ * @throws InstallError if a signer is running on `dir`. A signer holds the lock of its slashing protection database
+ *   until it exits.
  */
 function assertNoSigner(dir: string): void {
   const file = join(dir, SIGNER_DIR, 'protection.sqlite')

@@ -39,13 +39,16 @@ export const THIS_MACHINE: Machine = {
   sleep,
 }
 
-/** Throws `InstallError` with `advice` if a program has failed. */
+/** @throws InstallError with `advice` if a program has failed. */
 export function assertSuccess({ failure }: Outcome, advice: string): void {
   if (failure !== undefined)
     throw createInstallError(`${advice}${failure === '' ? '' : ` (${failure})`}. Then run this command again`)
 }
 
-/** Runs a program that has to succeed, and returns its output. Throws `InstallError`. */
+/**
+ * Runs a program that has to succeed, and returns its output.
+ * @throws InstallError
+ */
 export function runStep({ run }: Machine, program: string, ...args: readonly string[]): string {
   const outcome = run(program, ...args)
   assertSuccess(outcome, `"${program}" failed: fix that`)

@@ -18,7 +18,7 @@ const hasStarted = (state: string | undefined): boolean => state === RUNNING || 
  * Watches units that have just been started. `systemctl restart` succeeds as soon as their processes exist, and with
  * `Restart=always` they never count as failed.
  * @returns a warning if the operator is still starting after two minutes
- * @throws InstallError SERVICE_EXITS, with the unit's last log lines
+ * @throws InstallError SERVICE_EXITS, with the unit's last log lines.
  */
 export async function watchStart(
   machine: Machine,

@@ -24,7 +24,10 @@ function escapeText(_: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [escapeControls(key), field]))
 }
 
-/** Reads the status of a running operator. Throws `AppError` NO_ANSWER. */
+/**
+ * Reads the status of a running operator.
+ * @throws AppError NO_ANSWER
+ */
 export async function readStatus(endpoint: string): Promise<OperatorStatus> {
   const expected = `expected a running operator at ${redactUrl(endpoint)}`
   const { url, headers } = toFetchTarget(endpoint)

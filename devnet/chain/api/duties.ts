@@ -29,7 +29,7 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
   const getCurrentState = (): CachedBeaconStateElectra => chain.states.advanced(chain.head, chain.clock.slot)
   /**
    * Returns a state that knows an epoch's duties: the epoch's last state, or the current one.
-   * Throws `PrunedStateError`.
+   * @throws PrunedStateError
    */
   const getStateForEpoch = (epoch: number): CachedBeaconStateElectra =>
     epoch < computeEpochAtSlot(chain.clock.slot)

@@ -17,8 +17,8 @@ export class IndexedApiError extends ApiError {
 }
 
 /**
- * Runs every item. If some fail, throws `IndexedApiError` with their reasons after the others have
- * run.
+ * Runs every item.
+ * @throws IndexedApiError with the reasons of the items that fail, after the others have run.
  */
 export function processAll<T>(items: readonly T[], run: (item: T) => void): void {
   const failures: { index: number; message: string }[] = []

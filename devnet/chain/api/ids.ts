@@ -35,7 +35,10 @@ export function createMeta(chain: BeaconChain, slot: number): Meta {
 export const getForkAt = (chain: BeaconChain, slot: number): ForkPostElectra =>
   chain.config.getForkName(slot) as ForkPostElectra
 
-/** Returns the block that a Beacon API block id names. Throws a 404 for an empty slot or an unknown root. */
+/**
+ * Returns the block that a Beacon API block id names.
+ * @throws ApiError 404 for an empty slot or an unknown root.
+ */
 export function resolveBlock(chain: BeaconChain, blockId: routes.beacon.BlockId): StoredBlock {
   const id = String(blockId)
   const block =
@@ -47,7 +50,8 @@ export function resolveBlock(chain: BeaconChain, blockId: routes.beacon.BlockId)
 
 /**
  * Returns the state that a Beacon API state id names. A name such as `head` means the post-state of that block. For an
- * empty slot, the previous state is advanced to it. Throws a 404 for future slots and pruned states.
+ * empty slot, the previous state is advanced to it.
+ * @throws ApiError 404 for future slots and pruned states.
  */
 export function resolveState(
   chain: BeaconChain,

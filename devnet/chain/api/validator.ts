@@ -35,7 +35,9 @@ function encodeGraffiti(graffiti: string | undefined): Uint8Array {
 export function createValidatorMethods(context: ApiContext): Methods {
   const { chain, producer, attestations, sync, feeRecipients, protocolBuilder } = context
 
-  /** Throws unless `slot` is the current slot, has no block yet, and the RANDAO reveal is its proposer's. */
+  /**
+   * @throws ApiError 400 unless `slot` is the current slot, has no block yet, and the RANDAO reveal is its proposer's.
+   */
   const checkProposal = (slot: number, randaoReveal: Uint8Array, skipRandaoVerification: boolean): void => {
     if (slot !== chain.clock.slot)
       throw new ApiError(400, `A block is wanted for slot ${slot}, but it is slot ${chain.clock.slot} now`)

@@ -173,8 +173,8 @@ export class BeaconChain {
   }
 
   /**
-   * Imports a block of an external validator. It must come within its slot. Throws
-   * `InvalidBlockError`.
+   * Imports a block of an external validator. It must come within its slot.
+   * @throws InvalidBlockError
    */
   importBlock(signedBlock: electra.SignedBeaconBlock): Promise<StoredBlock> {
     const { slot } = signedBlock.message
@@ -191,8 +191,8 @@ export class BeaconChain {
   }
 
   /**
-   * Verifies a block in full and makes it the head. Throws InvalidBlockError. To be called from
-   * within {@link serial} only.
+   * Verifies a block in full and makes it the head. To be called from within {@link serial} only.
+   * @throws InvalidBlockError
    */
   async importNow(signedBlock: electra.SignedBeaconBlock, { isLate = false } = {}): Promise<StoredBlock> {
     const block = signedBlock.message
@@ -229,7 +229,10 @@ export class BeaconChain {
     return stored
   }
 
-  /** Imports the head's payload envelope (EIP-7732). Throws `InvalidBlockError`. Call it only within `serial`. */
+  /**
+   * Imports the head's payload envelope (EIP-7732). Call it only within `serial`.
+   * @throws InvalidBlockError
+   */
   async importPayload(signed: gloas.SignedExecutionPayloadEnvelope): Promise<void> {
     const { head } = this
     const { payload, executionRequests, beaconBlockRoot } = signed.message

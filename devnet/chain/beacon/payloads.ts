@@ -105,7 +105,8 @@ export function createEnvelope(
 
 /**
  * Checks a payload against the state after its block (`verify_execution_payload_envelope` of the
- * consensus specification). Throws an error that says what does not fit.
+ * consensus specification).
+ * @throws Error that says what does not fit.
  */
 export function verifyEnvelope(
   signed: gloas.SignedExecutionPayloadEnvelope,

@@ -29,9 +29,9 @@ export function areValid(state: CachedBeaconStateElectra, sets: readonly ISignat
 
 /**
  * Verifies every signature in a block: proposer, randao, attestations, sync aggregate, exits,
- * slashings, credential changes. Throws an error that names the signing root of the first bad
- * signature.
+ * slashings, credential changes.
  * @param state the state at the block's slot, before the block
+ * @throws Error that names the signing root of the first bad signature.
  */
 export function verifyBlockSignatures(state: CachedBeaconStateElectra, signedBlock: electra.SignedBeaconBlock): void {
   const indexed = signedBlock.message.body.attestations.map((attestation) =>

@@ -23,7 +23,10 @@ export class States {
     this.#store = store
   }
 
-  /** The state right after a block. Throws PrunedStateError. */
+  /**
+   * The state right after a block.
+   * @throws PrunedStateError
+   */
   after(block: StoredBlock): CachedBeaconStateElectra {
     const state = this.#store.postState(block.rootHex)
     if (state === undefined) throw new PrunedStateError(block.slot)
@@ -31,8 +34,8 @@ export class States {
   }
 
   /**
-   * Returns the state after a block, advanced over empty slots to a later one. Throws
-   * `PrunedStateError`.
+   * Returns the state after a block, advanced over empty slots to a later one.
+   * @throws PrunedStateError
    */
   advanced(block: StoredBlock, slot: number): CachedBeaconStateElectra {
     if (slot <= block.slot) return this.after(block)
@@ -49,8 +52,8 @@ export class States {
   }
 
   /**
-   * Returns the state at a slot: after its block, or the earlier state advanced to it. Throws
-   * `PrunedStateError`.
+   * Returns the state at a slot: after its block, or the earlier state advanced to it.
+   * @throws PrunedStateError
    */
   at(slot: number): CachedBeaconStateElectra {
     return this.advanced(this.#store.atOrBefore(slot), slot)

@@ -46,8 +46,9 @@ function waitForExit(child: ChildProcess): Promise<string> {
 
 /**
  * Starts EthereumJS as the execution client of a fresh chain with a single node. Resolves when its
- * JSON-RPC and its Engine API answer. Throws the reason if the client ends before that.
+ * JSON-RPC and its Engine API answer.
  * @param options.genesisTime timestamp of block 0, unix seconds
+ * @throws Error with the reason if the client ends before that.
  */
 export async function startExecutionClient(options: {
   readonly dataDir: string

@@ -91,7 +91,10 @@ export class Engine {
     return builtFromJson((await this.#engine('engine_getPayloadV4', [payloadId])) as BuiltJson)
   }
 
-  /** engine_newPayloadV4. Throws when the payload is not VALID, with the client's reason. */
+  /**
+   * engine_newPayloadV4.
+   * @throws Error if the payload is not VALID, with the client's reason.
+   */
   async newPayload(
     block: Pick<electra.BeaconBlockBody, 'executionPayload' | 'executionRequests' | 'blobKzgCommitments'> & {
       readonly parentRoot: Uint8Array

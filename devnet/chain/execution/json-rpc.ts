@@ -13,8 +13,9 @@ class JsonRpcError extends Error {
 export type JsonRpc = (method: string, params: readonly unknown[]) => Promise<unknown>
 
 /**
- * JSON-RPC 2.0 over HTTP. Throws {@link JsonRpcError}, or fetch's own error when nobody listens.
+ * JSON-RPC 2.0 over HTTP.
  * @param timeoutMs of each call; without it, as long as it takes
+ * @throws JsonRpcError, or fetch's own error when nobody listens.
  */
 export function jsonRpc(url: string, timeoutMs?: number): JsonRpc {
   let id = 0

@@ -15,7 +15,8 @@ const PROBE = `mount -t tmpfs tmpfs /dev/shm
   nft add table bridge links`
 
 /**
- * Runs shell commands, and throws if one fails. Refuses to run outside the namespaces, to protect the host's network.
+ * Runs shell commands. Refuses to run outside the namespaces, to protect the host's network.
+ * @throws Error if a command fails.
  */
 export function runShell(commands: string): void {
   if (process.env[MOVED] !== String(process.pid))

@@ -24,7 +24,8 @@ function mergeSorted(
 
 /**
  * Reads the outcome from the contracts, the Beacon API and the operators. Waits until there are enough duties and
- * balance proofs to judge. Throws if the outcome violates one of the scenario's expectations.
+ * balance proofs to judge.
+ * @throws Error if the outcome violates one of the scenario's expectations.
  */
 export async function readOutcome(context: Finished, signal: AbortSignal) {
   const { contracts, pools, provider, memory } = context

@@ -91,7 +91,10 @@ export class BalanceProofWatch {
     }
   }
 
-  /** Returns all completed balance proofs whose state was read in time. Throws if one differs from the Beacon API. */
+  /**
+   * Returns all completed balance proofs whose state was read in time.
+   * @throws Error if one differs from the Beacon API.
+   */
   async check(): Promise<readonly CheckedProof[]> {
     const { accounting } = this.#sources.contracts
     const checked: CheckedProof[] = []

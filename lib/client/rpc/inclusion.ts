@@ -58,7 +58,8 @@ function containsCall(transaction: TransactionResponse, log: Log, { account, cal
 
 /**
  * Waits until the call is mined, under whatever hash, or until it can no longer be. That can take days while a Safe
- * collects signatures. Throws only the signal's reason.
+ * collects signatures.
+ * @throws Only the signal's reason.
  */
 export async function waitForOutcome(
   provider: Provider,

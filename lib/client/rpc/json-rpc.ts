@@ -28,7 +28,10 @@ export class JsonRpc {
     this.#maxCharacters = maxCharacters
   }
 
-  /** Sends one request. Throws `ChainError`, or the signal's reason. */
+  /**
+   * Sends one request.
+   * @throws ChainError, or the signal's reason.
+   */
   async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     for (let attempt = 1; ; attempt++) {
       const sentAt = await this.#limiter.waitForTurn(signal)

@@ -28,7 +28,10 @@ export class LogPager {
     this.#pageSize = maxPageSize
   }
 
-  /** Returns the logs of all pages, in order. Throws the error of `readPage` if even a single block fails. */
+  /**
+   * Returns the logs of all pages, in order.
+   * @throws The error of `readPage` if even a single block fails.
+   */
   async read<T>(
     { from, to }: BlockRange,
     readPage: (page: BlockRange) => Promise<readonly T[]>,

@@ -1,7 +1,10 @@
 import type { Hex } from '#common/ids.ts'
 import { ChainError } from './errors.ts'
 
-/** Reads a number of a JSON-RPC answer. Throws `ChainError` MALFORMED, which names the request. */
+/**
+ * Reads a number of a JSON-RPC answer.
+ * @throws ChainError MALFORMED, which names the request.
+ */
 export function parseQuantity(what: string, answer: unknown): bigint {
   if (typeof answer === 'string' && /^0x[0-9a-fA-F]{1,64}$/.test(answer)) return BigInt(answer)
   const got = JSON.stringify(answer)?.slice(0, 120)
@@ -17,7 +20,10 @@ export function parseSafeQuantity(what: string, answer: unknown): number {
   })
 }
 
-/** Reads the bytes of a JSON-RPC answer. Throws `ChainError` MALFORMED, which names the request. */
+/**
+ * Reads the bytes of a JSON-RPC answer.
+ * @throws ChainError MALFORMED, which names the request.
+ */
 export function parseHexData(what: string, answer: unknown): Hex {
   if (typeof answer === 'string' && /^0x([0-9a-fA-F]{2})*$/.test(answer)) return answer.toLowerCase() as Hex
   const got = JSON.stringify(answer)?.slice(0, 120)

@@ -15,8 +15,8 @@ export class RateLimiter {
   #slowedAt = Number.NEGATIVE_INFINITY
 
   /**
-   * Waits for this request's turn. Returns when it was sent, for `slowDown`. Throws the signal's
-   * reason.
+   * Waits for this request's turn. Returns when it was sent, for `slowDown`.
+   * @throws The signal's reason when it aborts.
    */
   async waitForTurn(signal?: AbortSignal): Promise<number> {
     const now = performance.now()

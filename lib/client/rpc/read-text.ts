@@ -1,7 +1,10 @@
 /** Far more than any honest response has. The logs of 2,000 blocks take some megabytes. */
 const MAX_CHARACTERS = 2 ** 28
 
-/** Returns the body of an answer as text. Throws if it is too long, or if the connection breaks. */
+/**
+ * Returns the body of an answer as text.
+ * @throws Error if it is too long, or if the connection breaks.
+ */
 export async function readText(response: Response, maxCharacters = MAX_CHARACTERS): Promise<string> {
   const decoder = new TextDecoder()
   const parts: string[] = []

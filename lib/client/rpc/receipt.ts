@@ -34,7 +34,8 @@ export type ReceiptWatch<Receipt> = {
 
 /**
  * Waits until a block includes a transaction. Returns undefined if another transaction has used its nonce, or after the
- * timeout. Throws only the signal's reason.
+ * timeout.
+ * @throws Only the signal's reason.
  */
 export async function waitUntilIncluded<Receipt>(
   watch: ReceiptWatch<Receipt>,
@@ -71,7 +72,8 @@ export function ignoreIndexingError(error: unknown): null {
 
 /**
  * Returns the receipt of whichever version of a transaction was included, with its hash. A failed lookup of one version
- * does not hide another. Its error is thrown only if no version has a receipt.
+ * does not hide another.
+ * @throws The error of a failed lookup, only if no version has a receipt.
  */
 export async function findReceipt<Hash, Receipt>(
   hashes: readonly Hash[],
@@ -90,14 +92,20 @@ export async function findReceipt<Hash, Receipt>(
   return undefined
 }
 
-/** Returns a receipt if its transaction succeeded. Throws `ReceiptError` REVERTED. */
+/**
+ * Returns a receipt if its transaction succeeded.
+ * @throws ReceiptError REVERTED
+ */
 export function requireSuccess(receipt: TransactionReceipt): TransactionReceipt {
   if (receipt.status !== 0) return receipt
   const message = `transaction ${receipt.hash} was included, but reverted: it cost its gas and did nothing else`
   throw new ReceiptError('REVERTED', message, { hash: receipt.hash })
 }
 
-/** Waits for a transaction of which only the hash is known. Throws only `ReceiptError`. */
+/**
+ * Waits for a transaction of which only the hash is known.
+ * @throws ReceiptError, and nothing else.
+ */
 export async function waitForReceipt(
   provider: Pick<Provider, 'getTransactionReceipt'>,
   hash: string,

@@ -1,4 +1,7 @@
-/** Resolves after `ms` milliseconds. Rejects with the signal's reason when it aborts. */
+/**
+ * Resolves after `ms` milliseconds.
+ * @throws The signal's reason when it aborts.
+ */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted()

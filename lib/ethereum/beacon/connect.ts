@@ -16,7 +16,8 @@ const CHAIN_CHECK_TIMEOUT_MS = 3_000
 
 /**
  * Reads the chain's parameters, sets Lodestar's preset, and then loads the code that needs it. No
- * other code may import Lodestar before. Throws `BeaconError`.
+ * other code may import Lodestar before.
+ * @throws BeaconError
  */
 export async function connectBeaconNode(
   { url, log }: { readonly url: string; readonly log: Log },
@@ -28,7 +29,10 @@ export async function connectBeaconNode(
   return createBeaconNode({ url, spec, log })
 }
 
-/** Reads the chain's parameters from the first node that answers. Throws `BeaconError`. */
+/**
+ * Reads the chain's parameters from the first node that answers.
+ * @throws BeaconError
+ */
 export function loadFirstSpec(urls: readonly string[], signal?: AbortSignal): Promise<ChainSpec> {
   return withFailover({ servers: urls, request: (url) => loadBeaconSpec(url, signal), hedgeAfterMs: HEDGE_DELAY_MS })
 }
@@ -42,8 +46,8 @@ export type NodesOptions = SyncFaults & {
 }
 
 /**
- * Opens several beacon nodes as one, with a spec that was loaded before. Throws `BeaconError` OTHER_CHAIN if one of
- * them serves another chain.
+ * Opens several beacon nodes as one, with a spec that was loaded before.
+ * @throws BeaconError OTHER_CHAIN if one of them serves another chain.
  */
 export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOptions): Promise<BeaconNodes> {
   applyPreset(spec)
@@ -58,7 +62,7 @@ export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOp
   return joinBeaconNodes({ nodes, spec, log, getSyncFault })
 }
 
-/** Throws only if the node serves another chain. An unreachable node passes. */
+/** @throws BeaconError OTHER_CHAIN only if the node serves another chain. An unreachable node passes. */
 async function assertSameChain(node: BeaconNodeClient): Promise<void> {
   await node.checkChain().catch((error: unknown) => {
     if (!(error instanceof BeaconError) || error.code !== 'OTHER_CHAIN') return

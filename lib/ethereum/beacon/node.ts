@@ -40,7 +40,8 @@ export type BeaconNodeClient = BeaconNode & {
   health(): EndpointHealth
   onHealthChange(listener: (health: EndpointHealth) => void): () => void
   /**
-   * Throws `BeaconError` if the node does not answer, or answers for another chain. Sets `health`.
+   * Checks the node, and sets `health`.
+   * @throws BeaconError if the node does not answer, or answers for another chain.
    */
   checkChain(signal?: AbortSignal): Promise<void>
 }

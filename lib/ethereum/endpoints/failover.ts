@@ -32,7 +32,8 @@ export const pickMostInformative = (errors: readonly unknown[]): unknown =>
 
 /**
  * Sends a request to the first server, and also to the next one whenever a server fails or is slow. Returns the first
- * response that `isEnough` accepts, or else the first response. If all servers fail, throws the most informative error.
+ * response that `isEnough` accepts, or else the first response.
+ * @throws The most informative error if all servers fail.
  */
 export function withFailover<Server, Answer>(options: FailoverOptions<Server, Answer>): Promise<Answer> {
   const { servers, request, hedgeAfterMs, isEnough = () => true, isFinal = () => false, onLate } = options
@@ -82,8 +83,8 @@ export function withFailover<Server, Answer>(options: FailoverOptions<Server, An
 }
 
 /**
- * Sends to all servers at once, and resolves as soon as one accepts. If all fail, throws the error that `choose`
- * returns: by default the first server's.
+ * Sends to all servers at once, and resolves as soon as one accepts.
+ * @throws The error that `choose` returns if all fail: by default the first server's.
  */
 export async function sendToAll<Server, Answer>(
   servers: readonly Server[],

@@ -8,8 +8,8 @@ const listen = (server: Server, host: string, port: number): Promise<number> =>
   })
 
 /**
- * Throws if a port is in use. Otherwise the execution client would exit without saying why. `name` is the option that
- * sets the port.
+ * `name` is the option that sets the port.
+ * @throws Error if a port is in use. Otherwise the execution client would exit without saying why.
  */
 export async function assertPortFree({
   host,

@@ -9,8 +9,8 @@ export type BlockParameter = string | { readonly blockHash: string }
 
 /**
  * Runs a request at a block. A block with a hash is pinned by that hash (EIP-1898). If the client does not support
- * that, the request goes by number, with a check before and after that the number still means this block. Throws
- * `ChainError`.
+ * that, the request goes by number, with a check before and after that the number still means this block.
+ * @throws ChainError
  */
 export async function requestAtBlock<T>(
   rpc: Rpc,

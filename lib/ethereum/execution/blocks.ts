@@ -22,7 +22,10 @@ export type BlockRef = {
 /** The fields of a log that are needed. */
 export type RpcLog = { readonly address: Address; readonly topics: readonly Root[]; readonly blockNumber: number }
 
-/** Reads a block. Throws `ChainError` MALFORMED. */
+/**
+ * Reads a block.
+ * @throws ChainError MALFORMED
+ */
 export function parseBlock(answer: unknown): BlockRef {
   return parse('block', answer, (json) => ({
     number: parseSafeQuantity('block number', json.number),
@@ -35,7 +38,10 @@ export function parseBlock(answer: unknown): BlockRef {
   }))
 }
 
-/** Parses logs in slices, because a block may have thousands. Throws `ChainError` MALFORMED. */
+/**
+ * Parses logs in slices, because a block may have thousands.
+ * @throws ChainError MALFORMED
+ */
 export async function parseLogs(answer: unknown): Promise<readonly RpcLog[]> {
   if (!Array.isArray(answer))
     throw new ChainError('MALFORMED', `expected a list of logs, got ${JSON.stringify(answer)?.slice(0, 120)}`)

@@ -21,8 +21,8 @@ export class CallQueue {
   }
 
   /**
-   * Runs one call when it is its turn. `isTimeout` says whether an error is a timeout. Throws the
-   * call's error, or the signal's reason.
+   * Runs one call when it is its turn. `isTimeout` says whether an error is a timeout.
+   * @throws The call's error, or the signal's reason.
    */
   async run<T>(work: () => Promise<T>, isTimeout: (error: unknown) => boolean, signal?: AbortSignal): Promise<T> {
     await this.#acquire(signal)

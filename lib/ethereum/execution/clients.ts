@@ -52,8 +52,8 @@ export class ExecutionClients implements Rpc {
   }
 
   /**
-   * Connects to all clients. Throws `ChainError` if none answers and the chain is not known, or if
-   * one is of another chain.
+   * Connects to all clients.
+   * @throws ChainError if none answers and the chain is not known, or if one is of another chain.
    */
   static async connect({ urls, known, log }: ClientsOptions, signal: AbortSignal): Promise<ExecutionClients> {
     const first = await connectFirst({ urls, known }, signal)
@@ -78,8 +78,9 @@ export class ExecutionClients implements Rpc {
   }
 
   /**
-   * Broadcasts a transaction. If all clients fail, a connection error is thrown in preference to a rejection, because
-   * that client may have accepted the transaction.
+   * Broadcasts a transaction.
+   * @throws The error of a client if all fail. A connection error is preferred to a rejection, because that client may
+   *   have accepted the transaction.
    */
   #send(servers: readonly ChainRpc[], request: (client: ChainRpc) => Promise<unknown>): Promise<unknown> {
     const up = servers.filter(({ health }) => health.current.state === 'up')
@@ -137,8 +138,8 @@ export class ExecutionClients implements Rpc {
 type First = { readonly url: string; readonly client: ChainRpc }
 
 /**
- * Returns the first client that answers. Undefined if none does, and the chain is known. Throws
- * `ChainError`.
+ * Returns the first client that answers. Undefined if none does, and the chain is known.
+ * @throws ChainError
  */
 async function connectFirst(
   { urls, known }: Omit<ClientsOptions, 'log'>,
@@ -158,7 +159,7 @@ async function connectFirst(
   }
 }
 
-/** Throws only if the client serves another chain. An unreachable client passes. */
+/** @throws ChainError OTHER_CHAIN only if the client serves another chain. An unreachable client passes. */
 async function assertSameChain(client: ChainRpc): Promise<void> {
   await client.checkChain().catch((error: unknown) => {
     if (!(error instanceof ChainError) || error.code !== 'OTHER_CHAIN') return

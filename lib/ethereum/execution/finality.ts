@@ -4,15 +4,14 @@ import type { BlockRef } from './blocks.ts'
 import { ignorePruned, type Rpc } from './rpc.ts'
 
 /**
- * Returns the hash of the last execution block that the beacon chain has finalized. Undefined before the first. Throws
- * if the beacon node has not reported finality yet.
+ * Returns the hash of the last execution block that the beacon chain has finalized. Undefined before the first.
+ * @throws BeaconError if the beacon node has not reported finality yet.
  */
 export type GetFinalizedPayload = (signal?: AbortSignal) => Promise<Root | undefined>
 
 /**
  * Returns the last block that both the beacon node and the execution client consider finalized.
- * Throws `ChainError` BEHIND if the execution client is on another
- * branch, or has no such block yet.
+ * @throws ChainError BEHIND if the execution client is on another branch, or has no such block yet.
  */
 export async function getFinalizedBlock(
   { rpc, finalPayload }: { readonly rpc: Pick<Rpc, 'getBlock'>; readonly finalPayload: GetFinalizedPayload },

@@ -34,7 +34,8 @@ export function toLogFilter(wanted: EventTopics): LogFilter {
 
 /**
  * Reads the logs of one block by its hash. Some clients announce a head before they have indexed its logs. So the
- * request is repeated once if the response is empty although the head's bloom indicates events. Throws `ChainError`.
+ * request is repeated once if the response is empty although the head's bloom indicates events.
+ * @throws ChainError
  */
 export async function readBlockLogs(
   rpc: Rpc,
@@ -68,7 +69,7 @@ export class LogRangeReader {
     this.#rpc = rpc
   }
 
-  /** Throws `ChainError`. */
+  /** @throws ChainError */
   read(wanted: BlockRange & LogFilter, signal?: AbortSignal): Promise<readonly RpcLog[]> {
     return this.#pager.read(wanted, async ({ from, to }) => {
       const filter = { ...toRpcFilter(wanted), fromBlock: toQuantity(from), toBlock: toQuantity(to) }

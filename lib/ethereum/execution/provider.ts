@@ -24,7 +24,10 @@ export function createStuckError(account: string, nonce: number, facts: readonly
   return new WalletError('STUCK', `${found}. ${advice}`, { nonce })
 }
 
-/** Connects to an execution client, and returns an ethers provider for it. Throws `WalletError` UNREACHABLE. */
+/**
+ * Connects to an execution client, and returns an ethers provider for it.
+ * @throws WalletError UNREACHABLE
+ */
 export async function connectProvider(rpcUrl: string): Promise<JsonRpcProvider> {
   const chainId = await readChainId(rpcUrl).catch((cause: unknown) => {
     throw new WalletError('UNREACHABLE', getErrorMessage(cause), {}, { cause })

@@ -23,9 +23,15 @@ export type ChainIdentity = { readonly chainId: bigint; readonly genesis?: strin
 /** Sends requests to an execution client. Every failure is a `ChainError`. */
 export type Rpc = {
   readonly identity: ChainIdentity
-  /** Sends one request. Throws `ChainError`, or the signal's reason. */
+  /**
+   * Sends one request.
+   * @throws ChainError, or the signal's reason.
+   */
   request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown>
-  /** Returns the header of a block. Undefined if the client has none. Throws `ChainError`. */
+  /**
+   * Returns the header of a block. Undefined if the client has none.
+   * @throws ChainError
+   */
   getBlock(id: number | string, signal?: AbortSignal): Promise<BlockRef | undefined>
 }
 
@@ -55,7 +61,10 @@ export class ChainRpc implements Rpc {
     return new ChainRpc(url, identity, 'unknown')
   }
 
-  /** Connects, and reads which chain is served. Throws `ChainError`. */
+  /**
+   * Connects, and reads which chain is served.
+   * @throws ChainError
+   */
   static async connect(
     { url, chainId }: { readonly url: string; readonly chainId?: bigint },
     signal?: AbortSignal,
@@ -89,7 +98,7 @@ export class ChainRpc implements Rpc {
 
   /**
    * Checks that the client still serves the chain that this process started with. Concurrent callers share one check.
-   * Throws `ChainError`.
+   * @throws ChainError
    */
   async checkChain(signal?: AbortSignal): Promise<void> {
     this.#checking ??= this.#compareChain().finally(() => {
@@ -137,7 +146,10 @@ export function ignorePruned(error: unknown): undefined {
   throw error
 }
 
-/** Asks for a block. Undefined if the client has none. Throws `ChainError`. */
+/**
+ * Asks for a block. Undefined if the client has none.
+ * @throws ChainError
+ */
 export async function readBlock(
   rpc: Pick<Rpc, 'request'>,
   id: number | string,
@@ -149,7 +161,10 @@ export async function readBlock(
   return answer === null ? undefined : parseBlock(answer)
 }
 
-/** Returns the chain id of a client. Throws `ChainError`. */
+/**
+ * Returns the chain id of a client.
+ * @throws ChainError
+ */
 export async function readChainId(url: string): Promise<bigint> {
   return parseQuantity('eth_chainId', await detectWrongEndpoint(url, new JsonRpc(url).request('eth_chainId', [])))
 }

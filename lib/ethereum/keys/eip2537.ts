@@ -7,8 +7,8 @@ import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 const G1_POINT = /^0x0{32}([01][0-9a-f]{95})0{32}([01][0-9a-f]{95})$/i
 
 /**
- * Compresses a BLS public key that has the 128 bytes of EIP-2537. Throws `ParseError` NOT_A_KEY
- * for infinity, and for a point outside the subgroup.
+ * Compresses a BLS public key that has the 128 bytes of EIP-2537.
+ * @throws ParseError NOT_A_KEY for infinity, and for a point outside the subgroup.
  */
 export function publicKeyFromEip2537(point: Hex): PublicKey {
   const [, x = '', y = ''] = G1_POINT.exec(point) ?? []

@@ -30,7 +30,10 @@ const pbkdf2Schema = record({ ...common, c: integer(1), prf: oneOf('hmac-sha256'
 /** The parameters of a key derivation function. */
 export type Kdf = ReturnType<typeof scryptSchema | typeof pbkdf2Schema>
 
-/** Reads the name and the parameters of a key derivation function. Throws `SchemaError`. */
+/**
+ * Reads the name and the parameters of a key derivation function.
+ * @throws SchemaError
+ */
 export const parseKdf = (name: unknown, parameters: unknown): Kdf =>
   (oneOf('scrypt', 'pbkdf2')(name, 'the kdf') === 'scrypt' ? scryptSchema : pbkdf2Schema)(
     parameters,
@@ -45,7 +48,10 @@ export const serializeKdf = (kdf: Kdf) => ({
 
 const getDigestName = (prf: string): string => prf.slice('hmac-'.length)
 
-/** Derives the key from a password. Throws `RangeError` if the parameters exceed the work limits. */
+/**
+ * Derives the key from a password.
+ * @throws RangeError if the parameters exceed the work limits.
+ */
 export const deriveKey = (password: Uint8Array, kdf: Kdf): Buffer =>
   'n' in kdf
     ? scryptSync(password, kdf.salt, KEY_BYTES, toScryptOptions(kdf.n, kdf.r, kdf.p))

@@ -5,7 +5,8 @@ const MIN_LENGTH = 8
 
 /**
  * Reads a password: the first line of a file, untrimmed and not normalized, because each keystore format has its own
- * rules for that. Throws `KeyFileError` BAD_PASSWORD if the file cannot be read or is not UTF-8.
+ * rules for that.
+ * @throws KeyFileError BAD_PASSWORD if the file cannot be read or is not UTF-8.
  */
 export function readPassword(path: string): string {
   const [line = ''] = readUtf8(path).split(/\r?\n/, 1)
@@ -13,8 +14,8 @@ export function readPassword(path: string): string {
 }
 
 /**
- * Reads the password of an operator's own keys. Throws `KeyFileError` BAD_PASSWORD like
- * `readPassword`, and if the password has less than 8 characters.
+ * Reads the password of an operator's own keys.
+ * @throws KeyFileError BAD_PASSWORD like `readPassword`, and if the password has less than 8 characters.
  */
 export function readOperatorPassword(path: string): string {
   const password = readPassword(path)
@@ -24,8 +25,9 @@ export function readOperatorPassword(path: string): string {
 }
 
 /**
- * Throws `KeyFileError` BAD_PASSWORD for zero bytes, which give away UTF-16 without a byte order mark. Call it for a new
- * password or a wrong one. Keys that an earlier release has encrypted with such a file must still open.
+ * Call it for a new password or a wrong one. Keys that an earlier release has encrypted with a UTF-16 file must still
+ * open.
+ * @throws KeyFileError BAD_PASSWORD for zero bytes, which give away UTF-16 without a byte order mark.
  */
 export function assertNotUtf16(password: string): void {
   if (password.includes('\0'))

@@ -56,7 +56,10 @@ function lowercaseKeys(_: string, value: unknown): unknown {
   return lowered
 }
 
-/** Returns the key of a file. Undefined if the password is wrong. Throws if the file is bad. */
+/**
+ * Returns the key of a file. Undefined if the password is wrong.
+ * @throws Error if the file is bad.
+ */
 function tryDecrypt(text: string, password: string): Buffer | undefined {
   const { crypto, address } = walletFileSchema(JSON.parse(text, lowercaseKeys), 'the file')
   const key = deriveKey(Buffer.from(password), parseKdf(crypto.kdf, crypto.kdfparams))
@@ -69,8 +72,8 @@ function tryDecrypt(text: string, password: string): Buffer | undefined {
 }
 
 /**
- * Returns the private key of a key file. Throws `KeyFileError` BAD_FILE or WRONG_PASSWORD. `path`
- * is for messages.
+ * Returns the private key of a key file. `path` is for messages.
+ * @throws KeyFileError BAD_FILE or WRONG_PASSWORD
  */
 export function decryptWallet({
   text,

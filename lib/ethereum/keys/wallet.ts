@@ -11,12 +11,16 @@ export type KeyFiles = {
   readonly password?: string
 }
 
-/** Returns whether a key file needs a password. Throws `KeyFileError` BAD_FILE. */
+/**
+ * Returns whether a key file needs a password.
+ * @throws KeyFileError BAD_FILE
+ */
 export const isEncrypted = (keyFile: string): boolean => readKeyFile(keyFile).startsWith('{')
 
 /**
  * Opens the wallet of a user, such as a staker or a producer's owner. The file is either encrypted (Web3 Secret
- * Storage) or holds a plain private key in hex. Throws `KeyFileError` BAD_FILE, BAD_PASSWORD or WRONG_PASSWORD.
+ * Storage) or holds a plain private key in hex.
+ * @throws KeyFileError BAD_FILE, BAD_PASSWORD or WRONG_PASSWORD
  */
 export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles, provider?: JsonRpcProvider): Wallet {
   const text = readKeyFile(keyFile)

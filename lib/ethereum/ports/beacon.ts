@@ -149,7 +149,10 @@ export type IncludedCommittee = {
   readonly root: Root
 }
 
-/** The standard Beacon API, as far as the operator uses it. Every call may throw `BeaconError`. */
+/**
+ * The standard Beacon API, as far as the operator uses it.
+ * @throws BeaconError from any call.
+ */
 export type BeaconNode = {
   readonly spec: ChainSpec
   /** Returns whether blocks of this slot come without their payloads: from Gloas on (EIP-7732). */
@@ -232,7 +235,10 @@ export type BeaconNode = {
   publishPayload(block: ProducedBlock, signature: BlsSignature, signal?: AbortSignal): Promise<void>
   /** Returns the fork of an epoch, by the schedule of this chain. */
   getForkAt(epoch: Epoch): Fork
-  /** Decodes the summary of a peer's block. Rejects if the bytes are not a summary of that fork. */
+  /**
+   * Decodes the summary of a peer's block.
+   * @throws BeaconError MALFORMED if the bytes are not a summary of that fork.
+   */
   readBlock(block: {
     readonly fork: string
     readonly blinded: boolean

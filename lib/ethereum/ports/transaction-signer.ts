@@ -20,6 +20,9 @@ export type UnsignedTransaction = {
 /** Signs transactions with the operator key. */
 export type TransactionSigner = {
   readonly address: string
-  /** Returns the signed transaction. Throws if it is not one that an operator has reason to send. */
+  /**
+   * Returns the signed transaction.
+   * @throws TransactionError if it is not one that an operator has reason to send.
+   */
   signTransaction(transaction: UnsignedTransaction): Promise<Hex>
 }

@@ -64,8 +64,8 @@ export type ProvableState = {
    */
   readonly genesisBranch: readonly Hex[]
   /**
-   * Proves `randao_mixes`. Throws `ProofError` unless the state holds that epoch's mix, and the mix
-   * is final.
+   * Proves `randao_mixes`.
+   * @throws ProofError unless the state holds that epoch's mix, and the mix is final.
    */
   proveRandaoMix(epoch: Epoch): RandaoProofArgs
   /** Returns the validator with this key. Undefined when the state has none. */
@@ -105,7 +105,7 @@ type StateSource = { readonly fork: string; readonly bytes: Uint8Array; readonly
  * Opens the SSZ of a beacon state. The validators and other long lists are not deserialized, so a state with millions
  * of validators needs only a few hundred megabytes beyond its own size.
  * @param fork The state's fork in lower case, as in the header `Eth-Consensus-Version`.
- * @throws ProofError UNKNOWN_FORK or DAMAGED_STATE.
+ * @throws ProofError UNKNOWN_FORK or DAMAGED_STATE
  */
 export function openState({ fork, bytes, slotsPerEpoch }: StateSource): ProvableState {
   const forkName = FORKS.find((name) => name === fork)

@@ -3,7 +3,8 @@ import type { BeaconNode } from '../ports/beacon.ts'
 
 /**
  * Returns whether `block` is the head of `node` or one of its ancestors. Given the head of a second node, this tells
- * whether the second node merely lags (true) or may be on another fork (false). Throws `BeaconError`.
+ * whether the second node merely lags (true) or may be on another fork (false).
+ * @throws BeaconError
  */
 export async function isCanonical(
   node: Pick<BeaconNode, 'getHeader'>,

@@ -16,7 +16,10 @@ export function bytesToHex(bytes: Uint8Array): Hex {
   return `0x${view.toString('hex')}`
 }
 
-/** Returns the bytes of 0x-prefixed hex. Throws `ParseError`. */
+/**
+ * Returns the bytes of 0x-prefixed hex.
+ * @throws ParseError
+ */
 export function hexToBytes(hex: string): Uint8Array {
   // Node stops decoding at the first character that is no hex digit.
   const bytes = Buffer.from(hex.slice(2), 'hex')

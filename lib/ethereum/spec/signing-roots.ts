@@ -205,8 +205,8 @@ function computeObjectRoot(message: Message): Chunk {
 }
 
 /**
- * Returns `compute_signing_root` of the consensus specification. The message's type alone decides
- * the domain type. Throws `ParseError` if a value does not fit its field.
+ * Returns `compute_signing_root` of the consensus specification. The message's type alone decides the domain type.
+ * @throws ParseError if a value does not fit its field.
  */
 export function computeSigningRoot(message: Message, fork: Fork): Root {
   const object = computeObjectRoot(message)

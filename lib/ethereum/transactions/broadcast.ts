@@ -15,9 +15,10 @@ export async function sign(wallet: BaseWallet, request: TransactionRequest): Pro
 }
 
 /**
- * Broadcasts a signed transaction, and returns its hash. It retries after an error, which is harmless. It throws only
- * if the client rejected every attempt, or `WalletError` STUCK if the client holds another transaction of the same
- * nonce. For an EIP-7702 account, it waits until the client accepts a further transaction.
+ * Broadcasts a signed transaction, and returns its hash. It retries after an error, which is harmless. For an EIP-7702
+ * account, it waits until the client accepts a further transaction.
+ * @throws The client's error, only if it rejected every attempt.
+ * @throws WalletError STUCK if the client holds another transaction of the same nonce.
  */
 export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
   const hash = keccak256(signed)

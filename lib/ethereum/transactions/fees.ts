@@ -33,7 +33,10 @@ export function computeFees(baseFeePerGas: bigint, suggestedPriorityFee = DEFAUL
   return { maxFeePerGas: baseFeePerGas * 2n + priorityFee, maxPriorityFeePerGas: priorityFee }
 }
 
-/** Asks the client for a priority fee, and returns fees for the block after `head`. Throws `ChainError`. */
+/**
+ * Asks the client for a priority fee, and returns fees for the block after `head`.
+ * @throws ChainError
+ */
 export async function suggestFees(rpc: Rpc, head: BlockRef, signal?: AbortSignal): Promise<Fees> {
   return computeFees(head.baseFeePerGas, await suggestPriorityFee(rpc, signal))
 }

@@ -23,7 +23,10 @@ type FeeSource = Pick<Provider, 'getFeeData'>
 /** Leaves room to replace a first version, which offers twice the base fee. */
 const CEILING_FACTOR = 4n
 
-/** Returns the current base fee in wei per gas, and the fees for the next block. Throws the client's error. */
+/**
+ * Returns the current base fee in wei per gas, and the fees for the next block.
+ * @throws The client's error.
+ */
 export async function readMarket(provider: FeeSource): Promise<{ readonly baseFee: bigint; readonly fees: Fees }> {
   const { maxFeePerGas, maxPriorityFeePerGas } = await provider.getFeeData()
   // ethers returns twice the base fee plus the priority fee, or null for both if the base fee is 0.
@@ -32,8 +35,9 @@ export async function readMarket(provider: FeeSource): Promise<{ readonly baseFe
 }
 
 /**
- * Returns the prices for a user to approve. Throws the client's error.
+ * Returns the prices for a user to approve.
  * @param minCeiling Wei per gas. Raises the default ceiling, but never one that the user has given.
+ * @throws The client's error.
  */
 export async function quoteGas(
   provider: FeeSource,

@@ -19,7 +19,7 @@ type PoolTransaction = Fees & { readonly hash: string; readonly to: string | und
 
 /**
  * Waits until all earlier transactions of an account are included, because a new one would only queue behind them.
- * Throws `WalletError` STUCK, which names the oldest one and how to replace it.
+ * @throws WalletError STUCK, which names the oldest one and how to replace it.
  */
 export async function waitForPendingTransactions(wallet: BaseWallet): Promise<void> {
   const next = await wallet.getNonce('pending')
@@ -92,9 +92,9 @@ export async function getCancellationFees(wallet: BaseWallet, nonce: number): Pr
 }
 
 /**
- * Replaces the oldest waiting transaction of an account with an empty transfer to the account, and
- * waits for that. Throws `WalletError` NOT_STUCK for any other nonce, or like `transact`.
+ * Replaces the oldest waiting transaction of an account with an empty transfer to the account, and waits for that.
  * @param maxGasPrice Wei per gas. If the client hides the old fees, the new ones are doubled up to this ceiling.
+ * @throws WalletError NOT_STUCK for any other nonce, or like `transact`.
  */
 export async function cancel(wallet: BaseWallet, nonce: number, maxGasPrice: bigint): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider

@@ -30,9 +30,8 @@ type TransactOptions = GasCeiling & {
  * Sends a user's transaction, and waits until a block includes it, however long that takes. It is simulated first, so
  * that a revert costs nothing and has a reason. If gas prices rise, it is replaced with higher fees, up to
  * `maxGasPrice`. All versions share one nonce, so at most one is included.
- *
- * Throws `WalletError` BALANCE_TOO_LOW or STUCK, `ChainError` HELD_BACK, or the client's error (see `formatError`). Once it
- * is sent, it throws only `ReceiptError`: NOT_INCLUDED if another transaction has used the nonce.
+ * @throws WalletError BALANCE_TOO_LOW or STUCK, ChainError HELD_BACK, or the client's error (see `formatError`).
+ * @throws ReceiptError, and nothing else, once it is sent: NOT_INCLUDED if another transaction has used the nonce.
  */
 export async function transact(
   wallet: BaseWallet,
@@ -97,7 +96,10 @@ async function repriceIfNeeded(wallet: BaseWallet, signed: string, maxGasPrice: 
   return sign(wallet, { to, data, value, nonce, gasLimit, ...fees })
 }
 
-/** Simulates a user's transaction, and returns it signed. Throws like `transact`. */
+/**
+ * Simulates a user's transaction, and returns it signed.
+ * @throws Like `transact`.
+ */
 async function prepare(wallet: BaseWallet, request: TransactionRequest, maxGasPrice: bigint): Promise<string> {
   const provider = wallet.provider as JsonRpcProvider
   await waitForPendingTransactions(wallet)
@@ -111,8 +113,8 @@ async function prepare(wallet: BaseWallet, request: TransactionRequest, maxGasPr
 type Payment = { readonly provider: Provider; readonly address: string; readonly value: bigint }
 
 /**
- * Throws `WalletError` BALANCE_TOO_LOW if an account has less than it is to send, or TEST_KEY if it is the test account
- * on a chain that is not local. A shell may still export that key, and nobody should be told to fund it.
+ * @throws WalletError BALANCE_TOO_LOW if an account has less than it is to send, or TEST_KEY if it is the test account
+ *   on a chain that is not local. A shell may still export that key, and nobody should be told to fund it.
  */
 export async function assertBalance({ provider, address, value }: Payment): Promise<void> {
   if (address === computeAddress(TEST_KEY) && !isLocalChain((await provider.getNetwork()).chainId)) {

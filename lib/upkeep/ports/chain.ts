@@ -6,7 +6,10 @@ import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
 
-/** Reads producers and pools on demand. Results are in the order of the given ids. Throws `ChainError`. */
+/**
+ * Reads producers and pools on demand. Results are in the order of the given ids.
+ * @throws ChainError
+ */
 export type NetworkReader = {
   readonly lastIds: LastIds
   getProducers(ids: readonly ProducerId[]): Promise<readonly Producer[]>
@@ -130,7 +133,10 @@ export type Contracts = {
   readonly addresses: ContractAddresses
   readonly chain: ChainFacts
   readonly parameters: DeploymentParameters
-  /** Runs a call with `eth_call` and decodes its result. `block` defaults to the latest. Throws `ChainError`. */
+  /**
+   * Runs a call with `eth_call` and decodes its result. `block` defaults to the latest.
+   * @throws ChainError
+   */
   read<C extends ContractName, M extends MethodName<C>>(
     call: MethodCall<C, M>,
     block?: BlockId,
@@ -138,8 +144,8 @@ export type Contracts = {
   /** Returns the length of a call's calldata, in bytes. */
   getCalldataSize(call: Call): number
   /**
-   * Estimates the gas of a call sent by `from`. Returns undefined if the call reverts or runs out of gas. Throws
-   * `ChainError`.
+   * Estimates the gas of a call sent by `from`. Returns undefined if the call reverts or runs out of gas.
+   * @throws ChainError
    */
   estimate(call: Call, from: Address): Promise<bigint | undefined>
   /** Returns the balance of an address in wei. */
@@ -152,8 +158,8 @@ export type Contracts = {
    */
   simulate(call: Call): Promise<RevertName | undefined>
   /**
-   * Simulates and sends a call, and waits until a block includes it. Raises the fee if that takes
-   * long. Throws `ChainError`, with HELD_BACK if gas costs too much now.
+   * Simulates and sends a call, and waits until a block includes it. Raises the fee if that takes long.
+   * @throws ChainError, with HELD_BACK if gas costs too much now.
    */
   send(call: Call, signal?: AbortSignal): Promise<TransactionOutcome>
 }

@@ -69,8 +69,8 @@ export type ProofCall =
 export class ProofsError extends OpenPoolsError<'NO_STATE' | 'FAILED'> {}
 
 /**
- * Builds Merkle proofs from beacon states. The last state is cached briefly, so that several calls can share it. Throws
- * `ProofsError`, or `BeaconError` if the beacon node does not respond.
+ * Builds Merkle proofs from beacon states. The last state is cached briefly, so that several calls can share it.
+ * @throws ProofsError, or BeaconError if the beacon node does not respond.
  */
 export type Proofs = {
   /**

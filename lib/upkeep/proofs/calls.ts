@@ -9,7 +9,8 @@ type ProofCallOf<Kind extends ProofCall['kind']> = Extract<ProofCall, { readonly
 
 /**
  * Builds a call with its proof from a beacon state. Returns undefined if the state does not show yet what the contract
- * requires. Throws `ProofsError` if it never will.
+ * requires.
+ * @throws ProofsError if it never will.
  */
 export function buildProvenCall(anchored: AnchoredState, call: ProofCall): Call | undefined {
   switch (call.kind) {

@@ -20,7 +20,10 @@ export class StakerError extends OpenPoolsError<
 export type Account = {
   readonly network: Network
   readonly address: string
-  /** Simulates a call, sends it, and waits for its inclusion. A revert is thrown as ethers does. */
+  /**
+   * Simulates a call, sends it, and waits for its inclusion.
+   * @throws The error of ethers if the call reverts.
+   */
   readonly send: (call: Call) => Promise<TransactionReceipt>
 }
 

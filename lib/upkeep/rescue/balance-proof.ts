@@ -15,7 +15,8 @@ import { type ContextRequest, openContext } from './context.ts'
 
 /**
  * Proves the current balances of all pools. It waits while gas costs more than the ceiling, because the steps that are
- * paid for so far would be wasted otherwise. Throws like `completeBalanceProof`.
+ * paid for so far would be wasted otherwise.
+ * @throws Like `completeBalanceProof`.
  */
 export async function proveBalancesNow(
   getContext: () => Promise<TaskContext>,
@@ -42,8 +43,9 @@ export const getNextBalanceProofCall = (account: Account, request: ContextReques
 
 /**
  * Sends the calls of a balance proof until it is complete. Others may send the same steps, so the next step is read
- * from the chain each time. Throws `StakerError` REFUSED if the same step reverts twice in a row, or if
- * `MAX_ABANDONED_SNAPSHOTS` snapshots could not be proven.
+ * from the chain each time.
+ * @throws StakerError REFUSED if the same step reverts twice in a row, or if `MAX_ABANDONED_SNAPSHOTS` snapshots could
+ *   not be proven.
  */
 export async function completeBalanceProof(context: TaskContext, target: ProofTarget): Promise<void> {
   const abandonedBefore = context.snapshots.abandonedCount

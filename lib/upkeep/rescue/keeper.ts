@@ -43,7 +43,8 @@ export class Keeper {
 
   /**
    * Sends what is due now. Returns a description of what the requests wait for, or undefined if the next step can
-   * follow right away. Throws `ProofsError`, `ChainError` and `BeaconError`.
+   * follow right away.
+   * @throws ProofsError, ChainError or BeaconError
    */
   async advance(context: PoolTaskContext, { first, last }: Requests): Promise<string | undefined> {
     if ((await read(context, 'withdrawalQueue', 'nextRequestId')) > last) return undefined

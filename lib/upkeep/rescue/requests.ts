@@ -41,7 +41,8 @@ export async function readHoldings({ network, address }: Holder): Promise<Holdin
 
 /**
  * Builds the calls that request the withdrawal of an amount in ETH, out of the account's bETH and wbETH. The last call
- * is the request. If bETH alone is too little, a call before it unwraps wbETH. Throws `StakerError`.
+ * is the request. If bETH alone is too little, a call before it unwraps wbETH.
+ * @throws StakerError
  */
 export function buildRequestCalls({ network, address }: Holder, holdings: Holdings, amount: Amount): readonly Call[] {
   const { overview } = holdings

@@ -4,7 +4,10 @@ import type { Contracts } from '../ports/chain.ts'
 /** Packed pools per call. ethers needs a few milliseconds to decode this many. */
 const WORDS_PER_CALL = 500
 
-/** Reads the pools with ids from 1 to `last` at the latest block. Throws `ChainError`. */
+/**
+ * Reads the pools with ids from 1 to `last` at the latest block.
+ * @throws ChainError
+ */
 export async function readPackedPools({ read }: Pick<Contracts, 'read'>, last: number): Promise<readonly PackedPool[]> {
   const found: PackedPool[] = []
   for (let first = 1; first <= last; first += WORDS_PER_CALL) {

@@ -52,7 +52,10 @@ export class SnapshotSelector {
     return this.#abandonedCount
   }
 
-  /** Returns undefined if a new snapshot is needed. Throws `ChainError`. */
+  /**
+   * Returns undefined if a new snapshot is needed.
+   * @throws ChainError
+   */
   async choose(source: SnapshotSource, { since, lastClosedId }: Criteria): Promise<Snapshot | undefined> {
     const criteria = { since: Math.max(since, this.#abandonedBefore, source.getTimeBefore(USABLE_SLOTS)), lastClosedId }
     const selected =

@@ -14,7 +14,8 @@ export type Turnout = { readonly expected: number; readonly eligible: number }
 
 /**
  * Reads the turnout for a draw that is requested between `from` and `until` (Unix seconds), page by page from
- * `Producers.turnout`. Throws `ChainError`.
+ * `Producers.turnout`.
+ * @throws ChainError
  */
 export async function readTurnout({ read }: Pick<Contracts, 'read'>, from: number, until = from): Promise<Turnout> {
   let expected = 0

@@ -192,9 +192,8 @@ export async function getNextProvableCall(
 /**
  * Returns the next call of a balance proof: the `report` of a slashing or a validator index, `takeSnapshot`,
  * `proveSlashings`, or `proveBalances` for the next pools. Returns undefined once a proven snapshot meets the target.
- *
- * Throws `ProofsError` if the snapshot cannot be proven. The snapshot is then abandoned, as it is if its call would
- * revert, so the next call uses a newer one.
+ * @throws ProofsError if the snapshot cannot be proven. The snapshot is then abandoned, as it is if its call would
+ *   revert, so the next call uses a newer one.
  */
 export async function getNextProofCall(context: ProverContext, { since }: ProofTarget): Promise<Call | undefined> {
   const source = createSnapshotSource(context)

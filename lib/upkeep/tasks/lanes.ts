@@ -26,8 +26,8 @@ export function createLaneTasks(lastPoolId: number): readonly Task[] {
 }
 
 /**
- * Runs all steps concurrently, so that one that fails or is held back does not block the others. Rejects only after all
- * have settled.
+ * Runs all steps concurrently, so that one that fails or is held back does not block the others.
+ * @throws The error of a step, only after all have settled.
  */
 async function maintainPools(taskContext: TaskContext, ids: readonly PoolId[]): Promise<void> {
   const context = { ...taskContext, pools: await taskContext.networkReader.getPools(ids) }

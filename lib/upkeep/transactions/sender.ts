@@ -106,8 +106,8 @@ export class TransactionSender {
   }
 
   /**
-   * Simulates a transaction. Returns the refusal, or undefined if it would succeed. Throws
-   * `ChainError`.
+   * Simulates a transaction. Returns the refusal, or undefined if it would succeed.
+   * @throws ChainError
    */
   async simulate(
     request: TransactionRequest,

@@ -35,7 +35,8 @@ export type FollowerOptions = Omit<FeedOptions, 'reader' | 'store'> & {
  * Starts the operator's view of the contracts, from which all workflows learn about producers and pools. It polls
  * `NetworkFeed` until the signal aborts, and notifies listeners of each new head.
  * Resolves after the first read, or with the state that an earlier run has stored if that read fails or is slow and
- * `canStartFrom` accepts the stored state. Throws `ChainError` if the first read fails and there is no such state.
+ * `canStartFrom` accepts the stored state.
+ * @throws ChainError if the first read fails and there is no such state.
  */
 export async function startFollower(options: FollowerOptions, signal: AbortSignal): Promise<ChainFollower> {
   const { rpc, deployment, log, canStartFrom } = options

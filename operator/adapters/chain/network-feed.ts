@@ -88,7 +88,10 @@ export class NetworkFeed {
     return this.#final
   }
 
-  /** Loads or reads the state at the last finalized block. Call it before `poll`. Throws `ChainError`. */
+  /**
+   * Loads or reads the state at the last finalized block. Call it before `poll`.
+   * @throws ChainError
+   */
   async begin(signal?: AbortSignal): Promise<void> {
     const block = await getFinalizedBlock(this.#options, signal)
     const saved = this.#options.store.read()
@@ -119,7 +122,7 @@ export class NetworkFeed {
   }
 
   /**
-   * Throws `ChainError` OTHER_CHAIN if the client has another block at this height, or BEHIND if it has not reached it.
+   * @throws ChainError OTHER_CHAIN if the client has another block at this height, or BEHIND if it has not reached it.
    */
   async #assertCanonical({ number, hash }: FinalizedBlock, signal?: AbortSignal): Promise<void> {
     const served = await this.#options.rpc.getBlock(number, signal).catch(ignorePruned)
@@ -181,7 +184,8 @@ export class NetworkFeed {
   }
 
   /**
-   * Catches up with the client. Returns whether its head has moved. Throws `ChainError`: the next call then resumes.
+   * Catches up with the client. Returns whether its head has moved.
+   * @throws ChainError. The next call then resumes.
    */
   async poll(signal?: AbortSignal): Promise<boolean> {
     const head = await this.#requireBlock('latest', signal)

@@ -34,8 +34,8 @@ export function readStoredChainIdentity(store: Pick<Store, 'get'>, registry: Add
 }
 
 /**
- * Throws `ChainError` OTHER_CHAIN if the data directory is bound to another network. Its keys and slashing protection
- * records are valid only there.
+ * @throws ChainError OTHER_CHAIN if the data directory is bound to another network. Its keys and slashing protection
+ *   records are valid only there.
  */
 function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity): void {
   const text = store.get(STORE_NAMESPACE, 'owner')
@@ -49,7 +49,10 @@ function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity):
   }
 }
 
-/** Binds the data directory to a network, unless it is bound already. Throws like `assertSameNetwork`. */
+/**
+ * Binds the data directory to a network, unless it is bound already.
+ * @throws Like `assertSameNetwork`.
+ */
 export function bindToNetwork(store: Pick<Store, 'get' | 'put'>, network: NetworkIdentity): void {
   assertSameNetwork(store, network)
   const bound = store.get(STORE_NAMESPACE, 'owner')
@@ -64,7 +67,7 @@ export function bindToNetwork(store: Pick<Store, 'get' | 'put'>, network: Networ
 export class NetworkStore {
   readonly #store: Store
 
-  /** Throws `ChainError` OTHER_CHAIN if the data directory is bound to another chain or deployment. */
+  /** @throws ChainError OTHER_CHAIN if the data directory is bound to another chain or deployment. */
   constructor({
     store,
     identity,

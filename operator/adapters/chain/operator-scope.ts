@@ -80,7 +80,8 @@ export class OperatorScope {
 
   /**
    * Reads the state at `block`, assuming that only the `dirty` ids have changed since `known`. Unchanged entries keep
-   * their object identity. Throws `ChainError`.
+   * their object identity.
+   * @throws ChainError
    */
   async read(known: NetworkState, dirty: DirtyIds, block: BlockId): Promise<NetworkState> {
     // An id may come from a branch that was reorganized away, and not exist at this block. Ids are assigned in

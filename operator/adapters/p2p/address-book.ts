@@ -12,7 +12,8 @@ import { hasEndpoint, type PeerAddress, parsePeerAddress, tryParsePeerAddress } 
 export type RegisteredPeer = { readonly producer: ProducerId; readonly operator: Address; readonly address: string }
 
 /**
- * Reads producers that this node does not follow from the chain. Both functions throw if the execution client fails.
+ * Reads producers that this node does not follow from the chain.
+ * @throws ChainError from both functions if the execution client fails.
  */
 export type ProducerLookup = {
   /** Returns the highest producer id. */

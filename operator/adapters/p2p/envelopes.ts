@@ -18,7 +18,10 @@ export function encodeEnvelopeHeader({ from, to }: Envelope): Uint8Array {
   return bytes
 }
 
-/** Decodes a frame. The message is a view into it. Throws `FrameError` if there is no message after the header. */
+/**
+ * Decodes a frame. The message is a view into it.
+ * @throws FrameError if there is no message after the header.
+ */
 export function decodeEnvelope(frame: Uint8Array): Envelope {
   if (frame.byteLength <= HEADER_BYTES)
     throw new FrameError('FRAME_EMPTY', 'expected a message in the envelope, got none')

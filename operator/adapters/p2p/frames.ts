@@ -26,8 +26,8 @@ export class FrameReader {
   }
 
   /**
-   * Yields the frames that `chunk` completes, as views. Throws `FrameError` for an invalid length, after which the
-   * reader is unusable.
+   * Yields the frames that `chunk` completes, as views.
+   * @throws FrameError for an invalid length, after which the reader is unusable.
    */
   *push(chunk: Uint8Array): Generator<Uint8Array> {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])

@@ -47,9 +47,9 @@ type Identity = {
   /** This node's start time, in Unix milliseconds. */
   readonly since: number
   /**
-   * Rejects if a standby process has taken over this process's signer. The two then share the same slashing protection
-   * records, so they are no danger to each other. This process must no longer answer challenges, or its successor would
-   * take it for a doppelganger and exit.
+   * @throws RemoteSignerError if a standby process has taken over this process's signer. The two then share the same
+   *   slashing protection records, so they are no danger to each other. This process must no longer answer challenges,
+   *   or its successor would take it for a doppelganger and exit.
    */
   readonly assertWorking?: () => Promise<unknown>
 }
@@ -120,8 +120,9 @@ export class Heartbeats {
   }
 
   /**
-   * Responds to a doppelganger's challenge with a proof. Throws for this node's own challenge, which a malicious peer
-   * could reflect to make the node look like its own doppelganger.
+   * Responds to a doppelganger's challenge with a proof.
+   * @throws Error for this node's own challenge, which a malicious peer could reflect to make the node look like its
+   *   own doppelganger.
    */
   async prove(stream: Stream): Promise<void> {
     const challenge = await readExactly(stream, CHALLENGE_BYTES, AbortSignal.timeout(STEP_TIMEOUT_MS))
@@ -202,8 +203,8 @@ async function reply(stream: Stream, answer: Buffer): Promise<void> {
 }
 
 /**
- * Reads exactly `length` bytes. Throws if the stream closes first, or if the signal aborts. Aborts the stream if more
- * bytes arrive, even after this function has returned.
+ * Reads exactly `length` bytes. Aborts the stream if more bytes arrive, even after this function has returned.
+ * @throws Error if the stream closes first, or if the signal aborts.
  */
 export async function readExactly(stream: Stream, length: number, signal: AbortSignal): Promise<Buffer> {
   const bytes = Buffer.alloc(length)

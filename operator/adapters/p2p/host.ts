@@ -48,7 +48,10 @@ export async function createHost(options: Libp2pOptions, findBudget?: (peerId: s
     dial,
     listen: (address: Multiaddr): Promise<void> => transportManager.listen([address]),
 
-    /** Dials a node's addresses, staggered by `DIAL_STAGGER_MS`. Returns the first connection. Throws if all fail. */
+    /**
+     * Dials a node's addresses, staggered by `DIAL_STAGGER_MS`. Returns the first connection.
+     * @throws Error if all fail.
+     */
     async dialFirst(targets: readonly Multiaddr[], signal: AbortSignal): Promise<Connection> {
       const attempts: { readonly stop: AbortController; readonly connection: Promise<Connection> }[] = []
       const aborted = once(signal, 'abort').then(() => undefined)

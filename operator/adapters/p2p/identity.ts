@@ -54,8 +54,8 @@ export async function createPeerAddress({
 }
 
 /**
- * Parses a registered peer address and verifies its proof. Throws `PeerAddressError` unless it is a peer id with a
- * valid proof, alone or after a TCP endpoint.
+ * Parses a registered peer address and verifies its proof.
+ * @throws PeerAddressError unless it is a peer id with a valid proof, alone or after a TCP endpoint.
  */
 export function parsePeerAddress(text: string, operator: Address): PeerAddress {
   try {

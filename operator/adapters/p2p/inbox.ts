@@ -8,7 +8,10 @@ import { FloodError } from './peer-budget.ts'
 import type { Stream } from './types.ts'
 
 type Receiver = {
-  /** Called with a copy of each frame. Throws `OpenPoolsError` if the frame is an offence. */
+  /**
+   * Called with a copy of each frame.
+   * @throws OpenPoolsError if the frame is an offence.
+   */
   readonly onFrame: (frame: Uint8Array) => void
   readonly onOffence: (reason: Error) => void
 }

@@ -61,8 +61,8 @@ export type P2pNetwork = Awaited<ReturnType<typeof startNetwork>>
 /**
  * Starts the p2p network over which cluster members exchange the messages of duties, key ceremonies, deposits and pay.
  * There is no gossip: each message goes to one producer, directly or through a relay, and only registered producers may
- * connect. All producers of this node share one libp2p host, and each channel has its own stream to each peer. Throws
- * `NetworkError` if it cannot listen.
+ * connect. All producers of this node share one libp2p host, and each channel has its own stream to each peer.
+ * @throws NetworkError if it cannot listen.
  */
 export async function startNetwork(options: NetworkOptions) {
   const { ownProducerIds, seed, listen, producerLookup, heartbeats, log } = options
@@ -276,7 +276,10 @@ export async function startNetwork(options: NetworkOptions) {
   }
 }
 
-/** Retries `listenOn` until it succeeds, and logs each failure. Throws if the signal aborts. */
+/**
+ * Retries `listenOn` until it succeeds, and logs each failure.
+ * @throws AbortError if the signal aborts.
+ */
 async function listenWhenFree(host: Host, address: Multiaddr, log: Log, signal: AbortSignal): Promise<void> {
   for (let waitMs = LISTEN_BACKOFF_MS.first; ; waitMs = Math.min(LISTEN_BACKOFF_MS.last, 2 * waitMs)) {
     try {
@@ -289,8 +292,8 @@ async function listenWhenFree(host: Host, address: Multiaddr, log: Log, signal: 
 }
 
 /**
- * Listens on an address. A wildcard of IPv4 or IPv6 also opens the other family. Only a failure of the given address
- * throws `NetworkError`, because a machine may lack the other family.
+ * Listens on an address. A wildcard of IPv4 or IPv6 also opens the other family.
+ * @throws NetworkError only if the given address fails, because a machine may lack the other family.
  */
 async function listenOn(host: Host, address: Multiaddr): Promise<void> {
   await host.listen(address).catch((cause: unknown) => {

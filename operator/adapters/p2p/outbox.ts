@@ -18,7 +18,10 @@ type QueuedMessage = { readonly envelope: Envelope; readonly at: number }
 
 export type OutboxOptions = {
   readonly limits: ChannelLimits
-  /** Opens a stream on the peer's current connection. Rejects if there is none. */
+  /**
+   * Opens a stream on the peer's current connection.
+   * @throws Error if there is none.
+   */
   readonly open: (signal: AbortSignal) => Promise<Stream>
 }
 

@@ -30,7 +30,10 @@ const COSTS = {
 } as const
 type Cost = keyof typeof COSTS
 
-/** Charges `count` units to a budget. Throws `FloodError` if it is exhausted. */
+/**
+ * Charges `count` units to a budget.
+ * @throws FloodError if it is exhausted.
+ */
 export type Spend = (cost: Cost, count: number) => void
 
 /**
@@ -102,7 +105,10 @@ export class PeerBudget {
     this.#spend = spend
   }
 
-  /** Charges `count` units. Throws `FloodError` if the budget is exhausted. */
+  /**
+   * Charges `count` units.
+   * @throws FloodError if the budget is exhausted.
+   */
   spend(cost: Cost, count = 1): void {
     const budget = this.successor ?? this
     budget.#spend(cost, count)

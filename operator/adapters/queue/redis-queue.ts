@@ -106,7 +106,8 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
   }
 
   /**
-   * Parses a stored job. Throws unless its HMAC shows that one of the operator's processes created it for this queue.
+   * Parses a stored job.
+   * @throws UnrecoverableError unless its HMAC shows that one of the operator's processes created it for this queue.
    */
   function parseJob(name: string, stored: StoredJob | null): Omit<Job, 'attempt'> {
     const mac = Buffer.from(String(stored?.mac))

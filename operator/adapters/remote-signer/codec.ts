@@ -25,7 +25,10 @@ export function encodeLine(value: unknown): string {
   })
 }
 
-/** Decodes what `encodeLine` has written. Throws `SyntaxError` or `TypeError` for anything else. */
+/**
+ * Decodes what `encodeLine` has written.
+ * @throws SyntaxError or TypeError for anything else.
+ */
 export function decodeLine(text: string): unknown {
   return JSON.parse(text, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || !('$' in value)) return value

@@ -27,9 +27,9 @@ export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
   readonly producers: readonly (ProducerKeys & { readonly number: number })[]
   /**
    * Makes this process the only one that the signer serves. The signer rejects all other calls before that. `fence` is
-   * the fencing token of this process's lease in Redis, or 0 without Redis. Rejects with `RemoteSignerError` FENCED if
-   * another process holds the signer with the same or a higher token, or OTHER_CHAIN if the keys belong to another
-   * network.
+   * the fencing token of this process's lease in Redis, or 0 without Redis.
+   * @throws RemoteSignerError FENCED if another process holds the signer with the same or a higher token.
+   * @throws RemoteSignerError with the signer's code OTHER_CHAIN if the keys belong to another network.
    */
   claim(fence: number, network: NetworkIdentity): Promise<void>
   /** Returns the backup status from the signer's latest greeting. */
@@ -47,8 +47,9 @@ type Listeners = {
 
 /**
  * Connects to the signer, the separate process that holds all keys and slashing protection records, or spawns one as a
- * child. Returns proxies whose functions are remote calls to it. Throws `RemoteSignerError` UNREACHABLE or
- * WRONG_ACCESS_KEY, or with the child's own error code if it cannot open the keys.
+ * child. Returns proxies whose functions are remote calls to it.
+ * @throws RemoteSignerError UNREACHABLE or WRONG_ACCESS_KEY, or with the child's own error code if it cannot open the
+ *   keys.
  */
 export async function connectSigner(signer: SignerEndpoint | ChildSigner, listeners: Listeners): Promise<RemoteSigner> {
   const connection = openConnection(signer, listeners)

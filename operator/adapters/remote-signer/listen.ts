@@ -24,8 +24,8 @@ type ListenOptions = {
 }
 
 /**
- * Listens until the process ends, and passes each authenticated connection to `serve`. Returns the port. Throws
- * `RemoteSignerError` CANNOT_LISTEN.
+ * Listens until the process ends, and passes each authenticated connection to `serve`. Returns the port.
+ * @throws RemoteSignerError CANNOT_LISTEN
  */
 export async function listen(
   { host, port, accessKey, log }: ListenOptions,

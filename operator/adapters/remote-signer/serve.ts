@@ -36,7 +36,10 @@ export type SignerServerOptions = {
   readonly backups: () => BackupStatus
   readonly onSharesChanged: () => void
   readonly log: Log
-  /** Called with the network for which a process claims the signer. Throws if the keys belong to another one. */
+  /**
+   * Called with the network for which a process claims the signer.
+   * @throws ChainError OTHER_CHAIN if the keys belong to another one.
+   */
   readonly admit: (claimedNetwork: Infer<typeof network>) => void
   /** Called with each error that a call throws. */
   readonly onError: (error: unknown) => void

@@ -14,7 +14,8 @@ class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'>
 
 /**
  * Locks a directory until `release` is called or this process ends. Node has no file locks, so it holds an exclusive
- * SQLite transaction on an empty file. Throws `DataDirLockError`.
+ * SQLite transaction on an empty file.
+ * @throws DataDirLockError
  */
 export function lockDataDir(dataDir: string): { readonly release: () => void } {
   const file = join(dataDir, '.lock')

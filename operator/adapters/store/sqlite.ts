@@ -36,7 +36,8 @@ export type SqliteStore = Store & { close(): void }
 
 /**
  * Opens a store whose content can be derived again. A damaged file is renamed to `*.broken`, and an empty store is
- * created. Throws `StoreError`.
+ * created.
+ * @throws StoreError
  */
 export function openDerivedStore({ path, log }: { readonly path: string; readonly log: Log }): SqliteStore {
   try {
@@ -58,7 +59,8 @@ export function openDerivedStore({ path, log }: { readonly path: string; readonl
 }
 
 /**
- * Opens a store in one SQLite file. Each change is on disk when it returns. Throws `StoreError`.
+ * Opens a store in one SQLite file. Each change is on disk when it returns.
+ * @throws StoreError
  */
 export function openStore(path: string): SqliteStore {
   const db = open(path)

@@ -30,7 +30,10 @@ export function computeBondShortfall(
   return full - held > penalties ? full - held : penalties
 }
 
-/** Reads the bond. Throws `ChainError`. */
+/**
+ * Reads the bond.
+ * @throws ChainError
+ */
 export async function readBond({ contracts, self }: Sources): Promise<Bond> {
   const producer = await contracts.read({ contract: 'producers', method: 'producer', args: [self] })
   const held = await contracts.read({

@@ -41,7 +41,10 @@ export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: A
 
 type Sources = { readonly contracts: Pick<Contracts, 'read'>; readonly self: ProducerId }
 
-/** Reads this producer's unclaimed pay. Throws `ChainError`. */
+/**
+ * Reads this producer's unclaimed pay.
+ * @throws ChainError
+ */
 export async function readEarnings({ contracts, self }: Sources): Promise<Earnings> {
   const pay = await contracts.read({ contract: 'payroll', method: 'claimablePay', args: [self] })
   const pooledEth = await contracts.read({

@@ -14,7 +14,7 @@ export function classifyReachability(address: string): 'unreachable' | 'local' |
   return scope === 'public' ? 'public' : 'local'
 }
 
-/** Throws `AppError` OUT_OF_REACH for an address that no other operator can dial. */
+/** @throws AppError OUT_OF_REACH for an address that no other operator can dial. */
 export function assertReachable(address: string, chainId: bigint): void {
   if (address === '' || !isPublicChain(chainId) || classifyReachability(address) === 'public') return
   const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine, or "none"`

@@ -32,7 +32,8 @@ type Registration<P> = {
 
 /**
  * Brings each producer's on-chain peer address up to date: its endpoint, its peer id, and the protocol version of this
- * release. Throws `ChainError`, or `AppError` OUT_OF_REACH or REFUSED.
+ * release.
+ * @throws ChainError, or AppError OUT_OF_REACH or REFUSED
  */
 export async function updatePeerAddresses<P extends { readonly self: ProducerId }>(
   { chainId, chain, producers, seed, address, epoch, sendAs, log }: Registration<P>,

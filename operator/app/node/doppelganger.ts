@@ -31,7 +31,8 @@ const SLASHING_WARNING = 'as two at once can get validators slashed'
 
 /**
  * Searches for a doppelganger before this operator starts listening: at its own registered endpoints, and through its
- * peers. Returns the slot of the latest heartbeat that peers have stored, or −1. Throws `AppError` DOPPELGANGER.
+ * peers. Returns the slot of the latest heartbeat that peers have stored, or −1.
+ * @throws AppError DOPPELGANGER
  */
 export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { readonly log: Log }): Promise<number> {
   const ownAddresses = listOwnAddresses(query.ownProducerIds, query.peers.registered)

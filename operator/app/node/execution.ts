@@ -28,8 +28,8 @@ type Connection = {
 const STORE_NAMESPACE = 'deployment'
 
 /**
- * Connects to the execution clients, and reads the deployment. Throws the same errors as
- * `readCheckedDeployment`.
+ * Connects to the execution clients, and reads the deployment.
+ * @throws Like `readCheckedDeployment`.
  */
 export async function connectExecution(
   { urls, registry, spec, store, log }: Connection,
@@ -60,8 +60,8 @@ export const createEthCall =
 type Source = { readonly rpc: Rpc; readonly call: EthCall; readonly registry: Address; readonly spec: ChainSpec }
 
 /**
- * Reads the deployment, and checks that it, the beacon node and the execution client are on the same chain. Throws
- * `ChainError`, `AppError` OTHER_CHAIN or SYNCING, or `DeploymentError`.
+ * Reads the deployment, and checks that it, the beacon node and the execution client are on the same chain.
+ * @throws ChainError, AppError OTHER_CHAIN or SYNCING, or DeploymentError
  */
 export async function readCheckedDeployment(
   { rpc, call, registry, spec }: Source,
@@ -74,8 +74,9 @@ export async function readCheckedDeployment(
 }
 
 /**
- * Runs `read`. If it finds no deployment or no registration while the client is still syncing, throws the transient
- * `AppError` SYNCING instead, because the client may not have those blocks yet.
+ * Runs `read`.
+ * @throws AppError SYNCING, which is transient, if `read` finds no deployment or no registration while the client is
+ *   still syncing. The client may not have those blocks yet.
  */
 export async function withSyncCheck<T>(
   rpc: Pick<Rpc, 'request'>,
@@ -105,7 +106,7 @@ type Chains = {
   readonly chainId: bigint
 }
 
-/** Throws `AppError` OTHER_CHAIN if the endpoints serve different chains. */
+/** @throws AppError OTHER_CHAIN if the endpoints serve different chains. */
 export function assertSameChain({ spec, chainId }: Chains): void {
   if (spec.depositChainId === chainId) return
   const message = `the beacon node is of chain ${spec.depositChainId}, the execution client of chain ${chainId}: check --beacon-url and --rpc-url`
@@ -113,8 +114,8 @@ export function assertSameChain({ spec, chainId }: Chains): void {
 }
 
 /**
- * Throws `AppError` OTHER_CHAIN if the deployment was made for another chain. The length of a slot
- * is not compared: it changes (EIP-8198).
+ * @throws AppError OTHER_CHAIN if the deployment was made for another chain. The length of a slot is not compared: it
+ *   changes (EIP-8198).
  */
 export function assertSameClock(spec: ChainSpec, chain: ChainFacts): void {
   const { genesisTime, slotsPerEpoch } = chain

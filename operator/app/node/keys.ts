@@ -27,8 +27,8 @@ type Host = {
 const SIGNER_SCRIPT = fileURLToPath(new URL('../signer/main.ts', import.meta.url))
 
 /**
- * Spawns a signer for the keys in the data directory. Each of the two processes ends with the other. Throws
- * `RemoteSignerError` with the signer's error code if it cannot open the keys.
+ * Spawns a signer for the keys in the data directory. Each of the two processes ends with the other.
+ * @throws RemoteSignerError with the signer's error code if it cannot open the keys.
  */
 async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecycle, log }: Host): Promise<SharedKeys> {
   const args = [
@@ -60,8 +60,8 @@ async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecy
 }
 
 /**
- * Connects to the configured signer or spawns one, locks the data directory, and opens each producer's store. Throws
- * `RemoteSignerError`, `KeyFileError`, `DataDirLockError` or `StoreError`.
+ * Connects to the configured signer or spawns one, locks the data directory, and opens each producer's store.
+ * @throws RemoteSignerError, KeyFileError, DataDirLockError or StoreError
  */
 export async function openKeys(host: Host): Promise<KeySource> {
   const { config, lifecycle, log } = host
@@ -80,8 +80,8 @@ export async function openKeys(host: Host): Promise<KeySource> {
 }
 
 /**
- * Throws `AppError` SINGLE_USER on a public chain if this process could read the keys, unless `singleUser` allows it.
- * The process loads hundreds of packages, and a single compromised one could steal all shares.
+ * @throws AppError SINGLE_USER on a public chain if this process could read the keys, unless `singleUser` allows it.
+ *   The process loads hundreds of packages, and a single compromised one could steal all shares.
  */
 export function assertTwoUsers(
   { dataDir, keys, singleUser }: Pick<OperatorConfig, 'dataDir' | 'keys' | 'singleUser'>,

@@ -87,7 +87,8 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
     getGasPrice: async (): Promise<bigint> => (await readHead()).baseFeePerGas,
     /**
      * Sends a call that the contract accepts only from the producer's own operator key. The payer first sends that
-     * account the gas. Waits while the gas limits hold the call back. Throws `ChainError`.
+     * account the gas. Waits while the gas limits hold the call back.
+     * @throws ChainError
      */
     async sendAs(producer: OwnKeys, call: Call, callSignal?: AbortSignal): Promise<TransactionOutcome> {
       for (;;) {

@@ -23,7 +23,10 @@ export function findRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readon
   })
 }
 
-/** Returns the producers that are registered. Throws `AppError` NOT_REGISTERED if none is. */
+/**
+ * Returns the producers that are registered.
+ * @throws AppError NOT_REGISTERED if none is.
+ */
 export function requireRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readonly K[], state: NetworkState) {
   const registered = findRegistered(keys, state)
   if (registered.length > 0) return registered

@@ -27,7 +27,7 @@ export type RetryOptions = {
 
 /**
  * Retries `attempt` with exponential backoff while it fails with a transient error, and shows that error in the status.
- * Throws any other error, or the signal's reason.
+ * @throws Any other error, or the signal's reason.
  */
 export async function waitFor<T>(
   { what, board, log }: RetryOptions,

@@ -67,8 +67,8 @@ async function connect(
 
 /**
  * Connects to a signer that several operator processes may share. This process exits when another one takes over, or
- * when the signer is gone. After its service manager has restarted it, it stands by. Throws `KeyFileError` or
- * `RemoteSignerError`.
+ * when the signer is gone. After its service manager has restarted it, it stands by.
+ * @throws KeyFileError or RemoteSignerError
  */
 export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Promise<SharedKeys> {
   const { lifecycle, log, leaseMs } = host

@@ -31,8 +31,8 @@ const POLL_INTERVAL_MS = 5_000
 type Chain = Pick<BeaconNode, 'spec' | 'getHeader' | 'getFinality'>
 
 /**
- * Returns the current time by the clock, or by the beacon node's head if that is later. Throws `BeaconError`, or
- * `AppError` SYNCING if the two are far apart.
+ * Returns the current time by the clock, or by the beacon node's head if that is later.
+ * @throws BeaconError, or AppError SYNCING if the two are far apart.
  */
 export async function readChainTime(beacon: Chain, now: number, signal?: AbortSignal): Promise<ChainTime> {
   const { spec } = beacon
@@ -66,8 +66,8 @@ type ResumeOptions = {
  * - `announced`, which a running signer advances every few slots, must lie within `RESTART_WINDOW_MS`.
  * - `heartbeat`, the last slot that this operator has reported to its peers, must not be before `heartbeatSlot`, the
  * last one that the peers remember (−1 if they know none).
- * Otherwise the signer raises its low watermark: it treats everything up to now as signed. Throws like `readChainTime`,
- * also if `heartbeatSlot` is in the future.
+ * Otherwise the signer raises its low watermark: it treats everything up to now as signed.
+ * @throws Like `readChainTime`, also if `heartbeatSlot` is in the future.
  */
 export async function resume(
   { signers, beacon, clock, log }: ResumeOptions,
@@ -92,7 +92,10 @@ export async function resume(
   log.info('everything up to now counts as signed', { reason, slot, attestsFromEpoch: vote.targetEpoch + 1 })
 }
 
-/** Raises each signer's low watermark to the current time, whatever its records say. Throws like `readChainTime`. */
+/**
+ * Raises each signer's low watermark to the current time, whatever its records say.
+ * @throws Like `readChainTime`.
+ */
 export async function assumeSigned({ signers, beacon, clock }: ResumeOptions, signal: AbortSignal): Promise<void> {
   const { slot, ...vote } = await readChainTime(beacon, clock.now(), signal)
   // No records can reach this slot, so each signer finds its records outdated.

@@ -55,7 +55,10 @@ export type OperatorHost = {
   readonly lifecycle: Lifecycle
   /** Answers requests for the web page. */
   readonly page: RequestListener
-  /** Rejects unless ETH may be sent to the configured deployment. It lives in deploy/, which this layer cannot import. */
+  /**
+   * Checks the deployment. It lives in deploy/, which this layer cannot import.
+   * @throws Error unless ETH may be sent to the configured deployment.
+   */
   readonly verifyDeployment: () => Promise<unknown>
 }
 
@@ -63,8 +66,8 @@ export type OperatorHost = {
  * Builds the operator and starts it. In this order, it opens the keys, serves the status, connects to the beacon nodes
  * and execution clients, reads its producers and pools, becomes the active process at the signer, makes sure that no
  * copy of it runs elsewhere, joins the p2p network, and starts the workflows.
- * Waits for endpoints that are down, and throws if waiting would not help. Everything stops when the lifecycle's signal
- * aborts.
+ * Waits for endpoints that are down. Everything stops when the lifecycle's signal aborts.
+ * @throws Error if waiting would not help.
  */
 export async function startOperator({ config, log, lifecycle, page, verifyDeployment }: OperatorHost): Promise<void> {
   const { signal, onStop } = lifecycle

@@ -24,9 +24,9 @@ type Options = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 're
 
 /**
  * Opens and locks the keys of all producers in a data directory. A producer whose slashing protection records are lost
- * is left out, so that the others can go on. Throws `KeyFileError`, `ChainError` OTHER_CHAIN, or `ProtectionLostError` if
- * no producer is left.
+ * is left out, so that the others can go on.
  * @param onBound called when keys have been bound to their network
+ * @throws KeyFileError, ChainError OTHER_CHAIN, or ProtectionLostError if no producer is left.
  */
 export async function openSigners(
   { dataDir, passwordFile, rpcUrls, registry }: Options,
@@ -49,7 +49,7 @@ export async function openSigners(
   const chain = { ...clients, getDeployment }
   const unboundDirs = new Set(producerDirs.filter((dir) => readKeysNetwork(dir) === undefined))
   let claimedChainId: string | undefined
-  /** Throws `ChainError` OTHER_CHAIN unless an operator that claims the signer is in the network of the keys. */
+  /** @throws ChainError OTHER_CHAIN unless an operator that claims the signer is in the network of the keys. */
   const admit = (claimed: Pick<KeysNetwork, 'chainId' | 'registry'>): void => {
     if (claimed.registry !== registry)
       throw new ChainError('OTHER_CHAIN', `expected the --registry of the signer, ${registry}, got ${claimed.registry}`)

@@ -15,7 +15,10 @@ import { startBackups } from './backups.ts'
 import { openSigners } from './open-signers.ts'
 import type { SignerSettings } from './settings.ts'
 
-/** Opens the keys. Returns a function that serves a connection. Throws like `openSigners`. */
+/**
+ * Opens the keys. Returns a function that serves a connection.
+ * @throws Like `openSigners`.
+ */
 async function createConnectionHandler(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
   const opened = await openSigners(settings, lifecycle.onStop, (): void => backups.update())
   const onError = (error: unknown): void => {
@@ -32,7 +35,8 @@ async function createConnectionHandler(settings: SignerSettings, log: Log, lifec
 
 /**
  * Runs the signer as a service of its own. It serves the operator processes that have its access key, until a signal
- * stops it. Throws like `runService`.
+ * stops it.
+ * @throws Like `runService`.
  */
 export const runStandalone = (settings: SignerSettings): Promise<void> =>
   runService(createLog(settings.logLevel, settings.logFormat), async ({ log, lifecycle }) => {

@@ -72,7 +72,8 @@ function readFlags(argv: readonly string[]) {
 
 /**
  * Reads the settings in the same order as all commands: flags, then the environment, then settings.env in the data
- * directory or in --config-dir. Throws `SignerSettingsError` or `SettingsError`, whose message never quotes a value.
+ * directory or in --config-dir.
+ * @throws SignerSettingsError or SettingsError, whose message never quotes a value.
  */
 export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): SignerSettings {
   const flags = readFlags(argv)

@@ -128,7 +128,7 @@ export type OwnJoin = {
  * Each step is recorded before it returns, and returns the same bytes when repeated, also after a restart. Its result
  * may be sent to peers once `OperatorKey.sign` has signed it. The signer reads the members from the chain itself, and
  * erases an attempt once a finalized block shows that it is over.
- * Each step throws `CeremonyError`, `DkgError` or `ChainError`.
+ * @throws CeremonyError, DkgError or ChainError from any step.
  */
 export type CeremonySecrets = {
   /** Returns this producer's join. The first call generates the join key. */

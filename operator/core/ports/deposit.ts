@@ -30,14 +30,20 @@ export type DepositToSign = {
  * redirect a deposit.
  */
 export type DepositSigner = {
-  /** Signs with this member's share of the validator key that the request leads to. Throws `DepositError`. */
+  /**
+   * Signs with this member's share of the validator key that the request leads to.
+   * @throws DepositError
+   */
   signDeposit(request: DepositToSign): Promise<PartialSignature>
 }
 
 /** The execution block that a deposit has to follow. `timestamp` is in seconds since 1970. */
 export type ParentBlock = { readonly number: number; readonly hash: Root; readonly timestamp: number }
 
-/** What a deposit needs of the execution client. Each function throws `ChainError`. */
+/**
+ * What a deposit needs of the execution client.
+ * @throws ChainError from any function.
+ */
 export type DepositChain = {
   /** Requests the current head, bypassing any cache. */
   getHead(signal: AbortSignal): Promise<ParentBlock>

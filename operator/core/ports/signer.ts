@@ -54,12 +54,13 @@ export type OperatorKey = {
   readonly address: Address
   /**
    * Records a message, together with `body` (data that this node needs after a restart), and signs it. The same message
-   * gives the same signature again. Throws `GateError` if another message is recorded under its `SignOnceKey`, or if it
-   * belongs to a ceremony and the signer has not created it.
+   * gives the same signature again.
    *
    * The signature may be sent at once, because not even a power cut can make the signer contradict it: its record is
    * fsynced, or its slot was reserved by `announce`. Unless the message is about a duty, all earlier records are
    * fsynced too.
+   * @throws GateError if another message is recorded under its `SignOnceKey`, or if it belongs to a ceremony and the
+   *   signer has not created it.
    */
   sign(message: OperatorMessage, body?: Uint8Array): Promise<EcdsaSignature>
   /**
@@ -134,7 +135,10 @@ export type ShareSigner = {
    * every signer call that has returned.
    */
   pools(): readonly PoolShareInfo[]
-  /** Signs a duty with this member's share. Throws `SlashingProtectionError`. */
+  /**
+   * Signs a duty with this member's share.
+   * @throws SlashingProtectionError
+   */
   sign(request: DutyToSign): Promise<PartialSignature>
 }
 
@@ -142,7 +146,8 @@ export type ShareSigner = {
 export type ShareKeeper = {
   /**
    * Makes the signer read the chain now. It then erases shares that will never sign again, and ceremonies that are
-   * over. Throws `ChainError`.
+   * over.
+   * @throws ChainError
    */
   sync(): Promise<void>
 }

@@ -16,7 +16,8 @@ export type EndTermEvidence = readonly [participation: EndTermArgs[2], balance: 
 export type TermEvidence = {
   /**
    * Returns the last two arguments of `Ceremonies.endTerm`. Undefined while this node lacks the
-   * participation that t members have signed. Throws if it has no recent proof of the balance.
+   * participation that t members have signed.
+   * @throws ProofsError or BeaconError if it has no recent proof of the balance.
    */
   getEndTermArgs(poolId: PoolId, signal?: AbortSignal): Promise<EndTermEvidence | undefined>
 }

@@ -41,7 +41,10 @@ export function toSignRequest(
   return { poolId, drawId, message, fork }
 }
 
-/** Signs a duty's message. Throws `DutyError` if the signer refuses. */
+/**
+ * Signs a duty's message.
+ * @throws DutyError if the signer refuses.
+ */
 export async function signMessage(
   ports: Pick<StagePorts, 'beacon' | 'signer'>,
   duty: DutyKey,
@@ -57,7 +60,8 @@ export async function signMessage(
 
 /**
  * Publishes, and retries while the beacon node is unreachable or syncing. Any other rejection is final, except "already
- * known": then another member has published the same message. Rejects with `DutyError`.
+ * known": then another member has published the same message.
+ * @throws DutyError
  */
 export async function publishWithRetry(
   publish: () => Promise<void>,

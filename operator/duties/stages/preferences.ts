@@ -36,7 +36,10 @@ export function createPreferencesStages(
   }
 }
 
-/** Returns the gas limit at a block that all members know. Throws `DutyError`. */
+/**
+ * Returns the gas limit at a block that all members know.
+ * @throws DutyError
+ */
 async function fetchGasLimit(beacon: BeaconNode, block: string, signal: AbortSignal): Promise<bigint> {
   const gasLimit = await beacon.getGasLimit(block, signal).catch((cause) => {
     throw new DutyError('NO_BEACON_DATA', getErrorMessage(cause), { cause })

@@ -25,7 +25,10 @@ export async function hasBlock(
   return (await beacon.getHeader(blockRoot, signal).catch(() => undefined)) !== undefined
 }
 
-/** Polls until `isPublished` holds. Rejects with `createError()` when the signal aborts. */
+/**
+ * Polls until `isPublished` holds.
+ * @throws The result of `createError()` when the signal aborts.
+ */
 export async function waitUntilPublished(
   time: SlotClock,
   { isPublished, createError }: Pick<Publication, 'isPublished'> & { readonly createError: () => DutyError },
@@ -36,7 +39,8 @@ export async function waitUntilPublished(
 
 /**
  * Publishes a block or a payload if this member has built it. Otherwise waits until the member that has built it has
- * published it (docs/decisions/0087-blocks-by-turn.md). Rejects with `DutyError`.
+ * published it (docs/decisions/0087-blocks-by-turn.md).
+ * @throws DutyError
  */
 export function publishOrWait(
   time: SlotClock,

@@ -9,8 +9,8 @@ export type RetryPorts = { readonly time: SlotClock; readonly log: Log }
 
 /**
  * Runs a step of a duty that is prepared ahead of its slot, and retries it twice per slot until that slot begins. Logs
- * the first failure. Such early failures often pass: the beacon node may not have the dependent block yet. Rejects
- * with the last `DutyError` when the slot has begun or the signal aborts.
+ * the first failure. Such early failures often pass: the beacon node may not have the dependent block yet.
+ * @throws DutyError of the last attempt when the slot has begun or the signal aborts.
  */
 export async function retryAhead<T>(
   { time, log }: RetryPorts,
@@ -59,7 +59,8 @@ const isFinalRefusal = ({ cause }: DutyError): boolean =>
 
 /**
  * Asks the signer until it signs, refuses for good, or the signal aborts at the duty's deadline. That is safe, because
- * the message stays the same and the signer checks each attempt. Logs the first refusal, and rejects with the last.
+ * the message stays the same and the signer checks each attempt. Logs the first refusal.
+ * @throws The last refusal.
  */
 export async function signWithRetry(
   { time, log }: RetryPorts,

@@ -26,7 +26,10 @@ export const GROUP_ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfefff
 export const FIELD_ORDER =
   0x1a0111ea397fe69a4b1ba7b6434bacd764774b84f38512bf6730d2a0f6b0f6241eabfffeb153ffffb9feffffffffaaabn
 
-/** Checks that the native BLS library works, by signing once. Throws `BlsError`. */
+/**
+ * Checks that the native BLS library works, by signing once.
+ * @throws BlsError
+ */
 export function assertNativeBls(): void {
   const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
   const message = new Uint8Array(32).fill(2)

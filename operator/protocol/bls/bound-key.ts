@@ -38,7 +38,10 @@ export function computeTweak({ chainId, contract, poolId, groupKey, parentHash, 
   return modOrder(BigInt(keccak256(`0x${values.map(toAbiDigits).join('')}`)))
 }
 
-/** Returns the pool's key, P + k·G. Throws `BlsError` if P or the sum is infinity. */
+/**
+ * Returns the pool's key, P + k·G.
+ * @throws BlsError if P or the sum is infinity.
+ */
 export function computeBoundKey(groupKey: G1, k: bigint): G1 {
   const key = computeBoundPublicShare(groupKey, k)
   if (groupKey.isZero() || key.isZero())
@@ -56,7 +59,10 @@ export function computeBoundPublicShare(publicShare: G1, k: bigint): G1 {
   return sumPoints([publicShare, multiply(G, scalarFromBigInt(k))])
 }
 
-/** Like `computeBoundPublicShare`, for all compressed public shares of a cluster. Throws `BlsError`. */
+/**
+ * Like `computeBoundPublicShare`, for all compressed public shares of a cluster.
+ * @throws BlsError
+ */
 export function computeBoundPublicShares(publicShares: readonly PublicKey[], k: bigint): readonly PublicKey[] {
   const offset = multiply(G, scalarFromBigInt(k))
   return publicShares.map((share) => g1ToCompressed(sumPoints([g1FromPublicShare(share), offset])))

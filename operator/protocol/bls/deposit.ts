@@ -11,7 +11,10 @@ const COMPOUNDING = '0x02'
 /** The validator key that a pool gets by one particular deposit, and the signing root of that deposit. */
 export type BoundDeposit = { readonly tweak: bigint; readonly publicKey: PublicKey; readonly signingRoot: Root }
 
-/** Computes what `Pools.deposit` computes for the group key P. Throws `BlsError` for a bad key. */
+/**
+ * Computes what `Pools.deposit` computes for the group key P.
+ * @throws BlsError for a bad key.
+ */
 export function computeBoundDeposit(
   domain: DepositDomain,
   groupKey: PublicKey,

@@ -30,7 +30,10 @@ function toMclG1(point: Affine): G1 {
   return g1
 }
 
-/** Removes the padding from a G1 point in EIP-2537 form. Throws `BlsError`. */
+/**
+ * Removes the padding from a G1 point in EIP-2537 form.
+ * @throws BlsError
+ */
 function unpad(bytes: Uint8Array): Uint8Array {
   if (bytes.length !== 2 * PADDED_BYTES)
     throw new BlsError('BAD_POINT', `expected ${2 * PADDED_BYTES} bytes of EIP-2537, got ${bytes.length}`)
@@ -58,7 +61,10 @@ const G1_ORDER = [0, 1] as const
 // blst writes c1 before c0, EIP-2537 writes c0 before c1.
 const G2_ORDER = [1, 0, 3, 2] as const
 
-/** Reads a G1 point from 48 compressed bytes, and checks it. Throws `BlsError`. */
+/**
+ * Reads a G1 point from 48 compressed bytes, and checks it.
+ * @throws BlsError
+ */
 export function g1FromCompressed(hex: Hex): G1 {
   const bytes = hexToBytes(hex)
   if (bytes.length !== FIELD_BYTES)
@@ -72,7 +78,8 @@ const INFINITY: Hex = `0xc0${'00'.repeat(FIELD_BYTES - 1)}`
 /**
  * Parses a member's public share. Unlike other keys it may be the point at infinity, because the dealer that deals last
  * in a ceremony can make its own share zero. Rejecting that share would fail the whole result, whereas accepting it
- * only leaves that member unable to sign. Throws `BlsError`.
+ * only leaves that member unable to sign.
+ * @throws BlsError
  */
 export function g1FromPublicShare(hex: Hex): G1 {
   return hex === INFINITY ? new herumi.PublicKey() : g1FromCompressed(hex)
@@ -84,7 +91,10 @@ const POINT_CACHE_SIZE = 8192
 const pointCache = new BoundedMap<Hex, G1>(POINT_CACHE_SIZE)
 const encodings = new WeakMap<G1, Hex>()
 
-/** Reads a G1 point from 128 bytes of EIP-2537, and checks it. Throws `BlsError`. */
+/**
+ * Reads a G1 point from 128 bytes of EIP-2537, and checks it.
+ * @throws BlsError
+ */
 export function g1FromEip2537(hex: Hex): G1 {
   const cached = pointCache.get(hex)
   if (cached !== undefined) return cached
@@ -104,14 +114,17 @@ export function g1ToEip2537(point: G1): Hex {
   return encodings.get(point) ?? bytesToHex(pad(point.serializeUncompressed(), G1_ORDER))
 }
 
-/** Turns a compressed public key into EIP-2537 form. Throws `BlsError` for an invalid point. */
+/**
+ * Turns a compressed public key into EIP-2537 form.
+ * @throws BlsError for an invalid point.
+ */
 export function publicKeyToEip2537(key: Hex): Hex {
   return bytesToHex(pad(parseNativeG1(hexToBytes(key)).toBytes(false), G1_ORDER))
 }
 
 /**
- * Turns a compressed signature into the 256 bytes of EIP-2537. Throws `BlsError` for an invalid
- * point.
+ * Turns a compressed signature into the 256 bytes of EIP-2537.
+ * @throws BlsError for an invalid point.
  */
 export function signatureToEip2537(signature: Hex): Hex {
   return bytesToHex(pad(parseNativeG2(hexToBytes(signature)).toBytes(false), G2_ORDER))

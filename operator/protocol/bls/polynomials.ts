@@ -14,7 +14,10 @@ export function evaluateCommitments(commitments: readonly G1[], at: number): G1 
   return value
 }
 
-/** Checks that the member indices are valid and distinct, and that there is at least one. Throws `BlsError`. */
+/**
+ * Checks that the member indices are valid and distinct, and that there is at least one.
+ * @throws BlsError
+ */
 function assertDistinct(indices: readonly number[]): void {
   indices.forEach(assertIndex)
   if (indices.length === 0 || new Set(indices).size !== indices.length) {
@@ -26,8 +29,8 @@ function assertDistinct(indices: readonly number[]): void {
  * Returns the Lagrange coefficients at 0 for some member indices, as small integers over a common denominator:
  * λ_i = Π_{j≠i} j / (j − i) = coefficients[i] / denominator.
  *
- * Members 1, 2, 3 have 3, −3, 1 over 1. Members 1, 2, 4 have 8, −6, 1 over 3. Throws `BlsError` for a repeated or
- * invalid index.
+ * Members 1, 2, 3 have 3, −3, 1 over 1. Members 1, 2, 4 have 8, −6, 1 over 3.
+ * @throws BlsError for a repeated or invalid index.
  */
 export function computeLagrangeCoefficients(indices: readonly number[]): {
   readonly coefficients: readonly bigint[]

@@ -4,7 +4,8 @@ import { BlsError } from './errors.ts'
 const SCALAR_BYTES = 32
 
 /**
- * Reads a scalar from 32 big-endian bytes. Throws `BlsError` if it is not below the group order.
+ * Reads a scalar from 32 big-endian bytes.
+ * @throws BlsError if it is not below the group order.
  */
 export function scalarFromBytes(bytes: Uint8Array): Scalar {
   if (bytes.length !== SCALAR_BYTES)
@@ -79,7 +80,10 @@ export function toFieldId(value: number | bigint): FieldId {
   return id
 }
 
-/** Checks that a member index is an integer from 1 to 65,535. Throws `BlsError`. */
+/**
+ * Checks that a member index is an integer from 1 to 65,535.
+ * @throws BlsError
+ */
 export function assertIndex(index: number): void {
   if (!Number.isInteger(index) || index < 1 || index > 0xffff) {
     throw new BlsError('BAD_INDEX', `expected a member index from 1 to 65535, got ${index}`, { index })

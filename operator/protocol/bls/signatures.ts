@@ -72,7 +72,10 @@ export function verifyEach(signed: readonly SignedBy[], message: Root): boolean 
   }
 }
 
-/** Returns the aggregate of signatures. Throws `BlsError` for an empty list or an invalid point. */
+/**
+ * Returns the aggregate of signatures.
+ * @throws BlsError for an empty list or an invalid point.
+ */
 export function aggregateSignatures(signatures: readonly (BlsSignature | PartialSignature)[]): BlsSignature {
   if (signatures.length === 0)
     throw new BlsError('TOO_FEW_PARTIALS', 'expected at least one signature to aggregate, got none')

@@ -11,8 +11,8 @@ export type IndexedPartial = { readonly index: number; readonly signature: BlsSi
 
 /**
  * Combines the first `threshold` partial signatures into the group signature. It does not
- * check them: verify the result. Throws `BlsError` if there are too few, or for a repeated or
- * malformed one (`data.index` names the member).
+ * check them: verify the result.
+ * @throws BlsError if there are too few, or for a repeated or malformed one (`data.index` names the member).
  */
 export function combinePartials(partials: readonly IndexedPartial[], threshold: number): BlsSignature {
   if (partials.length < threshold) {

@@ -46,7 +46,8 @@ function createSharedPointStatement(
  * has to let the others check: the complaint reveals the Diffie–Hellman point of the dealer's and the member's one-time
  * join keys. With that point everybody can decrypt the shares between these two members, and no others.
  *
- * `ephemeral` is the secret of the member's join key. Throws `DkgError` if the dealer's join key is missing or invalid.
+ * `ephemeral` is the secret of the member's join key.
+ * @throws DkgError if the dealer's join key is missing or invalid.
  */
 export function makeComplaint(
   context: AttemptId,

@@ -34,8 +34,8 @@ export function listDealers({ size, current }: ClusterSizes): readonly MemberInd
 }
 
 /**
- * Returns a dealer's index within its own cluster, from 1, which is the x coordinate of its share. Throws `DkgError` if
- * the member is not a dealer.
+ * Returns a dealer's index within its own cluster, from 1, which is the x coordinate of its share.
+ * @throws DkgError if the member is not a dealer.
  */
 export function getDealerShareIndex(sizes: ClusterSizes, dealer: MemberIndex): number {
   const shareIndex = listDealers(sizes).indexOf(dealer) + 1
@@ -64,8 +64,8 @@ export type DealingSecrets = {
  * its one-time join key. The constant term is the secret that is shared: random in a key generation, and the dealer's
  * current share in a rotation.
  *
- * `receiverKeys` has an entry for each member of the drawn cluster, null if it has not joined. Throws `DkgError` if a
- * key is not a valid point.
+ * `receiverKeys` has an entry for each member of the drawn cluster, null if it has not joined.
+ * @throws DkgError if a key is not a valid point.
  */
 export function makeDealing(
   context: AttemptContext,
@@ -91,7 +91,10 @@ export function makeDealing(
 
 const isCiphertext = (value: Hex | null): boolean => value !== null && /^0x[0-9a-f]{64}$/.test(value)
 
-/** Checks the lengths and the points of a dealing. Returns the commitments. Throws `DkgError`. */
+/**
+ * Checks the lengths and the points of a dealing. Returns the commitments.
+ * @throws DkgError
+ */
 function checkWellFormed(sizes: ClusterSizes, dealing: Dealing): readonly G1[] {
   const { dealer, joinKeys, commitments, ciphertexts } = dealing
   const createError = (expected: string) =>
@@ -110,7 +113,8 @@ function checkWellFormed(sizes: ClusterSizes, dealing: Dealing): readonly G1[] {
 
 /**
  * Checks everything in a dealing that needs no decryption: its lengths and points, the proof for its constant term, and
- * in a rotation that this term is the dealer's current share. Returns the commitments. Throws `DkgError`.
+ * in a rotation that this term is the dealer's current share. Returns the commitments.
+ * @throws DkgError
  */
 export function checkDealing(context: PublicContext, dealing: Dealing): readonly G1[] {
   const { dealer } = dealing
@@ -131,8 +135,8 @@ export function checkDealing(context: PublicContext, dealing: Dealing): readonly
 }
 
 /**
- * Decrypts a member's share of a dealing. Undefined if the share is missing or does not match the commitments. Throws
- * `DkgError` if the dealing is malformed.
+ * Decrypts a member's share of a dealing. Undefined if the share is missing or does not match the commitments.
+ * @throws DkgError if the dealing is malformed.
  */
 export function openShare(
   context: AttemptContext,
@@ -156,7 +160,10 @@ export function openShare(
   return verifyShare(share, commitments, member) ? share : undefined
 }
 
-/** Returns the commitments of a dealing as points. Throws `DkgError`, which names the dealer. */
+/**
+ * Returns the commitments of a dealing as points.
+ * @throws DkgError, which names the dealer.
+ */
 export function parseCommitments({ dealer, commitments }: Pick<Dealing, 'dealer' | 'commitments'>): readonly G1[] {
   return commitments.map((commitment, k) => {
     try {
@@ -190,7 +197,10 @@ export function verifyShare(share: Scalar, commitments: readonly G1[], receiver:
   return multiply(G, share).isEqual(evaluateCommitments(commitments, receiver))
 }
 
-/** Returns a join key as a point. Throws `DkgError`, which names the member. */
+/**
+ * Returns a join key as a point.
+ * @throws DkgError, which names the member.
+ */
 export function parseJoinKey(joinKey: Hex, member: number): G1 {
   try {
     return g1FromEip2537(joinKey)

@@ -44,7 +44,10 @@ export function encodeChoice(sizes: ClusterSizes, choice: Choice): Uint8Array {
   return packHexList(hashes, HASH)
 }
 
-/** Reverses `encodeChoice`. Throws `CodecError`, or `DkgError` unless it names exactly t dealers. */
+/**
+ * Reverses `encodeChoice`.
+ * @throws CodecError, or DkgError unless it names exactly t dealers.
+ */
 export function decodeChoice(sizes: ClusterSizes, bytes: Uint8Array): Choice {
   const dealers = listDealers(sizes)
   const hashes = unpackHexList(bytes, dealers.length, HASH) as readonly (Root | null)[]
@@ -63,7 +66,10 @@ function checkDealers(sizes: ClusterSizes, dealings: readonly { readonly dealer:
   }
 }
 
-/** Checks that its member has signed a statement for this attempt. Throws `DkgError`. */
+/**
+ * Checks that its member has signed a statement for this attempt.
+ * @throws DkgError
+ */
 export function checkSigned(
   context: AttemptId,
   { statement, signature }: { readonly statement: CeremonyStatement; readonly signature: EcdsaSignature },
@@ -81,8 +87,8 @@ export function checkSigned(
 /**
  * Checks all that is public in a choice: that it has a threshold of different dealers, and the signature, the
  * commitments and the proof of each dealing. The operator calls this before it votes, and the signer process before it
- * computes a share. Both run the same check, so that no signer refuses a choice on which its cluster has agreed. Throws
- * `DkgError`.
+ * computes a share. Both run the same check, so that no signer refuses a choice on which its cluster has agreed.
+ * @throws DkgError
  */
 export function checkChoice(context: PublicContext, chosen: readonly SignedDealing[], signers: Signers): void {
   const { current, currentPublicShares } = context

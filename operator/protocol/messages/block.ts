@@ -44,7 +44,10 @@ const offer = union({
 
 export const encodeOffer = (message: Offer): Uint8Array => encode(offer, message)
 
-/** Reverses `encodeOffer`. Throws `CodecError`. */
+/**
+ * Reverses `encodeOffer`.
+ * @throws CodecError
+ */
 export function decodeOffer(bytes: Uint8Array): Offer {
   if (bytes.length > MAX_OFFER_BYTES) {
     throw new CodecError('TOO_LONG', `expected an offer of at most ${MAX_OFFER_BYTES} bytes, got ${bytes.length}`)

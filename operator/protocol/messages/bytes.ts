@@ -15,7 +15,10 @@ export class CodecError extends OpenPoolsError<'TOO_LONG' | 'MALFORMED'> {}
 export const packHexList = (values: readonly (Hex | null)[], size: number): Uint8Array =>
   hexToBytes(`0x${values.map((value) => value?.slice(2) ?? '00'.repeat(size)).join('')}`)
 
-/** Reverses `packHexList`. Throws `CodecError` unless the bytes are exactly `count` values. */
+/**
+ * Reverses `packHexList`.
+ * @throws CodecError unless the bytes are exactly `count` values.
+ */
 export function unpackHexList(bytes: Uint8Array, count: number, size: number): readonly (Hex | null)[] {
   if (bytes.length !== count * size)
     throw new CodecError('MALFORMED', `expected ${count * size} bytes, got ${bytes.length}`)

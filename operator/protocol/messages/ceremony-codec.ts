@@ -158,10 +158,16 @@ const body: Codec<CeremonyMessage> = union({
 export const encodeCeremony = (attempt: CeremonyHeader, message: CeremonyMessage): Uint8Array =>
   joinFrame(encode(header, attempt), encode(body, message))
 
-/** Reads to which attempt a message belongs. Throws `CodecError`. */
+/**
+ * Reads to which attempt a message belongs.
+ * @throws CodecError
+ */
 export const decodeCeremonyHeader = (bytes: Uint8Array): CeremonyHeader => splitFrame(header, bytes)[0]
 
-/** Decodes a message for clusters of the given sizes. Throws `CodecError`. Does not verify points or signatures. */
+/**
+ * Decodes a message for clusters of the given sizes. Does not verify points or signatures.
+ * @throws CodecError
+ */
 export function decodeCeremony(bytes: Uint8Array, shape: ClusterSizes): CeremonyMessage {
   const { size, threshold } = shape
   const currentSize = shape.current?.size ?? 0

@@ -11,5 +11,8 @@ const message = union({
 export const encodeDepositMessage = (partial: DepositMessage): Uint8Array =>
   encode(message, { kind: 'partial', ...partial })
 
-/** Reverses `encodeDepositMessage`. Throws `CodecError`. */
+/**
+ * Reverses `encodeDepositMessage`.
+ * @throws CodecError
+ */
 export const decodeDepositMessage = (bytes: Uint8Array): DepositMessage => decode(message, bytes)

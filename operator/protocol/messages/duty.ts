@@ -42,7 +42,10 @@ export const encodePartialFrame = (address: DutyAddress, message: PartialMessage
 export const encodeOfferFrame = (address: DutyAddress, offer: Offer): Uint8Array =>
   encodeFrame(address, 'offer', encodeOffer(offer))
 
-/** Decodes the header of a message, and leaves its body encoded. Throws `CodecError`, as the body decoders do. */
+/**
+ * Decodes the header of a message, and leaves its body encoded.
+ * @throws CodecError, as the body decoders do.
+ */
 export function decodeDutyFrame(bytes: Uint8Array): DutyFrame {
   const [{ code, ...instance }, body] = splitFrame(header, bytes)
   const kind = KINDS[(code - 1) % CODES_PER_PROTOCOL]

@@ -48,7 +48,10 @@ const payMessage = union({
 
 export const encodePayMessage = (message: PayMessage): Uint8Array => encode(payMessage, message)
 
-/** Reverses `encodePayMessage`. Throws `CodecError`. */
+/**
+ * Reverses `encodePayMessage`.
+ * @throws CodecError
+ */
 export function decodePayMessage(bytes: Uint8Array): PayMessage {
   const message = decode(payMessage, bytes, { size: MAX_MEMBERS })
   if (message.kind === 'reports') assertWellFormed(isAscending(message.reports), 'member indices in ascending order')

@@ -144,7 +144,10 @@ const certificate = container({ round, root, prepares: signers, value: bytes })
  */
 export const encodeCertificate = (prepared: PreparedCertificate): Uint8Array => encode(certificate, prepared)
 
-/** Reverses `encodeCertificate`. Throws `CodecError`. */
+/**
+ * Reverses `encodeCertificate`.
+ * @throws CodecError
+ */
 export function decodeCertificate(recorded: Uint8Array, limits: QbftLimits): PreparedCertificate {
   const decoded = decode(certificate, recorded, limits)
   return {

@@ -35,7 +35,10 @@ const NO_LIMITS = { size: 0, threshold: 0, currentSize: 0, maxValueBytes: 0 }
 /** Encodes a value. Only `decode` checks the limits. */
 export const encode = <T>(codec: Codec<T>, value: NoInfer<T>): Uint8Array => codec.type.serialize(codec.write(value))
 
-/** Reverses `encode`. Throws `CodecError`. */
+/**
+ * Reverses `encode`.
+ * @throws CodecError
+ */
 export function decode<T>(codec: Codec<T>, bytes: Uint8Array, limits: Limits = {}): T {
   const { type } = codec
   if (bytes.length > type.maxSize)
@@ -67,13 +70,16 @@ export function joinFrame(header: Uint8Array, body: Uint8Array): Uint8Array {
   return bytes
 }
 
-/** Reads the header of a message, and returns a view of its body. Throws `CodecError`. */
+/**
+ * Reads the header of a message, and returns a view of its body.
+ * @throws CodecError
+ */
 export const splitFrame = <T>(header: Codec<T>, bytes: Uint8Array): readonly [header: T, body: Uint8Array] => [
   decode(header, bytes.subarray(0, header.type.maxSize)),
   bytes.subarray(header.type.maxSize),
 ]
 
-/** Throws `CodecError` unless a rule holds. */
+/** @throws CodecError unless a rule holds. */
 export function assertWellFormed(condition: boolean, what: string): asserts condition {
   if (!condition) throw new CodecError('MALFORMED', `expected ${what}`)
 }

@@ -13,8 +13,9 @@ class DrawError extends OpenPoolsError<'UNFAIR'> {}
  * Checks the random draw of a pool's next cluster, before a member of the current cluster reshares the key to it.
  *
  * Only producers that have recently checked in, which shows that their operator is running, can be drawn. After a long
- * outage the few that stayed online would get all seats, and so whole keys (docs/rotation.md). Throws `DrawError` if
- * fewer than half of the producers were eligible, and `ChainError` if the draw cannot be read.
+ * outage the few that stayed online would get all seats, and so whole keys (docs/rotation.md).
+ * @throws DrawError if fewer than half of the producers were eligible.
+ * @throws ChainError if the draw cannot be read.
  */
 export async function checkDraw(contracts: Pick<Contracts, 'read'>, drawId: number): Promise<void> {
   const draw = await contracts.read({ contract: 'clusters', method: 'getDraw', args: [drawId] })

@@ -79,7 +79,8 @@ export function createCeremonies(sources: Sources) {
   /**
    * Stores the pledge of a member of the current cluster, before it signs a rotation's result. While the pledge exists,
    * `share-terms.ts` lets the member's share sign only for epochs that the next cluster certainly cannot take over
-   * (test/proofs/takeover.pml). Throws `CeremonyError` NOT_FINAL if the share has already signed for a later epoch.
+   * (test/proofs/takeover.pml).
+   * @throws CeremonyError NOT_FINAL if the share has already signed for a later epoch.
    */
   async function pledge(context: CeremonyContext, current: CurrentCluster): Promise<void> {
     const mayPledge = (): boolean =>

@@ -33,7 +33,7 @@ type Sources = {
   readonly seats: Seats
   readonly states: CeremonyStates
   readonly shares: ShareStore
-  /** Rejects if the draw with this number was unfair. */
+  /** @throws DrawError if the draw with this number was unfair. */
   readonly checkDraw: (drawId: number) => Promise<void>
 }
 

@@ -43,7 +43,10 @@ export function createCeremonyStates(sealed: SealedStates) {
 
   return {
     find: (attempt: AttemptId): CeremonyState | undefined => states.find(toStateId(attempt)),
-    /** Returns a state. Throws `CeremonyError` if the attempt was never begun. */
+    /**
+     * Returns a state.
+     * @throws CeremonyError if the attempt was never begun.
+     */
     get(attempt: AttemptId): CeremonyState {
       const state = states.find(toStateId(attempt))
       if (state === undefined)

@@ -107,8 +107,8 @@ export function openSealedStates({
       return unseal(key, id, Buffer.from(sealed))
     },
     /**
-     * Writes a value. It is on disk after the database's next `flush`. Rejects with `CeremonyError` if the id was
-     * erased before.
+     * Writes a value. It is on disk after the database's next `flush`.
+     * @throws CeremonyError if the id was erased before.
      */
     async save(id: string, value: Uint8Array): Promise<void> {
       assertNotErased(id)

@@ -55,7 +55,10 @@ export function createSeats(sources: {
     )
 
   return {
-    /** Returns the seat in a running attempt. Throws `CeremonyError` or `ChainError`. */
+    /**
+     * Returns the seat in a running attempt.
+     * @throws CeremonyError or ChainError
+     */
     async get(attemptId: AttemptId): Promise<DrawnSeat> {
       const pool = findPool(attemptId) ?? findPool(attemptId, await chainTracker.sync([attemptId.poolId]))
       if (pool === undefined) throw createNotDrawnError(attemptId)
@@ -72,7 +75,7 @@ export function createSeats(sources: {
       seats.set(attemptIdToHex(attemptId), seat)
       return seat
     },
-    /** Throws `CeremonyError` unless the attempt is still running. */
+    /** @throws CeremonyError unless the attempt is still running. */
     assertOpen(attemptId: AttemptId): void {
       if (findPool(attemptId) === undefined) throw createNotDrawnError(attemptId)
     },

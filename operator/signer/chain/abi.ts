@@ -37,7 +37,10 @@ const DRAW_VIEWS = new Map<string, { readonly selector: Hex; readonly words: Rea
   ['turnout', { selector: SELECTORS.producers.turnout, words: TURNOUT_WORDS }],
 ])
 
-/** Returns the calldata of one of `DRAW_VIEWS`, and the decoder of its result. Throws `ChainError` for other methods. */
+/**
+ * Returns the calldata of one of `DRAW_VIEWS`, and the decoder of its result.
+ * @throws ChainError for other methods.
+ */
 export function prepareDrawView(method: string, args: readonly unknown[]) {
   const view = DRAW_VIEWS.get(method)
   if (view === undefined) throw new ChainError('REFUSED', `expected a view function about a draw, got ${method}`)
@@ -124,7 +127,10 @@ function parseQuantity(value: unknown): bigint {
   return BigInt(value)
 }
 
-/** Decodes the results of `eth_chainId` and `Registry.deployment`. Throws `ChainError`. */
+/**
+ * Decodes the results of `eth_chainId` and `Registry.deployment`.
+ * @throws ChainError
+ */
 export const decodeDeployment = (chainId: unknown, result: unknown): SignerDeployment =>
   decodeOrThrow('the registry of a deployment (check --registry)', () => {
     const reader = toReader(result)
@@ -144,8 +150,9 @@ export const decodeDeployment = (chainId: unknown, result: unknown): SignerDeplo
   })
 
 /**
- * Parses a block header. Throws `ChainError`. A header without `slotNumber` (EIP-7843) is from a time when slots were
- * as long as at genesis, so its slot follows from its timestamp.
+ * Parses a block header. A header without `slotNumber` (EIP-7843) is from a time when slots were as long as at genesis,
+ * so its slot follows from its timestamp.
+ * @throws ChainError
  */
 export const parseBlock = (result: unknown, { genesisTime, secondsPerSlot }: SignerDeployment): SignerBlock =>
   decodeOrThrow('a block', () => {
@@ -156,7 +163,10 @@ export const parseBlock = (result: unknown, { genesisTime, secondsPerSlot }: Sig
     return { number: toNatural(parseQuantity(header.number)), hash: toRoot(header.hash), timestamp, slot }
   })
 
-/** Parses the result of `eth_getTransactionCount`. Throws `ChainError`. */
+/**
+ * Parses the result of `eth_getTransactionCount`.
+ * @throws ChainError
+ */
 export const parseNonce = (result: unknown): number => decodeOrThrow('a nonce', () => toNatural(parseQuantity(result)))
 
 /** Decodes a result that is an array of exactly `length` dynamic structs. */
@@ -166,13 +176,19 @@ function decodeStructs<T>(result: unknown, length: number, read: (struct: AbiRea
   return structs
 }
 
-/** Decodes the operator addresses in the result of `NetworkViews.producers`. Throws `ChainError`. */
+/**
+ * Decodes the operator addresses in the result of `NetworkViews.producers`.
+ * @throws ChainError
+ */
 export const decodeOperators = (result: unknown, count: number): readonly Address[] =>
   decodeOrThrow('producers', () =>
     decodeStructs(result, count, (producer) => producer.address(PRODUCER_WORDS.operator)),
   )
 
-/** Decodes the result of `NetworkViews.pools` for these ids. Throws `ChainError`. */
+/**
+ * Decodes the result of `NetworkViews.pools` for these ids.
+ * @throws ChainError
+ */
 export const decodePools = (result: unknown, ids: readonly PoolId[]): readonly Pool[] =>
   decodeOrThrow('pools', () =>
     decodeStructs(result, ids.length, (view, index) => {

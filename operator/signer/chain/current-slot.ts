@@ -33,8 +33,8 @@ export const describeTooEarly = (epoch: number, maxEpoch: number): string =>
   `expected epoch ${maxEpoch} at most, got ${epoch}: check the clocks, and the signer's execution client`
 
 /**
- * Throws `RecordError` TOO_EARLY for a slot or an epoch after the next epoch, or if the signer has not read the chain
- * yet. A record from the future would stop the signer from signing until then.
+ * @throws RecordError TOO_EARLY for a slot or an epoch after the next epoch, or if the signer has not read the chain
+ *   yet. A record from the future would stop the signer from signing until then.
  */
 export function assertNotInFuture({ slot, vote }: SigningScope, state: Blocks | undefined): void {
   if (state === undefined)

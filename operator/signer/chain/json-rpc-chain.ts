@@ -82,7 +82,8 @@ async function fetchDeployment(client: Client, registry: Address): Promise<Signe
 
 /**
  * Returns the deployment according to one client. A first or changed answer only counts if the client repeats it, so
- * a single false answer is never used. Throws `ChainError`.
+ * a single false answer is never used.
+ * @throws ChainError
  */
 async function getCachedDeployment(client: Client, registry: Address): Promise<SignerDeployment> {
   const { cached } = client
@@ -123,7 +124,10 @@ export function createJsonRpcChain({
     throw new ChainError('OTHER_CHAIN', message)
   }
 
-  /** Tries one client after the other. If all fail, throws the error of the first. */
+  /**
+   * Tries one client after the other.
+   * @throws The error of the first client if all fail.
+   */
   async function withFallback<T>(read: (client: Client, deployment: SignerDeployment) => Promise<T>): Promise<T> {
     const errors: unknown[] = []
     for (const client of clients) {

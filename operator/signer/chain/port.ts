@@ -30,12 +30,15 @@ export type SignerBlock = {
 }
 
 /**
- * The signer's access to its own execution clients, which the operator cannot influence. Each function throws
- * `ChainError`.
+ * The signer's access to its own execution clients, which the operator cannot influence.
+ * @throws ChainError from any function.
  */
 export type SignerChain = {
   getDeployment(): Promise<SignerDeployment>
-  /** Returns the head, and the finalized block if the client reports one. Rejects a finalized block from the future. */
+  /**
+   * Returns the head, and the finalized block if the client reports one.
+   * @throws ChainError MALFORMED if the finalized block is from the future.
+   */
   getBlocks(): Promise<{ readonly head: SignerBlock; readonly finalized: SignerBlock | undefined }>
   /** Returns those of the pools that exist at a block. Undefined if the client has pruned that block's state. */
   getPools(ids: readonly PoolId[], block: SignerBlock): Promise<readonly Pool[] | undefined>

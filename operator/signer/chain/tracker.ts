@@ -180,7 +180,8 @@ export function createChainTracker(sources: {
     getState: (): ChainState | undefined => state,
     /**
      * Reads the signer's own pools, and the `named` ones too. Resolves with a state whose reading began after the call.
-     * Calls that are waiting share one sync. Throws `ChainError`.
+     * Calls that are waiting share one sync.
+     * @throws ChainError
      */
     sync(named: readonly PoolId[] = []): Promise<ChainState> {
       if (queued === undefined) {
@@ -197,11 +198,20 @@ export function createChainTracker(sources: {
     },
     /** Registers a listener that is awaited after each sync. */
     onSync: (listener: (state: ChainState) => Promise<void>): void => void listeners.push(listener),
-    /** Returns the addresses of these producers' operator keys. Throws `ChainError`. */
+    /**
+     * Returns the addresses of these producers' operator keys.
+     * @throws ChainError
+     */
     getOperators: async (ids: readonly ProducerId[]): Promise<readonly Address[]> => requireChain().getOperators(ids),
-    /** Returns the next nonce of an account at the head. Throws `ChainError`. */
+    /**
+     * Returns the next nonce of an account at the head.
+     * @throws ChainError
+     */
     getNonce: async (account: Address): Promise<number> => requireChain().getNonce(account),
-    /** Throws `DrawError` if the draw was unfair, or `ChainError`. */
+    /**
+     * @throws DrawError if the draw was unfair.
+     * @throws ChainError
+     */
     checkDraw: async (drawId: number): Promise<void> => checkDraw(requireChain(), drawId),
   }
 }

@@ -15,7 +15,10 @@ export async function openAccessKey(dataDir: string): Promise<Uint8Array> {
   return readAccessKey(path)
 }
 
-/** Reads the file. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
+/**
+ * Reads the file.
+ * @throws KeyFileError NO_KEYS or BAD_FILE
+ */
 export function readAccessKey(path: string): Uint8Array {
   const text = readIfPresent(path)?.toString('utf8').trim()
   if (text === undefined) {

@@ -85,8 +85,9 @@ export async function writeKeystore(options: {
 }
 
 /**
- * Reads an EIP-2335 file. Throws `KeyFileError` BAD_FILE or WRONG_PASSWORD.
+ * Reads an EIP-2335 file.
  * @param cache Pass the same map for several files with the same password, so that it is stretched only once.
+ * @throws KeyFileError BAD_FILE or WRONG_PASSWORD
  */
 export async function readKeystore(
   path: string,
@@ -117,7 +118,10 @@ export async function readKeystore(
   throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
 }
 
-/** Returns the secret key and wipes `bytes`. Throws unless it matches the keystore's `pubkey`. */
+/**
+ * Returns the secret key and wipes `bytes`.
+ * @throws Error unless it matches the keystore's `pubkey`.
+ */
 function toSecretKey(bytes: Uint8Array, pubkey: string): NativeSecretKey {
   try {
     const secret = blst.SecretKey.fromBytes(bytes)

@@ -18,7 +18,7 @@ export function randomOperatorKey(): Buffer {
   }
 }
 
-/** Throws `KeyFileError` if the bytes are no secp256k1 private key. */
+/** @throws KeyFileError if the bytes are no secp256k1 private key. */
 export function assertPrivateKey(privateKey: Uint8Array): void {
   if (privateKey.length !== 32 || !secp256k1.privateKeyVerify(privateKey)) {
     throw new KeyFileError('BAD_FILE', 'expected a secp256k1 private key of 32 bytes')

@@ -29,7 +29,10 @@ export async function createPeerIdentity({
   return seed
 }
 
-/** Returns the seed. Throws `KeyFileError` NO_KEYS, BAD_FILE or WRONG_PASSWORD. */
+/**
+ * Returns the seed.
+ * @throws KeyFileError NO_KEYS, BAD_FILE or WRONG_PASSWORD
+ */
 export function openPeerIdentity({
   dataDir,
   password,

@@ -28,7 +28,10 @@ export type RecoveryPhrase = {
 /** Returns a new phrase of 24 words (BIP-39). */
 export const createPhrase = (): RecoveryPhrase => deriveFromMnemonic(Mnemonic.fromEntropy(randomBytes(32)))
 
-/** Reads a phrase (BIP-39). Throws `KeyFileError` BAD_PHRASE, which repeats none of its words. */
+/**
+ * Reads a phrase (BIP-39).
+ * @throws KeyFileError BAD_PHRASE, which repeats none of its words.
+ */
 export function parsePhrase(text: string): RecoveryPhrase {
   const words = text.toLowerCase().match(/\p{L}+/gu) ?? []
   const createError = (reason: string) =>

@@ -94,7 +94,7 @@ export async function openShareStore(options: {
      * Stores a share on disk, or does nothing if it is there already. It replaces the share of an earlier attempt of
      * the same draw. A share from a key generation also replaces those of earlier key generations, which must have
      * failed. A share from a rotation is kept next to the older share, which signs until the new cluster takes over.
-     * Throws `KeyFileError` KEYS_EXIST if the share conflicts with one that it may not replace.
+     * @throws KeyFileError KEYS_EXIST if the share conflicts with one that it may not replace.
      */
     async add(share: Share): Promise<void> {
       const { info, origin } = share

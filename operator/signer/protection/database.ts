@@ -68,7 +68,8 @@ const TIMEOUT_MS = 5_000
 
 /**
  * Creates a database with the id that the key files refer to. `metadata` is written in the same transaction as the
- * schema. Throws if the file exists.
+ * schema.
+ * @throws KeyFileError KEYS_EXIST if the file exists.
  */
 export function createDatabase(path: string, id: string, metadata: Readonly<Record<string, string>> = {}): void {
   if (statSync(path, { throwIfNoEntry: false }) !== undefined)
@@ -108,7 +109,9 @@ function connect(path: string): DatabaseSync {
 }
 
 /**
- * Opens the database with this id. Throws `ProtectionLostError`, or `KeyFileError` if it is in use.
+ * Opens the database with this id.
+ * @throws ProtectionLostError
+ * @throws KeyFileError if it is in use, or has an unsupported version.
  */
 export function openDatabase(givenPath: string, id: string) {
   const path = resolveSymlink(givenPath)
@@ -194,7 +197,7 @@ export function openDatabase(givenPath: string, id: string) {
    */
   let diskFailure: ProtectionLostError | undefined
 
-  /** Throws `ProtectionLostError` if the disk has failed. Then earlier records may be missing. */
+  /** @throws ProtectionLostError if the disk has failed. Then earlier records may be missing. */
   const assertDiskHealthy = (): void => {
     if (diskFailure !== undefined) throw diskFailure
   }
@@ -218,9 +221,10 @@ export function openDatabase(givenPath: string, id: string) {
   }
 
   /**
-   * Runs `write` as one transaction with the given durability. A nested call joins the outer transaction. Throws
-   * `ProtectionLostError` if the file was replaced or cannot be written, and `RecordError` for a value of a wrong type.
-   * If it throws, the caller must not sign.
+   * Runs `write` as one transaction with the given durability. A nested call joins the outer transaction. If it throws,
+   * the caller must not sign.
+   * @throws ProtectionLostError if the file was replaced or cannot be written.
+   * @throws RecordError for a value of a wrong type.
    */
   const record = <T>(write: () => T, durability: Durability = 'synced'): T => {
     const isNested = database.isTransaction
@@ -270,7 +274,8 @@ export function openDatabase(givenPath: string, id: string) {
   }
   /**
    * Fsyncs all committed transactions without blocking the main thread. Returns undefined instead of a promise if they
-   * are on disk already. Once any sync has failed, it always rejects with `ProtectionLostError`.
+   * are on disk already.
+   * @throws ProtectionLostError on every call, once any sync has failed.
    */
   const flush = (): Promise<void> | undefined => {
     if (diskFailure !== undefined) return Promise.reject(diskFailure)
@@ -278,8 +283,8 @@ export function openDatabase(givenPath: string, id: string) {
   }
   let committedAtCheckpoint = 0
   /**
-   * Checkpoints the WAL if it has grown. This blocks on the disk, so call it when no duty is urgent. Throws
-   * `ProtectionLostError`.
+   * Checkpoints the WAL if it has grown. This blocks on the disk, so call it when no duty is urgent.
+   * @throws ProtectionLostError
    */
   const checkpointIfDue = (): void => {
     if (committed - committedAtCheckpoint < COMMITS_PER_CHECKPOINT || database.isTransaction) return

@@ -52,8 +52,8 @@ export function openGate(database: ProtectionDatabase, announcements: Pick<Annou
 
   return {
     /**
-     * Records that this digest is signed under this key, with `body`. Repeating a digest changes nothing. Throws
-     * `GateError` if another digest is recorded, or may have been signed.
+     * Records that this digest is signed under this key, with `body`. Repeating a digest changes nothing.
+     * @throws GateError if another digest is recorded, or may have been signed.
      */
     checkAndRecord(key: SignOnceKey, digest: Root, body?: Uint8Array) {
       const { slot = NO_SLOT, domain, instance, round, type } = key

@@ -1,8 +1,8 @@
 import { RecordError } from '../errors.ts'
 
 /**
- * Throws `RecordError` unless all values are safe integers. SQLite would store a larger integer, but reading that row
- * back into a JavaScript number would then throw.
+ * @throws RecordError unless all values are safe integers. SQLite would store a larger integer, but reading that row
+ *   back into a JavaScript number would then throw.
  */
 export function assertIntegers(...values: readonly number[]): void {
   if (!values.every(Number.isSafeInteger))

@@ -39,8 +39,8 @@ export type Interchange = {
    */
   export(genesisValidatorsRoot: Root): string
   /**
-   * Adds all records of a file, or none. Nothing below the file's highest epochs and slots is
-   * signed afterwards. Throws `InterchangeError`.
+   * Adds all records of a file, or none. Nothing below the file's highest epochs and slots is signed afterwards.
+   * @throws InterchangeError
    */
   import(text: string, chain: PresentChain): void
 }
@@ -139,7 +139,7 @@ const findMax = (values: readonly number[]): number => values.reduce((max, value
 
 type InterchangeFile = Infer<typeof interchangeFile>
 
-/** Throws `InterchangeError` for a record that nobody can have signed yet. */
+/** @throws InterchangeError for a record that nobody can have signed yet. */
 function assertPast(
   { pubkey, signed_blocks, signed_attestations }: InterchangeFile['data'][number],
   chain: PresentChain,

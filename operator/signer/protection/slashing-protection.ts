@@ -100,8 +100,8 @@ export function createSlashingProtection(
     checkAttestation,
     checkBlock,
     /**
-     * Records a signature before it is made. Throws `SlashingProtectionError`, and then records
-     * nothing.
+     * Records a signature before it is made.
+     * @throws SlashingProtectionError. Nothing is recorded then.
      */
     recordAttestation(attestation: SignedAttestation) {
       assertIntegers(attestation.sourceEpoch, attestation.targetEpoch)

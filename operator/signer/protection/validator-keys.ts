@@ -35,7 +35,8 @@ export function createValidatorKeys(
       group.get(publicKey)?.key?.toString().slice(PREFIX.length) as PublicKey | undefined,
     /**
      * Stores a validator's key, before anything is signed for it. Records that were imported under that key are moved
-     * to the group key. Throws `ProtectionLostError`.
+     * to the group key.
+     * @throws ProtectionLostError
      */
     bind(groupKey: PublicKey, publicKey: PublicKey): void {
       if (getValidatorKey(groupKey) === publicKey) return

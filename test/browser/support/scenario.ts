@@ -5,7 +5,8 @@ export type ScenarioAddresses = { readonly rpcUrl: string; readonly registry: st
 
 /**
  * Reads what `npm start` prints, and returns its network's addresses when a stage is done. Shows
- * all lines, also later ones. Throws if the scenario fails or ends before.
+ * all lines, also later ones.
+ * @throws Error if the scenario fails or ends before.
  */
 export function waitForStage(output: Readable, stage: string): Promise<ScenarioAddresses> {
   let rpcUrl = ''

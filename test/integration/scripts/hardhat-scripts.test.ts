@@ -25,7 +25,10 @@ describe('scripts for Hardhat', () => {
     rmSync(directory, { recursive: true })
   })
 
-  /** Runs Node with the variables that `npm run dev` prints. Rejects if it fails. */
+  /**
+   * Runs Node with the variables that `npm run dev` prints.
+   * @throws Error if it fails.
+   */
   async function runNode(args: readonly string[], variables: Readonly<Record<string, string>> = {}): Promise<string> {
     const env = {
       PATH: process.env.PATH,

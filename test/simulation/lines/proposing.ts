@@ -75,7 +75,10 @@ type Content = {
   readonly age: number
 }
 
-/** Has one cluster propose in each slot. Throws if two blocks of a slot are signed and published. */
+/**
+ * Has one cluster propose in each slot.
+ * @throws Error if two blocks of a slot are signed and published.
+ */
 export async function propose(setting: ProposalScenario): Promise<readonly ProposalOutcome[]> {
   const { slots, fork, hasBids = false, absent = 0, parents = 'in time', faulty = [], strategy = HONEST } = setting
   const cluster = new Cluster(setting)

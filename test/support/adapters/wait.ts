@@ -5,7 +5,10 @@ export const TIMEOUT_MS = 180_000
 const MIN_PAUSE_MS = 10
 const MAX_PAUSE_MS = 200
 
-/** Polls a condition with a growing interval until it holds. Throws an error with its name after `timeoutMs`. */
+/**
+ * Polls a condition with a growing interval until it holds.
+ * @throws Error with its name after `timeoutMs`.
+ */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,

@@ -12,7 +12,10 @@ const ERRORS = new Interface(
     .filter(({ type }) => type === 'error'),
 )
 
-/** Returns the contract's error behind an exception. Throws the exception if it is none. */
+/**
+ * Returns the contract's error behind an exception.
+ * @throws The exception itself if it has no such error.
+ */
 export function decodeRevert(error: unknown): { readonly name: string; readonly args: readonly unknown[] } {
   const { data: outer } = error as { readonly data?: unknown }
   // Where Hardhat has no stack trace, as under coverage, the return data lies one level deeper.

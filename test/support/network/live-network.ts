@@ -59,7 +59,10 @@ export async function deployLive({
   }
   const { chainId } = await provider.getNetwork()
 
-  /** Sends a call. Throws the contract's custom error if it refuses: this client's receipts do not name it. */
+  /**
+   * Sends a call.
+   * @throws The contract's custom error if it refuses: this client's receipts do not name it.
+   */
   async function send(
     contract: BaseContract,
     method: string,

@@ -117,7 +117,10 @@ export class OperatorProcess {
     return (await fetch(`${this.#url}/metrics`)).text()
   }
 
-  /** The first status that fits. Throws, with the end of its log, when it ends before or none fits in time. */
+  /**
+   * The first status that fits.
+   * @throws Error with the end of its log if it ends before, or if none fits in time.
+   */
   async until(what: string, fits: (status: OperatorStatus) => boolean, seconds = 300): Promise<OperatorStatus> {
     const deadline = Date.now() + seconds * 1_000
     let last: OperatorStatus | undefined

@@ -20,7 +20,8 @@ type Options = {
 
 /**
  * Runs the scenario of `npm start -- --full --once` on a chain that has funded the development mnemonic, and
- * shows its output. Returns its outcome. Throws if it fails, or with the signal's reason.
+ * shows its output. Returns its outcome.
+ * @throws Error if it fails, or the signal's reason.
  */
 export async function runScenario({ executionUrl, beaconUrl, folder, signal }: Options): Promise<Outcome> {
   const keyFile = join(folder, 'key')

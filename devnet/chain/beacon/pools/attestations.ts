@@ -56,7 +56,10 @@ function getCommittee(state: CachedBeaconStateElectra, slot: number, index: numb
   return state.epochCtx.getBeaconCommittee(slot, index)
 }
 
-/** Verifies one validator's attestation. Throws InvalidOperationError. */
+/**
+ * Verifies one validator's attestation.
+ * @throws InvalidOperationError
+ */
 export function verifySingleAttestation(chain: BeaconChain, attestation: electra.SingleAttestation): VerifiedAggregate {
   const { data, committeeIndex, attesterIndex, signature } = attestation
   const state = checkData(chain, data)
@@ -71,7 +74,10 @@ export function verifySingleAttestation(chain: BeaconChain, attestation: electra
   return { data, committeeIndex, bits: BitArray.fromSingleBit(committee.length, position), signature }
 }
 
-/** Verifies an aggregate and the aggregator's two signatures. Throws InvalidOperationError. */
+/**
+ * Verifies an aggregate and the aggregator's two signatures.
+ * @throws InvalidOperationError
+ */
 export function verifyAggregateAndProof(
   chain: BeaconChain,
   signed: electra.SignedAggregateAndProof,

@@ -34,7 +34,7 @@ export class OperationPool {
   readonly attesterSlashings = new Map<string, electra.AttesterSlashing>()
   readonly credentialChanges = new Map<number, capella.SignedBLSToExecutionChange>()
 
-  /** Throws InvalidOperationError, as do the other three. */
+  /** @throws InvalidOperationError, as do the other three. */
   addExit(state: CachedBeaconStateElectra, exit: phase0.SignedVoluntaryExit): void {
     const validity = getExitValidity(state, exit, true)
     if (validity !== VoluntaryExitValidity.valid) {

@@ -67,8 +67,8 @@ export class PayloadAttestationPool {
 }
 
 /**
- * Verifies a payload attestation, as gossip does (gloas/p2p-interface.md). Throws
- * `InvalidOperationError`.
+ * Verifies a payload attestation, as gossip does (gloas/p2p-interface.md).
+ * @throws InvalidOperationError
  */
 export function verifyPayloadAttestation(
   chain: BeaconChain,

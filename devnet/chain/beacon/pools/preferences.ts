@@ -14,8 +14,8 @@ import { areValid } from '../signatures.ts'
 const invalid = (reason: string): InvalidOperationError => new InvalidOperationError(reason)
 
 /**
- * Verifies a proposer's preferences for an upcoming slot, as gossip does (gloas/p2p-interface.md). Throws
- * `InvalidOperationError`.
+ * Verifies a proposer's preferences for an upcoming slot, as gossip does (gloas/p2p-interface.md).
+ * @throws InvalidOperationError
  */
 export function verifyPreferences(chain: BeaconChain, { message, signature }: gloas.SignedProposerPreferences): void {
   const { proposalSlot: slot, validatorIndex, dependentRoot } = message

@@ -51,8 +51,8 @@ function checkSlotAndRoot(chain: BeaconChain, slot: number, root: Uint8Array): C
 }
 
 /**
- * Verifies a validator's message. It counts once for each position of the validator. Throws
- * `InvalidOperationError`.
+ * Verifies a validator's message. It counts once for each position of the validator.
+ * @throws InvalidOperationError
  */
 export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommitteeMessage): SyncSignatures[] {
   const { slot, beaconBlockRoot: root, validatorIndex, signature } = message
@@ -69,8 +69,8 @@ export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommit
 }
 
 /**
- * Verifies a subcommittee's contribution and both signatures of the aggregator. Throws
- * `InvalidOperationError`.
+ * Verifies a subcommittee's contribution and both signatures of the aggregator.
+ * @throws InvalidOperationError
  */
 export function verifyContributionAndProof(
   chain: BeaconChain,

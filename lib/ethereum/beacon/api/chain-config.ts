@@ -7,7 +7,8 @@ const FORKS = ['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU', 'GL
 
 /**
  * Converts a node's spec into Lodestar's config. A fork that the node does not list is treated as unscheduled, and not
- * given Lodestar's default. Throws `BeaconError` MALFORMED.
+ * given Lodestar's default.
+ * @throws BeaconError MALFORMED
  */
 export function toBeaconConfig(spec: ChainSpec): BeaconConfig {
   const unscheduled = Object.fromEntries(FORKS.map((fork) => [`${fork}_FORK_EPOCH`, NEVER]))

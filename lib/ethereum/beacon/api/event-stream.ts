@@ -39,8 +39,8 @@ export function createHeadStream(url: string) {
 
 /**
  * Reads server-sent events (WHATWG HTML §9.2) until the connection ends, no event comes for
- * `idleMs`, or the signal aborts. `onOpen` is called when the server accepts. Throws the error of
- * the connection.
+ * `idleMs`, or the signal aborts. `onOpen` is called when the server accepts.
+ * @throws The error of the connection.
  */
 export async function readEvents(
   stream: { readonly url: string; readonly topics: readonly string[]; readonly idleMs: number },

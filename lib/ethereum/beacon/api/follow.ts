@@ -20,7 +20,7 @@ type Source = {
   readonly url: string
   readonly spec: ChainSpec
   readonly log: Log
-  /** Throws if the node no longer serves this chain. */
+  /** @throws BeaconError if the node no longer serves this chain. */
   readonly checkChain: (signal: AbortSignal) => Promise<void>
   /** Reads the current head. */
   readonly readHead: (signal: AbortSignal) => Promise<HeadEvent>
@@ -134,7 +134,7 @@ function createDelivery(
 
 /**
  * Reads the event `head_v2` or `head` of the Beacon API. Undefined if it names no dependent roots.
- * Throws `ParseError`.
+ * @throws ParseError
  */
 function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefined {
   const json = (event.data ?? event) as typeof event
@@ -145,7 +145,10 @@ function parseHead(event: Readonly<Record<string, unknown>>): HeadEvent | undefi
   return { ...head, previousDutyDependentRoot: toRoot(previous), currentDutyDependentRoot: toRoot(current) }
 }
 
-/** Reads the `finalized_checkpoint` event of the Beacon API. Throws `ParseError`. */
+/**
+ * Reads the `finalized_checkpoint` event of the Beacon API.
+ * @throws ParseError
+ */
 function parseFinalized(json: Readonly<Record<string, unknown>>): FinalizedEvent {
   return { epoch: toEpoch(json.epoch), block: toRoot(json.block) }
 }

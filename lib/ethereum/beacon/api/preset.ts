@@ -7,7 +7,8 @@ let applied: string | undefined
 
 /**
  * Sets Lodestar's preset from the values of the beacon node. It holds for the whole process, so
- * this must run before any other Lodestar module is imported. Throws `BeaconError` MALFORMED.
+ * this must run before any other Lodestar module is imported.
+ * @throws BeaconError MALFORMED, or OTHER_CHAIN if the process already runs with another preset.
  */
 export function applyPreset(spec: ChainSpec): void {
   const base = KNOWN_BASES.includes(spec.presetBase) ? spec.presetBase : 'mainnet'

@@ -9,8 +9,8 @@ export type RestRequest = { readonly url: string; readonly path: string; readonl
 const API_PATH = /\/eth\/v\d+(\/|$)/
 
 /**
- * Appends an API path to a node's base URL, which may have a path of its own, such as an access token. Throws
- * `BeaconError` MALFORMED or WRONG_ENDPOINT.
+ * Appends an API path to a node's base URL, which may have a path of its own, such as an access token.
+ * @throws BeaconError MALFORMED or WRONG_ENDPOINT
  */
 export function buildUrl(url: string, path: string): URL {
   if (!URL.canParse(url)) throw new BeaconError('MALFORMED', `expected the beacon node's URL, got ${url}`, { url })
@@ -31,7 +31,8 @@ export function buildUrl(url: string, path: string): URL {
 
 /**
  * Sends a GET request, and returns the `data` of its JSON response. Does not use Lodestar, whose preset may not be set
- * yet. Throws `BeaconError`, or the signal's reason.
+ * yet.
+ * @throws BeaconError, or the signal's reason.
  */
 export async function getData({ url, path, timeoutMs }: RestRequest, signal?: AbortSignal): Promise<unknown> {
   const timeout = AbortSignal.timeout(timeoutMs)

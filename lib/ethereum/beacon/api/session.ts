@@ -74,7 +74,10 @@ export class BeaconSession {
     return this.#config
   }
 
-  /** Sends a request. Throws `BeaconError`, or the signal's reason. */
+  /**
+   * Sends a request.
+   * @throws BeaconError, or the signal's reason.
+   */
   async call<A extends ApiResult, T>(call: BeaconRequest<A, T>): Promise<T> {
     if (this.health.current.state !== 'up') await this.checkChain(call.signal)
     try {
@@ -92,7 +95,10 @@ export class BeaconSession {
     }
   }
 
-  /** Sends a request whose response has no body, such as a signed message. Throws like `call`. */
+  /**
+   * Sends a request whose response has no body, such as a signed message.
+   * @throws Like `call`.
+   */
   send(name: string, request: BeaconRequest<ApiResult, void>['request'], signal?: AbortSignal): Promise<void> {
     return this.call({ name, request, read: () => undefined, isEmpty: true, mayRefuse: true, signal })
   }
@@ -119,7 +125,8 @@ export class BeaconSession {
 
   /**
    * Checks that the node's genesis is the one this process started with, and reloads its fork schedule. Concurrent
-   * callers share one request. Throws `BeaconError`.
+   * callers share one request.
+   * @throws BeaconError
    */
   async checkChain(signal?: AbortSignal): Promise<void> {
     this.#checking ??= this.#compareChain().finally(() => {

@@ -13,8 +13,8 @@ const RESPONSE_ERRORS: ReadonlySet<string> = new Set(['REFUSED', 'NOT_FOUND', 'M
 export type Genesis = { readonly time: string; readonly validatorsRoot: string; readonly forkVersion: string }
 
 /**
- * Reads the chain's parameters from a beacon node. Uses no Lodestar module, because the preset
- * follows from the result. Throws `BeaconError`.
+ * Reads the chain's parameters from a beacon node. Uses no Lodestar module, because the preset follows from the result.
+ * @throws BeaconError
  */
 export async function loadBeaconSpec(url: string, signal?: AbortSignal): Promise<ChainSpec> {
   const [served, genesis] = await Promise.all([
@@ -56,7 +56,10 @@ const FORK = /_FORK_(EPOCH|VERSION)$/
 /** The part of the spec that can change when a node is upgraded: the epochs of forks and of new slot durations. */
 export type Schedule = { readonly forks: Readonly<Record<string, string>>; readonly slotChanges: readonly SlotChange[] }
 
-/** Reads a node's schedule. Throws `BeaconError`. */
+/**
+ * Reads a node's schedule.
+ * @throws BeaconError
+ */
 export async function loadSchedule(source: { readonly url: string; readonly timeoutMs: number }): Promise<Schedule> {
   const served = await getData({ ...source, path: '/eth/v1/config/spec' })
   const forks = Object.fromEntries(Object.entries(pickScalarValues(served)).filter(([key]) => FORK.test(key)))

@@ -29,7 +29,10 @@ function getForkTypes(fork: string): typeof ssz.electra | typeof ssz.fulu {
   )
 }
 
-/** Returns the SSZ summary of a block that the own beacon node produced. Throws `BeaconError` MALFORMED. */
+/**
+ * Returns the SSZ summary of a block that the own beacon node produced.
+ * @throws BeaconError MALFORMED
+ */
 export function summarize({ fork, blinded, ssz: bytes }: EncodedBlock): Uint8Array {
   return parseOrThrow(() => {
     if (hasSeparatePayload(fork)) return (blinded ? summarizeBuilderBlock : summarizeSelfBuiltBlock)(bytes)
@@ -40,8 +43,8 @@ export function summarize({ fork, blinded, ssz: bytes }: EncodedBlock): Uint8Arr
 }
 
 /**
- * Decodes a block summary, which may come from an untrusted peer. The work is bounded by a few hundred hashes. Throws
- * `BeaconError` MALFORMED, also for a blinded block before Gloas.
+ * Decodes a block summary, which may come from an untrusted peer. The work is bounded by a few hundred hashes.
+ * @throws BeaconError MALFORMED, also for a blinded block before Gloas.
  */
 export function decodeBlock({ fork, blinded, ssz: bytes }: EncodedBlock): ProducedBlock {
   const fields = parseOrThrow(() => {

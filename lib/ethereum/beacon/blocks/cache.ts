@@ -52,7 +52,10 @@ export class BlockReader {
     this.#session = session
   }
 
-  /** Returns the header of a block. Undefined if the node has none. Throws `BeaconError`. */
+  /**
+   * Returns the header of a block. Undefined if the node has none.
+   * @throws BeaconError
+   */
   async getHeader(blockId: string, signal?: AbortSignal): Promise<BeaconHeaderInfo | undefined> {
     const known = this.#headers.get(blockId)
     if (known !== undefined) return known
@@ -68,7 +71,10 @@ export class BlockReader {
     return /^\d+$/.test(blockId) && header?.slot !== Number(blockId) ? undefined : header
   }
 
-  /** Returns the body of a block. Undefined if the node has none. Throws `BeaconError`. */
+  /**
+   * Returns the body of a block. Undefined if the node has none.
+   * @throws BeaconError
+   */
   getBody(blockId: string): Promise<Body | undefined> {
     const request = () =>
       this.#session.find({
@@ -90,8 +96,8 @@ export class BlockReader {
   }
 
   /**
-   * Returns the attestations that a block includes. None if the node lacks it. Throws
-   * `BeaconError`.
+   * Returns the attestations that a block includes. None if the node lacks it.
+   * @throws BeaconError
    */
   async getAttesters(root: string): Promise<readonly IncludedCommittee[]> {
     const read = async () => {
@@ -104,7 +110,10 @@ export class BlockReader {
     return (await memoize(this.#attesters, root, read)) ?? []
   }
 
-  /** Returns whether a block builds on the payload of its parent. Throws `BeaconError`. */
+  /**
+   * Returns whether a block builds on the payload of its parent.
+   * @throws BeaconError
+   */
   async hasParentPayload(blockId: string): Promise<boolean> {
     const body = await this.getBody(blockId)
     if (body === undefined || 'executionPayload' in body) return body !== undefined
@@ -114,7 +123,10 @@ export class BlockReader {
     return Buffer.compare(parent.signedExecutionPayloadBid.message.blockHash, parentBlockHash) === 0
   }
 
-  /** Returns the gas limit of a block's payload or, from Gloas on, of its bid. Throws `BeaconError`. */
+  /**
+   * Returns the gas limit of a block's payload or, from Gloas on, of its bid.
+   * @throws BeaconError
+   */
   async getGasLimit(blockId: string): Promise<bigint | undefined> {
     const body = await this.getBody(blockId)
     if (body === undefined) return undefined
@@ -122,7 +134,10 @@ export class BlockReader {
     return BigInt(toNatural(gasLimit))
   }
 
-  /** Returns the hash of the payload that `getPayload` finds, from this block alone. Throws `BeaconError`. */
+  /**
+   * Returns the hash of the payload that `getPayload` finds, from this block alone.
+   * @throws BeaconError
+   */
   async getPayloadHash(blockId: string): Promise<Root | undefined> {
     const body = await this.getBody(blockId)
     if (body === undefined) return undefined
@@ -133,7 +148,10 @@ export class BlockReader {
     return toRoot(bytesToHex(hash))
   }
 
-  /** Returns the newest payload that is canonical if this block is. Throws `BeaconError`. */
+  /**
+   * Returns the newest payload that is canonical if this block is.
+   * @throws BeaconError
+   */
   async getPayload(blockId: string): Promise<Payload | undefined> {
     let body = await this.getBody(blockId)
     if (body === undefined) return undefined
@@ -153,7 +171,10 @@ export class BlockReader {
     return undefined
   }
 
-  /** Returns the sizes of the committees of a slot, by index. Throws `BeaconError`. */
+  /**
+   * Returns the sizes of the committees of a slot, by index.
+   * @throws BeaconError
+   */
   #getCommitteeSizes(slot: Slot): Promise<readonly number[]> {
     const epoch = Math.floor(slot / SLOTS_PER_EPOCH)
     return memoize(this.#committees, slot, () =>

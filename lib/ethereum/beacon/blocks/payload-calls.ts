@@ -59,7 +59,10 @@ function postForBlock(
   return httpClient.request(route as unknown as Route<Produce>, args, init)
 }
 
-/** Has the node produce a Gloas block, with its own payload or with a builder's bid. Throws `BeaconError`. */
+/**
+ * Has the node produce a Gloas block, with its own payload or with a builder's bid.
+ * @throws BeaconError
+ */
 export function produceGloasBlock(
   session: BeaconSession,
   { slot, randaoReveal }: { readonly slot: Slot; readonly randaoReveal: BlsSignature },

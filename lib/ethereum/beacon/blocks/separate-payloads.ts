@@ -30,8 +30,8 @@ export const summarizeBuilderBlock = (bytes: Uint8Array): Uint8Array =>
   BLOCK.type.serialize(BLOCK.summarize(BeaconBlock.deserialize(bytes)))
 
 /**
- * Returns the summary of a self-built block, followed by that of its payload. Throws if the envelope does not belong to
- * the block.
+ * Returns the summary of a self-built block, followed by that of its payload.
+ * @throws Error if the envelope does not belong to the block.
  */
 export function summarizeSelfBuiltBlock(bytes: Uint8Array): Uint8Array {
   const { block: fullBlock, executionPayloadEnvelope: envelope } = BlockContents.deserialize(bytes)
@@ -47,8 +47,9 @@ export function summarizeSelfBuiltBlock(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Decodes the summaries of a self-built block and its payload. Throws if the payload is invalid for this block, by
- * those checks of `verify_execution_payload_envelope` (consensus spec) that need no state.
+ * Decodes the summaries of a self-built block and its payload.
+ * @throws Error if the payload is invalid for this block, by those checks of `verify_execution_payload_envelope`
+ *   (consensus spec) that need no state.
  */
 export function decodeSelfBuiltBlock(bytes: Uint8Array): BlockFields {
   const block = BLOCK.type.deserialize(bytes.subarray(0, BLOCK.type.maxSize))

@@ -63,7 +63,10 @@ export function parseOrThrow<T>(read: () => T): T {
   }
 }
 
-/** Returns the header of a block, and its root. Throws if a number is out of range. */
+/**
+ * Returns the header of a block, and its root.
+ * @throws ParseError if a number is out of range.
+ */
 export function toHeaderWithRoot(
   block: Omit<phase0.BeaconBlockHeader, 'bodyRoot'>,
   bodyRoot: Uint8Array,
@@ -82,8 +85,8 @@ export function toHeaderWithRoot(
 }
 
 /**
- * Returns the full SSZ of a block that the own beacon node produced. Throws `BeaconError` NOT_FOUND for another
- * member's block, of which only the summary is known.
+ * Returns the full SSZ of a block that the own beacon node produced.
+ * @throws BeaconError NOT_FOUND for another member's block, of which only the summary is known.
  */
 export function getFullBlockBytes({ fullSsz, slot }: ProducedBlock): Uint8Array {
   if (fullSsz === undefined)

@@ -30,8 +30,8 @@ export function createBlockSummarizer(spec: ChainSpec) {
   })
   return {
     /**
-     * Rejects with `BeaconError` MALFORMED if it is no block, and with `ThreadError` if it takes
-     * too long.
+     * @throws BeaconError MALFORMED if it is no block.
+     * @throws ThreadError if it takes too long.
      */
     async summarize({ fork, blinded, ssz }: EncodedBlock): Promise<Uint8Array> {
       const response = await thread.request({ fork, blinded, ssz })

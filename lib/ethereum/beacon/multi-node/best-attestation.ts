@@ -128,7 +128,7 @@ export function createBestAttestation(
   }
 }
 
-/** Throws `BeaconError` MALFORMED if no validator could sign this attestation in this slot. */
+/** @throws BeaconError MALFORMED if no validator could sign this attestation in this slot. */
 function assertPossible({ slot, source, target }: AttestationDataValue, expectedSlot: Slot, epoch: number): void {
   if (slot === expectedSlot && target.epoch === epoch && (source.epoch < epoch || epoch === 0)) return
   const got = `slot ${slot}, source ${source.epoch}, target ${target.epoch}`

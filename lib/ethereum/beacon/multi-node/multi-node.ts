@@ -149,7 +149,10 @@ export function joinBeaconNodes({ nodes, spec, log, getSyncFault }: MultiNodeOpt
   }
 }
 
-/** Sends to all nodes. Throws if a node that is up rejects the message, or if all nodes fail. */
+/**
+ * Sends to all nodes.
+ * @throws The error of a node if one that is up rejects the message, or if all nodes fail.
+ */
 async function sendToEach(
   nodes: readonly BeaconNodeClient[],
   send: (node: BeaconNodeClient) => Promise<unknown>,

@@ -12,7 +12,10 @@ export class PatchError extends OpenPoolsError<'LIBP2P_CHANGED' | 'TIMEOUT' | 'S
 
 type Method = (...args: never[]) => unknown
 
-/** Returns a method of an object of libp2p, bound to it. Throws `PatchError` if there is none. */
+/**
+ * Returns a method of an object of libp2p, bound to it.
+ * @throws PatchError if there is none.
+ */
 export function requireMethod<M extends Method>(target: object | undefined, name: string): M {
   const method: unknown = target && Reflect.get(target, name)
   if (typeof method === 'function') return method.bind(target)
@@ -23,8 +26,9 @@ export function requireMethod<M extends Method>(target: object | undefined, name
 }
 
 /**
- * Replaces a method of one libp2p object with `wrap(original)`. Throws `PatchError` if there is no such method, so that
- * no limit silently disappears with a new version of the library.
+ * Replaces a method of one libp2p object with `wrap(original)`.
+ * @throws PatchError if there is no such method, so that no limit silently disappears with a new version of the
+ *   library.
  */
 export function override<M extends Method>(target: object | undefined, name: string, wrap: (original: M) => M): void {
   const replacement = wrap(requireMethod<M>(target, name))

@@ -91,7 +91,7 @@ class FrameValidator {
     this.#forward = requireMethod(muxer, 'onData')
   }
 
-  /** Throws `FloodError`. */
+  /** @throws FloodError */
   read(chunk: Uint8Array): void {
     if (this.#connection.writeBufferLength > MAX_UNREAD_BYTES) {
       throw new FloodError('NOT_READING', `expected at most ${MAX_UNREAD_BYTES} bytes that the peer has not read`)
@@ -170,7 +170,7 @@ function limitNegotiation(stream: Stream): Stream {
 class ResponseCounter {
   readonly #bytes = new WeakMap<Stream, number>()
 
-  /** Throws `FloodError`. */
+  /** @throws FloodError */
   count(stream: Stream, byteCount: number): void {
     if (isCircuit(stream) || (stream.direction === 'inbound' && stream.protocol !== '')) return
     const bytes = (this.#bytes.get(stream) ?? 0) + byteCount

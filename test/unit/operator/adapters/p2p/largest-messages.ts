@@ -78,7 +78,10 @@ export function dutyMessages(size: number, type: ConsensusType) {
   return { ...others, ...mapped(round(size, value.length), (message) => encodeQbftFrame(endpoint, message)) }
 }
 
-/** Returns the messages of a rotation: those of a key generation are no longer. Throws if the shipped decoder refuses one. */
+/**
+ * Returns the messages of a rotation: those of a key generation are no longer.
+ * @throws Error if the shipped decoder refuses one.
+ */
 export function ceremonyMessages(size: number) {
   const threshold = computeThreshold(size)
   const shape = { size, threshold, current: { size, threshold } }
