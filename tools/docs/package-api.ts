@@ -47,11 +47,16 @@ function formatTag(tag: string): string {
   return tag
     .replace(/\s+/g, ' ')
     .replace(/^param (\w+)/, '`$1`:')
-    .replace(/^throws (\w+)/, 'Throws `$1`:')
-    .trim()
+    .replace(/^throws (\w+) ([A-Z_]{2,})\b/, 'Throws `$1` with the code `$2`')
+    .replace(/^throws (\w*Error)\b/, 'Throws `$1`')
+    .replace(/^throws (\w)/, (_, initial: string) => `Throws ${initial.toLowerCase()}`)
+    .replace(/\.? ?$/, '.')
 }
 
-/** Returns what an entry declares itself, and what it exports from other files. Throws if one is not found. */
+/**
+ * Returns what an entry declares itself, and what it exports from other files.
+ * @throws Error if one is not found.
+ */
 function listEntryItems(entry: string, file: URL): readonly ApiItem[] {
   const reexports = readFileSync(fileURLToPath(file), 'utf8').matchAll(/^export \{([^}]+)\} from '(.+)'/gm)
   const items = [...reexports].flatMap(([, list = '', path = '']) => {
