@@ -5,13 +5,13 @@ import { CONTRACTS, getInterface } from '#client/contracts.ts'
 import { STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
 import { getLatestView } from '#client/network.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
-import { computeExitFee, convertToAssets, getOverview } from '#client/queries.ts'
+import { computeExitFee, convertToAssets, dropDust, getOverview, sumRequest } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import type { Account, Progress } from '#upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
-import { type Amount, readHoldings } from '#upkeep/rescue/requests.ts'
+import { type Amount, readHoldings, readOpenRequests } from '#upkeep/rescue/requests.ts'
 import * as upkeep from '#upkeep/rescue/rescue.ts'
 import {
   connectAccount,
@@ -81,15 +81,17 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
   // An interrupted rescue may have left its withdrawal request pending.
   if (account.wallet !== undefined) await waitForPendingTransactions(account.wallet)
-  const { overview, balance, wrapped, open } = await readHoldings(account)
-  const queued = open.reduce(
-    (sum, request) => sum + (request.stage === 'ready' ? request.claimable : request.amount),
-    0n,
-  )
-  const requested = amount === 'all' ? balance + convertToAssets(overview, wrapped) : open.length === 0 ? amount : 0n
+  const { overview, balance, wrapped } = await readHoldings(account)
+  const open = await readOpenRequests(account)
+  const queued = dropDust(network, open).reduce((sum, request) => sum + sumRequest(request), 0n)
+  const isContinuing = amount !== 'all' && !upkeep.needsNewRequest(network, { amount, held: balance, open })
+  const requested = isContinuing ? 0n : amount === 'all' ? balance + convertToAssets(overview, wrapped) : amount
   const fee = computeExitFee(network, requested)
   const summary = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
+    ...(isContinuing
+      ? ['This continues your open requests, and makes no new one. To take out more, run "openpools withdraw" first.']
+      : []),
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
     `That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}.`,
   ]

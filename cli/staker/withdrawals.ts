@@ -3,7 +3,13 @@ import { claimInBatches } from '#client/actions.ts'
 import { formatEth } from '#client/amounts.ts'
 import { getLatestView } from '#client/network.ts'
 import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
-import { computeStakeValue, getOverview, getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
+import {
+  computeStakeValue,
+  dropDust,
+  getOverview,
+  getWithdrawalRequests,
+  type WithdrawalRequest,
+} from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
 import { estimateClaimPeriod, estimateWaits } from '#client/wait-times.ts'
 import type { Address } from '#common/ids.ts'
@@ -14,6 +20,7 @@ import {
   parseClaimedAmount,
   parseWithdrawalRequest,
   readHoldings,
+  readOpenRequests,
 } from '#upkeep/rescue/requests.ts'
 import { askYesOrNo } from '../support/confirm.ts'
 import {
@@ -90,7 +97,7 @@ const MAX_POLL_MS = 60_000
 const POLL_GROWTH = 1.2
 
 /**
- * Returns the account's open requests. If those that the user wants to claim are all unpaid, it first waits for a
+ * Returns the open requests that the user wants to claim: the given one, or all but dust. If they are all unpaid, it first waits for a
  * payment: with --wait, or if the user agrees in a terminal. --yes alone does not wait, so that no script hangs for days.
  * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait.
  */
@@ -99,11 +106,15 @@ async function waitForPayment(
   requestId: bigint | undefined,
   flags: ClaimFlags,
 ): Promise<readonly WithdrawalRequest[]> {
-  let { open } = await readHoldings(account)
+  const readWanted = async () =>
+    dropDust(
+      account.network,
+      await readOpenRequests(account, requestId === undefined ? undefined : new Set([requestId])),
+    )
+  let open = await readWanted()
   const describeUnpaid = (): string | undefined => {
-    const wanted = open.filter(({ id }) => requestId === undefined || id === requestId)
-    const isWaiting = wanted.length > 0 && wanted.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
-    return isWaiting ? wanted.map(formatRequest).join('; ') : undefined
+    const isWaiting = open.length > 0 && open.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
+    return isWaiting ? open.map(formatRequest).join('; ') : undefined
   }
   const unpaid = describeUnpaid()
   if (unpaid === undefined) return open
@@ -122,7 +133,7 @@ async function waitForPayment(
     shown = status
     await sleep(pollMs)
     try {
-      open = (await readHoldings(account)).open
+      open = await readWanted()
     } catch (error) {
       // A wait of days has to outlast a restart of the node.
       console.error(`Cannot read your requests, and will try again: ${explainError(error)}`)

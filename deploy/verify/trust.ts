@@ -46,9 +46,6 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
 
   const { plan } = await readPlan(provider, registry)
   const { addresses } = plan
-  // An attacker's contract could return the addresses of the genuine deployment, and so pass all checks below.
-  if (addresses.registry.toLowerCase() !== registry.toLowerCase())
-    throw refuse(`it names ${addresses.registry} as itself`)
   const codes = await Promise.all(CONTRACT_NAMES.map((name) => provider.getCode(addresses[name])))
   const foreign = CONTRACT_NAMES.filter(
     (name, index) => !matchesInitCode(getBytes(codes[index] ?? '0x'), getBytes(BINDINGS[name].bytecode)),

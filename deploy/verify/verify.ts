@@ -44,8 +44,6 @@ export async function verifyDeployment(provider: JsonRpcProvider, registry: stri
     const address = addresses[name]
     const code = await provider.getCode(address)
     const faults = findFaults({ code, creation: creations[name], transaction: transactions.get(address.toLowerCase()) })
-    if (name === 'registry' && address.toLowerCase() !== registry.toLowerCase())
-      faults.push(`it names ${address} as itself`)
     if (name === 'clock' && code !== '0x' && (await provider.getCode(getProbeAddress(address))) !== PROBE_CODE) {
       faults.push('its probe is not this source’s')
     }

@@ -1,6 +1,6 @@
 import { dataSlice, getAddress, id, type Log, zeroPadValue } from 'ethers'
 import { assertServesOldLogs, createMissingLogsError } from './events.ts'
-import { type BlockView, getBlockTime, type Network, toBoundedCount } from './network.ts'
+import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from './network.ts'
 import { computeExitFee, convertToAssets } from './queries.ts'
 import { compareLogs, getLogsPaged } from './rpc/logs.ts'
 
@@ -163,16 +163,16 @@ export async function getMovements(
   if (movements.reduce((sum, movement) => sum + movement.shares, 0n) !== shares + wrapped)
     throw createMissingLogsError()
   movements.sort((a, b) => compareLogs(a.log, b.log))
+  // Anybody can log a transfer of nothing from or to any account, even one that looks like its withdrawal request.
+  const realMovements = dropWrapping(movements).filter((movement) => movement.shares !== 0n)
   const blockTimes = new Map<number, Promise<number>>()
-  return Promise.all(
-    dropWrapping(movements).map(async ({ log, ...movement }) => {
-      const time = blockTimes.get(log.blockNumber) ?? getBlockTime(network, log.blockNumber)
-      blockTimes.set(log.blockNumber, time)
-      const [, from = '', to = ''] = log.topics
-      const counterparty = getAddress(dataSlice(to.toLowerCase() === accountTopic ? from : to, 12))
-      return { time: await time, ...movement, transactionHash: log.transactionHash, counterparty }
-    }),
-  )
+  return readEach(realMovements, async ({ log, ...movement }) => {
+    const time = blockTimes.get(log.blockNumber) ?? getBlockTime(network, log.blockNumber)
+    blockTimes.set(log.blockNumber, time)
+    const [, from = '', to = ''] = log.topics
+    const counterparty = getAddress(dataSlice(to.toLowerCase() === accountTopic ? from : to, 12))
+    return { time: await time, ...movement, transactionHash: log.transactionHash, counterparty }
+  })
 }
 
 /**

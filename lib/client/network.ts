@@ -10,6 +10,7 @@ import { DeploymentError, readRegistry } from './deployment.ts'
 import type { ModelParameters } from './economics/network.ts'
 import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
+import { splitIntoPages } from './network-state.ts'
 import { PUBLISHED_REGISTRIES } from './registries.ts'
 import { findRpcError } from './rpc/revert.ts'
 import type { ReadContract } from './typed-calls.ts'
@@ -132,6 +133,16 @@ export async function getLatestView(network: Network): Promise<BlockView> {
 export function toBoundedCount(count: bigint, max: number): number {
   if (count > BigInt(max)) throw new ClientError('NO_ANSWER', { expectedAtMost: max, actual: count })
   return Number(count)
+}
+
+/** Requests that `readEach` has in flight at once. */
+export const MAX_CONCURRENT_READS = 50
+
+/** Reads something for each item of a list that strangers can make long, without flooding the node. */
+export async function readEach<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const results: R[] = []
+  for (const page of splitIntoPages(items, MAX_CONCURRENT_READS)) results.push(...(await Promise.all(page.map(read))))
+  return results
 }
 
 /** Returns the timestamp of a block, in seconds since 1970. */

@@ -1,7 +1,7 @@
 import { createContractReader, createProviderCall } from './contracts.ts'
 import { computeEpochAnchor, type EpochAnchor } from './epochs.ts'
 import { ClientError } from './errors.ts'
-import { type BlockView, getBlockTime, type Network, toBoundedCount } from './network.ts'
+import { type BlockView, getBlockTime, type Network, readEach, toBoundedCount } from './network.ts'
 
 const BASIS_POINTS = 10_000n
 /** The ids that one call scans. Each costs the node one storage read. */
@@ -196,7 +196,7 @@ export type WithdrawalRequest = {
 
 /**
  * Reads the withdrawal requests that an account owns, the oldest first.
- * @param limit If there are more requests, only the oldest ones are returned.
+ * @param limit If there are more requests, only the largest ones are returned.
  * @example
  * for (const { id, stage, amount } of await getWithdrawalRequests(view, overview, account)) {
  *   console.log(`request ${id} for ${formatEther(amount)} ETH: ${stage}`)
@@ -208,8 +208,19 @@ export async function getWithdrawalRequests(
   owner: string,
   limit: number = Number.POSITIVE_INFINITY,
 ): Promise<readonly WithdrawalRequest[]> {
-  const { read, readWords } = view
-  const { lastRequestId, payableUntil } = overview
+  const requests = await getRequestsById(view, overview, await getOwnedRequestIds(view, overview, owner))
+  if (requests.length <= limit) return requests
+  // Anybody can give an account thousands of tiny requests, which must not hide its own.
+  const largest = new Set(requests.toSorted((a, b) => Number(sumRequest(b) - sumRequest(a))).slice(0, limit))
+  return requests.filter((request) => largest.has(request))
+}
+
+/** Reads the ids of an account's open withdrawal requests, in ascending order. */
+export async function getOwnedRequestIds(
+  { read, readWords }: BlockView,
+  { lastRequestId }: Overview,
+  owner: string,
+): Promise<readonly bigint[]> {
   const ownedCount = Number(await read('withdrawalQueue', 'balanceOf', owner))
   const requestIds: bigint[] = []
   // Scan from the newest id down and stop when all are found: most accounts have only recent requests, or none.
@@ -217,13 +228,40 @@ export async function getWithdrawalRequests(
     const first = last > PAGE_SIZE ? last - PAGE_SIZE + 1n : 1n
     requestIds.unshift(...(await readWords('withdrawalQueue', 'requestsOf', owner, first, last - first + 1n)))
   }
-  return Promise.all(
-    requestIds.slice(0, limit).map(async (id) => {
-      const { value, requestedAt, claimable, isPaid } = await read('withdrawalQueue', 'request', id)
-      const unpaidStage = requestedAt <= payableUntil ? 'awaitingEther' : 'awaitingProof'
-      return { id, stage: isPaid ? 'ready' : unpaidStage, amount: value, claimable, requestedAt: Number(requestedAt) }
-    }),
-  )
+  return requestIds
+}
+
+/** Reads open withdrawal requests, in the order of `ids`. */
+export function getRequestsById(
+  { read }: BlockView,
+  { payableUntil }: Overview,
+  ids: readonly bigint[],
+): Promise<readonly WithdrawalRequest[]> {
+  return readEach(ids, async (id) => {
+    const { value, requestedAt, claimable, isPaid } = await read('withdrawalQueue', 'request', id)
+    const unpaidStage = requestedAt <= payableUntil ? 'awaitingEther' : 'awaitingProof'
+    return { id, stage: isPaid ? 'ready' : unpaidStage, amount: value, claimable, requestedAt: Number(requestedAt) }
+  })
+}
+
+/** Returns the most wei that a request will still pay, with the part that can be claimed now. */
+export const sumRequest = ({ stage, amount, claimable }: WithdrawalRequest): bigint =>
+  stage === 'ready' ? amount : amount + claimable
+
+/**
+ * Returns whether a request is below half of the smallest deposit. Anybody can give an account thousands of these for
+ * the price of gas, and so make its owner pay far more gas than they are worth.
+ */
+export const isDust = ({ minDeposit }: Pick<Network, 'minDeposit'>, request: WithdrawalRequest): boolean =>
+  sumRequest(request) < minDeposit / 2n
+
+/** Leaves out dust, unless there is nothing else. */
+export function dropDust(
+  network: Pick<Network, 'minDeposit'>,
+  requests: readonly WithdrawalRequest[],
+): readonly WithdrawalRequest[] {
+  const larger = requests.filter((request) => !isDust(network, request))
+  return larger.length > 0 ? larger : requests
 }
 
 /** A position of locked CDT. Times are in seconds since 1970. */

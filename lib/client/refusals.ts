@@ -65,6 +65,8 @@ export function explainError(thrown: unknown): string {
   if (refusal !== undefined) return refusal
   if (isRevert(thrown)) return 'The contract refused this. Nothing was changed.'
   if (thrown instanceof ClientError && thrown.code !== 'NO_ANSWER') return thrown.message
+  if (thrown instanceof ChainError && 'hasNoCode' in thrown.data)
+    return 'The node’s answer does not fit these contracts. Check the network’s address, or use another node.'
   if (isOutage(thrown)) return 'Ethereum does not answer. That does not affect your ETH.'
   return extractMessage(thrown)
 }

@@ -208,7 +208,7 @@ export function Withdraw() {
             ))}
           </ul>
           {requests?.length === MAX_REQUESTS && (
-            <p class="note">These are your oldest requests. The others appear when you have claimed some.</p>
+            <p class="note">These are your largest requests. The others appear when you have claimed some.</p>
           )}
         </section>
       )}

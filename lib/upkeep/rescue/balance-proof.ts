@@ -13,6 +13,9 @@ import {
 import { type Account, dryRun, type Progress, StakerError } from './account.ts'
 import { type ContextRequest, openContext } from './context.ts'
 
+/** Slots between two tries while gas is too expensive. Each try reads all pools, and may build a proof. */
+const RETRY_SLOTS = 5
+
 /**
  * Proves the current balances of all pools. It waits while gas costs more than the ceiling, because the steps that are
  * paid for so far would be wasted otherwise.
@@ -25,7 +28,7 @@ export async function proveBalancesNow(
   const first = await getContext()
   const target = { since: getSlotTimestamp(first) }
   await retryWhileHeldBack(async () => completeBalanceProof(await getContext(), target), {
-    retryMs: getSlotDurationMs(first.beacon.spec, Date.now()),
+    retryMs: RETRY_SLOTS * getSlotDurationMs(first.beacon.spec, Date.now()),
     onHeldBack: (error) => onWaiting(`${getErrorMessage(error)}; trying again`),
   })
 }

@@ -7,8 +7,9 @@ import {
   computeStakeValue,
   convertToAssets,
   getOverview,
+  getOwnedRequestIds,
   getPosition,
-  getWithdrawalRequests,
+  getRequestsById,
   type Overview,
   type Position,
   type WithdrawalRequest,
@@ -25,18 +26,27 @@ type Holder = Pick<Account, 'network' | 'address'>
 export type Holdings = Position & {
   readonly overview: Overview
   readonly balance: bigint
-  readonly open: readonly WithdrawalRequest[]
 }
 
 /** Returns what an account has at the newest block. */
 export async function readHoldings({ network, address }: Holder): Promise<Holdings> {
-  const moment = await getLatestView(network)
-  const overview = await getOverview(network, moment)
-  const [held, open] = await Promise.all([
-    getPosition(network, moment, address),
-    getWithdrawalRequests(moment, overview, address),
-  ])
-  return { ...held, overview, balance: convertToAssets(overview, held.shares), open }
+  const view = await getLatestView(network)
+  const [overview, held] = await Promise.all([getOverview(network, view), getPosition(network, view, address)])
+  return { ...held, overview, balance: convertToAssets(overview, held.shares) }
+}
+
+/**
+ * Reads an account's open withdrawal requests at the newest block, the oldest first.
+ * @param only Reads no others than these, however many the account was given.
+ */
+export async function readOpenRequests(
+  { network, address }: Holder,
+  only?: ReadonlySet<bigint>,
+): Promise<readonly WithdrawalRequest[]> {
+  const view = await getLatestView(network)
+  const overview = await getOverview(network, view)
+  const owned = await getOwnedRequestIds(view, overview, address)
+  return getRequestsById(view, overview, only === undefined ? owned : owned.filter((id) => only.has(id)))
 }
 
 /**

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Call, unwrap } from '#client/actions.ts'
 import { formatEth, formatExactEth } from '#client/amounts.ts'
 import type { Network } from '#client/network.ts'
+import { dropDust, isDust, sumRequest, type WithdrawalRequest } from '#client/queries.ts'
 import { ReceiptError } from '#client/rpc/receipt.ts'
 import { formatError } from '#ethereum/execution/format-error.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
@@ -12,7 +13,14 @@ import { declareWindDown } from '../tasks/wind-down.ts'
 import { type Account, dryRun, type Progress, rethrowRevert, StakerError } from './account.ts'
 import { type Nodes, openContext } from './context.ts'
 import { Keeper } from './keeper.ts'
-import { type Amount, buildRequestCalls, claimAll, parseWithdrawalRequest, readHoldings } from './requests.ts'
+import {
+  type Amount,
+  buildRequestCalls,
+  claimAll,
+  parseWithdrawalRequest,
+  readHoldings,
+  readOpenRequests,
+} from './requests.ts'
 import { redeemAfterWindDown } from './wind-down.ts'
 
 export type RescueRequest = {
@@ -65,11 +73,9 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
     progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
   }
   const holdings = await readHoldings(account)
-  const ids = new Set(holdings.open.map(({ id }) => id))
-  if (
-    !holdings.overview.isWoundDown &&
-    needsNewRequest(network, { amount, held: holdings.balance, open: holdings.open.length })
-  ) {
+  const open = await readOpenRequests(account)
+  const createdIds: bigint[] = []
+  if (!holdings.overview.isWoundDown && needsNewRequest(network, { amount, held: holdings.balance, open })) {
     for (const call of buildRequestCalls(account, holdings, amount)) {
       const receipt = await send(call).catch(rethrowRevert)
       if (call.to === network.addresses.wrappedBondEther) {
@@ -77,7 +83,7 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
         continue
       }
       const created = parseWithdrawalRequest(network, receipt)
-      ids.add(created.requestId)
+      createdIds.push(created.requestId)
       progress.onSent(
         'withdrawalQueue.requestWithdrawal',
         receipt,
@@ -85,6 +91,9 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
       )
     }
   }
+  const continued =
+    createdIds.length > 0 ? open.filter((request) => !isDust(network, request)) : dropDust(network, open)
+  const ids = new Set([...continued.map(({ id }) => id), ...createdIds])
   const keeper = new Keeper()
   async function round(): Promise<Round> {
     const context = await getContext()
@@ -98,17 +107,20 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
   return { round, slotMs: getSlotDurationMs(first.beacon.spec, Date.now()) }
 }
 
-type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: number }
+type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: readonly WithdrawalRequest[] }
 
 /**
  * Returns whether a rescue has to create a withdrawal request first. With "all", any remaining balance is requested,
  * even if there are open requests. A fixed amount is requested only if there are none, so that a restarted rescue does
- * not request it twice.
+ * not request it twice. Dust, which anybody can give to the account, counts only if the amount is as small.
  */
-export const needsNewRequest = (
-  { minRequest }: Pick<Network, 'minRequest'>,
+export function needsNewRequest(
+  network: Pick<Network, 'minRequest' | 'minDeposit'>,
   { amount, held, open }: RescueState,
-): boolean => open === 0 || (amount === 'all' && held >= minRequest)
+): boolean {
+  if (amount === 'all') return open.length === 0 || held >= network.minRequest
+  return open.every((request) => isDust(network, request) && sumRequest(request) < amount / 2n)
+}
 
 /**
  * Returns whether an error ends a rescue. A rescue runs for days, so an unreachable client does not end it. An error
@@ -136,9 +148,8 @@ export async function advance(
   context: PoolTaskContext,
   { ids, keeper, progress }: AdvanceOptions,
 ): Promise<Round> {
-  const readOpenRequests = async () => (await readHoldings(account)).open.filter(({ id }) => ids.has(id))
-  const paid = await claimAll(account, await readOpenRequests(), progress)
-  const open = await readOpenRequests()
+  const paid = await claimAll(account, await readOpenRequests(account, ids), progress)
+  const open = await readOpenRequests(account, ids)
   const unpaid = open.filter(({ stage }) => stage !== 'ready')
   const first = unpaid[0]?.id
   const last = unpaid.at(-1)?.id

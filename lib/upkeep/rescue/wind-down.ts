@@ -2,11 +2,12 @@ import { reclaimShares, redeem } from '#client/actions.ts'
 import { formatEth } from '#client/amounts.ts'
 import { getLatestView } from '#client/network.ts'
 import { EMPTY_BALANCE } from '#client/network-state.ts'
+import { isDust } from '#client/queries.ts'
 import type { PoolTaskContext } from '../task.ts'
 import { filterLivePools, withValidators } from '../tasks/pools.ts'
 import { exitAll } from '../tasks/wind-down.ts'
 import { type Account, type Progress, rethrowRevert } from './account.ts'
-import { claimAll, readHoldings } from './requests.ts'
+import { claimAll, readOpenRequests } from './requests.ts'
 
 /** In wei. While more ETH is expected, a smaller amount is left for a later redemption, to save gas. */
 const MIN_PAYMENT = 10n ** 17n
@@ -19,7 +20,8 @@ const MIN_PAYMENT = 10n ** 17n
  */
 export async function redeemAfterWindDown(account: Account, context: PoolTaskContext, progress: Progress) {
   const { network, address, send } = account
-  const { open } = await readHoldings(account)
+  // Each request costs a transaction here, so dust is left to the page.
+  const open = (await readOpenRequests(account)).filter((request) => !isDust(network, request))
   let paid = await claimAll(account, open, progress)
   for (const { id, stage } of open) {
     if (stage !== 'ready')

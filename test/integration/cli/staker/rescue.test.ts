@@ -5,14 +5,16 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { toQuantity } from 'ethers'
-import { deposit } from '#client/actions.ts'
-import { getInterface } from '#client/contracts.ts'
-import { openNetwork } from '#client/network.ts'
+import { deposit, requestWithdrawal } from '#client/actions.ts'
+import { encodeCall, getInterface } from '#client/contracts.ts'
+import { getMovements } from '#client/history.ts'
+import { type BlockView, getLatestView, MAX_CONCURRENT_READS, openNetwork } from '#client/network.ts'
+import { dropDust, getOverview, getWithdrawalRequests } from '#client/queries.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
 import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { openpools } from '#test/support/processes/operator-process.ts'
-import { readHoldings } from '#upkeep/rescue/requests.ts'
-import { advance } from '#upkeep/rescue/rescue.ts'
+import { readOpenRequests } from '#upkeep/rescue/requests.ts'
+import { advance, needsNewRequest } from '#upkeep/rescue/rescue.ts'
 import type { PoolTaskContext } from '#upkeep/task.ts'
 
 describe('a rescue', () => {
@@ -37,7 +39,7 @@ describe('a rescue', () => {
     ])
     await stranger.sendTransaction({ to: chain.addresses.withdrawalQueue, data })
     const account = { network, address: staker.address, send: () => assert.fail('nothing can be claimed') }
-    const [own = 0n, given] = (await readHoldings(account)).open.map(({ id }) => id)
+    const [own = 0n, given] = (await readOpenRequests(account)).map(({ id }) => id)
     assert.ok(given !== undefined)
 
     const calls: unknown[] = []
@@ -46,6 +48,42 @@ describe('a rescue', () => {
     const round = (...ids: bigint[]) => advance(account, {} as PoolTaskContext, { ids: new Set(ids), keeper, progress })
     assert.deepEqual([(await round(own)).isOver, (await round()).isOver], [false, true])
     assert.deepEqual(calls, [{ first: own, last: own }])
+  })
+
+  it('is not misled by dust and by transfers of nothing, and neither are the page and the tax file', async () => {
+    const network = await openNetwork(chain.provider, chain.addresses.registry)
+    const { stakingPool, withdrawalQueue } = network.addresses
+    const staker = await chain.createUser(3n * ETH)
+    const stranger = await chain.createUser(2n * ETH)
+    await staker.sendTransaction(deposit(network, 2n * ETH))
+    await stranger.sendTransaction(deposit(network, ETH))
+    const dust = Array.from({ length: 60 }, () => 2n * network.minRequest)
+    const gift = encodeCall('withdrawalQueue', 'requestWithdrawals', [dust, staker.address])
+    for (const data of [gift, gift]) await stranger.sendTransaction({ to: withdrawalQueue, data })
+    const nothing = encodeCall('stakingPool', 'transferFrom', [withdrawalQueue, staker.address, 0n])
+    await stranger.sendTransaction({ to: stakingPool, data: nothing })
+
+    const open = await readOpenRequests({ network, address: staker.address })
+    assert.equal(open.length, 120)
+    assert.equal(needsNewRequest(network, { amount: ETH, held: 2n * ETH, open }), true)
+    const movements = await getMovements(network, await getLatestView(network), staker.address)
+    assert.equal(movements.length, 1)
+
+    await staker.sendTransaction(requestWithdrawal(network, ETH))
+    const view = await getLatestView(network)
+    const overview = await getOverview(network, view)
+    let inFlight = 0
+    let maxInFlight = 0
+    const read: BlockView['read'] = (contract, method, ...args) => {
+      maxInFlight = Math.max(maxInFlight, ++inFlight)
+      return view.read(contract, method, ...args).finally(() => inFlight--)
+    }
+    const shown = await getWithdrawalRequests({ ...view, read }, overview, staker.address, 100)
+    assert.equal(maxInFlight, MAX_CONCURRENT_READS)
+    assert.deepEqual(
+      dropDust(network, shown).map(({ id }) => id),
+      [overview.lastRequestId],
+    )
   })
 
   it('names an older transaction that is stuck', async (t) => {

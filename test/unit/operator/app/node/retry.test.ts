@@ -24,7 +24,8 @@ test('waitFor retries after malformed responses, and throws only for a definite 
   const answers: Record<string, unknown[]> = {
     eth_chainId: ['0x', null, '0x1'],
     eth_getBlockByNumber: [genesis, genesis, null, genesis],
-    eth_call: [null, {}, '0x'],
+    // The registry is read with two calls at once.
+    eth_call: [null, null, {}, {}, '0x'],
     eth_syncing: [false],
   }
   const next = (method: string) => (): unknown => {

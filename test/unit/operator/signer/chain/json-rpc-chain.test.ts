@@ -18,6 +18,7 @@ let last = 0
 function filled(type: ParamType): unknown {
   if (type.isTuple()) return Object.fromEntries(type.components.map((field) => [field.name, filled(field)]))
   if (type.isArray()) return [filled(type.arrayChildren), filled(type.arrayChildren)]
+  if (type.name === 'registry') return registry
   if (type.name === 'stage') return 2n
   if (type.type === 'bool') return false
   if (type.type === 'string') return 'an address'
