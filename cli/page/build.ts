@@ -1,12 +1,20 @@
 import { fileURLToPath } from 'node:url'
-import { build, type InlineConfig } from 'vite'
+import { build, type InlineConfig, type Plugin } from 'vite'
 import type { PageFile } from '#dapp/server/files.ts'
 import { buildDocuments } from './documents.ts'
 import { buildSourceManifest } from './source-manifest.ts'
 
 const PAGE = fileURLToPath(new URL('../../dapp', import.meta.url))
 
+/** ethers never reads `internalType`, the name that a parameter's type has in Solidity. */
+const trimAbis: Plugin = {
+  name: 'trim-abis',
+  enforce: 'pre',
+  transform: (code, id) => (id.endsWith('__factory.ts') ? code.replace(/"internalType": "[^"]*",/g, '') : null),
+}
+
 const config: InlineConfig = {
+  plugins: [trimAbis],
   root: PAGE,
   configFile: false,
   logLevel: 'warn',

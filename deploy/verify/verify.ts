@@ -84,7 +84,6 @@ export async function readPlan(
     return { plan, deploymentBlock }
   } catch (cause) {
     if (!(cause instanceof DeploymentError)) throw cause
-    const message = `expected the registry of a deployment of this source at ${registry}, found none`
-    throw new DeployError('NOT_VERIFIED', message, { registry }, { cause })
+    throw new DeployError('NOT_VERIFIED', cause.message, { registry }, { cause })
   }
 }

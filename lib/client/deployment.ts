@@ -89,19 +89,20 @@ export type Deployment = {
  */
 export async function readRegistry(call: EthCall, registry: string) {
   const read = createContractReader({ registry }, call)
-  const createError = (cause?: unknown): DeploymentError => {
-    const message = `expected the registry of an Open Pools deployment at ${registry}, found none`
-    return new DeploymentError('NOT_A_REGISTRY', message, { registry }, { cause })
-  }
   const reading = Promise.all([read('registry', 'deployment'), read('registry', 'deploymentBlock')])
   const [{ addresses, chain, parameters }, deploymentBlock] = await reading.catch((error: unknown) => {
     // Another contract reverts or returns something else, and an address without code returns nothing.
     const isOtherResult = error instanceof ChainError && 'hasNoCode' in error.data
-    throw isRevert(error) || isOtherResult ? createError(error) : error
+    if (!isRevert(error) && !isOtherResult) throw error
+    const message = `expected the registry of an Open Pools deployment at ${registry}, found none`
+    throw new DeploymentError('NOT_A_REGISTRY', message, { registry }, { cause: error })
   })
   // An attacker's contract could list the genuine registry next to its own staking pool. Whoever then verified
   // `addresses.registry` would check the genuine deployment, and send ETH to the attacker's.
-  if (addresses.registry.toLowerCase() !== registry.toLowerCase()) throw createError()
+  if (addresses.registry.toLowerCase() !== registry.toLowerCase()) {
+    const message = `send no ETH to the deployment ${registry}: it names ${addresses.registry} as itself`
+    throw new DeploymentError('NOT_A_REGISTRY', message, { registry })
+  }
   return {
     addresses: toPlainObject(addresses),
     chain: toPlainObject(chain),

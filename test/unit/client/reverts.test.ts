@@ -16,6 +16,7 @@ const explain = (contract: ContractName, name: ErrorName, args: readonly unknown
 
 /** Returns a value of a type. Each of its bytes is `byte`. */
 function fill({ type }: ParamType, byte: string): unknown {
+  if (type === 'bool') return byte !== '00'
   if (type === 'int256') return BigInt.asIntN(256, BigInt(`0x${byte.repeat(32)}`))
   const bits = /^uint(\d+)$/.exec(type)?.[1]
   if (bits !== undefined) return BigInt(`0x${byte.repeat(Number(bits) / 8)}`)

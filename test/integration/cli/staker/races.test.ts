@@ -144,7 +144,7 @@ describe('a balance proof that a staker sends', () => {
 
   it('gives up if the chain refuses a step that it still needs', async () => {
     const { work, firstPools } = createWork(() => 'refused')
-    await assert.rejects(completeBalanceProof(work, need), { code: 'REFUSED', message: /^the contract refused/ })
+    await assert.rejects(completeBalanceProof(work, need), { code: 'REFUSED', message: /^The contract refused/ })
     assert.deepEqual(firstPools(), [1, 1])
   })
 })

@@ -141,7 +141,7 @@ describe('openpools deploy and verify on a real chain', () => {
       assert.equal(status, 1)
       assert.match(
         stderr,
-        /^openpools: expected the registry of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/,
+        /^openpools: expected the registry of an Open Pools deployment at 0x[0-9a-fA-F]{40}, found none\n$/,
       )
     }
   })
