@@ -43,20 +43,26 @@ function renderMissedDutiesPage(): string {
   ])
 }
 
-/** Lists each command with its flags, as `--help` does. */
+/** Lists each command with its arguments and flags, as `--help` does. */
 function renderCommandsPage(): string {
   const about = 'In a clone the program is `./openpools`.'
   return renderPage(['# Commands', `${about} ${GENERATED_NOTICE}`, ...renderCommand(createProgram(), 'openpools', 2)])
 }
 
 function renderCommand(command: Command, name: string, level: number): readonly string[] {
+  const positionals = command.registeredArguments.map((argument) => [
+    argument.required ? `\`<${argument.name()}>\`` : `\`[${argument.name()}]\``,
+    argument.description,
+    describeDefault({ ...argument, mandatory: argument.required }),
+  ])
   const flags = command.options
     .filter(({ hidden }) => !hidden)
     .map((option) => [`\`${option.flags}\``, describeOption(option), describeDefault(option)])
+  const rows = [...positionals, ...flags]
   return [
     `${'#'.repeat(level)} ${name}`,
     command.description(),
-    ...(flags.length === 0 ? [] : [renderTable(['flag', 'meaning', 'default'], flags)]),
+    ...(rows.length === 0 ? [] : [renderTable(['argument', 'meaning', 'default'], rows)]),
     ...command.commands.flatMap((subcommand) => renderCommand(subcommand, `${name} ${subcommand.name()}`, 3)),
   ]
 }
@@ -64,7 +70,11 @@ function renderCommand(command: Command, name: string, level: number): readonly 
 const describeOption = ({ description, argChoices }: Option): string =>
   argChoices === undefined ? description : `${description}: ${argChoices.join(', ')}`
 
-function describeDefault({ mandatory, defaultValue, defaultValueDescription }: Option): string {
+function describeDefault({
+  mandatory,
+  defaultValue,
+  defaultValueDescription,
+}: Pick<Option, 'mandatory' | 'defaultValue' | 'defaultValueDescription'>): string {
   if (defaultValue !== undefined) return `\`${defaultValueDescription ?? String(defaultValue)}\``
   return mandatory ? 'required' : ''
 }

@@ -144,8 +144,11 @@ describe('the signer’s process', () => {
         ([, name]) => [url, name],
       ),
     )
-    for (const [url, name = ''] of late)
-      assert.ok(modules.has(new URL(name.slice(1, -1), url).href), `${url} loads ${name} later`)
+    for (const [url, quoted = ''] of late) {
+      const name = quoted.slice(1, -1)
+      const loaded = name.startsWith('#') ? import.meta.resolve(name) : new URL(name, url).href
+      assert.ok(modules.has(loaded), `${url} loads ${name} later`)
+    }
   })
 
   const skip = process.getuid?.() !== 0 && 'only root can start processes as other users'
