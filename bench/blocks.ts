@@ -1,7 +1,7 @@
-import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '../test/simulation/adversary/blocks.ts'
-import { describeStrategy, search } from '../test/simulation/adversary/strategy.ts'
-import { SIZE, SLOT_MS } from '../test/simulation/lines/cluster.ts'
-import { HOME_LINKS } from '../test/simulation/lines/internet.ts'
+import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '#test/simulation/adversary/blocks.ts'
+import { describeStrategy, search } from '#test/simulation/adversary/strategy.ts'
+import { SIZE, SLOT_MS } from '#test/simulation/lines/cluster.ts'
+import { HOME_LINKS } from '#test/simulation/lines/internet.ts'
 import {
   type Clusters,
   computeRewardRatio,
@@ -9,7 +9,7 @@ import {
   PROPAGATION_MS,
   type ProposalOutcome,
   proposeInClusters,
-} from '../test/simulation/lines/proposing.ts'
+} from '#test/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
 /** The search measures many strategies roughly. Its worst one is measured again, with another seed. */
@@ -43,12 +43,15 @@ function describeLosses(outcomes: readonly ProposalOutcome[], { fork }: Clusters
   return `late or lost of ${outcomes.length}, if attesters need ${losses.join(', ')}`
 }
 
-async function measure(what: string, setting: Clusters): Promise<{ readonly lostPart: number; readonly note: string }> {
+async function measure(
+  what: string,
+  setting: Clusters,
+): Promise<{ readonly lostFraction: number; readonly note: string }> {
   const outcomes = await proposeInClusters(setting)
-  const worth = formatPercent(computeRewardRatio(outcomes, setting.fork))
+  const rewardRatio = formatPercent(computeRewardRatio(outcomes, setting.fork))
   return {
-    lostPart: countLost(outcomes, setting.fork) / outcomes.length,
-    note: `${describeFaulty(setting)}, ${what}: ${describeLosses(outcomes, setting)}; the pool gets ${worth} of the best bids`,
+    lostFraction: countLost(outcomes, setting.fork) / outcomes.length,
+    note: `${describeFaulty(setting)}, ${what}: ${describeLosses(outcomes, setting)}; the pool gets ${rewardRatio} of the best bids`,
   }
 }
 
@@ -74,7 +77,7 @@ async function benchHonest(what: string, runs: number, change: Partial<Clusters>
   }
 }
 
-/** Throws if the worst attack that the search finds costs more than the limit. */
+/** @throws Error if the worst attack that the search finds costs more than the limit. */
 async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchResult> {
   const setting = withFaulty(faultyCount)
   const [worst] = await search({
@@ -83,15 +86,15 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
     steps: SEARCH.steps,
     seed: SEARCH.seed,
     measure: async (strategy) =>
-      (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostPart,
+      (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostFraction,
   })
   if (worst === undefined) throw new Error('the search has tried nothing')
-  const { lostPart, note } = await measure(describeStrategy(worst.strategy), {
+  const { lostFraction, note } = await measure(describeStrategy(worst.strategy), {
     ...setting,
     ...CONFIRMATION,
     strategy: worst.strategy,
   })
-  if (lostPart > maxLost)
+  if (lostFraction > maxLost)
     throw new Error(`expected ${faultyCount} faulty members to cost at most ${100 * maxLost} %, got ${note}`)
   return toResult(`The worst attack found for ${faultyCount} of ${SIZE} members`, [note])
 }

@@ -1,45 +1,40 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import type { ProducerId, PublicKey } from '../client/ids.ts'
-import { reserveFreePorts } from '../ethereum/endpoints/free-ports.ts'
-import { systemClock } from '../operator/adapters/clock.ts'
-import { createPeerAddress } from '../operator/adapters/p2p/identity.ts'
-import { createKeys } from '../operator/app/account/keys.ts'
-import { openPeerIdentity } from '../operator/signer/keys/peer-identity.ts'
-import { oneCluster } from '../test/support/adapters/peers.ts'
-import { until } from '../test/support/adapters/wait.ts'
-import { plantProducers } from '../test/support/network/planted.ts'
-import { OperatorProcess, openpools } from '../test/support/processes/operator-process.ts'
-import { POOLS_PER_FILTER_CALL } from '../upkeep/contracts/views.ts'
-import { listIds } from '../upkeep/core/network.ts'
-import { TURNOUT_PAGE } from '../upkeep/core/turnout.ts'
-import { listTurnCandidates } from '../upkeep/core/turns.ts'
+import { createKeys } from '#cli/account/keys.ts'
+import { listIds } from '#client/network-state.ts'
+import type { ProducerId, PublicKey } from '#common/ids.ts'
+import { systemClock } from '#operator/adapters/clock.ts'
+import { oneCluster } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { plantProducers } from '#test/support/network/planted.ts'
+import { OperatorProcess, openpools } from '#test/support/processes/operator-process.ts'
+import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
+import { listTurnCandidates } from '#upkeep/state/turns.ts'
+import { POOLS_PER_FILTER_CALL } from '#upkeep/views.ts'
 import { CHAIN_ID, type CrowdExecution, crowdExecution } from './crowd/execution.ts'
-import { drawCluster, EPOCHS, isEnding, makeEvents, POOLS, PRODUCERS, seedKeys, seedNetwork } from './crowd/network.ts'
+import { drawCluster, EPOCHS, emitEvents, isEnding, POOLS, PRODUCERS, seedKeys, seedNetwork } from './crowd/network.ts'
 import { countSockets, readCpuMs, takePeaks } from './crowd/usage.ts'
 import { type BenchChain, benchBeaconServer, benchChain, SLOT_MS, SLOTS_PER_EPOCH } from './seats/beacon.ts'
 import { createBenchPool, storeShares } from './seats/pools.ts'
 import { openOtherNodes } from './seats/replay.ts'
 import { type BenchResult, figure } from './support/figures.ts'
+import { HOST, OperatorFiles } from './support/operator.ts'
 
-const HOST = '127.0.0.1'
 const WATCHED = fileURLToPath(new URL('./crowd/watched.ts', import.meta.url))
 /** Slots from the choice of the operator's ids to its turns at upkeep, and the slots of a turn. */
 const UNTIL_TURN = 24
 const TURN = 8
 /** Slots that are measured. An epoch becomes final in them. */
 const SLOTS = SLOTS_PER_EPOCH + 1
-const PASSWORD = 'a password of the bench'
 
 /**
  * Returns two producers that soon have the most expensive turns: the balance proof, and a lane of pools. Otherwise
  * the bench would wait days for them.
  */
-function selvesAt(chain: BenchChain): readonly ProducerId[] {
+function listOwnProducerIds(chain: BenchChain): readonly ProducerId[] {
   const ending = new Set(
     listIds<number>(POOLS)
       .filter(isEnding)
@@ -55,11 +50,8 @@ function selvesAt(chain: BenchChain): readonly ProducerId[] {
 
 /** Measures one operator among 10,000 producers. It is the shipped program, with its signer. */
 export async function benchCrowd(): Promise<BenchResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-crowd-'))
-  const dataDir = join(folder, 'operator')
-  const passwordFile = join(folder, 'password')
-  mkdirSync(dataDir)
-  writeFileSync(passwordFile, PASSWORD, { mode: 0o600 })
+  const files = new OperatorFiles()
+  const { dataDir, passwordFile } = files
   const chain = benchChain(Math.floor(Date.now() / 1_000) * 1_000 - EPOCHS * SLOTS_PER_EPOCH * SLOT_MS, systemClock)
   const execution = await crowdExecution(chain)
   // All strangers have registered this port. It takes their calls, and answers none.
@@ -72,25 +64,16 @@ export async function benchCrowd(): Promise<BenchResult> {
   await seedNetwork(execution, chain, `/ip4/${HOST}/tcp/${(strangers.address() as AddressInfo).port}`)
 
   const keys = await createKeys({ dataDir, passwordFile, count: 2 })
-  const ownProducerIds = selvesAt(chain)
+  const ownProducerIds = listOwnProducerIds(chain)
   const seated = listIds<number>(POOLS).filter((id) =>
     drawCluster(id).some((member) => ownProducerIds.includes(member)),
   )
   const pools = seated.map((id) => createBenchPool(id - 1, drawCluster(id)))
   const members = [...new Set(pools.flatMap((pool) => pool.members))].filter((id) => !ownProducerIds.includes(id))
-  await storeShares(pools, { dataDir, password: PASSWORD }, ownProducerIds)
-  const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
-  const listen = `/ip4/${HOST}/tcp/${port}`
-  const seed = openPeerIdentity({ dataDir, password: PASSWORD })
-  const measured = await Promise.all(
-    keys.map(async ({ operator }, at) => ({
-      producer: ownProducerIds[at] as ProducerId,
-      operator,
-      address: await createPeerAddress({ address: listen, seed, operator }),
-    })),
-  )
+  await storeShares(pools, files, ownProducerIds)
+  const { listen, httpPort, ownCards } = await files.reserveAddress(keys, ownProducerIds)
   const others = await openOtherNodes(members)
-  const cards = [...measured, ...others.map(({ card }) => card)]
+  const cards = [...ownCards, ...others.map(({ card }) => card)]
   await plantProducers(
     execution,
     cards.map(({ producer: id, operator, address }) => ({ id, operator, peerAddress: address })),
@@ -105,7 +88,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   for (const { id, publicKey } of pools) publicKeys[id - 1] = publicKey
   const beacon = benchBeaconServer(chain, publicKeys, () => undefined, CHAIN_ID)
   await Promise.all([beacon.start(), execution.server.start()])
-  for (const { node } of others) node.follow(oneCluster(measured))
+  for (const { node } of others) node.follow(oneCluster(ownCards))
   const nodes = ['--registry', execution.addresses.registry, '--rpc-url', execution.server.url]
   const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
   const operator = new OperatorProcess({
@@ -119,7 +102,7 @@ export async function benchCrowd(): Promise<BenchResult> {
       ['status', '--url', operator.url],
       ['doctor', ...flags, '--url', operator.url],
       [
-        ...(await newcomerIn(folder)),
+        ...(await createNewcomer(files.folder)),
         ...nodes,
         '--address',
         listen,
@@ -148,7 +131,7 @@ export async function benchCrowd(): Promise<BenchResult> {
       execution.connection.close(),
       ...others.map(({ node }) => node.close()),
     ])
-    rmSync(folder, { recursive: true, force: true })
+    files.remove()
   }
 }
 
@@ -161,40 +144,43 @@ type Running = {
 
 type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly detail?: string }
 
-/** Waits until the operator is ready, and then makes blocks. Throws if it misses its turns. */
+/**
+ * Waits until the operator is ready, and then makes blocks.
+ * @throws Error if it misses its turns.
+ */
 async function measure({
   operator,
   execution,
   chain,
   members,
 }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
-  const { asked } = execution
+  const { requests } = execution
   // Each request for the status would cost the operator time.
-  await until('the keys', () => operator.said.includes('operator starts'), 600_000)
+  await until('the keys', () => operator.output.includes('operator starts'), 600_000)
   const opening = takePeaks(operator.pid)
-  await until('the start', () => operator.said.includes('operator runs'), 600_000)
+  await until('the start', () => operator.output.includes('operator runs'), 600_000)
   await operator.until('ready', ({ ready }) => ready, 120)
   const readyMs = readCpuMs(operator.pid)
   const readyAt = Date.now()
-  const atStart = asked.length
+  const atStart = requests.length
   const cpu = [readyMs]
   const calls = [atStart]
   const sockets = [] as number[]
   const first = chain.head() + 2
   const strangers = listIds<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))
-  const hasHadTurns = (): boolean => asked.includes('pools.pools') && asked.includes('payroll.claimableUpkeep')
+  const hasHadTurns = (): boolean => requests.includes('pools.pools') && requests.includes('payroll.claimableUpkeep')
   for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
     // Under load the bench may be late. A block that is there stays as it is.
     const slot = Math.max(first + nth, chain.head() + 1)
     await delay(chain.genesisTimeMs + slot * SLOT_MS - 2_000 - Date.now())
     const checkingIn = [members[nth % members.length], strangers[nth]].flatMap((id) => id ?? [])
-    await makeEvents(execution, chain, { slot, nth, checkingIn })
+    await emitEvents(execution, chain, { slot, nth, checkingIn })
     await delay(chain.genesisTimeMs + slot * SLOT_MS + 3_000 - Date.now())
     await Promise.all([operator.status(), operator.metrics()])
     cpu.push(readCpuMs(operator.pid))
     // The stall watcher runs in the first slot and in every second one after it. The others count for the CPU time.
     process.kill(operator.pid, 'SIGWINCH')
-    calls.push(asked.length)
+    calls.push(requests.length)
     sockets.push(countSockets(operator.pid))
   }
   const { peersConnected } = await operator.until(
@@ -204,14 +190,14 @@ async function measure({
   )
   if (!hasHadTurns() || peersConnected < members.length) {
     throw new Error(
-      `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.said.slice(-4_000)}`,
+      `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.output.slice(-4_000)}`,
     )
   }
-  const stalls = [...operator.said.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({
+  const stalls = [...operator.output.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({
     ms: Number(ms),
     at: Number(at),
   }))
-  const lines = [...operator.said.matchAll(/^\{"level".*\}$/gm)].map(([line]) => JSON.parse(line) as Logged)
+  const lines = [...operator.output.matchAll(/^\{"level".*\}$/gm)].map(([line]) => JSON.parse(line) as Logged)
   const listensAt = Date.parse(lines.find(({ msg }) => msg === 'operator starts')?.time ?? '')
   const longest = (from: number, to: number): number =>
     Math.max(0, ...stalls.filter(({ at }) => at > from && at <= to).map(({ ms }) => ms))
@@ -245,7 +231,7 @@ async function measure({
 }
 
 /** Makes keys in another folder. Returns the words that register them. */
-async function newcomerIn(folder: string): Promise<readonly string[]> {
+async function createNewcomer(folder: string): Promise<readonly string[]> {
   const dataDir = join(folder, 'newcomer')
   const passwordFile = join(folder, 'password')
   mkdirSync(dataDir)
@@ -254,13 +240,13 @@ async function newcomerIn(folder: string): Promise<readonly string[]> {
 }
 
 /** Runs commands. Returns how many requests the client got meanwhile, the operator's included. */
-async function runCommands({ asked }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
+async function runCommands({ requests }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
   const counts: string[] = []
   for (const words of commands) {
-    const before = asked.length
+    const before = requests.length
     const { stdout, stderr } = await openpools(words)
     if (stdout === '') throw new Error(`expected an answer of "${words[0]}", got: ${stderr}`)
-    counts.push(`${words[0]} ${asked.length - before}`)
+    counts.push(`${words[0]} ${requests.length - before}`)
   }
   return `requests during a command: ${counts.join(', ')}`
 }

@@ -1,11 +1,11 @@
 import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt } from 'ethers'
-import { formatEthPair } from '../client/amounts.ts'
-import { computeGasLimit } from '../client/rpc/gas-limit.ts'
-import { waitForReceipt } from '../client/rpc/receipt.ts'
-import { isRevert } from '../client/rpc/revert.ts'
-import { broadcast, sign } from '../ethereum/transactions/broadcast.ts'
-import { chooseFees, type GasCeiling } from '../ethereum/transactions/quote.ts'
-import { explain } from '../upkeep/contracts/revert.ts'
+import { formatEthPair } from '#client/amounts.ts'
+import { computeGasLimit } from '#client/rpc/gas-limit.ts'
+import { waitForReceipt } from '#client/rpc/receipt.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
+import { broadcast, sign } from '#ethereum/transactions/broadcast.ts'
+import { chooseFees, type GasCeiling } from '#ethereum/transactions/quote.ts'
 import { DeployError } from './errors.ts'
 import type { ContractName, Creation, NetworkAddresses } from './plan.ts'
 
@@ -80,8 +80,8 @@ export async function prepareCreations({
 
 /**
  * Signs all creations first, then sends them in order.
- * @throws DeployError BALANCE_TOO_LOW, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract
- * @throws ChainError HELD_BACK if gas costs more than `maxGasPrice`
+ * @throws DeployError BALANCE_TOO_LOW, or DEPLOYMENT_FAILED or WRONG_ADDRESS, which names the contract.
+ * @throws ChainError HELD_BACK if gas costs more than `maxGasPrice`.
  */
 export async function sendCreations({
   signer,
@@ -152,7 +152,7 @@ async function wrapFailure<T>(name: string, sending: Promise<T>, advice = ''): P
   } catch (cause) {
     throw new DeployError(
       'DEPLOYMENT_FAILED',
-      `deploying ${name} failed: ${explain(cause)}${isRevert(cause) ? '' : advice}`,
+      `deploying ${name} failed: ${formatError(cause)}${isRevert(cause) ? '' : advice}`,
       { name },
       { cause },
     )

@@ -1,18 +1,14 @@
 import { hash } from 'node:crypto'
-import type { ProducerId } from '../../client/ids.ts'
-import { readParameters } from '../../deploy/parameters.ts'
-import { bytesToHex, toProducerId } from '../../ethereum/core/parse.ts'
-import { createPeerAddress } from '../../operator/adapters/p2p/identity.ts'
-import { privateKeyToAddress } from '../../operator/protocol/messages/ecdsa.ts'
-import { hashPublicShares } from '../../operator/protocol/messages/public-shares.ts'
-import {
-  type PlantedPool,
-  type PlantedProducer,
-  plantPools,
-  plantProducers,
-} from '../../test/support/network/planted.ts'
-import { type Member, signCheckIn } from '../../test/support/network/signing.ts'
-import { listIds } from '../../upkeep/core/network.ts'
+import { listIds } from '#client/network-state.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { toProducerId } from '#common/parse.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { type PlantedPool, type PlantedProducer, plantPools, plantProducers } from '#test/support/network/planted.ts'
+import { type Member, signCheckIn } from '#test/support/network/signing.ts'
 import { type BenchChain, SLOT_MS } from '../seats/beacon.ts'
 import { type BenchPool, getOtherOperatorKey } from '../seats/pools.ts'
 import { CHAIN_ID, type CrowdExecution } from './execution.ts'
@@ -32,8 +28,8 @@ const hashToNumber = (name: string, below: number): number => hash('sha256', nam
 /** Returns a cluster that is drawn at random. */
 export function drawCluster(name: number | string): readonly ProducerId[] {
   const members = new Set<ProducerId>()
-  for (let tries = 0; members.size < clusterSize; tries++)
-    members.add(toProducerId(1 + hashToNumber(`${name}/${tries}`, PRODUCERS)))
+  for (let nonce = 0; members.size < clusterSize; nonce++)
+    members.add(toProducerId(1 + hashToNumber(`${name}/${nonce}`, PRODUCERS)))
   return [...members]
 }
 
@@ -46,7 +42,7 @@ function plantedPool(chain: BenchChain, id: number): PlantedPool {
 /** Returns whether the bench sends events about a pool. */
 export const isEnding = (poolId: number): boolean => poolId <= ENDING
 
-/** Plants all producers and pools. Each producer has a peer id of its own, at this place. */
+/** Plants all producers and pools. Each producer has a peer id of its own, at this address. */
 export async function seedNetwork(execution: CrowdExecution, chain: BenchChain, address: string): Promise<void> {
   const producers: PlantedProducer[] = []
   for (const id of listIds<ProducerId>(PRODUCERS)) {
@@ -74,7 +70,7 @@ export function seedKeys(execution: CrowdExecution, chain: BenchChain, pools: re
 type Events = { readonly slot: number; readonly nth: number; readonly checkingIn: readonly ProducerId[] }
 
 /** Makes the block of a slot: producers check in, and a term ends or a draw is requested. */
-export async function makeEvents(
+export async function emitEvents(
   execution: CrowdExecution,
   chain: BenchChain,
   { slot, nth, checkingIn }: Events,

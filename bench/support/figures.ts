@@ -26,7 +26,10 @@ function percentile(sorted: readonly number[], share: number): number {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN
 }
 
-/** Returns percentiles and mean of samples. Throws if there are none. */
+/**
+ * Returns percentiles and mean of samples.
+ * @throws Error if there are none.
+ */
 export function figure(what: string, samples: readonly number[], unit: Unit = 'ms'): Figure {
   if (samples.length === 0) throw new Error(`expected samples of "${what}", got none`)
   const sorted = [...samples].sort((a, b) => a - b)
@@ -40,7 +43,7 @@ export function figure(what: string, samples: readonly number[], unit: Unit = 'm
  * The trials have to be independent.
  */
 export function upperBound(failures: number, trials: number): number {
-  const chanceOfSoFew = (rate: number): number => {
+  const binomialCdf = (rate: number): number => {
     // The first terms are too small for a double if failures are frequent.
     let logTerm = trials * Math.log1p(-rate)
     let sum = 0
@@ -54,7 +57,7 @@ export function upperBound(failures: number, trials: number): number {
   let high = 1
   while (high - low > 1e-9) {
     const middle = (low + high) / 2
-    if (chanceOfSoFew(middle) > 0.05) low = middle
+    if (binomialCdf(middle) > 0.05) low = middle
     else high = middle
   }
   return high

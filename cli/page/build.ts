@@ -1,12 +1,20 @@
 import { fileURLToPath } from 'node:url'
-import { build, type InlineConfig } from 'vite'
-import type { PageFile } from '../../dapp/server/files.ts'
+import { build, type InlineConfig, type Plugin } from 'vite'
+import type { PageFile } from '#dapp/server/files.ts'
 import { buildDocuments } from './documents.ts'
 import { buildSourceManifest } from './source-manifest.ts'
 
 const PAGE = fileURLToPath(new URL('../../dapp', import.meta.url))
 
+/** ethers never reads `internalType`, the name that a parameter's type has in Solidity. */
+const trimAbis: Plugin = {
+  name: 'trim-abis',
+  enforce: 'pre',
+  transform: (code, id) => (id.endsWith('__factory.ts') ? code.replace(/"internalType": "[^"]*",/g, '') : null),
+}
+
 const config: InlineConfig = {
+  plugins: [trimAbis],
   root: PAGE,
   configFile: false,
   logLevel: 'warn',
@@ -25,7 +33,7 @@ export async function buildPage(): Promise<readonly PageFile[]> {
   }))
   const findAsset = (extension: string): string => files.find(({ name }) => name.endsWith(extension))?.name ?? ''
   const iconPath = findAsset('.svg')
-  const documents = await buildDocuments({ stylesheet: findAsset('.css'), icon: iconPath })
+  const documents = buildDocuments({ stylesheet: findAsset('.css'), icon: iconPath })
   // Safe lists a page as an app only if it has this manifest.
   const manifest = { name: 'Open Pools', description: 'Liquid staking on distributed validators.', iconPath }
   return [...files, ...documents, { name: 'manifest.json', content: JSON.stringify(manifest) }]

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { formatExactEth, formatGwei } from '../../client/amounts.ts'
-import { DEFAULT_GAS_LIMITS, type OperatorConfig, type RemoteSignerConfig } from '../../operator/app/config.ts'
-import { keepHeapSmall } from '../../operator/app/small-heap.ts'
-import { DEADLINE_URGENCY } from '../../upkeep/core/ports/chain.ts'
+import { formatExactEth, formatGwei } from '#client/amounts.ts'
+import { DEFAULT_GAS_LIMITS, type OperatorConfig, type RemoteSignerConfig } from '#operator/app/config.ts'
+import { keepHeapSmall } from '#operator/app/small-heap.ts'
+import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 import { parseHost, parsePath } from '../support/arguments.ts'
 import { command } from '../support/command.ts'
 import {
@@ -38,7 +38,10 @@ type KeyFlags = {
 }
 type Flags = Omit<OperatorConfig, 'rpcUrls' | 'beaconUrls' | 'keys'> & NodeFlags & KeyFlags
 
-/** Returns where the keys are. Throws if the flags do not say it. */
+/**
+ * Returns where the keys are.
+ * @throws InvalidArgumentError if the flags do not say it.
+ */
 function resolveKeys({
   passwordFile: own,
   signer,

@@ -1,18 +1,18 @@
 import type { TransactionReceipt } from 'ethers'
-import type { Call } from '../../client/actions.ts'
-import { formatEth } from '../../client/amounts.ts'
-import { STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '../../client/gas.ts'
-import { getLatestView } from '../../client/network.ts'
-import { estimateCurrentProofGas } from '../../client/pool-lifecycle.ts'
-import { computeExitFee, convertToAssets, getOverview } from '../../client/queries.ts'
-import { formatRoughDuration } from '../../client/text.ts'
-import { waitForPendingTransactions } from '../../ethereum/transactions/stuck.ts'
-import { INTERFACES } from '../../upkeep/contracts/interfaces.ts'
-import type { Account, Progress } from '../../upkeep/rescue/account.ts'
-import { getNextBalanceProofCall, proveBalancesNow } from '../../upkeep/rescue/balance-proof.ts'
-import { MAX_REQUEST_FEE } from '../../upkeep/rescue/context.ts'
-import { type Amount, readHoldings } from '../../upkeep/rescue/requests.ts'
-import * as upkeep from '../../upkeep/rescue/rescue.ts'
+import type { Call } from '#client/actions.ts'
+import { formatEth } from '#client/amounts.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import { STAKER_GAS_RESERVE, UNATTENDED_MAX_GAS_PRICE } from '#client/gas.ts'
+import { getLatestView } from '#client/network.ts'
+import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
+import { computeExitFee, convertToAssets, dropDust, getOverview, sumRequest } from '#client/queries.ts'
+import { formatRoughDuration } from '#common/text.ts'
+import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
+import type { Account, Progress } from '#upkeep/rescue/account.ts'
+import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
+import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
+import { type Amount, readHoldings, readOpenRequests } from '#upkeep/rescue/requests.ts'
+import * as upkeep from '#upkeep/rescue/rescue.ts'
 import {
   connectAccount,
   formatGasFee,
@@ -39,17 +39,19 @@ const STEP_MESSAGES: Readonly<Record<string, string>> = {
   'withdrawalQueue.finalize': 'paid requests from ETH that has arrived',
 }
 
-/**
- * Returns the options of an upkeep run. They record its transactions in `steps`, and pass progress to `write` without
- * repeating a line.
- */
-function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void) {
-  const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
+/** Returns a function that passes a sentence on to `write`, unless it is the same as the one before. */
+function skipRepeats(write: (sentence: string) => void): (sentence: string) => void {
   let lastSentence = ''
-  const log = (sentence: string): void => {
+  return (sentence) => {
     if (sentence !== lastSentence) write(sentence)
     lastSentence = sentence
   }
+}
+
+/** Returns the options of an upkeep run. They record its transactions in `steps`, and pass progress to `write`. */
+function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void) {
+  const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
+  const log = skipRepeats(write)
   const onSent: Progress['onSent'] = (call, receipt, sentence = STEP_MESSAGES[call] ?? call) => {
     steps.push({ call, receipt })
     log(`${sentence} ${formatGasFee(receipt.fee)}`)
@@ -60,7 +62,7 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
 async function printStep(account: Payer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
-  const [name] = Object.values(INTERFACES).flatMap((contract) => contract.parseTransaction(call)?.name ?? [])
+  const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
   const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
   await account.approve({ summary, transactions: [call] })
 }
@@ -79,15 +81,17 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
   // An interrupted rescue may have left its withdrawal request pending.
   if (account.wallet !== undefined) await waitForPendingTransactions(account.wallet)
-  const { overview, balance, wrapped, open } = await readHoldings(account)
-  const queued = open.reduce(
-    (sum, request) => sum + (request.stage === 'ready' ? request.claimable : request.amount),
-    0n,
-  )
-  const requested = amount === 'all' ? balance + convertToAssets(overview, wrapped) : open.length === 0 ? amount : 0n
+  const { overview, balance, wrapped } = await readHoldings(account)
+  const open = await readOpenRequests(account)
+  const queued = dropDust(network, open).reduce((sum, request) => sum + sumRequest(request), 0n)
+  const isContinuing = amount !== 'all' && !upkeep.needsNewRequest(network, { amount, held: balance, open })
+  const requested = isContinuing ? 0n : amount === 'all' ? balance + convertToAssets(overview, wrapped) : amount
   const fee = computeExitFee(network, requested)
   const summary = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
+    ...(isContinuing
+      ? ['This continues your open requests, and makes no new one. To take out more, run "openpools withdraw" first.']
+      : []),
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
     `That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}.`,
   ]
@@ -122,7 +126,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
     gas: await estimateProofGas(account),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  await proveBalancesNow(account, options)
+  await proveBalancesNow(await openContext(account, options), skipRepeats(console.error))
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)
   const cost = sumGasFees(receipts)

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Command, CommanderError, InvalidArgumentError } from 'commander'
-import { findHomeDir } from '../../ethereum/keys/home-dir.ts'
+import { findHomeDir } from '#ethereum/keys/home-dir.ts'
 
 // Parsers for command-line values. This file loads nothing heavy, so that the local chain can use it too.
 
@@ -33,7 +33,7 @@ const SHELL_ARTIFACTS: readonly (readonly [RegExp, string])[] = [
   [/…|^<.*>$/, 'the placeholder of an example: put your own value there'],
 ]
 
-/** Throws `InvalidArgumentError` if a value has one of `SHELL_ARTIFACTS`, which the user cannot have meant. */
+/** @throws InvalidArgumentError if a value has one of `SHELL_ARTIFACTS`, which the user cannot have meant. */
 export function assertNoShellArtifacts(text: string): void {
   const [, artifact] = SHELL_ARTIFACTS.find(([pattern]) => pattern.test(text)) ?? []
   if (artifact !== undefined) throw new InvalidArgumentError(`Expected the value alone, got ${artifact}.`)
@@ -82,7 +82,7 @@ export const shellQuote = (word: string): string =>
  * Returns an error message if npm consumed some of `flags` as its own options, because they stood before "--". The
  * program would silently run without them. Undefined if there are none, or if npm is not running the script `name`.
  */
-export function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): string | undefined {
+function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): string | undefined {
   if (process.env.npm_lifecycle_event !== name) return undefined
   // Some users have "yes" in their npm configuration. Losing --yes is harmless: the command prompts.
   const consumed = flags

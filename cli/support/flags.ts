@@ -1,12 +1,12 @@
 import { isIPv4, isIPv6 } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { getAddress } from 'ethers/address'
-import { WEI_PER_GWEI } from '../../client/amounts.ts'
-import type { Address, PoolId, ProducerId } from '../../client/ids.ts'
-import { toAddress, toPoolId, toProducerId } from '../../ethereum/core/parse.ts'
-import type { ProducerChoice } from '../../operator/app/account/producer.ts'
-import { classifyReachability } from '../../operator/app/account/reachability.ts'
-import { LOG_FORMATS, LOG_LEVELS } from '../../operator/app/config.ts'
+import { WEI_PER_GWEI } from '#client/amounts.ts'
+import type { Address, ProducerId } from '#common/ids.ts'
+import { toAddress, toProducerId } from '#common/parse.ts'
+import { classifyReachability } from '#operator/app/account/reachability.ts'
+import { LOG_FORMATS, LOG_LEVELS } from '#operator/app/config.ts'
+import type { ProducerChoice } from '../account/producer.ts'
 import { assertNoShellArtifacts, isHostName, parsePath } from './arguments.ts'
 import { isSetExplicitly, Setting } from './settings.ts'
 
@@ -185,8 +185,7 @@ const parseId = <T>(convert: (id: number) => T, kind: string): ((text: string) =
     const id = /^[1-9]\d{0,9}$/.test(text) ? Number(text) : undefined
     return id !== undefined && id < 2 ** 32 ? convert(id) : undefined
   }, `the number of a ${kind}, from 1`)
-export const parseProducerId = parseId<ProducerId>(toProducerId, 'producer')
-export const parsePoolId = parseId<PoolId>(toPoolId, 'pool')
+const parseProducerId = parseId<ProducerId>(toProducerId, 'producer')
 
 /**
  * Returns a flag with a value, which the environment variable OPENPOOLS_<NAME> can set too. Boolean flags get no
@@ -240,7 +239,7 @@ export const registry = (): Option =>
 /** For commands that have to look up the network of keys that do not name it yet. */
 export const registrationSource = (): readonly Option[] =>
   [rpcUrl(), registry()].map((option) => option.makeOptionMandatory(false))
-/** The registry for stakers. `client/` knows the published networks. */
+/** The registry for stakers. `lib/client/` knows the published networks. */
 export const publishedRegistry = (): Option =>
   setting(
     '--registry <address>',
@@ -284,7 +283,10 @@ export const producerFlags = (): readonly Option[] => [
   setting('--data-dir <dir>', "directory of the operator's keys, which identify the producer").argParser(parsePath),
   flag('--producer <id>', 'the producer’s id, if you do not have its data directory').argParser(parseProducerId),
 ]
-/** Returns the producer that the two flags name. Throws if neither is given. */
+/**
+ * Returns the producer that the two flags name.
+ * @throws InvalidArgumentError if neither is given.
+ */
 export function resolveProducer(
   { dataDir: dir, producer }: Pick<ProducerFlags, 'dataDir' | 'producer'>,
   invoked: Command,

@@ -2,10 +2,10 @@
 import { accessSync, existsSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { findHomeDir } from '../../ethereum/keys/home-dir.ts'
-import { becomeSignerUser } from '../../operator/app/account/signer-user.ts'
-import { hasInstallation, INSTALLED_DATA_DIR, isInstalledDataDir, isRoot } from '../../operator/app/layout.ts'
-import { SETTINGS_FILE } from '../../operator/app/settings-file.ts'
+import { findHomeDir } from '#ethereum/keys/home-dir.ts'
+import { hasInstallation, INSTALLED_DATA_DIR, isInstalledDataDir, isRoot } from '#operator/app/layout.ts'
+import { SETTINGS_FILE } from '#operator/app/settings-file.ts'
+import { becomeSignerUser } from '../account/signer-user.ts'
 import { parsePath } from './arguments.ts'
 import { assertSafeForRoot, LayoutError } from './service-paths.ts'
 
@@ -13,7 +13,7 @@ import { assertSafeForRoot, LayoutError } from './service-paths.ts'
  * Commands that need nothing of root's, and become the signer's user before they start. `restore` does so a little
  * later. All others stay with root, for the owner's key or the user's files, and reach the keys by `callAsKeysOwner`.
  */
-const SIGNER_USER_COMMANDS = ['status', 'ceremony', 'doctor', 'replace-peer-key']
+const SIGNER_USER_COMMANDS = ['status', 'doctor', 'replace-peer-key']
 /** Commands that are useless without the installation's keys or settings. */
 const SUDO_COMMANDS = ['init', 'register', 'run', 'doctor', 'restore', 'replace-peer-key', 'slashing-protection']
 /** Commands that need them to find the producer, unless --producer names it. */
@@ -68,7 +68,7 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
 
 /**
  * Makes this process of root one of the signer's user.
- * @throws LayoutError NEEDS_SUDO if that user cannot read the program
+ * @throws LayoutError NEEDS_SUDO if that user cannot read the program.
  */
 export function continueAsSignerUser(): void {
   becomeSignerUser()

@@ -1,4 +1,5 @@
-import { isPoolOpen, type PackedPool } from '../../client/pool-lifecycle.ts'
+import { isClosed } from '#client/network-state.ts'
+import type { PackedPool } from '#client/pool-lifecycle.ts'
 import { parseId } from './format.ts'
 import { getStageName } from './stages.ts'
 
@@ -17,5 +18,5 @@ export function searchPools(pools: readonly PackedPool[], query: string): readon
     if (number !== undefined) return id === number || (hasValidator && index === number)
     return `${getStageName(stage)}${penaltyEpoch === 0 ? '' : ' slashed'}`.toLowerCase().includes(text)
   })
-  return [...matches.filter(isPoolOpen), ...matches.filter((pool) => !isPoolOpen(pool))].map(({ id }) => id)
+  return [...matches.filter((pool) => !isClosed(pool)), ...matches.filter(isClosed)].map(({ id }) => id)
 }

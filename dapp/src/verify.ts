@@ -1,8 +1,8 @@
 import { AbiCoder, keccak256 } from 'ethers'
-import { getInterface, toPlainObject } from '../../client/contracts.ts'
-import { findCreations } from '../../client/creations.ts'
-import { isLocalChain, isTestChain } from '../../client/local-chain.ts'
-import { getLatestView, type Network } from '../../client/network.ts'
+import { getInterface, toPlainObject } from '#client/contracts.ts'
+import { findCreations } from '#client/creations.ts'
+import { isLocalChain, isTestChain } from '#client/local-chain.ts'
+import { getLatestView, type Network } from '#client/network.ts'
 import type { SourceManifest } from './source-manifest.ts'
 
 /** What this page was built from. The build writes it here. */
@@ -35,7 +35,7 @@ export async function verify(network: Network): Promise<Verdict> {
   const addresses: Values = toPlainObject(deployment.addresses)
   const chain: Values = toPlainObject(deployment.chain)
   const parameters: Values = toPlainObject(deployment.parameters)
-  const types = getInterface('registry').getFunction('deployment').outputs
+  const types = getInterface('registry').getFunction('deployment')?.outputs ?? []
   const creations = await findCreations(network.provider, {
     addresses: Object.values(addresses).map(String),
     fromBlock: network.deploymentBlock,

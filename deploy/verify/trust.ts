@@ -1,14 +1,14 @@
 import { getBytes, type JsonRpcProvider } from 'ethers'
-import { isLocalChain } from '../../client/local-chain.ts'
-import { PUBLISHED_REGISTRIES } from '../../client/registries.ts'
-import { ChainError } from '../../client/rpc/errors.ts'
+import { isLocalChain } from '#client/local-chain.ts'
+import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { ChainError } from '#client/rpc/errors.ts'
 import { DeployError } from '../errors.ts'
 import { KNOWN_CHAINS } from '../known-chains.ts'
 import { listNetworksFor, readParameters } from '../parameters.ts'
 import { BINDINGS, CONTRACT_NAMES } from '../plan.ts'
 import { findDifferences } from './differences.ts'
 import { matchesInitCode } from './runtime.ts'
-import { readRegistry, verifyDeployment } from './verify.ts'
+import { readPlan, verifyDeployment } from './verify.ts'
 
 const MAINNET = 1n
 
@@ -32,7 +32,8 @@ export type TrustRequest = {
  * - On any other chain nothing passes, because the deposit contract could be an attacker's.
  *
  * @returns A description of what was checked, for the user.
- * @throws DeployError NOT_VERIFIED, or ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks.
+ * @throws DeployError NOT_VERIFIED
+ * @throws ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks.
  */
 export async function assertTrusted(provider: JsonRpcProvider, request: TrustRequest): Promise<string> {
   const { registry, testChain, allowPrunedHistory = false } = request
@@ -43,11 +44,8 @@ export async function assertTrusted(provider: JsonRpcProvider, request: TrustReq
   const refuse = (why: string): DeployError =>
     new DeployError('NOT_VERIFIED', `send no ETH to the deployment ${registry}: ${why}`, { registry, chainId })
 
-  const { plan } = await readRegistry(provider, registry)
+  const { plan } = await readPlan(provider, registry)
   const { addresses } = plan
-  // An attacker's contract could return the addresses of the genuine deployment, and so pass all checks below.
-  if (addresses.registry.toLowerCase() !== registry.toLowerCase())
-    throw refuse(`it names ${addresses.registry} as itself`)
   const codes = await Promise.all(CONTRACT_NAMES.map((name) => provider.getCode(addresses[name])))
   const foreign = CONTRACT_NAMES.filter(
     (name, index) => !matchesInitCode(getBytes(codes[index] ?? '0x'), getBytes(BINDINGS[name].bytecode)),

@@ -1,8 +1,7 @@
-import type { Result } from 'ethers'
-import { getBytes, isError, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
-import { findCreations } from '../../client/creations.ts'
-import { isRevert } from '../../client/rpc/revert.ts'
-import { Registry__factory } from '../../typechain-types/factories/contracts/Registry__factory.ts'
+import { getBytes, type JsonRpcProvider, keccak256, type TransactionResponse } from 'ethers'
+import { createProviderCall } from '#client/contracts.ts'
+import { findCreations } from '#client/creations.ts'
+import { DeploymentError, readRegistry } from '#client/deployment.ts'
 import { getProbeAddress, PROBE_CODE } from '../clock.ts'
 import { DeployError } from '../errors.ts'
 import { CONTRACT_NAMES, type ContractName, type Creation, type NetworkPlan, planCreations } from '../plan.ts'
@@ -30,10 +29,10 @@ export type Verification = {
  * put anything into storage. So each contract must have been created by this release's init code, with the arguments
  * that follow from the registry.
  * @throws DeployError NOT_VERIFIED if there is no registry at the address. All other differences are returned as
- * `faults`.
+ *   `faults`.
  */
 export async function verifyDeployment(provider: JsonRpcProvider, registry: string): Promise<Verification> {
-  const { plan, deploymentBlock } = await readRegistry(provider, registry)
+  const { plan, deploymentBlock } = await readPlan(provider, registry)
   const { addresses, chain, parameters } = plan
   const transactions = await findCreations(provider, {
     addresses: Object.values(addresses),
@@ -45,8 +44,6 @@ export async function verifyDeployment(provider: JsonRpcProvider, registry: stri
     const address = addresses[name]
     const code = await provider.getCode(address)
     const faults = findFaults({ code, creation: creations[name], transaction: transactions.get(address.toLowerCase()) })
-    if (name === 'registry' && address.toLowerCase() !== registry.toLowerCase())
-      faults.push(`it names ${address} as itself`)
     if (name === 'clock' && code !== '0x' && (await provider.getCode(getProbeAddress(address))) !== PROBE_CODE) {
       faults.push('its probe is not this source’s')
     }
@@ -75,29 +72,18 @@ function findFaults({ code, creation, transaction }: OnChainContract): string[] 
 }
 
 /**
- * Reads the plan of a deployment from its registry. Throws `DeployError` NOT_VERIFIED if there is no registry at the
- * address.
+ * Reads the plan of a deployment from its registry.
+ * @throws DeployError NOT_VERIFIED if there is no registry at the address.
  */
-export async function readRegistry(
+export async function readPlan(
   provider: JsonRpcProvider,
   registry: string,
 ): Promise<{ readonly plan: NetworkPlan; readonly deploymentBlock: bigint }> {
-  const contract = Registry__factory.connect(registry, provider)
   try {
-    const [deployment, deploymentBlock] = await Promise.all([contract.deployment(), contract.deploymentBlock()])
-    const [addresses, chain, parameters] = deployment
-    const plan = {
-      addresses: toPlainObject(addresses),
-      chain: toPlainObject(chain),
-      parameters: toPlainObject(parameters),
-    }
+    const { deploymentBlock, ...plan } = await readRegistry(createProviderCall(provider), registry)
     return { plan, deploymentBlock }
   } catch (cause) {
-    if (!isRevert(cause) && !isError(cause, 'BAD_DATA')) throw cause
-    const message = `expected the registry of a deployment of this source at ${registry}, found none`
-    throw new DeployError('NOT_VERIFIED', message, { registry }, { cause })
+    if (!(cause instanceof DeploymentError)) throw cause
+    throw new DeployError('NOT_VERIFIED', cause.message, { registry }, { cause })
   }
 }
-
-/** Copies the named fields of a struct, which ethers returns as a `Result`. */
-const toPlainObject = <Struct extends object>(struct: Struct): Struct => (struct as Result).toObject() as Struct

@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import { getErrorMessage, OpenPoolsError } from '../../client/errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import { describeListenFailure } from '../core/listen-failure.ts'
 import { rewriteHints } from './layout.ts'
 import type { NodeMetrics } from './metrics.ts'
 import type { OperatorStatus } from './status.ts'
 
-export class HttpError extends OpenPoolsError<'CANNOT_LISTEN'> {}
+class HttpError extends OpenPoolsError<'CANNOT_LISTEN'> {}
 
 export type HttpServer = { close(): Promise<void> }
 
@@ -21,13 +21,13 @@ const json = (value: object, code = 200): HttpResponse => ({
 })
 
 /**
- * Serves the monitoring endpoints, which expose no secrets, and the status page. Throws `HttpError` when the
- * port is taken.
+ * Serves the monitoring endpoints, which expose no secrets, and the status page.
  * - /health: 200 as long as the process answers
  * - /ready: 200 when the operator is ready, otherwise 503 with the reasons
  * - /status: everything, as JSON (`OperatorStatus`)
  * - /metrics: for Prometheus
  * - all others: the status page, under the name 127.0.0.1 or localhost
+ * @throws HttpError when the port is taken.
  */
 export async function startHttp(options: {
   readonly host: string

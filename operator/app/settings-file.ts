@@ -1,6 +1,6 @@
 // The only parser of settings.env. The signer and all commands use it, and systemd passes the file on without reading
 // it, so a line means the same to every process.
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 
 /**
  * Says why the settings file cannot be used.
@@ -28,7 +28,7 @@ export const createLineError = (file: string, line: number, reason: string): Set
 /**
  * Parses lines of `NAME=value`. A line may begin with `export`, quote its value, and end with a comment.
  * @param file the path, for messages
- * @throws SettingsError BAD_SETTING for any other line, or a name that is set twice
+ * @throws SettingsError BAD_SETTING for any other line, or a name that is set twice.
  */
 export function parseSettings(text: string, file: string): readonly SettingsLine[] {
   const settings: SettingsLine[] = []
@@ -49,13 +49,16 @@ export function parseSettings(text: string, file: string): readonly SettingsLine
   return settings
 }
 
-/** Returns the values of a settings file by their names. Throws like `parseSettings`. */
+/**
+ * Returns the values of a settings file by their names.
+ * @throws Like `parseSettings`.
+ */
 export const parseSettingsToMap = (text: string, file: string): ReadonlyMap<string, string> =>
   new Map(parseSettings(text, file).map(({ name, value }) => [name, value]))
 
 /**
  * Returns the line that `parseSettings` reads as this value.
- * @throws SettingsError BAD_SETTING if no line can hold the value
+ * @throws SettingsError BAD_SETTING if no line can hold the value.
  */
 export function formatSetting(name: string, value: string): string {
   if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}`

@@ -1,5 +1,5 @@
-import type { Address, EcdsaSignature, MemberIndex, Milliseconds, ProducerId, Root } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Address, EcdsaSignature, MemberIndex, Milliseconds, ProducerId, Root } from '#common/ids.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
 
@@ -7,10 +7,10 @@ import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
  * A member of the ceremony. Its position in the list, from 1, is its member index. In a rotation a producer that is in
  * both clusters is listed twice.
  */
-export type Participant = { readonly id: ProducerId; readonly operator: Address }
+type Participant = { readonly id: ProducerId; readonly operator: Address }
 
 /** A signature with the digest that it signs. The digest is computed only when it is needed. */
-export type SignedDigest = { readonly digest: () => Root; readonly signature: EcdsaSignature }
+type SignedDigest = { readonly digest: () => Root; readonly signature: EcdsaSignature }
 
 /** A decoded statement of a member. */
 export type Posting<Kind extends string, Body> = {
@@ -236,7 +236,8 @@ export class Board<Kinds extends object> {
 
   /**
    * Resolves with the first value other than undefined that `probe` returns. Calls it now, and after each new statement
-   * or `notifyWaiters`. Rejects with what it throws, or with the signal's reason.
+   * or `notifyWaiters`.
+   * @throws The error of `probe`, or the signal's reason.
    */
   until<T>(probe: () => T | undefined, signal: AbortSignal): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
-import type { MemberIndex, Milliseconds } from '../../client/ids.ts'
-import { getEpochAt, getEpochStartTime, slotsToMs } from '../../ethereum/core/slots.ts'
-import { sleep } from '../../ethereum/core/time.ts'
+import type { MemberIndex, Milliseconds } from '#common/ids.ts'
+import { sleep } from '#common/time.ts'
+import { getEpochAt, getEpochStartTime, slotsToMs } from '#ethereum/spec/slots.ts'
 import { getRequiredMemberCount, listMemberIndices } from './attempts.ts'
 import type { Progress } from './progress.ts'
 import type { Session } from './session.ts'
@@ -20,7 +20,10 @@ export function sleepSlots(run: AttemptRun, slots: number): Promise<void> {
   return sleep(run.ports.clock, slotsToMs(run.ports, slots), run.signal)
 }
 
-/** Never resolves: rejects with the signal's reason when the attempt is over. */
+/**
+ * Never resolves.
+ * @throws The signal's reason when the attempt is over.
+ */
 export function waitForEnd({ session, signal }: AttemptRun): Promise<never> {
   return session.board.until<never>(() => undefined, signal)
 }

@@ -1,5 +1,5 @@
-import type { Root } from '../../client/ids.ts'
-import { slotsToMs } from '../../ethereum/core/slots.ts'
+import type { Root } from '#common/ids.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
 import type { OpenedDealing } from '../core/ports/ceremony.ts'
 import { countDealings, listDealers, type PublicContext } from '../protocol/dkg/dealing.ts'
 import type { Choice } from '../protocol/dkg/result.ts'
@@ -34,7 +34,8 @@ type Findings = {
  * 4. agree: the drawn members pick a threshold of dealings by QBFT.
  * 5. result: each combines its shares of these dealings, and proves that it holds the new share.
  *
- * Never resolves: rejects with the signal's reason.
+ * Never resolves.
+ * @throws The signal's reason.
  */
 export async function makeShares(run: AttemptRun): Promise<never> {
   const { ports, ceremony, session, signal } = run

@@ -1,10 +1,10 @@
-import type { ProducerId } from '../../client/ids.ts'
-import type { CheckInObstacle } from '../../client/operator/check-ins.ts'
-import { logFailure } from '../../ethereum/core/background.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { Producer } from '../../upkeep/core/network.ts'
-import { getPeriodSeconds } from '../../upkeep/core/periods.ts'
-import { type ChainFollower, type ChainView, type Contracts, DEADLINE_URGENCY } from '../../upkeep/core/ports/chain.ts'
+import type { Producer } from '#client/network-state.ts'
+import type { CheckInObstacle } from '#client/operator/check-ins.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { type ChainFollower, type ChainView, type Contracts, DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
+import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import { toCompactSignature } from '../protocol/messages/ecdsa.ts'
 import { getDomainSeparator } from '../protocol/messages/eip712.ts'
@@ -24,7 +24,7 @@ const TIMESTAMP_REUSE_FRACTION = 1 / 64
 /** Further producers are checked in by the next call. */
 const MAX_PRODUCERS_PER_CALL = 128
 
-export type LocalProducer = { readonly self: ProducerId; readonly operatorKey: Pick<OperatorKey, 'sign'> }
+type LocalProducer = { readonly self: ProducerId; readonly operatorKey: Pick<OperatorKey, 'sign'> }
 
 export type CheckInPorts = {
   /** The producers of this process. */
@@ -90,7 +90,10 @@ class CheckIns {
     this.#activationDelay = getPeriodSeconds({ contracts: { chain, parameters } }, 'activationDelay')
   }
 
-  /** Sends a check-in if one is due. Throws `ChainError`, or the signer's error. */
+  /**
+   * Sends a check-in if one is due.
+   * @throws ChainError, or the signer's error.
+   */
   async poll(view: ChainView): Promise<void> {
     const { producers, log } = this.#ports
     const now = view.headTimestamp

@@ -1,5 +1,5 @@
-import type { BlsSignature, MemberIndex, Root } from '../../client/ids.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { BlsSignature, MemberIndex, Root } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
 import { combineChecked, type SharedKey, type ThresholdScheme } from '../protocol/bls/combine-checked.ts'
 import type { DepositMessage } from '../protocol/messages/deposit.ts'
 
@@ -26,7 +26,10 @@ export class DepositPartials {
     this.#onMessage?.()
   }
 
-  /** Resolves with the verified signature of a root. Rejects when the signal aborts first. */
+  /**
+   * Resolves with the verified signature of a root.
+   * @throws The signal's reason if it aborts first.
+   */
   async combine(key: SharedKey, root: Root, signal: AbortSignal): Promise<BlsSignature> {
     const { promise, resolve } = Promise.withResolvers<BlsSignature>()
     /** Each member's first partial signature for this root. Undefined once it has turned out to be invalid. */

@@ -1,12 +1,12 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { ProducerId } from '../../client/ids.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import { slotsToMs } from '../../ethereum/core/slots.ts'
-import type { Call, ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
-import { DEADLINE_URGENCY } from '../../upkeep/core/ports/chain.ts'
-import { computeRank, getBlocksUntilTurn, TURN_BLOCKS } from '../../upkeep/core/turns.ts'
+import type { Clock } from '#common/clock.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
+import type { Call, ChainFollower, Contracts, RevertName } from '#upkeep/ports/chain.ts'
+import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
+import { computeRank, getBlocksUntilTurn, TURN_BLOCKS } from '#upkeep/state/turns.ts'
 import { concatOrZeros, type DealingDispute, type Disputes, getDisputeId } from '../core/ports/disputes.ts'
 import type { JobQueue } from '../core/ports/queue.ts'
 import { toG1Struct } from '../protocol/bls/words.ts'
@@ -28,7 +28,7 @@ const CONCURRENCY = 4
  * Revert reasons after which a retry is useless: another member was quicker, a producer accuses itself, or the pool has
  * had its next draw.
  */
-const FINAL_ERRORS = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
+const FINAL_ERRORS: readonly RevertName[] = ['AlreadyJudged', 'OwnDealing', 'NoCeremony', 'NoSuchMember', 'WrongSigner']
 /**
  * After this many runs of its job a dispute is given up, whatever the revert reason. By then no reorg can change the
  * outcome.

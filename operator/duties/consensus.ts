@@ -1,8 +1,8 @@
-import { getErrorMessage, OpenPoolsError } from '../../client/errors.ts'
-import type { MemberIndex, Milliseconds, ProducerId, Root } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { Clock } from '#common/clock.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { MemberIndex, Milliseconds, ProducerId, Root } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { raceAbort } from '#common/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
 import { decodeQbftBody, encodeQbftFrame } from '../protocol/messages/duty.ts'
@@ -121,7 +121,8 @@ export class Consensus {
   }
 
   /**
-   * Processes the body of a member's QBFT frame, or buffers it if the duty has not started here. Throws `CodecError`.
+   * Processes the body of a member's QBFT frame, or buffers it if the duty has not started here.
+   * @throws CodecError
    */
   receive(key: Pick<ConsensusDuty, 'type' | 'pool' | 'slot'>, from: MemberIndex, body: Uint8Array): void {
     const instance = this.#getInstance(key)
@@ -148,7 +149,10 @@ export class Consensus {
     this.#earlyBytes.set(producer, producerBytes)
   }
 
-  /** Agrees with the cluster on a value. Rejects with `DutyError` when the signal aborts first. */
+  /**
+   * Agrees with the cluster on a value.
+   * @throws DutyError when the signal aborts first.
+   */
   async agree(request: ConsensusRequest, signal: AbortSignal): Promise<Decision> {
     const { duty, fetchEveryRound, input, onChange } = request
     const instance = this.#getInstance(duty)

@@ -1,6 +1,6 @@
-import type { BlsSignature, MemberIndex, Milliseconds, Root } from '../../client/ids.ts'
-import { computeSigningRoot } from '../../ethereum/core/signing-roots.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { BlsSignature, MemberIndex, Milliseconds, Root } from '#common/ids.ts'
+import { raceAbort } from '#common/time.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { getDueTimes } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
@@ -51,7 +51,10 @@ export class HeadChoice {
     if (isNew) choice.reconsider()
   }
 
-  /** Signs a head with this member's share. Throws `DutyError`. */
+  /**
+   * Signs a head with this member's share.
+   * @throws DutyError
+   */
   sign(duty: SyncMessageDuty, head: Root): Promise<Signed> {
     // Register the head before awaiting the signer, so that a message that arrives meanwhile does not request it again.
     this.#getChoice(duty).own.set(this.#computeSigningRoot(duty, head), head)
@@ -88,8 +91,8 @@ export class HeadChoice {
   }
 
   /**
-   * Returns the group signature of the head that won. Rejects with `DutyError` when the signal
-   * aborts first.
+   * Returns the group signature of the head that won.
+   * @throws DutyError when the signal aborts first.
    */
   async aggregate(duty: SyncMessageDuty, signal: AbortSignal): Promise<BlsSignature> {
     const { winner, signers } = this.#getChoice(duty)

@@ -1,21 +1,22 @@
-import type { Epoch, Slot } from '../../client/ids.ts'
+import type { Epoch, Slot } from '#common/ids.ts'
 import {
   type AttestationDataValue,
   BeaconError,
   type BeaconHeaderInfo,
   type BeaconNode,
-} from '../../ethereum/core/ports/beacon.ts'
+} from '#ethereum/ports/beacon.ts'
 
 const createError = (slot: Slot, reason: string): BeaconError =>
   new BeaconError('NOT_FOUND', `cannot attest to slot ${slot} any more: ${reason}`)
 
 /**
  * Builds the attestation data for a past slot. Blocks include an attestation until the end of the next epoch
- * (EIP-7045), but beacon nodes need not serve data for past slots. Takes about five requests. Throws `BeaconError`.
+ * (EIP-7045), but beacon nodes need not serve data for past slots. Takes about five requests.
  * - block: the latest one at or before the slot
  * - target: the latest block at or before the first slot of the epoch
  * - source: the epoch's justified checkpoint, which states of the next epoch call "previous justified". Blocks include
  *   no attestation with another source
+ * @throws BeaconError
  */
 export function buildLateAttestation(
   beacon: BeaconNode,

@@ -1,7 +1,7 @@
-import type { BlsSignature, MemberIndex, Milliseconds } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import { raceAbort } from '../../ethereum/core/time.ts'
+import type { Clock } from '#common/clock.ts'
+import type { BlsSignature, MemberIndex, Milliseconds } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { raceAbort } from '#common/time.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
 import { combineChecked } from '../protocol/bls/combine-checked.ts'
@@ -94,7 +94,8 @@ export class Partials {
   }
 
   /**
-   * Returns the verified group signature. Rejects with `DutyError` when the signal aborts first.
+   * Returns the verified group signature.
+   * @throws DutyError when the signal aborts first.
    */
   aggregate(duty: DutyKey, signal: AbortSignal): Promise<BlsSignature> {
     const { own, partials, signature } = this.#getCollection(duty)

@@ -1,10 +1,10 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { PoolId, Root, Slot } from '../../client/ids.ts'
-import type { ReasonCode } from '../../client/operator/missed-duties.ts'
-import { MISSED_DUTY_REASONS } from '../../client/operator/missed-duties.ts'
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
+import type { ReasonCode } from '#client/operator/missed-duties.ts'
+import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { PoolId, Root, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
 import { type BranchBlock, type Inclusion, InclusionReader, isVisible, type VisibleDuty } from './inclusion.ts'
 import type { DutyMetrics } from './metrics.ts'
@@ -152,7 +152,10 @@ export class DutyTracker {
     }
   }
 
-  /** Gives each duty the verdict of the first block that decides it. Throws if a block could not be read. */
+  /**
+   * Gives each duty the verdict of the first block that decides it.
+   * @throws The error of the read if a block could not be read.
+   */
   async #judgeBranch(branch: readonly BranchBlock[], signal: AbortSignal): Promise<void> {
     const head = branch.at(-1)
     const [oldest] = branch

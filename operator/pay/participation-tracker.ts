@@ -1,7 +1,7 @@
-import type { EcdsaSignature, Epoch, MemberIndex, PoolId, ProducerId } from '../../client/ids.ts'
-import { BoundedMap } from '../../ethereum/core/bounded-map.ts'
-import type { Store } from '../../ethereum/core/ports/store.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
+import type { Pool } from '#client/network-state.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
+import type { Store } from '#common/store.ts'
 import type { DutyWitness, WitnessedDuty } from '../core/ports/witness.ts'
 import type { TermId } from '../protocol/messages/participation.ts'
 import { FULL_PARTICIPATION, type SignedParticipation } from '../protocol/messages/pay.ts'
@@ -71,13 +71,19 @@ export class ParticipationTracker implements DutyWitness {
     return signed && fromStored(signed)
   }
 
-  /** Stores a signed participation. Throws the store's errors. */
+  /**
+   * Stores a signed participation.
+   * @throws The store's errors.
+   */
   saveSigned(term: TermId, signed: SignedParticipation): void {
     this.#unsaved.set(toStoreKey(term), { ...this.#getRecord(term), signed: toStored(signed) })
     this.save()
   }
 
-  /** Writes the changed counters, and deletes the terms for which `isOver` holds. Throws the store's errors. */
+  /**
+   * Writes the changed counters, and deletes the terms for which `isOver` holds.
+   * @throws The store's errors.
+   */
   save(isOver?: (term: TermId) => boolean): void {
     const { store } = this.#ports
     store.transaction(() => {

@@ -1,8 +1,8 @@
-import { CLAIM_GAS, MIN_CLAIM_RATIO } from '../../client/gas.ts'
-import type { Epoch, PoolId } from '../../client/ids.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
-import { type Call, type ChainView, DEADLINE_URGENCY } from '../../upkeep/core/ports/chain.ts'
-import { computeRank, getBlocksUntilTurn } from '../../upkeep/core/turns.ts'
+import { CLAIM_GAS, MIN_CLAIM_RATIO } from '#client/gas.ts'
+import type { Pool } from '#client/network-state.ts'
+import type { Epoch, PoolId } from '#common/ids.ts'
+import { type Call, type ChainView, DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
+import { computeRank, getBlocksUntilTurn } from '#upkeep/state/turns.ts'
 import { type SignedParticipation, toParticipationArgs } from '../protocol/messages/pay.ts'
 import type { PayPorts } from './pipeline.ts'
 
@@ -20,10 +20,11 @@ type LastPay = { readonly isLeft: boolean; readonly since: number; readonly read
 const hasStopped = ({ stage }: Pool): boolean => stage === 'stopped' || stage === 'closed'
 
 /**
- * Sends a producer's two calls to the `Payroll` contract. Its methods throw `ChainError`.
+ * Sends a producer's two calls to the `Payroll` contract.
  * - `endLastTerm` splits the pay of a stopped pool among its last cluster. Earlier terms are paid by the rotation that
  * ends them, but no rotation follows the last.
  * - `claimPay` transfers the producer's accumulated pay to its owner.
+ * @throws ChainError from any method.
  */
 export class Payouts {
   readonly #ports: PayPorts

@@ -1,11 +1,11 @@
-import { findMemberIndex } from '../../client/cluster.ts'
-import { getErrorMessage } from '../../client/errors.ts'
-import type { MemberIndex, ProducerId } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../ethereum/core/ports/log.ts'
-import type { SlotSchedule } from '../../ethereum/core/slots.ts'
-import type { ChainFollower, Contracts } from '../../upkeep/core/ports/chain.ts'
-import type { Proofs } from '../../upkeep/core/ports/proofs.ts'
+import { findMemberIndex } from '#client/cluster.ts'
+import type { Clock } from '#common/clock.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { MemberIndex, ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { SlotSchedule } from '#ethereum/spec/slots.ts'
+import type { ChainFollower, Contracts } from '#upkeep/ports/chain.ts'
+import type { Proofs } from '#upkeep/ports/proofs.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, PoolShareInfo } from '../core/ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
@@ -65,7 +65,10 @@ export class TermEnd {
   #signed: SignedParticipation | undefined
   #blocks = 0
 
-  /** Broadcasts this member's report, unless a result is stored already. Throws the store's errors. */
+  /**
+   * Broadcasts this member's report, unless a result is stored already.
+   * @throws The store's errors.
+   */
   constructor(ports: PayPorts, term: EndedTerm) {
     const { members, next } = term
     this.term = term
@@ -108,7 +111,10 @@ export class TermEnd {
     }
   }
 
-  /** Processes a peer's message about this term. Throws the store's errors. */
+  /**
+   * Processes a peer's message about this term.
+   * @throws The store's errors.
+   */
   receive(from: ProducerId, message: PayBody): void {
     const count = this.#messageCounts.get(from) ?? 0
     if (count >= MAX_MESSAGES_PER_BLOCK || !this.#peers.includes(from)) return

@@ -1,10 +1,10 @@
-import { getErrorMessage } from '../../client/errors.ts'
-import type { Epoch, PoolId, ProducerId } from '../../client/ids.ts'
-import { logFailure } from '../../ethereum/core/background.ts'
-import { BeaconError } from '../../ethereum/core/ports/beacon.ts'
-import { getEpochAt } from '../../ethereum/core/slots.ts'
-import type { Pool } from '../../upkeep/core/network.ts'
-import type { ChainView } from '../../upkeep/core/ports/chain.ts'
+import type { Pool } from '#client/network-state.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { getEpochAt } from '#ethereum/spec/slots.ts'
+import type { ChainView } from '#upkeep/ports/chain.ts'
 import type { TermEvidence } from '../core/ports/term.ts'
 import type { TermId } from '../protocol/messages/participation.ts'
 import { decodePayMessage, toParticipationArgs } from '../protocol/messages/pay.ts'
@@ -56,7 +56,7 @@ class PayService implements TermEvidence {
     this.#payouts = new Payouts(ports, signal)
   }
 
-  /** Throws `ProofsError` or `BeaconError`. */
+  /** @throws ProofsError or BeaconError */
   async getEndTermArgs(poolId: PoolId, signal = this.#signal): ReturnType<TermEvidence['getEndTermArgs']> {
     const { chain, proofs, contracts, beacon } = this.#ports
     const validator = chain.view().head.pools.get(poolId)?.validatorIndex

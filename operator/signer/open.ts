@@ -2,10 +2,10 @@ import { hkdfSync, randomBytes } from 'node:crypto'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Address, BlsSignature, EcdsaSignature, PublicKey, Slot } from '../../client/ids.ts'
-import { boolean, hex, type Infer, oneOf, record, text } from '../../ethereum/core/schema.ts'
-import { KeyFileError } from '../../ethereum/keys/errors.ts'
-import { decryptWallet, encryptWallet } from '../../ethereum/keys/wallet-file.ts'
+import type { Address, BlsSignature, EcdsaSignature, PublicKey, Slot } from '#common/ids.ts'
+import { boolean, hex, type Infer, oneOf, record, text } from '#common/schema.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
 import type { LocalKeys } from '../core/ports/keys.ts'
 import type { SigningScope } from '../core/ports/signer.ts'
 import { assertNativeBls, blst } from '../protocol/bls/backend.ts'
@@ -96,7 +96,7 @@ export type PublicKeys = { readonly operatorAddress: Address; readonly signingKe
 
 /**
  * Creates the two keys of a producer, and its database of slashing protection records. Makes all or nothing.
- * Throws `KeyFileError` if there are keys already.
+ * @throws KeyFileError if there are keys already.
  */
 export async function createSigner(options: {
   readonly dataDir: string
@@ -137,7 +137,10 @@ export async function createSigner(options: {
   }
 }
 
-/** Reads the manifest of a directory. Throws `KeyFileError` NO_KEYS or BAD_FILE. */
+/**
+ * Reads the manifest of a directory.
+ * @throws KeyFileError NO_KEYS or BAD_FILE
+ */
 export function readManifest(directory: string): Infer<typeof manifestFile> {
   const manifestText = readIfPresent(join(directory, FILES.manifest))?.toString('utf8')
   if (manifestText === undefined)
@@ -154,7 +157,10 @@ export function readManifest(directory: string): Infer<typeof manifestFile> {
 /** Returns whether a data directory has a database of slashing protection records. */
 export const hasRecords = (dataDir: string): boolean => existsSync(join(dataDir, SIGNER_DIR, FILES.database))
 
-/** Returns the public keys of a data directory. Needs no password. Throws `KeyFileError`. */
+/**
+ * Returns the public keys of a data directory. Needs no password.
+ * @throws KeyFileError
+ */
 export function readPublicKeys(dataDir: string): PublicKeys {
   const { operatorAddress, signingKey } = readManifest(join(dataDir, SIGNER_DIR))
   return { operatorAddress, signingKey }
@@ -173,8 +179,8 @@ async function openSigningKey(path: string, password: string) {
 
 /**
  * Decrypts the keys of a data directory and assembles the signer: the process that holds a producer's secrets, and
- * checks each request of the operator process before it signs. Locks the directory against other processes. Throws
- * `KeyFileError`, or `ProtectionLostError` if the keys' database of slashing protection records is missing.
+ * checks each request of the operator process before it signs. Locks the directory against other processes.
+ * @throws KeyFileError, or ProtectionLostError if the keys' database of slashing protection records is missing.
  */
 export async function openSigner(options: {
   readonly dataDir: string

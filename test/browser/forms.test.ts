@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import type { Locator, Page } from 'playwright-core'
-import { computeNetRate, getPriceHistory } from '../../client/history.ts'
-import { getLatestView, openNetwork } from '../../client/network.ts'
-import { formatAmount, formatPercent } from '../../dapp/src/format.ts'
-import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
+import { computeNetRate, getPriceHistory } from '#client/history.ts'
+import { getLatestView, openNetwork } from '#client/network.ts'
+import { formatAmount, formatPercent } from '#dapp/src/format.ts'
+import { WrappedBondEther__factory } from '#typechain/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { until } from '../support/adapters/wait.ts'
 import { SMALL } from '../support/network/network.ts'
 import { CHROMIUM } from './support/browser.ts'
@@ -168,7 +168,7 @@ describe('the page', {
     ] as const) {
       await tab.to(screen)
       await tab.waitForText(new RegExp(`^You have [\\d.]+ ${unit}$`))
-      const asked = tab.wallet.transactionRequests
+      const requestCount = tab.wallet.transactionRequests
       for (const invalid of ['', '1,000', '50']) {
         await field.fill(invalid)
         await field.press('Enter')
@@ -176,7 +176,7 @@ describe('the page', {
       }
       await field.fill('1')
       await tab.button(button).click({ trial: true })
-      assert.equal(tab.wallet.transactionRequests, asked)
+      assert.equal(tab.wallet.transactionRequests, requestCount)
       await field.press('Enter')
       await tab.waitForText(done)
     }

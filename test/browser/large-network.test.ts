@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { parseEther, toBeHex } from 'ethers'
 import { network as hardhat } from 'hardhat'
-import { getInterface } from '../../client/contracts.ts'
-import { deployTestNetwork } from '../../kit/testing.ts'
+import { getInterface } from '#client/contracts.ts'
+import { deployTestNetwork } from '#sdk/testing.ts'
 import { serveRpc } from '../support/chain/rpc-server.ts'
 import { plantPools, plantProducers } from '../support/network/planted.ts'
 import { randomWallet } from '../support/randomness.ts'
@@ -71,9 +71,9 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     })
     await tab.to(screen)
     const takeCost = () => {
-      const taken = cost
+      const measured = cost
       cost = { requests: 0, pools: 0, producers: 0 }
-      return taken
+      return measured
     }
     return { ...tab, takeCost }
   }

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, formatEther } from 'ethers'
-import { BASELINE } from '../../client/economics/assumptions.ts'
-import { toModelNetwork } from '../../client/economics/network.ts'
-import { computeExcessEarnings } from '../../client/economics/producer.ts'
-import { getLatestView, openNetwork } from '../../client/network.ts'
-import { getLastBalanceProof } from '../../client/proof-of-reserves.ts'
-import { getOverview } from '../../client/queries.ts'
-import { formatAmount, formatDate, formatFixed, shortenAddress } from '../../dapp/src/format.ts'
-import { Cdt__factory } from '../../typechain-types/factories/contracts/tokens/Cdt__factory.ts'
-import { WrappedBondEther__factory } from '../../typechain-types/factories/contracts/tokens/WrappedBondEther__factory.ts'
+import { BASELINE } from '#client/economics/assumptions.ts'
+import { toModelNetwork } from '#client/economics/network.ts'
+import { computeExcessEarnings } from '#client/economics/producer.ts'
+import { getLatestView, openNetwork } from '#client/network.ts'
+import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import { getOverview } from '#client/queries.ts'
+import { formatAmount, formatDate, formatFixed, shortenAddress } from '#dapp/src/format.ts'
+import { Cdt__factory } from '#typechain/factories/contracts/tokens/Cdt__factory.ts'
+import { WrappedBondEther__factory } from '#typechain/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
 import { HOSTILE_TEXTS, setRawPeerAddress } from '../support/hostile-text.ts'
 import { randomWallet } from '../support/randomness.ts'
@@ -217,10 +217,10 @@ describe('the page of a network with pools', {
       await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
       await visit.waitForText('Paste all that the command has printed, for this network.')
       await field.fill(await printed(1))
-      const asked = visit.wallet.transactionRequests
+      const requestCount = visit.wallet.transactionRequests
       await visit.button('Change the address').click()
-      await visit.waitForText('This producer belongs to another account.')
-      assert.equal(visit.wallet.transactionRequests, asked)
+      await visit.waitForText('This producer belongs to another account')
+      assert.equal(visit.wallet.transactionRequests, requestCount)
       await field.fill(await printed(10))
       await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
       await visit.button('Change the address').click()

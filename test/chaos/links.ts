@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { runShell } from '../../devnet/scenario/network/namespaces.ts'
+import { runShell } from '#devnet/scenario/network/namespaces.ts'
 
 /** The address at which members reach this process. */
 export const HUB = '10.0.0.254'
@@ -63,9 +63,9 @@ export class Links {
         ip route add default via ${HUB}'`)
     const server = createServer({ noDelay: true }, (socket) => {
       const dialer = Number(socket.remoteAddress?.split('.').at(-1))
-      const through = connect({ host: getHost(member), port, localAddress: getOuterHost(dialer), noDelay: true })
-      void this.#pass(socket, through, getLinkId(dialer, member))
-      void this.#pass(through, socket, getLinkId(dialer, member))
+      const upstream = connect({ host: getHost(member), port, localAddress: getOuterHost(dialer), noDelay: true })
+      void this.#pass(socket, upstream, getLinkId(dialer, member))
+      void this.#pass(upstream, socket, getLinkId(dialer, member))
     })
     server.listen(port, getOuterHost(member))
     await once(server, 'listening')

@@ -1,7 +1,7 @@
 import { globSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { listChildPids } from '../../devnet/scenario/watch/machine.ts'
-import { readResidentMb } from '../../devnet/scenario/watch/memory.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import { readResidentMb } from '#devnet/scenario/watch/memory.ts'
 
 /** What an operator and its signer use together. */
 export type Usage = { readonly memoryMb: number; readonly descriptors: number; readonly databasesKb: number }
@@ -11,7 +11,10 @@ const TOLERANCE: Usage = { memoryMb: 15, descriptors: 5, databasesKb: 256 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
 
-/** Measures a running operator. Throws if it has ended. */
+/**
+ * Measures a running operator.
+ * @throws Error if it has ended.
+ */
 export function measureUsage(pid: number, dataDir: string): Usage {
   const pids = [pid, ...listChildPids(pid)]
   const databases = globSync(join(dataDir, '**/*.{sqlite,sqlite-wal}'))

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { Keeper } from '../../upkeep/rescue/keeper.ts'
-import { exitAll } from '../../upkeep/tasks/wind-down.ts'
+import { Keeper } from '#upkeep/rescue/keeper.ts'
+import { exitAll } from '#upkeep/tasks/wind-down.ts'
 import { type Network, type Period, SMALL, startNetwork } from '../support/network/network.ts'
-import { type Upkeep, upkeepOn } from '../support/network/upkeep.ts'
+import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
 const DATE = String.raw`in about \d+ \w+, on 20\d\d-\d\d-\d\d \d\d:\d\d UTC$`
@@ -27,7 +27,7 @@ describe('The rescue of a staker without any operator', function () {
   })
 
   async function begin(): Promise<void> {
-    upkeep = await upkeepOn(net)
+    upkeep = await createUpkeep(net)
     keeper = new Keeper()
   }
 
@@ -35,21 +35,21 @@ describe('The rescue of a staker without any operator', function () {
   async function rescue(period?: Period) {
     if (period !== undefined) await net.wait(period)
     const first = upkeep.sent.length
-    let said: string | undefined
+    let message: string | undefined
     for (
       let known = -1;
       known < upkeep.sent.length;
-      said = await keeper.advance(await upkeep.work(), { first: 1n, last: 1n })
+      message = await keeper.advance(await upkeep.work(), { first: 1n, last: 1n })
     ) {
       known = upkeep.sent.length
     }
-    return { methods: upkeep.sent.slice(first).map(({ method }) => method), said: said ?? '' }
+    return { methods: upkeep.sent.slice(first).map(({ method }) => method), message: message ?? '' }
   }
 
-  async function expect(period: Period | undefined, methods: readonly string[], said: RegExp): Promise<void> {
-    const seen = await rescue(period)
-    assert.deepEqual(seen.methods, methods)
-    assert.match(seen.said, said)
+  async function expect(period: Period | undefined, methods: readonly string[], message: RegExp): Promise<void> {
+    const outcome = await rescue(period)
+    assert.deepEqual(outcome.methods, methods)
+    assert.match(outcome.message, message)
   }
 
   async function expectPaid(period: Period, methods: readonly string[]): Promise<void> {

@@ -1,13 +1,13 @@
-import { OpenPoolsError } from '../../client/errors.ts'
-import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '../../ethereum/core/parse.ts'
-import type { BeaconNode } from '../../ethereum/core/ports/beacon.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { toBlsSignature, toEpoch, toSlot, toValidatorIndex } from '#common/parse.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { Random } from '../simulation/random.ts'
 
 const VALIDATORS = [0, 1, 2, 3].map((index) => toValidatorIndex(index))
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
 /** Returns every request that an operator sends to a beacon node, for the current slot. */
-export function createRequests(node: BeaconNode): Readonly<Record<string, () => Promise<unknown>>> {
+function createRequests(node: BeaconNode): Readonly<Record<string, () => Promise<unknown>>> {
   const slot = toSlot(Math.max(0, Math.floor((Date.now() - node.spec.genesisTimeMs) / node.spec.slotDurationMs)))
   const epoch = toEpoch(Math.floor(slot / node.spec.slotsPerEpoch))
   return {
@@ -44,22 +44,22 @@ export function createRequests(node: BeaconNode): Readonly<Record<string, () => 
 /**
  * Sends one request. Returns a description of the fault if it throws an untyped error or returns an impossible value.
  */
-export async function findFault(ask: () => Promise<unknown>): Promise<string | undefined> {
+async function findFault(ask: () => Promise<unknown>): Promise<string | undefined> {
   try {
-    return oddIn(await ask())
+    return findInvalidValue(await ask())
   } catch (error) {
     return error instanceof OpenPoolsError ? undefined : `an error without a type: ${String(error)}`
   }
 }
 
 /** Finds numbers that are NaN, negative, or rounded. */
-function oddIn(value: unknown, path = 'answer'): string | undefined {
+function findInvalidValue(value: unknown, path = 'answer'): string | undefined {
   if (typeof value === 'number' && value !== Number.POSITIVE_INFINITY && !(Number.isSafeInteger(value) && value >= 0))
     return `${path} is ${value}`
   if (typeof value === 'bigint' && value < 0n) return `${path} is ${value}`
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined
   for (const [key, each] of Object.entries(value)) {
-    const odd = oddIn(each, `${path}.${key}`)
+    const odd = findInvalidValue(each, `${path}.${key}`)
     if (odd !== undefined) return odd
   }
   return undefined
@@ -71,12 +71,12 @@ export async function fuzzBeaconNode(
   { random, until }: { readonly random: Random; readonly until: number },
 ) {
   const faults = new Map<string, string>()
-  let asked = 0
+  let requests = 0
   while (Date.now() < until) {
     const [name, ask] = random.pick(Object.entries(createRequests(node)))
     const fault = await findFault(ask)
     if (fault !== undefined) faults.set(name, fault)
-    asked++
+    requests++
   }
-  return { asked, faults }
+  return { requests, faults }
 }

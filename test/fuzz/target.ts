@@ -1,4 +1,4 @@
-import { OpenPoolsError } from '../../client/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
 import { Random } from '../simulation/random.ts'
 import { until } from '../support/adapters/wait.ts'
 import { mutate, mutateJson } from './mutations.ts'
@@ -49,7 +49,10 @@ function createNoise(random: Random): Noise {
   return { random, bytes, json }
 }
 
-/** Returns `refused` for a typed error. Throws any other error. */
+/**
+ * Returns `refused` for a typed error.
+ * @throws Any other error.
+ */
 export function toVerdict(error: unknown): Verdict {
   if (error instanceof OpenPoolsError) return 'refused'
   throw error
@@ -74,7 +77,7 @@ export async function fuzzTarget(target: Target, from: number, isOver: (tally: T
     const beHonest = () => until('an honest input is read', async () => (await attempt(HONEST)) === 'read', TIMEOUT_MS)
     await beHonest()
     for (; !isOver(tally) && tally.faults.length < MAX_FAULTS; seed++) {
-      await attempt(createNoise(new Random(seed))).then((fate) => tally[fate]++, fault)
+      await attempt(createNoise(new Random(seed))).then((verdict) => tally[verdict]++, fault)
     }
     await beHonest()
   } catch (error) {

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, cpSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { shellQuote } from '../../cli/support/arguments.ts'
+import { shellQuote } from '#cli/support/arguments.ts'
 import { until } from '../support/adapters/wait.ts'
 import { findCgroupMounts, remove, run } from './host.ts'
 import { type Answer, interact } from './terminal.ts'
@@ -65,7 +65,10 @@ export class Guest {
     return run('nsenter', [...this.#enter(), 'sh', '-ec', script])
   }
 
-  /** Types commands into a login shell in a terminal, and returns the output. Throws at the first one that fails. */
+  /**
+   * Types commands into a login shell in a terminal, and returns the output.
+   * @throws Error at the first command that fails.
+   */
   async type(commands: string, answers: readonly Answer[] = []): Promise<string> {
     const log = (text: string): void => appendFileSync(join(this.#paths.logs, 'terminal.log'), text)
     log(`\n${commands.replace(/^/gm, `${USER}$ `)}\n`)

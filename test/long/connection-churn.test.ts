@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Connection } from '../../operator/adapters/p2p/types.ts'
+import type { Connection } from '#operator/adapters/p2p/types.ts'
 import { CHURNS, churnConnections } from '../unit/operator/adapters/p2p/churn.ts'
 
 const COUNT = 1_000
@@ -20,12 +20,12 @@ describe(`a node to which ${COUNT} connections are opened and closed`, () => {
   }
 
   it('is seen to leak if the test itself keeps them (control)', async (t) => {
-    const kept: Connection[] = []
+    const connections: Connection[] = []
     const count = 4 * MAX_RETAINED
     const retained = await churnConnections(t, {
       churn: 'a member by TCP',
       count,
-      onConnection: (made) => kept.push(made),
+      onConnection: (connection) => connections.push(connection),
     })
     t.diagnostic(JSON.stringify(retained))
     assert.ok(

@@ -4,9 +4,9 @@ import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Operator } from '../../devnet/scenario/operators.ts'
-import { LEASE_MS } from '../../operator/adapters/lease/redis-lease.ts'
-import { RUNNING, STANDING_BY } from '../../operator/app/status/readiness.ts'
+import type { Operator } from '#devnet/scenario/operators.ts'
+import { LEASE_MS } from '#operator/adapters/lease/redis-lease.ts'
+import { RUNNING, STANDING_BY } from '#operator/app/status/readiness.ts'
 import { sendJson } from '../support/adapters/http.ts'
 import { startRedis, WITHOUT_REDIS } from '../support/processes/redis.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
@@ -41,9 +41,9 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
   t.after(() => redis.server.kill('SIGKILL'))
   const cluster = new RunningCluster()
   t.after(() => cluster.stop())
-  const untilState = (worker: Operator, state: string) =>
+  const waitForState = (worker: Operator, state: string) =>
     cluster.eventually(async () => (await cluster.readStatus(worker))?.state === state || undefined)
-  const untilReady = (worker: Operator) =>
+  const waitUntilReady = (worker: Operator) =>
     cluster.eventually(async () => (await cluster.readStatus(worker))?.ready || undefined)
   const started = Promise.withResolvers<{
     readonly node: Awaited<ReturnType<typeof startNode>>
@@ -61,20 +61,20 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
     },
   })
   const { node, first, startWorker } = await started.promise
-  await untilState(first, RUNNING)
+  await waitForState(first, RUNNING)
   const second = await startWorker('second')
-  await untilState(second, STANDING_BY)
+  await waitForState(second, STANDING_BY)
 
   first.state = 'stopped'
   node.isSyncing = true
-  await untilState(second, RUNNING)
+  await waitForState(second, RUNNING)
   assert.equal(await first.process?.ended, 1)
-  await untilReady(second)
+  await waitUntilReady(second)
 
   node.isSyncing = false
   const restarted = await startWorker('first', node.url)
-  await untilState(restarted, STANDING_BY)
-  await untilReady(restarted)
+  await waitForState(restarted, STANDING_BY)
+  await waitUntilReady(restarted)
   // Longer than a standby has to be healthier.
   await sleep(3 * LEASE_MS)
   assert.equal((await cluster.readStatus(second))?.state, RUNNING)

@@ -1,5 +1,5 @@
 // Lodestar's preset has to be set before any of its modules is loaded.
-import '../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -9,18 +9,18 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
-import { getErrorMessage } from '../../client/errors.ts'
-import { POOL_STAGES } from '../../client/stages.ts'
-import { createCleanEnv } from '../../devnet/scenario/processes.ts'
-import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
-import { createBeaconNode } from '../../ethereum/beacon/node.ts'
-import { toEpoch, toPoolId } from '../../ethereum/core/parse.ts'
-import type { ProofCall, Proofs } from '../../upkeep/core/ports/proofs.ts'
-import { createProofs, createProverThread } from '../../upkeep/proofs/prover.ts'
+import { POOL_STAGES } from '#client/stages.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { toEpoch, toPoolId } from '#common/parse.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { createBeaconNode } from '#ethereum/beacon/node.ts'
+import type { ProofCall, Proofs } from '#upkeep/ports/proofs.ts'
+import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 import { sendJson, TestServer } from '../support/adapters/http.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { deployLive } from '../support/network/live-network.ts'
 
 const PRODUCERS = 7
@@ -98,7 +98,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       requestProof: createProverThread({ urls: [chain.beaconUrl], spec }, ended.signal),
     })
     writeFileSync(join(folder, 'key'), staker.privateKey)
-    await (await deployerOn(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
+    await (await connectDeployer(provider).sendTransaction({ to: staker.address, value: parseEther('101') })).wait()
     network = await deployLive({
       provider,
       beaconUrl: chain.beaconUrl,
@@ -201,8 +201,11 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       const post = request.method === 'POST' ? { method: 'POST', body } : {}
       fetch(`${chain.beaconUrl}${request.url}`, { headers: { accept, 'content-type': type }, ...post })
         .then(async (answer) => {
-          const told = ['content-type', 'eth-consensus-version'].map((name) => [name, answer.headers.get(name) ?? ''])
-          response.writeHead(answer.status, Object.fromEntries(told))
+          const forwardedHeaders = ['content-type', 'eth-consensus-version'].map((name) => [
+            name,
+            answer.headers.get(name) ?? '',
+          ])
+          response.writeHead(answer.status, Object.fromEntries(forwardedHeaders))
           response.end(new Uint8Array(await answer.arrayBuffer()))
         })
         .catch(() => response.destroy())

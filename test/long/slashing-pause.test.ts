@@ -1,6 +1,6 @@
 // Lodestar's preset has to be set before any of its modules is loaded.
 import '../support/chain/long-slashings-vector.ts'
-import '../../devnet/chain/preset.ts'
+import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
@@ -9,16 +9,16 @@ import { after, before, describe, it } from 'node:test'
 import type { SecretKey } from '@chainsafe/blst'
 import { interopSecretKey } from '@lodestar/state-transition'
 import { hexlify, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
-import { BINDINGS } from '../../deploy/plan.ts'
-import { loadBeaconSpec } from '../../ethereum/beacon/api/spec.ts'
-import { createBeaconNode } from '../../ethereum/beacon/node.ts'
-import { silentLog } from '../../ethereum/core/ports/log.ts'
-import { readPassword } from '../../ethereum/keys/password.ts'
-import { computeLagrangeCoefficients } from '../../operator/protocol/bls/polynomials.ts'
-import { readKeystore } from '../../operator/signer/keys/keystore.ts'
+import { silentLog } from '#common/log.ts'
+import { BINDINGS } from '#deploy/plan.ts'
+import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { createBeaconNode } from '#ethereum/beacon/node.ts'
+import { readPassword } from '#ethereum/keys/password.ts'
+import { computeLagrangeCoefficients } from '#operator/protocol/bls/polynomials.ts'
+import { readKeystore } from '#operator/signer/keys/keystore.ts'
 import { at } from '../support/at.ts'
 import { slashProposer } from '../support/chain/slashings.ts'
-import { deployerOn } from '../support/contracts/deployer.ts'
+import { connectDeployer } from '../support/contracts/deployer.ts'
 import { ORDER, toSecretKey } from '../support/network/signing.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
@@ -39,7 +39,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
 
   async function connect(registry: string) {
     const [addresses] = await BINDINGS.registry.connect(registry, provider).deployment()
-    const staker = new NonceManager(deployerOn(provider))
+    const staker = new NonceManager(connectDeployer(provider))
     return {
       stakingPool: BINDINGS.stakingPool.connect(addresses.stakingPool, staker),
       queue: BINDINGS.withdrawalQueue.connect(addresses.withdrawalQueue, staker),
@@ -59,7 +59,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     }
     // The coefficients of all members together are integers.
     const { coefficients } = computeLagrangeCoefficients(shares.map(({ index }) => index))
-    const groupSecret = shares.reduce((sum, { scalar }, place) => sum + scalar * (ORDER + at(coefficients, place)), 0n)
+    const groupSecret = shares.reduce((sum, { scalar }, i) => sum + scalar * (ORDER + at(coefficients, i)), 0n)
     return toSecretKey(groupSecret + (await contracts.pools.keys(POOL)).tweak)
   }
 

@@ -1,5 +1,5 @@
-import type { BlsSignature, Epoch, Root, Slot } from '../../client/ids.ts'
-import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '../../ethereum/core/ports/beacon.ts'
+import type { BlsSignature, Epoch, Root, Slot } from '#common/ids.ts'
+import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { sha } from './crypto.ts'
 import type { Plan } from './plan.ts'
 import { getPayloadAttestationSlot, getSlotTime, SLOTS_PER_EPOCH, START_SLOT } from './plan.ts'
@@ -133,7 +133,7 @@ export class SimChain {
       slot,
       index,
       beaconBlockRoot: attestation.root,
-      source: this.#justifiedIn(view, epoch),
+      source: this.#getJustified(view, epoch),
       target: { epoch, root: target.root },
     }
   }
@@ -147,14 +147,14 @@ export class SimChain {
   /** Returns the checkpoints in the state of the node's head. */
   finality(view: View): Awaited<ReturnType<BeaconNode['getFinality']>> {
     const epoch = Math.floor(view.head.slot / SLOTS_PER_EPOCH)
-    const [justified, previousJustified] = [epoch, epoch - 1].map((of) => this.#justifiedIn(view, of)) as [
+    const [justified, previousJustified] = [epoch, epoch - 1].map((of) => this.#getJustified(view, of)) as [
       Checkpoint,
       Checkpoint,
     ]
     return { justified, previousJustified, finalized: previousJustified, isOptimistic: false }
   }
 
-  #justifiedIn(view: View, epoch: number): Checkpoint {
+  #getJustified(view: View, epoch: number): Checkpoint {
     const justified = (epoch - (view.stale && this.#scheduler.now < this.#plan.healAt ? 2 : 1)) as Epoch
     return { epoch: justified, root: sha('checkpoint', justified) as Root }
   }

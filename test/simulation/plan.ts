@@ -1,4 +1,4 @@
-import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '../../client/ids.ts'
+import type { Epoch, PoolId, ProducerId, Slot, ValidatorIndex } from '#common/ids.ts'
 import type { NetworkConditions } from './network.ts'
 import type { Random } from './random.ts'
 
@@ -42,7 +42,7 @@ export type PlannedPool = {
   readonly isInSyncCommittee: boolean
 }
 
-export type Restart = { readonly producer: ProducerId; readonly at: number; readonly backAt: number }
+type Restart = { readonly producer: ProducerId; readonly at: number; readonly backAt: number }
 
 /** Everything that a seed decides before the clock starts. */
 export type Plan = {

@@ -1,5 +1,5 @@
-import type { Milliseconds } from '../../client/ids.ts'
-import type { Clock } from '../../ethereum/core/ports/clock.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Milliseconds } from '#common/ids.ts'
 
 type Event = { readonly time: number; readonly order: number; readonly isQuiet: boolean; run: (() => void) | undefined }
 
@@ -40,8 +40,8 @@ export class Scheduler {
 
   /** Stops virtual time until this real work, such as disk I/O or a key derivation, is done. */
   hold<T>(work: Promise<T>): Promise<T> {
-    const over = (): boolean => this.#held.delete(done)
-    const done: Promise<unknown> = work.then(over, over)
+    const release = (): boolean => this.#held.delete(done)
+    const done: Promise<unknown> = work.then(release, release)
     this.#held.add(done)
     return work
   }

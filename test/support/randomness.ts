@@ -16,7 +16,7 @@ export function useSeed(seed: string = SEED): () => void {
 
 export function randomBytes(length: number): Buffer {
   const blocks: Buffer[] = []
-  for (let have = 0; have < length; have += 32)
+  for (let filled = 0; filled < length; filled += 32)
     blocks.push(
       createHash('sha256')
         .update(`${stream.seed} ${stream.count++}`)
@@ -36,7 +36,7 @@ export function randomInt(first: number, second?: number): number {
 export const randomWallet = (): Wallet => new Wallet(hexlify(randomBytes(32)))
 
 /** Uniform integers from a seed (xorshift, 64 bits): a failing run can be had again. */
-export function randomFrom(seed: bigint): (below: bigint) => bigint {
+export function createBigIntRandom(seed: bigint): (below: bigint) => bigint {
   let state = seed | 1n
   return (below) => {
     state ^= (state << 13n) & 0xffffffffffffffffn

@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from 'node:fs'
 import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
-import { createProgram } from '../../cli/program.ts'
-import { MISSED_DUTY_REASONS } from '../../client/operator/missed-duties.ts'
-import { createMetrics } from '../../operator/app/metrics.ts'
+import { createProgram } from '#cli/program.ts'
+import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { createMetrics } from '#operator/app/metrics.ts'
 import { renderEconomicsFiles } from '../economics/page.ts'
 import { renderContractsPage } from './contracts.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from './markdown.ts'
@@ -26,7 +26,7 @@ export async function generateReference(): Promise<Readonly<Record<string, strin
 }
 
 function renderGasPage(): string {
-  const measured = JSON.parse(readFileSync('client/economics/measured-gas.json', 'utf8')) as Record<string, number>
+  const measured = JSON.parse(readFileSync('lib/client/economics/measured-gas.json', 'utf8')) as Record<string, number>
   const rows = Object.entries(measured).map(([call, gas]) => [call, gas.toLocaleString('en-US')])
   const about =
     'What each call costs before Glamsterdam. [How it is measured, and what that upgrade changes](../gas.md).'
@@ -43,20 +43,26 @@ function renderMissedDutiesPage(): string {
   ])
 }
 
-/** Lists each command with its flags, as `--help` does. */
+/** Lists each command with its arguments and flags, as `--help` does. */
 function renderCommandsPage(): string {
   const about = 'In a clone the program is `./openpools`.'
   return renderPage(['# Commands', `${about} ${GENERATED_NOTICE}`, ...renderCommand(createProgram(), 'openpools', 2)])
 }
 
 function renderCommand(command: Command, name: string, level: number): readonly string[] {
+  const positionals = command.registeredArguments.map((argument) => [
+    argument.required ? `\`<${argument.name()}>\`` : `\`[${argument.name()}]\``,
+    argument.description,
+    describeDefault({ ...argument, mandatory: argument.required }),
+  ])
   const flags = command.options
     .filter(({ hidden }) => !hidden)
     .map((option) => [`\`${option.flags}\``, describeOption(option), describeDefault(option)])
+  const rows = [...positionals, ...flags]
   return [
     `${'#'.repeat(level)} ${name}`,
     command.description(),
-    ...(flags.length === 0 ? [] : [renderTable(['flag', 'meaning', 'default'], flags)]),
+    ...(rows.length === 0 ? [] : [renderTable(['argument', 'meaning', 'default'], rows)]),
     ...command.commands.flatMap((subcommand) => renderCommand(subcommand, `${name} ${subcommand.name()}`, 3)),
   ]
 }
@@ -64,7 +70,11 @@ function renderCommand(command: Command, name: string, level: number): readonly 
 const describeOption = ({ description, argChoices }: Option): string =>
   argChoices === undefined ? description : `${description}: ${argChoices.join(', ')}`
 
-function describeDefault({ mandatory, defaultValue, defaultValueDescription }: Option): string {
+function describeDefault({
+  mandatory,
+  defaultValue,
+  defaultValueDescription,
+}: Pick<Option, 'mandatory' | 'defaultValue' | 'defaultValueDescription'>): string {
   if (defaultValue !== undefined) return `\`${defaultValueDescription ?? String(defaultValue)}\``
   return mandatory ? 'required' : ''
 }
@@ -87,11 +97,11 @@ async function renderMetricsPage(): Promise<string> {
 }
 
 /**
- * Lists the codes of all errors, from the comments of their classes. Throws if a code has no
- * explanation.
+ * Lists the codes of all errors, from the comments of their classes.
+ * @throws Error if a code has no explanation.
  */
 function renderErrorsPage(): string {
-  const classes = globSync('{client,ethereum,upkeep,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)
+  const classes = globSync('{lib,operator,deploy,cli}/**/*.ts').sort().flatMap(parseErrorClasses)
   const known = new Map(classes.flatMap(({ meanings }) => [...meanings]))
   const sections = classes
     .filter(({ meanings }) => meanings.size > 0)
@@ -119,7 +129,7 @@ type ErrorClass = {
 function parseErrorClasses(path: string): readonly ErrorClass[] {
   const text = readFileSync(path, 'utf8')
   const classes = text.matchAll(
-    /(\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n)?export class (\w+) extends OpenPoolsError<([^>]+)> \{\}/g,
+    /(\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n)?(?:export )?class (\w+) extends OpenPoolsError<([^>]+)> \{\}/g,
   )
   return [...classes].map(([, comment = '', name = '', type = '']) => {
     // An indented line continues the list item above it.

@@ -1,4 +1,4 @@
-import { computeThreshold } from '../../client/cluster.ts'
+import { computeThreshold } from '#client/cluster.ts'
 import {
   BASELINE,
   BASELINE_LEVERAGE,
@@ -8,16 +8,16 @@ import {
   GAS_PRICES,
   LEVERAGES,
   REWARD_RATES,
-} from '../../client/economics/assumptions.ts'
-import { computeCustodyGb, estimateColumns } from '../../client/economics/custody.ts'
-import { listGasCosts } from '../../client/economics/gas.ts'
-import type { ModelNetwork } from '../../client/economics/network.ts'
+} from '#client/economics/assumptions.ts'
+import { computeCustodyGb, estimateColumns } from '#client/economics/custody.ts'
+import { listGasCosts } from '#client/economics/gas.ts'
+import type { ModelNetwork } from '#client/economics/network.ts'
 import {
   computeExcessReturn,
   computeKeptPay,
   computeLargeNetworkSize,
   getMaxStakerLeverage,
-} from '../../client/economics/producer.ts'
+} from '#client/economics/producer.ts'
 import { CLUSTER_SIZES, computeOdds, toNumber } from './capture.ts'
 import { INFLOWS, LAUNCH_SIZES, modelGrowth, modelLaunch, SHORT_QUEUE_DAYS, YEARS } from './growth.ts'
 import { PEERS, peerReturn } from './peers.ts'
@@ -29,7 +29,7 @@ const orDash = (part: number | undefined): string => (part === undefined ? '–'
 /**
  * Lists what each network pays on a bond. This network comes first, by the stakers' ETH that came.
  */
-export function payers(
+function payers(
   network: ModelNetwork,
 ): readonly { readonly name: string; readonly pays: (bond: number, c: Conditions) => string }[] {
   const full = getMaxStakerLeverage(network)
@@ -151,7 +151,7 @@ export function capRows(network: ModelNetwork): Rows {
 /** Lists what bonds and stakers lose when all pools are slashed. */
 export function lossRows(network: ModelNetwork): Rows {
   const leverages = [BASELINE_LEVERAGE, getMaxStakerLeverage(network)]
-  const head = leverages.flatMap((leverage) => ['bonds', 'stakers'].map((who) => `${who}, at ${plain(leverage)}`))
+  const head = leverages.flatMap((leverage) => ['bonds', 'stakers'].map((bearer) => `${bearer}, at ${plain(leverage)}`))
   const rows = [0.001, 0.01, 0.05, 0.2].map((together) => {
     const losses = leverages.map((leverage) => lossesOfAll(network, leverage, together))
     return [percent(together), ...losses.flatMap(({ bonds, stakers }) => [percent(bonds, 0), percent(stakers)])]

@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { AbiCoder, getBytes, id } from 'ethers'
-import { readParameters } from '../../deploy/parameters.ts'
+import { MAINNET } from '#deploy/known-chains.ts'
+import { readParameters } from '#deploy/parameters.ts'
 import {
   BINDINGS,
   CONTRACT_NAMES,
@@ -10,8 +11,8 @@ import {
   type NetworkPlan,
   planCreations,
   predictAddresses,
-} from '../../deploy/plan.ts'
-import systemContracts from '../../ethereum/execution/system-contracts.json' with { type: 'json' }
+} from '#deploy/plan.ts'
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import { ROOT } from '../contracts/workspace.ts'
 import type { Check, Proof } from './proof.ts'
 import { compile, type Fault, plant } from './solc.ts'
@@ -28,14 +29,7 @@ const RUNS = process.env.BOOKS_RUNS ?? '48'
 /** Returns mainnet's plan with clusters of four, which make each call cheaper. */
 function mainnetPlan(): NetworkPlan {
   const chain = {
-    genesisTime: 1_606_824_023n,
-    secondsPerSlot: 12n,
-    slotsPerEpoch: 32n,
-    epochsPerHistoricalVector: 65_536n,
-    epochsPerSlashingsVector: 8_192n,
-    shardCommitteePeriod: 256n,
-    pendingPartialWithdrawalsLimit: 2n ** 27n,
-    genesisForkVersion: '0x00000000',
+    ...MAINNET,
     genesisValidatorsRoot: id('genesis'),
     depositContract: systemContracts.depositContract.address,
   }
@@ -113,7 +107,10 @@ function run(folder: string, fault?: BooksFault) {
   return { isPassed, invariant: /invariant: .*/.exec(output)?.[0], reached }
 }
 
-/** Returns how often the calls reached each goal that the tests name. Throws if one is missed. */
+/**
+ * Returns how often the calls reached each goal that the tests name.
+ * @throws Error if one is missed.
+ */
 export function countGoals(reached: readonly string[]): ReadonlyMap<string, number> {
   const sources = globSync(join(ROOT, TESTS, '*.sol')).map((path) => readFileSync(path, 'utf8'))
   const goals = [...sources.join('').matchAll(/\b_reach\("([^"]+)"\)/g)].map(([, goal = '']) => goal)

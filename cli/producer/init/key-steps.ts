@@ -1,6 +1,5 @@
 // The steps of `init` that open the data directory. They take and return plain data, for `callAsKeysOwner`.
 import { existsSync, readdirSync } from 'node:fs'
-import type { Address } from '../../../client/ids.ts'
 import {
   createKeys,
   hasKeys,
@@ -9,11 +8,12 @@ import {
   listMissingProducers,
   readFirstOperator,
   readVerifiedPassword,
-} from '../../../operator/app/account/keys.ts'
-import { callAsKeysOwner } from '../../../operator/app/account/signer-user.ts'
-import { listProducerDirs } from '../../../operator/app/producer-dirs.ts'
-import { parsePhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
-import { hasRecords } from '../../../operator/signer/open.ts'
+} from '#cli/account/keys.ts'
+import { callAsKeysOwner } from '#cli/account/signer-user.ts'
+import type { Address } from '#common/ids.ts'
+import { listProducerDirs } from '#operator/app/producer-dirs.ts'
+import { parsePhrase } from '#operator/signer/keys/recovery-phrase.ts'
+import { hasRecords } from '#operator/signer/open.ts'
 
 type Keys = Pick<KeysRequest, 'dataDir' | 'passwordFile' | 'count'>
 type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {
@@ -23,13 +23,22 @@ type CreateRequest = Omit<KeysRequest, 'phrase' | 'wasUsed'> & {
   readonly usedOperators: readonly Address[]
 }
 
-/** Describes the keys that a data directory has, and verifies the password. Throws `KeyFileError`. */
+/**
+ * Describes the keys that a data directory has, and verifies the password.
+ * @throws KeyFileError
+ */
 export const inspectKeys = (keys: Keys) => callAsKeysOwner(import.meta.url, describeKeys, keys)
 
-/** Creates the missing keys, and describes all. Throws like `createKeys`. */
+/**
+ * Creates the missing keys, and describes all.
+ * @throws Like `createKeys`.
+ */
 export const completeKeys = (request: CreateRequest) => callAsKeysOwner(import.meta.url, createMissingKeys, request)
 
-/** The part of `inspectKeys` that opens the keys. */
+/**
+ * The part of `inspectKeys` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export function describeKeys({ dataDir, passwordFile, count }: Keys) {
   // Throws if the directory is unreadable. Otherwise it would look like one without keys.
   if (existsSync(dataDir)) readdirSync(dataDir)
@@ -41,7 +50,10 @@ export function describeKeys({ dataDir, passwordFile, count }: Keys) {
   }
 }
 
-/** The part of `completeKeys` that opens the keys. */
+/**
+ * The part of `completeKeys` that opens the keys.
+ * @dynamicImport by `callAsKeysOwner`
+ */
 export async function createMissingKeys({ words, usedOperators, ...request }: CreateRequest) {
   const { dataDir, passwordFile } = request
   const phrase = words === undefined ? undefined : parsePhrase(words)

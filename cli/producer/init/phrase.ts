@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import type { RecoveryPhrase } from '../../../operator/signer/keys/recovery-phrase.ts'
-import { prompt } from '../../support/prompt.ts'
+import { prompt } from '#cli/support/prompt.ts'
+import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { logLine } from './prompts.ts'
 
 const WORDS_PER_ROW = 6
@@ -11,7 +11,7 @@ const CLEAR_TERMINAL = '\x1b[H\x1b[2J\x1b[3J'
 /**
  * Shows a new recovery phrase, clears the terminal, and prompts for some of its words. Repeats until the user gets them
  * right.
- * @throws ConfirmError DECLINED after Ctrl-C
+ * @throws ConfirmError DECLINED after Ctrl-C.
  */
 export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
   const words = phrase.words.split(' ')

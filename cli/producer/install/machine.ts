@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { isRoot, SIGNER_USER } from '../../../operator/app/layout.ts'
-import { SYSTEM_PATH } from '../../support/service-paths.ts'
+import { SYSTEM_PATH } from '#cli/support/service-paths.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { isRoot, SIGNER_USER } from '#operator/app/layout.ts'
 
 /**
  * Says why the services cannot be installed.
@@ -39,13 +39,16 @@ export const THIS_MACHINE: Machine = {
   sleep,
 }
 
-/** Throws `InstallError` with `advice` if a program has failed. */
+/** @throws InstallError with `advice` if a program has failed. */
 export function assertSuccess({ failure }: Outcome, advice: string): void {
   if (failure !== undefined)
     throw createInstallError(`${advice}${failure === '' ? '' : ` (${failure})`}. Then run this command again`)
 }
 
-/** Runs a program that has to succeed, and returns its output. Throws `InstallError`. */
+/**
+ * Runs a program that has to succeed, and returns its output.
+ * @throws InstallError
+ */
 export function runStep({ run }: Machine, program: string, ...args: readonly string[]): string {
   const outcome = run(program, ...args)
   assertSuccess(outcome, `"${program}" failed: fix that`)

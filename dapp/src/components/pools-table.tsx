@@ -1,11 +1,13 @@
-import { getPools, type PackedPool, type Pool } from '../../../client/pool-lifecycle.ts'
-import type { ProvenPool } from '../../../client/proof-of-reserves.ts'
-import { getTermGrowth, type TermGrowth } from '../../../client/term-growth.ts'
-import { formatDateTime, formatFixed, formatTermEnd, NO_LOGS_MESSAGE } from '../format.ts'
+import type { Pool } from '#client/network-state.ts'
+import { getPools, type PackedPool } from '#client/pool-lifecycle.ts'
+import type { ProvenPool } from '#client/proof-of-reserves.ts'
+import { getTermGrowth, type TermGrowth } from '#client/term-growth.ts'
+import { formatDateTime, formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
 import { searchPools } from '../search.ts'
 import { getStageName, STAGES } from '../stages.ts'
-import { store, useChainRead } from '../state.ts'
+import { useChainRead } from '../state.ts'
+import { formatTermEnd } from '../terms.ts'
 import { PoolLink, ValidatorLink } from './links.tsx'
 import { createTableState, PagedTable } from './paged-table.tsx'
 
@@ -25,8 +27,8 @@ function formatGrowth(growth: TermGrowth): string {
 
 function PoolRow({ id, details }: { readonly id: number; readonly details: Details | undefined }) {
   const { pool, proven, growth } = details ?? {}
-  const validator = pool && (pool.validator === undefined ? '–' : <ValidatorLink index={pool.validator} />)
-  const termEnd = pool && formatTermEnd(pool, store.overview.value?.time ?? 0)
+  const validator = pool && (pool.validatorIndex === undefined ? '–' : <ValidatorLink index={pool.validatorIndex} />)
+  const termEnd = pool && formatTermEnd(pool)
   return (
     <tr>
       <td>
@@ -50,7 +52,7 @@ function PoolRow({ id, details }: { readonly id: number; readonly details: Detai
 function PoolRows({ ids }: { readonly ids: readonly number[] }) {
   const rows = useChainRead(async (network, view, overview) => {
     const [pools, proof] = await Promise.all([
-      getPools(network, view, overview, ids),
+      getPools(view, ids),
       // `ProofNote` tells the user about a failure.
       readLastBalanceProof(network, view, overview).catch(() => undefined),
     ])

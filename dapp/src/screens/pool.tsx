@@ -1,5 +1,5 @@
-import { getPools } from '../../../client/pool-lifecycle.ts'
-import { getPoolTerms, type PoolTerm } from '../../../client/producers.ts'
+import { getPools } from '#client/pool-lifecycle.ts'
+import { getPoolTerms, type PoolTerm } from '#client/producers.ts'
 import { Hero } from '../components/hero.tsx'
 import { ProducerLink, TransactionLink } from '../components/links.tsx'
 import { PoolFacts } from '../components/pool-facts.tsx'
@@ -97,8 +97,8 @@ function Terms({ id }: { readonly id: number }) {
 /** Shows one pool to everybody. `subject` is its number. */
 export function PoolScreen({ subject }: { readonly subject: string }) {
   const id = parseId(subject)
-  const result = useChainRead(async (network, view, overview) =>
-    id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(network, view, overview, [id]),
+  const result = useChainRead(async (_, view) =>
+    id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(view, [id]),
   )
   if (result === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>
   const [pool] = result

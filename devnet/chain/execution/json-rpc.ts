@@ -1,5 +1,5 @@
 /** A JSON-RPC error answer, or an answer that is not JSON-RPC. */
-export class JsonRpcError extends Error {
+class JsonRpcError extends Error {
   readonly method: string
   readonly code: number
   constructor(args: { readonly method: string; readonly code: number; readonly reason: string }) {
@@ -13,8 +13,9 @@ export class JsonRpcError extends Error {
 export type JsonRpc = (method: string, params: readonly unknown[]) => Promise<unknown>
 
 /**
- * JSON-RPC 2.0 over HTTP. Throws {@link JsonRpcError}, or fetch's own error when nobody listens.
+ * JSON-RPC 2.0 over HTTP.
  * @param timeoutMs of each call; without it, as long as it takes
+ * @throws JsonRpcError, or fetch's own error when nobody listens.
  */
 export function jsonRpc(url: string, timeoutMs?: number): JsonRpc {
   let id = 0

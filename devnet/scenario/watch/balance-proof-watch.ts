@@ -1,5 +1,5 @@
 import type { JsonRpcProvider } from 'ethers'
-import { POOL_STAGES } from '../../../client/stages.ts'
+import { POOL_STAGES } from '#client/stages.ts'
 import type { Contracts } from '../contracts.ts'
 import type { BeaconApi, Header } from './beacon-api.ts'
 import { createEventReader } from './events.ts'
@@ -91,7 +91,10 @@ export class BalanceProofWatch {
     }
   }
 
-  /** Returns all completed balance proofs whose state was read in time. Throws if one differs from the Beacon API. */
+  /**
+   * Returns all completed balance proofs whose state was read in time.
+   * @throws Error if one differs from the Beacon API.
+   */
   async check(): Promise<readonly CheckedProof[]> {
     const { accounting } = this.#sources.contracts
     const checked: CheckedProof[] = []

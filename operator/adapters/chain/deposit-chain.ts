@@ -1,13 +1,18 @@
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { parseHexData } from '../../../client/rpc/quantity.ts'
-import { hexToBytes, toRoot } from '../../../ethereum/core/parse.ts'
-import { requestAtBlock } from '../../../ethereum/execution/at-block.ts'
-import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import { toTransactionRequest } from '../../../upkeep/contracts/contracts.ts'
-import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
-import { DEPOSIT_CONTRACT as ABI, type IDepositContract } from '../../../upkeep/contracts/interfaces.ts'
-import type { TransactionSender } from '../../../upkeep/transactions/sender.ts'
-import type { DepositChain, ParentBlock } from '../../core/ports/deposit.ts'
+import type { Interface } from 'ethers'
+import type { Deployment } from '#client/deployment.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { parseHexData } from '#client/rpc/quantity.ts'
+import { toRoot } from '#common/parse.ts'
+import { requestAtBlock } from '#ethereum/execution/at-block.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
+import type { DepositChain, ParentBlock } from '#operator/core/ports/deposit.ts'
+import type { IDepositContract } from '#typechain/contracts/interfaces/IDepositContract.ts'
+import { IDepositContract__factory } from '#typechain/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { toTransactionRequest } from '#upkeep/contracts.ts'
+import type { TransactionSender } from '#upkeep/transactions/sender.ts'
+
+const ABI: Interface = IDepositContract__factory.createInterface()
 
 type Dependencies = {
   readonly rpc: Rpc

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
-import type { ChainFollower, ChainView } from '../../../upkeep/core/ports/chain.ts'
+import type { NetworkState } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { createReader } from '#upkeep/contracts.ts'
+import type { ChainFollower, ChainView } from '#upkeep/ports/chain.ts'
 import { type FeedOptions, NetworkFeed } from './network-feed.ts'
 import { type FinalizedNetwork, NetworkStore } from './network-store.ts'
 
@@ -35,7 +35,8 @@ export type FollowerOptions = Omit<FeedOptions, 'reader' | 'store'> & {
  * Starts the operator's view of the contracts, from which all workflows learn about producers and pools. It polls
  * `NetworkFeed` until the signal aborts, and notifies listeners of each new head.
  * Resolves after the first read, or with the state that an earlier run has stored if that read fails or is slow and
- * `canStartFrom` accepts the stored state. Throws `ChainError` if the first read fails and there is no such state.
+ * `canStartFrom` accepts the stored state.
+ * @throws ChainError if the first read fails and there is no such state.
  */
 export async function startFollower(options: FollowerOptions, signal: AbortSignal): Promise<ChainFollower> {
   const { rpc, deployment, log, canStartFrom } = options

@@ -1,18 +1,18 @@
-import { MAX_DEPLOYMENT_BLOCKS } from '../../../client/creations.ts'
-import type { PoolId } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { isRevert } from '../../../client/rpc/revert.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { getFinalizedEpochAt, type SlotSchedule } from '../../../ethereum/core/slots.ts'
-import type { BlockRef } from '../../../ethereum/execution/blocks.ts'
-import { type GetFinalizedPayload, getFinalizedBlock } from '../../../ethereum/execution/finality.ts'
-import { LogRangeReader, MIN_KEPT_BLOCKS, readBlockLogs, toLogFilter } from '../../../ethereum/execution/logs.ts'
-import { ignorePruned, type Rpc } from '../../../ethereum/execution/rpc.ts'
-import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
-import { EMPTY_NETWORK } from '../../../upkeep/core/network.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { inferFinalizedState } from '../../protocol/state/finalized-state.ts'
+import { MAX_DEPLOYMENT_BLOCKS } from '#client/creations.ts'
+import type { Deployment } from '#client/deployment.ts'
+import type { NetworkState } from '#client/network-state.ts'
+import { EMPTY_NETWORK } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import type { PoolId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BlockRef } from '#ethereum/execution/blocks.ts'
+import { type GetFinalizedPayload, getFinalizedBlock } from '#ethereum/execution/finality.ts'
+import { LogRangeReader, MIN_KEPT_BLOCKS, readBlockLogs, toLogFilter } from '#ethereum/execution/logs.ts'
+import { ignorePruned, type Rpc } from '#ethereum/execution/rpc.ts'
+import { getFinalizedEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
 import { DirtySet, listWatchedEvents, mayChange } from './dirty-set.ts'
 import type { FinalizedBlock, FinalizedNetwork, NetworkStore } from './network-store.ts'
 import { type OperatorIdentity, OperatorScope } from './operator-scope.ts'
@@ -88,7 +88,10 @@ export class NetworkFeed {
     return this.#final
   }
 
-  /** Loads or reads the state at the last finalized block. Call it before `poll`. Throws `ChainError`. */
+  /**
+   * Loads or reads the state at the last finalized block. Call it before `poll`.
+   * @throws ChainError
+   */
   async begin(signal?: AbortSignal): Promise<void> {
     const block = await getFinalizedBlock(this.#options, signal)
     const saved = this.#options.store.read()
@@ -119,7 +122,7 @@ export class NetworkFeed {
   }
 
   /**
-   * Throws `ChainError` OTHER_CHAIN if the client has another block at this height, or BEHIND if it has not reached it.
+   * @throws ChainError OTHER_CHAIN if the client has another block at this height, or BEHIND if it has not reached it.
    */
   async #assertCanonical({ number, hash }: FinalizedBlock, signal?: AbortSignal): Promise<void> {
     const served = await this.#options.rpc.getBlock(number, signal).catch(ignorePruned)
@@ -181,7 +184,8 @@ export class NetworkFeed {
   }
 
   /**
-   * Catches up with the client. Returns whether its head has moved. Throws `ChainError`: the next call then resumes.
+   * Catches up with the client. Returns whether its head has moved.
+   * @throws ChainError. The next call then resumes.
    */
   async poll(signal?: AbortSignal): Promise<boolean> {
     const head = await this.#requireBlock('latest', signal)

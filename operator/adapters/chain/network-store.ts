@@ -1,8 +1,8 @@
-import type { Address, Root } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { type ChainIdentity, isOtherGenesis } from '../../../ethereum/execution/rpc.ts'
-import type { NetworkState, Pool, Producer } from '../../../upkeep/core/network.ts'
+import type { NetworkState, Pool, Producer } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { Address, Root } from '#common/ids.ts'
+import type { Store } from '#common/store.ts'
+import { type ChainIdentity, isOtherGenesis } from '#ethereum/execution/rpc.ts'
 
 const STORE_NAMESPACE = 'network'
 /** The fields of type `bigint`. They are stored as decimal strings. */
@@ -34,8 +34,8 @@ export function readStoredChainIdentity(store: Pick<Store, 'get'>, registry: Add
 }
 
 /**
- * Throws `ChainError` OTHER_CHAIN if the data directory is bound to another network. Its keys and slashing protection
- * records are valid only there.
+ * @throws ChainError OTHER_CHAIN if the data directory is bound to another network. Its keys and slashing protection
+ *   records are valid only there.
  */
 function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity): void {
   const text = store.get(STORE_NAMESPACE, 'owner')
@@ -49,7 +49,10 @@ function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity):
   }
 }
 
-/** Binds the data directory to a network, unless it is bound already. Throws like `assertSameNetwork`. */
+/**
+ * Binds the data directory to a network, unless it is bound already.
+ * @throws Like `assertSameNetwork`.
+ */
 export function bindToNetwork(store: Pick<Store, 'get' | 'put'>, network: NetworkIdentity): void {
   assertSameNetwork(store, network)
   const bound = store.get(STORE_NAMESPACE, 'owner')
@@ -64,7 +67,7 @@ export function bindToNetwork(store: Pick<Store, 'get' | 'put'>, network: Networ
 export class NetworkStore {
   readonly #store: Store
 
-  /** Throws `ChainError` OTHER_CHAIN if the data directory is bound to another chain or deployment. */
+  /** @throws ChainError OTHER_CHAIN if the data directory is bound to another chain or deployment. */
   constructor({
     store,
     identity,

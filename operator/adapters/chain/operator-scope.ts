@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { Address, PoolId, ProducerId } from '../../../client/ids.ts'
-import type { BlockId } from '../../../ethereum/core/block-id.ts'
-import { toProducerId } from '../../../ethereum/core/parse.ts'
-import { type Ids, readLastIds, readNetwork, readPoolsFor } from '../../../upkeep/contracts/views.ts'
-import { listIds, type NetworkState, type Pool, type Producer } from '../../../upkeep/core/network.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import { listIds, type NetworkState, type Pool, type Producer } from '#client/network-state.ts'
+import type { Address, PoolId, ProducerId } from '#common/ids.ts'
+import { toProducerId } from '#common/parse.ts'
+import type { BlockId } from '#ethereum/spec/block-id.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
+import { type Ids, readLastIds, readNetwork, readPoolsFor } from '#upkeep/views.ts'
 import { hasPeerId } from '../p2p/identity.ts'
 
 /**
@@ -80,7 +80,8 @@ export class OperatorScope {
 
   /**
    * Reads the state at `block`, assuming that only the `dirty` ids have changed since `known`. Unchanged entries keep
-   * their object identity. Throws `ChainError`.
+   * their object identity.
+   * @throws ChainError
    */
   async read(known: NetworkState, dirty: DirtyIds, block: BlockId): Promise<NetworkState> {
     // An id may come from a branch that was reorganized away, and not exist at this block. Ids are assigned in

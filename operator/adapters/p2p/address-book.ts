@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Address, ProducerId } from '../../../client/ids.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Address, ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import { hasEndpoint, type PeerAddress, parsePeerAddress, tryParsePeerAddress } from './identity.ts'
 
@@ -12,7 +12,8 @@ import { hasEndpoint, type PeerAddress, parsePeerAddress, tryParsePeerAddress } 
 export type RegisteredPeer = { readonly producer: ProducerId; readonly operator: Address; readonly address: string }
 
 /**
- * Reads producers that this node does not follow from the chain. Both functions throw if the execution client fails.
+ * Reads producers that this node does not follow from the chain.
+ * @throws ChainError from both functions if the execution client fails.
  */
 export type ProducerLookup = {
   /** Returns the highest producer id. */

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { Channel } from '../../core/ports/network.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Channel } from '#operator/core/ports/network.ts'
 import { FrameError } from './frames.ts'
 
 /** A message with its sender and recipient. Both are producer ids, because one node can serve several producers. */
@@ -18,7 +18,10 @@ export function encodeEnvelopeHeader({ from, to }: Envelope): Uint8Array {
   return bytes
 }
 
-/** Decodes a frame. The message is a view into it. Throws `FrameError` if there is no message after the header. */
+/**
+ * Decodes a frame. The message is a view into it.
+ * @throws FrameError if there is no message after the header.
+ */
 export function decodeEnvelope(frame: Uint8Array): Envelope {
   if (frame.byteLength <= HEADER_BYTES)
     throw new FrameError('FRAME_EMPTY', 'expected a message in the envelope, got none')

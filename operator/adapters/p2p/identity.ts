@@ -1,14 +1,14 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Address } from '../../../client/ids.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Address } from '#common/ids.ts'
 
 /**
  * Says why a registered address cannot be used.
  * - NOT_A_PEER_ADDRESS: the text is no address with the peer id and proof of its producer
  */
-export class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
+class PeerAddressError extends OpenPoolsError<'NOT_A_PEER_ADDRESS'> {}
 
 /**
  * A verified peer address, such as /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…. A node without an open port registers only
@@ -54,8 +54,8 @@ export async function createPeerAddress({
 }
 
 /**
- * Parses a registered peer address and verifies its proof. Throws `PeerAddressError` unless it is a peer id with a
- * valid proof, alone or after a TCP endpoint.
+ * Parses a registered peer address and verifies its proof.
+ * @throws PeerAddressError unless it is a peer id with a valid proof, alone or after a TCP endpoint.
  */
 export function parsePeerAddress(text: string, operator: Address): PeerAddress {
   try {

@@ -1,5 +1,5 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { TokenBucket } from '../../core/token-bucket.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
 import { monotonicClock } from '../clock.ts'
 import { HEADER_BYTES } from './envelopes.ts'
 import { FrameReader } from './frames.ts'
@@ -8,7 +8,10 @@ import { FloodError } from './peer-budget.ts'
 import type { Stream } from './types.ts'
 
 type Receiver = {
-  /** Called with a copy of each frame. Throws `OpenPoolsError` if the frame is an offence. */
+  /**
+   * Called with a copy of each frame.
+   * @throws OpenPoolsError if the frame is an offence.
+   */
   readonly onFrame: (frame: Uint8Array) => void
   readonly onOffence: (reason: Error) => void
 }

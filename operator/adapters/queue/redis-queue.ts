@@ -2,10 +2,10 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DelayedError, Queue, UnrecoverableError, Worker } from 'bullmq'
 import { Redis } from 'ioredis'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { BoundedMap } from '../../../ethereum/core/bounded-map.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Job, JobQueue } from '../../core/ports/queue.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { Job, JobQueue } from '#operator/core/ports/queue.ts'
 import { reconnectOnError } from '../redis.ts'
 import { createJobRunner, type JobRunner, MAX_COMPLETED_JOBS } from './jobs.ts'
 
@@ -106,7 +106,8 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
   }
 
   /**
-   * Parses a stored job. Throws unless its HMAC shows that one of the operator's processes created it for this queue.
+   * Parses a stored job.
+   * @throws UnrecoverableError unless its HMAC shows that one of the operator's processes created it for this queue.
    */
   function parseJob(name: string, stored: StoredJob | null): Omit<Job, 'attempt'> {
     const mac = Buffer.from(String(stored?.mac))

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { describeListenFailure } from '../../core/listen-failure.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import { describeListenFailure } from '#operator/core/listen-failure.ts'
 import { RemoteSignerError } from './calls.ts'
 import { ENCRYPTION } from './channel.ts'
 
@@ -24,8 +24,8 @@ type ListenOptions = {
 }
 
 /**
- * Listens until the process ends, and passes each authenticated connection to `serve`. Returns the port. Throws
- * `RemoteSignerError` CANNOT_LISTEN.
+ * Listens until the process ends, and passes each authenticated connection to `serve`. Returns the port.
+ * @throws RemoteSignerError CANNOT_LISTEN
  */
 export async function listen(
   { host, port, accessKey, log }: ListenOptions,

@@ -1,20 +1,21 @@
 import { mkdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '../../core/sqlite-errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '#operator/core/sqlite-errors.ts'
 
 /**
  * Says why a directory cannot be locked.
  * - DATA_DIR_IN_USE: another process uses the directory
  * - CANNOT_LOCK: the directory cannot be written, or its file system has no locks
  */
-export class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'> {}
+class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'> {}
 
 /**
  * Locks a directory until `release` is called or this process ends. Node has no file locks, so it holds an exclusive
- * SQLite transaction on an empty file. Throws `DataDirLockError`.
+ * SQLite transaction on an empty file.
+ * @throws DataDirLockError
  */
 export function lockDataDir(dataDir: string): { readonly release: () => void } {
   const file = join(dataDir, '.lock')

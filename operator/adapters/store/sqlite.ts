@@ -1,13 +1,13 @@
 import { chmodSync, closeSync, existsSync, mkdirSync, openSync, renameSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { describeFileError } from '../../../ethereum/keys/file-errors.ts'
-import { resolveSymlink } from '../../../ethereum/keys/real-path.ts'
-import { getSchemaVersion, type Migrations, migrate } from '../../core/migrate.ts'
-import { getSqliteErrorCode, isCorruptionError, SQLITE_FULL } from '../../core/sqlite-errors.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import { describeFileError } from '#ethereum/keys/file-errors.ts'
+import { resolveSymlink } from '#ethereum/keys/real-path.ts'
+import { getSchemaVersion, type Migrations, migrate } from '#operator/core/migrate.ts'
+import { getSqliteErrorCode, isCorruptionError, SQLITE_FULL } from '#operator/core/sqlite-errors.ts'
 
 /** The size limit of the database. An operator that reaches it has a bug. */
 const MAX_FILE_BYTES = 2 ** 34
@@ -36,7 +36,8 @@ export type SqliteStore = Store & { close(): void }
 
 /**
  * Opens a store whose content can be derived again. A damaged file is renamed to `*.broken`, and an empty store is
- * created. Throws `StoreError`.
+ * created.
+ * @throws StoreError
  */
 export function openDerivedStore({ path, log }: { readonly path: string; readonly log: Log }): SqliteStore {
   try {
@@ -58,7 +59,8 @@ export function openDerivedStore({ path, log }: { readonly path: string; readonl
 }
 
 /**
- * Opens a store in one SQLite file. Each change is on disk when it returns. Throws `StoreError`.
+ * Opens a store in one SQLite file. Each change is on disk when it returns.
+ * @throws StoreError
  */
 export function openStore(path: string): SqliteStore {
   const db = open(path)

@@ -1,5 +1,5 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
 
 /**
  * A producer's bond: the collateral that it has staked, from which its penalties are paid. Amounts are wei, as decimal
@@ -30,7 +30,10 @@ export function computeBondShortfall(
   return full - held > penalties ? full - held : penalties
 }
 
-/** Reads the bond. Throws `ChainError`. */
+/**
+ * Reads the bond.
+ * @throws ChainError
+ */
 export async function readBond({ contracts, self }: Sources): Promise<Bond> {
   const producer = await contracts.read({ contract: 'producers', method: 'producer', args: [self] })
   const held = await contracts.read({

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Milliseconds, ProducerId } from '../../../client/ids.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Milliseconds, ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '#ethereum/background.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
 
 const POLL_INTERVAL_MS = 60_000
 
@@ -41,7 +41,10 @@ export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: A
 
 type Sources = { readonly contracts: Pick<Contracts, 'read'>; readonly self: ProducerId }
 
-/** Reads this producer's unclaimed pay. Throws `ChainError`. */
+/**
+ * Reads this producer's unclaimed pay.
+ * @throws ChainError
+ */
 export async function readEarnings({ contracts, self }: Sources): Promise<Earnings> {
   const pay = await contracts.read({ contract: 'payroll', method: 'claimablePay', args: [self] })
   const pooledEth = await contracts.read({

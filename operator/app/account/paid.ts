@@ -1,12 +1,12 @@
-import type { Address, Milliseconds, ProducerId } from '../../../client/ids.ts'
-import { LogPager } from '../../../client/rpc/logs.ts'
-import { parseSafeQuantity, toQuantity } from '../../../client/rpc/quantity.ts'
-import { isRefusal } from '../../../client/rpc/revert.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { MIN_KEPT_BLOCKS } from '../../../ethereum/execution/logs.ts'
-import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import { decodeEvent, encodeEventFilter } from '../../../upkeep/contracts/events.ts'
-import type { ChainView, Contracts } from '../../../upkeep/core/ports/chain.ts'
+import { decodeEvent, encodeEventFilter } from '#client/events.ts'
+import { LogPager } from '#client/rpc/logs.ts'
+import { parseSafeQuantity, toQuantity } from '#client/rpc/quantity.ts'
+import { isRefusal } from '#client/rpc/revert.ts'
+import type { Address, Milliseconds, ProducerId } from '#common/ids.ts'
+import type { Store } from '#common/store.ts'
+import { MIN_KEPT_BLOCKS } from '#ethereum/execution/logs.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import type { ChainView, Contracts } from '#upkeep/ports/chain.ts'
 
 const STORE_NAMESPACE = 'paid'
 const KEY = 'totals'
@@ -51,7 +51,8 @@ type Sources = {
  * Returns what each of this node's producers has been paid, for the status. Pay accrues in the payroll contract until
  * somebody calls `claimPay`, which sends it to the owner and emits `PayClaimed`. The contract keeps no total, and
  * execution clients prune old logs. So each call adds the newly finalized events to a ledger in the store, which begins
- * with the first call, and begins anew if the client has pruned the events of an outage. Throws `ChainError`.
+ * with the first call, and begins anew if the client has pruned the events of an outage.
+ * @throws ChainError
  */
 export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId, Paid>> {
   const { ownProducerIds, view, now, contracts, store } = sources

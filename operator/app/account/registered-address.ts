@@ -1,16 +1,16 @@
-import type { Epoch, ProducerId } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import type { Clock } from '../../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { hasElapsed } from '../../../ethereum/core/time.ts'
-import { needsOperator } from '../../../upkeep/core/network.ts'
-import type { Call, ChainFollower, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
-import { DEADLINE_URGENCY } from '../../../upkeep/core/ports/chain.ts'
-import { createPeerAddress } from '../../adapters/p2p/identity.ts'
-import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
-import { replaceAddress, withProtocolVersion } from '../../protocol/state/protocols.ts'
+import { needsOperator } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Epoch, ProducerId } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { hasElapsed } from '#common/time.ts'
+import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
+import { replaceAddress, withProtocolVersion } from '#operator/protocol/state/protocols.ts'
+import type { Call, ChainFollower, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 import { AppError } from '../errors.ts'
-import { assertReachable } from './register.ts'
+import { assertReachable } from './reachability.ts'
 
 /** Milliseconds until a registration is tried again. */
 const RETRY_MS = 60_000
@@ -32,7 +32,8 @@ type Registration<P> = {
 
 /**
  * Brings each producer's on-chain peer address up to date: its endpoint, its peer id, and the protocol version of this
- * release. Throws `ChainError`, or `AppError` OUT_OF_REACH or REFUSED.
+ * release.
+ * @throws ChainError, or AppError OUT_OF_REACH or REFUSED
  */
 export async function updatePeerAddresses<P extends { readonly self: ProducerId }>(
   { chainId, chain, producers, seed, address, epoch, sendAs, log }: Registration<P>,

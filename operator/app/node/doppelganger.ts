@@ -3,17 +3,17 @@
 // current slot signed with its peer key. In return they report the latest heartbeat that they had of this key, and
 // whether a second process with the key is connected to them.
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Slot } from '../../../client/ids.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import type { Clock } from '../../../ethereum/core/ports/clock.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { sleep } from '../../../ethereum/core/time.ts'
-import { listOwnAddresses } from '../../adapters/p2p/address-book.ts'
-import type { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
-import type { P2pNetwork } from '../../adapters/p2p/network.ts'
-import { type PeerQuery, probePeer, queryPeers } from '../../adapters/p2p/probe.ts'
-import type { ProducerKeys } from '../../core/ports/keys.ts'
-import { SlotClock } from '../../duties/time.ts'
+import type { Clock } from '#common/clock.ts'
+import type { Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { sleep } from '#common/time.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { listOwnAddresses } from '#operator/adapters/p2p/address-book.ts'
+import type { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
+import type { P2pNetwork } from '#operator/adapters/p2p/network.ts'
+import { type PeerQuery, probePeer, queryPeers } from '#operator/adapters/p2p/probe.ts'
+import type { ProducerKeys } from '#operator/core/ports/keys.ts'
+import { SlotClock } from '#operator/duties/time.ts'
 import { AppError } from '../errors.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 import { RESTART_WINDOW_MS } from './sync-status.ts'
@@ -31,7 +31,8 @@ const SLASHING_WARNING = 'as two at once can get validators slashed'
 
 /**
  * Searches for a doppelganger before this operator starts listening: at its own registered endpoints, and through its
- * peers. Returns the slot of the latest heartbeat that peers have stored, or −1. Throws `AppError` DOPPELGANGER.
+ * peers. Returns the slot of the latest heartbeat that peers have stored, or −1.
+ * @throws AppError DOPPELGANGER
  */
 export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { readonly log: Log }): Promise<number> {
   const ownAddresses = listOwnAddresses(query.ownProducerIds, query.peers.registered)

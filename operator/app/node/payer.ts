@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { computeGasLimit } from '../../../client/rpc/gas-limit.ts'
-import { isHeldBack } from '../../../ethereum/core/background.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import { suggestFees } from '../../../ethereum/transactions/fees.ts'
-import { createContracts } from '../../../upkeep/contracts/contracts.ts'
-import type { Deployment } from '../../../upkeep/contracts/deployment.ts'
-import type { Call, GasLimits, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
-import { GasBudget } from '../../../upkeep/transactions/gas-budget.ts'
-import { TransactionSender } from '../../../upkeep/transactions/sender.ts'
-import { createDepositChain } from '../../adapters/chain/deposit-chain.ts'
+import type { Deployment } from '#client/deployment.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { computeGasLimit } from '#client/rpc/gas-limit.ts'
+import type { Log } from '#common/log.ts'
+import type { Store } from '#common/store.ts'
+import { isHeldBack } from '#ethereum/background.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import { suggestFees } from '#ethereum/transactions/fees.ts'
+import { createDepositChain } from '#operator/adapters/chain/deposit-chain.ts'
+import { createContracts } from '#upkeep/contracts.ts'
+import type { Call, GasLimits, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
+import { TransactionSender } from '#upkeep/transactions/sender.ts'
 import type { OwnKeys } from './producers.ts'
 
 /** A pending transaction gets a higher fee after this time, or after three slots if that is longer. */
@@ -87,7 +87,8 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
     getGasPrice: async (): Promise<bigint> => (await readHead()).baseFeePerGas,
     /**
      * Sends a call that the contract accepts only from the producer's own operator key. The payer first sends that
-     * account the gas. Waits while the gas limits hold the call back. Throws `ChainError`.
+     * account the gas. Waits while the gas limits hold the call back.
+     * @throws ChainError
      */
     async sendAs(producer: OwnKeys, call: Call, callSignal?: AbortSignal): Promise<TransactionOutcome> {
       for (;;) {

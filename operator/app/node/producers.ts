@@ -1,12 +1,12 @@
-import type { Address, PoolId, ProducerId } from '../../../client/ids.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
-import { listProducerPools, type NetworkState, needsOperator, type Producer } from '../../../upkeep/core/network.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import type { ProducerLookup, RegisteredPeer } from '../../adapters/p2p/address-book.ts'
-import type { PeerView } from '../../adapters/p2p/peer-set.ts'
-import type { ProducerKeys } from '../../core/ports/keys.ts'
-import { stripProtocolVersion } from '../../protocol/state/protocols.ts'
+import { listProducerPools, type NetworkState, needsOperator, type Producer } from '#client/network-state.ts'
+import type { Address, PoolId, ProducerId } from '#common/ids.ts'
+import type { Store } from '#common/store.ts'
+import type { ProducerLookup, RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
+import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
+import type { ProducerKeys } from '#operator/core/ports/keys.ts'
+import { stripProtocolVersion } from '#operator/protocol/state/protocols.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
+import { readLastIds, readNetwork } from '#upkeep/views.ts'
 import { AppError } from '../errors.ts'
 
 /** The keys and the store of a producer in the data directory, which may not be registered. */
@@ -23,7 +23,10 @@ export function findRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readon
   })
 }
 
-/** Returns the producers that are registered. Throws `AppError` NOT_REGISTERED if none is. */
+/**
+ * Returns the producers that are registered.
+ * @throws AppError NOT_REGISTERED if none is.
+ */
 export function requireRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readonly K[], state: NetworkState) {
   const registered = findRegistered(keys, state)
   if (registered.length > 0) return registered

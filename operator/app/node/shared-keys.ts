@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import type { NetworkIdentity } from '../../adapters/chain/network-store.ts'
-import type { LeaseDenial, ProcessHealth } from '../../adapters/lease/redis-lease.ts'
-import { RemoteSignerError } from '../../adapters/remote-signer/calls.ts'
-import { connectSigner, type RemoteSigner } from '../../adapters/remote-signer/connect.ts'
-import { readAccessKey } from '../../signer/keys/access-key.ts'
+import type { Log } from '#common/log.ts'
+import type { NetworkIdentity } from '#operator/adapters/chain/network-store.ts'
+import type { LeaseDenial, ProcessHealth } from '#operator/adapters/lease/redis-lease.ts'
+import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
+import { connectSigner, type RemoteSigner } from '#operator/adapters/remote-signer/connect.ts'
+import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import type { RemoteSignerConfig } from '../config.ts'
 import { STANDING_BY } from '../status/readiness.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -17,7 +17,7 @@ type Host = {
 }
 
 /** What a standby process needs to become the active one of the operator processes that share a signer. */
-export type TakeoverOptions = ProcessHealth & {
+type TakeoverOptions = ProcessHealth & {
   readonly network: NetworkIdentity
   /** Called with what this process is waiting for. */
   readonly enter: (state: string) => void
@@ -67,8 +67,8 @@ async function connect(
 
 /**
  * Connects to a signer that several operator processes may share. This process exits when another one takes over, or
- * when the signer is gone. After its service manager has restarted it, it stands by. Throws `KeyFileError` or
- * `RemoteSignerError`.
+ * when the signer is gone. After its service manager has restarted it, it stands by.
+ * @throws KeyFileError or RemoteSignerError
  */
 export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Promise<SharedKeys> {
   const { lifecycle, log, leaseMs } = host
@@ -104,7 +104,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
   }
   if (url === undefined) return { producers, seed, lost, backups, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
-  const { openLease } = await import('../../adapters/lease/redis-lease.ts')
+  const { openLease } = await import('#operator/adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.fail('another process has taken over')
   const lease = openLease({
     url,

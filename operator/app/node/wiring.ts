@@ -1,24 +1,24 @@
 import type { RequestListener } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
-import type { Slot } from '../../../client/ids.ts'
-import { parseQuantity } from '../../../client/rpc/quantity.ts'
-import { loadFirstSpec, openBeaconNodes } from '../../../ethereum/beacon/connect.ts'
-import { logFailure } from '../../../ethereum/core/background.ts'
-import { isPublicChain } from '../../../ethereum/core/public-chains.ts'
-import { slotsToMs } from '../../../ethereum/core/slots.ts'
-import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
-import { startFollower } from '../../adapters/chain/follower.ts'
-import { readStoredChainIdentity } from '../../adapters/chain/network-store.ts'
-import { systemClock as clock } from '../../adapters/clock.ts'
-import { Heartbeats } from '../../adapters/p2p/heartbeats.ts'
-import { privateKeyFromSeed } from '../../adapters/p2p/identity.ts'
-import { startNetwork } from '../../adapters/p2p/network.ts'
-import { assertPatchesApply } from '../../adapters/p2p/patches/self-test.ts'
-import type { PeerView } from '../../adapters/p2p/peer-set.ts'
-import { openStoreQueue } from '../../adapters/queue/store-queue.ts'
-import { SlotClock } from '../../duties/time.ts'
+import type { NetworkState } from '#client/network-state.ts'
+import { parseQuantity } from '#client/rpc/quantity.ts'
+import type { Slot } from '#common/ids.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
+import { isPublicChain } from '#ethereum/spec/public-chains.ts'
+import { slotsToMs } from '#ethereum/spec/slots.ts'
+import { startFollower } from '#operator/adapters/chain/follower.ts'
+import { readStoredChainIdentity } from '#operator/adapters/chain/network-store.ts'
+import { systemClock as clock } from '#operator/adapters/clock.ts'
+import { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { startNetwork } from '#operator/adapters/p2p/network.ts'
+import { assertPatchesApply } from '#operator/adapters/p2p/patches/self-test.ts'
+import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
+import { openStoreQueue } from '#operator/adapters/queue/store-queue.ts'
+import { SlotClock } from '#operator/duties/time.ts'
+import { createReader } from '#upkeep/contracts.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import { readPaid } from '../account/paid.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '../account/registered-address.ts'
@@ -55,7 +55,10 @@ export type OperatorHost = {
   readonly lifecycle: Lifecycle
   /** Answers requests for the web page. */
   readonly page: RequestListener
-  /** Rejects unless ETH may be sent to the configured deployment. It lives in deploy/, which this layer cannot import. */
+  /**
+   * Checks the deployment. It lives in deploy/, which this layer cannot import.
+   * @throws Error unless ETH may be sent to the configured deployment.
+   */
   readonly verifyDeployment: () => Promise<unknown>
 }
 
@@ -63,8 +66,8 @@ export type OperatorHost = {
  * Builds the operator and starts it. In this order, it opens the keys, serves the status, connects to the beacon nodes
  * and execution clients, reads its producers and pools, becomes the active process at the signer, makes sure that no
  * copy of it runs elsewhere, joins the p2p network, and starts the workflows.
- * Waits for endpoints that are down, and throws if waiting would not help. Everything stops when the lifecycle's signal
- * aborts.
+ * Waits for endpoints that are down. Everything stops when the lifecycle's signal aborts.
+ * @throws Error if waiting would not help.
  */
 export async function startOperator({ config, log, lifecycle, page, verifyDeployment }: OperatorHost): Promise<void> {
   const { signal, onStop } = lifecycle
@@ -172,7 +175,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const queue =
     redisUrl === undefined
       ? openStoreQueue({ store, log })
-      : (await import('../../adapters/queue/redis-queue.ts')).openRedisQueue({
+      : (await import('#operator/adapters/queue/redis-queue.ts')).openRedisQueue({
           url: redisUrl,
           secret: seed,
           network: networkName,
@@ -226,10 +229,10 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   board.add({
     assumedSignedEpoch: pollEachMinute({ what: 'the low watermark', read: readAssumedSigned, log }, signal),
   })
+  await waitFor({ what: 'the self-test of libp2p', board, log }, assertPatchesApply, signal)
   board.enter('starting its services')
 
   // Connect to the members of this operator's clusters.
-  await assertPatchesApply()
   const network = await startNetwork({ ...p2pOptions, seed })
   onStop('network', () => network.close())
   let lastPeerView: PeerView | undefined

@@ -1,9 +1,9 @@
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { readOperatorPassword } from '../../../ethereum/keys/password.ts'
-import { createJsonRpcChain } from '../../signer/chain/json-rpc-chain.ts'
-import type { SignerChain } from '../../signer/chain/port.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
-import { openPeerIdentity } from '../../signer/keys/peer-identity.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { createJsonRpcChain } from '#operator/signer/chain/json-rpc-chain.ts'
+import type { SignerChain } from '#operator/signer/chain/port.ts'
+import { ProtectionLostError } from '#operator/signer/errors.ts'
+import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import {
   assertNetworkMatches,
   bindKeysToNetwork,
@@ -11,8 +11,8 @@ import {
   getDeploymentNetwork,
   type KeysNetwork,
   readKeysNetwork,
-} from '../../signer/network.ts'
-import { openSigner, type Signer } from '../../signer/open.ts'
+} from '#operator/signer/network.ts'
+import { openSigner, type Signer } from '#operator/signer/open.ts'
 import type { Lifecycle } from '../node/lifecycle.ts'
 import { getProducerNumber, listProducerDirs } from '../producer-dirs.ts'
 import type { SignerSettings } from './settings.ts'
@@ -24,9 +24,9 @@ type Options = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 're
 
 /**
  * Opens and locks the keys of all producers in a data directory. A producer whose slashing protection records are lost
- * is left out, so that the others can go on. Throws `KeyFileError`, `ChainError` OTHER_CHAIN, or `ProtectionLostError` if
- * no producer is left.
+ * is left out, so that the others can go on.
  * @param onBound called when keys have been bound to their network
+ * @throws KeyFileError, ChainError OTHER_CHAIN, or ProtectionLostError if no producer is left.
  */
 export async function openSigners(
   { dataDir, passwordFile, rpcUrls, registry }: Options,
@@ -49,7 +49,7 @@ export async function openSigners(
   const chain = { ...clients, getDeployment }
   const unboundDirs = new Set(producerDirs.filter((dir) => readKeysNetwork(dir) === undefined))
   let claimedChainId: string | undefined
-  /** Throws `ChainError` OTHER_CHAIN unless an operator that claims the signer is in the network of the keys. */
+  /** @throws ChainError OTHER_CHAIN unless an operator that claims the signer is in the network of the keys. */
   const admit = (claimed: Pick<KeysNetwork, 'chainId' | 'registry'>): void => {
     if (claimed.registry !== registry)
       throw new ChainError('OTHER_CHAIN', `expected the --registry of the signer, ${registry}, got ${claimed.registry}`)

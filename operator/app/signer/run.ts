@@ -1,21 +1,24 @@
 import { Socket } from 'node:net'
 import { dirname } from 'node:path'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Log } from '../../../ethereum/core/ports/log.ts'
-import { GREETING_ID } from '../../adapters/remote-signer/calls.ts'
-import { PARENT_CHANNEL } from '../../adapters/remote-signer/channel.ts'
-import { encodeLine } from '../../adapters/remote-signer/codec.ts'
-import { serveKeys, toFailure } from '../../adapters/remote-signer/serve.ts'
-import { getSqliteErrorCode, SQLITE_FULL } from '../../core/sqlite-errors.ts'
-import { ProtectionLostError } from '../../signer/errors.ts'
-import { openAccessKey } from '../../signer/keys/access-key.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Log } from '#common/log.ts'
+import { GREETING_ID } from '#operator/adapters/remote-signer/calls.ts'
+import { PARENT_CHANNEL } from '#operator/adapters/remote-signer/channel.ts'
+import { encodeLine } from '#operator/adapters/remote-signer/codec.ts'
+import { serveKeys, toFailure } from '#operator/adapters/remote-signer/serve.ts'
+import { getSqliteErrorCode, SQLITE_FULL } from '#operator/core/sqlite-errors.ts'
+import { ProtectionLostError } from '#operator/signer/errors.ts'
+import { openAccessKey } from '#operator/signer/keys/access-key.ts'
 import { createLog } from '../log.ts'
 import { type Lifecycle, runService, startLifecycle } from '../node/lifecycle.ts'
 import { startBackups } from './backups.ts'
 import { openSigners } from './open-signers.ts'
 import type { SignerSettings } from './settings.ts'
 
-/** Opens the keys. Returns a function that serves a connection. Throws like `openSigners`. */
+/**
+ * Opens the keys. Returns a function that serves a connection.
+ * @throws Like `openSigners`.
+ */
 async function createConnectionHandler(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
   const opened = await openSigners(settings, lifecycle.onStop, (): void => backups.update())
   const onError = (error: unknown): void => {
@@ -32,14 +35,15 @@ async function createConnectionHandler(settings: SignerSettings, log: Log, lifec
 
 /**
  * Runs the signer as a service of its own. It serves the operator processes that have its access key, until a signal
- * stops it. Throws like `runService`.
+ * stops it.
+ * @throws Like `runService`.
  */
 export const runStandalone = (settings: SignerSettings): Promise<void> =>
   runService(createLog(settings.logLevel, settings.logFormat), async ({ log, lifecycle }) => {
     const { host, accessKeyFile } = settings
     const serve = await createConnectionHandler(settings, log, lifecycle)
     // Imported here, so that a child signer, which opens no port, does not load it.
-    const { listen } = await import('../../adapters/remote-signer/listen.ts')
+    const { listen } = await import('#operator/adapters/remote-signer/listen.ts')
     const port = await listen({ ...settings, accessKey: await openAccessKey(dirname(accessKeyFile)), log }, serve)
     log.info('signer runs', { host, port, accessKeyFile })
   })

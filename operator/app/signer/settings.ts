@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { getErrorMessage, OpenPoolsError } from '../../../client/errors.ts'
-import type { Address } from '../../../client/ids.ts'
-import { findHomeDir } from '../../../ethereum/keys/home-dir.ts'
-import { readIfPresent } from '../../signer/files.ts'
-import { ACCESS_KEY } from '../../signer/keys/access-key.ts'
+import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
+import type { Address } from '#common/ids.ts'
+import { findHomeDir } from '#ethereum/keys/home-dir.ts'
+import { readIfPresent } from '#operator/signer/files.ts'
+import { ACCESS_KEY } from '#operator/signer/keys/access-key.ts'
 import { isServiceLink, LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, SIGNER_PORT } from '../config.ts'
 import { isInstalledDataDir, isRoot } from '../layout.ts'
 import { parseSettingsToMap, SETTINGS_FILE } from '../settings-file.ts'
@@ -13,7 +13,7 @@ import { parseSettingsToMap, SETTINGS_FILE } from '../settings-file.ts'
  * Says why the signer cannot start.
  * - BAD_SIGNER_SETTING: a flag is unknown, or a setting is missing or wrong
  */
-export class SignerSettingsError extends OpenPoolsError<'BAD_SIGNER_SETTING'> {}
+class SignerSettingsError extends OpenPoolsError<'BAD_SIGNER_SETTING'> {}
 
 /** The signer's own settings. An operator of another user cannot change them. */
 export type SignerSettings = {
@@ -72,7 +72,8 @@ function readFlags(argv: readonly string[]) {
 
 /**
  * Reads the settings in the same order as all commands: flags, then the environment, then settings.env in the data
- * directory or in --config-dir. Throws `SignerSettingsError` or `SettingsError`, whose message never quotes a value.
+ * directory or in --config-dir.
+ * @throws SignerSettingsError or SettingsError, whose message never quotes a value.
  */
 export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): SignerSettings {
   const flags = readFlags(argv)

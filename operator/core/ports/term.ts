@@ -1,5 +1,5 @@
-import type { PoolId } from '../../../client/ids.ts'
-import type { MethodArgs } from '../../../client/typed-calls.ts'
+import type { MethodArgs } from '#client/typed-calls.ts'
+import type { PoolId } from '#common/ids.ts'
 
 type EndTermArgs = MethodArgs<'ceremonies', 'endTerm'>
 
@@ -16,7 +16,8 @@ export type EndTermEvidence = readonly [participation: EndTermArgs[2], balance: 
 export type TermEvidence = {
   /**
    * Returns the last two arguments of `Ceremonies.endTerm`. Undefined while this node lacks the
-   * participation that t members have signed. Throws if it has no recent proof of the balance.
+   * participation that t members have signed.
+   * @throws ProofsError or BeaconError if it has no recent proof of the balance.
    */
   getEndTermArgs(poolId: PoolId, signal?: AbortSignal): Promise<EndTermEvidence | undefined>
 }

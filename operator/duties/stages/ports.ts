@@ -1,10 +1,10 @@
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { Slot } from '../../../client/ids.ts'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { BeaconError, isAlreadyKnown } from '../../../ethereum/core/ports/beacon.ts'
-import { computeSigningRoot } from '../../../ethereum/core/signing-roots.ts'
-import { type DutyMessage, getMessageEpoch } from '../../../ethereum/core/validator-messages.ts'
-import type { DutyToSign, ShareSigner } from '../../core/ports/signer.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { Slot } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { BeaconError, isAlreadyKnown } from '#ethereum/ports/beacon.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { type DutyMessage, getMessageEpoch } from '#ethereum/spec/validator-messages.ts'
+import type { DutyToSign, ShareSigner } from '#operator/core/ports/signer.ts'
 import type { BeaconView } from '../beacon-view.ts'
 import type { ChainSplits } from '../chain-split.ts'
 import type { Consensus } from '../consensus.ts'
@@ -41,7 +41,10 @@ export function toSignRequest(
   return { poolId, drawId, message, fork }
 }
 
-/** Signs a duty's message. Throws `DutyError` if the signer refuses. */
+/**
+ * Signs a duty's message.
+ * @throws DutyError if the signer refuses.
+ */
 export async function signMessage(
   ports: Pick<StagePorts, 'beacon' | 'signer'>,
   duty: DutyKey,
@@ -57,7 +60,8 @@ export async function signMessage(
 
 /**
  * Publishes, and retries while the beacon node is unreachable or syncing. Any other rejection is final, except "already
- * known": then another member has published the same message. Rejects with `DutyError`.
+ * known": then another member has published the same message.
+ * @throws DutyError
  */
 export async function publishWithRetry(
   publish: () => Promise<void>,

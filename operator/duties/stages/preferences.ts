@@ -1,5 +1,5 @@
-import { getErrorMessage } from '../../../client/errors.ts'
-import type { BeaconNode, ProposerPreferences } from '../../../ethereum/core/ports/beacon.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { BeaconNode, ProposerPreferences } from '#ethereum/ports/beacon.ts'
 import type { DutyStages } from '../pipeline.ts'
 import { DutyError } from '../reasons.ts'
 import type { PublishedPreferences } from '../subscriptions.ts'
@@ -36,7 +36,10 @@ export function createPreferencesStages(
   }
 }
 
-/** Returns the gas limit at a block that all members know. Throws `DutyError`. */
+/**
+ * Returns the gas limit at a block that all members know.
+ * @throws DutyError
+ */
 async function fetchGasLimit(beacon: BeaconNode, block: string, signal: AbortSignal): Promise<bigint> {
   const gasLimit = await beacon.getGasLimit(block, signal).catch((cause) => {
     throw new DutyError('NO_BEACON_DATA', getErrorMessage(cause), { cause })

@@ -1,7 +1,7 @@
-import type { Hex, PublicKey, Root } from '../../../client/ids.ts'
-import { computeSigningRoot } from '../../../ethereum/core/signing-roots.ts'
-import { getGenesisFork } from '../../../ethereum/core/validator-messages.ts'
-import type { DepositDomain, DepositToSign } from '../../core/ports/deposit.ts'
+import type { Hex, PublicKey, Root } from '#common/ids.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
+import type { DepositDomain, DepositToSign } from '#operator/core/ports/deposit.ts'
 import { computeBoundKey, computeTweak } from './bound-key.ts'
 import { g1FromCompressed, g1ToCompressed } from './points.ts'
 
@@ -11,7 +11,10 @@ const COMPOUNDING = '0x02'
 /** The validator key that a pool gets by one particular deposit, and the signing root of that deposit. */
 export type BoundDeposit = { readonly tweak: bigint; readonly publicKey: PublicKey; readonly signingRoot: Root }
 
-/** Computes what `Pools.deposit` computes for the group key P. Throws `BlsError` for a bad key. */
+/**
+ * Computes what `Pools.deposit` computes for the group key P.
+ * @throws BlsError for a bad key.
+ */
 export function computeBoundDeposit(
   domain: DepositDomain,
   groupKey: PublicKey,

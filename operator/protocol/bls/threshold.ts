@@ -1,5 +1,5 @@
-import type { BlsSignature, PartialSignature } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes } from '../../../ethereum/core/parse.ts'
+import type { BlsSignature, PartialSignature } from '#common/ids.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { blst, FIELD_ORDER, type G2, herumi } from './backend.ts'
 import { BlsError } from './errors.ts'
 import { INFINITY_FLAG } from './points.ts'
@@ -11,8 +11,8 @@ export type IndexedPartial = { readonly index: number; readonly signature: BlsSi
 
 /**
  * Combines the first `threshold` partial signatures into the group signature. It does not
- * check them: verify the result. Throws `BlsError` if there are too few, or for a repeated or
- * malformed one (`data.index` names the member).
+ * check them: verify the result.
+ * @throws BlsError if there are too few, or for a repeated or malformed one (`data.index` names the member).
  */
 export function combinePartials(partials: readonly IndexedPartial[], threshold: number): BlsSignature {
   if (partials.length < threshold) {

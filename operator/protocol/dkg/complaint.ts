@@ -1,6 +1,6 @@
-import type { Hex } from '../../../client/ids.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { AttemptContext, AttemptId, Complaint, Dealing } from '../../core/ports/ceremony.ts'
+import type { Hex } from '#common/ids.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
+import type { AttemptContext, AttemptId, Complaint, Dealing } from '#operator/core/ports/ceremony.ts'
 import type { G1, Scalar } from '../bls/backend.ts'
 import { type DleqStatement, proveDleq, verifyDleq } from '../bls/dleq.ts'
 import { G, g1FromEip2537, g1ToEip2537, multiply } from '../bls/points.ts'
@@ -13,7 +13,7 @@ import { DkgError } from './errors.ts'
  * The fault of a dealing, as `DkgDisputes` names it. `none`: the dealing is good, and the
  * complaining member is at fault.
  */
-export type DealingFault = 'none' | 'shape' | 'join-key' | 'commitment' | 'share-range' | 'share'
+type DealingFault = 'none' | 'shape' | 'join-key' | 'commitment' | 'share-range' | 'share'
 
 /**
  * The verdict on a complaint. If the complaint's own proof is invalid, the complainer is guilty whatever the dealing is
@@ -46,7 +46,8 @@ function createSharedPointStatement(
  * has to let the others check: the complaint reveals the Diffie–Hellman point of the dealer's and the member's one-time
  * join keys. With that point everybody can decrypt the shares between these two members, and no others.
  *
- * `ephemeral` is the secret of the member's join key. Throws `DkgError` if the dealer's join key is missing or invalid.
+ * `ephemeral` is the secret of the member's join key.
+ * @throws DkgError if the dealer's join key is missing or invalid.
  */
 export function makeComplaint(
   context: AttemptId,

@@ -1,7 +1,13 @@
-import type { Address, EcdsaSignature, MemberIndex, Root } from '../../../client/ids.ts'
-import { keccak256 } from '../../../ethereum/core/keccak.ts'
-import type { AttemptContext, AttemptId, CeremonyResult, Dealing, SignedDealing } from '../../core/ports/ceremony.ts'
-import type { CeremonyStatement } from '../../core/ports/operator-messages.ts'
+import type { Address, EcdsaSignature, MemberIndex, Root } from '#common/ids.ts'
+import { keccak256 } from '#ethereum/spec/keccak.ts'
+import type {
+  AttemptContext,
+  AttemptId,
+  CeremonyResult,
+  Dealing,
+  SignedDealing,
+} from '#operator/core/ports/ceremony.ts'
+import type { CeremonyStatement } from '#operator/core/ports/operator-messages.ts'
 import { type G1, herumi, type Scalar } from '../bls/backend.ts'
 import { g1ToCompressed } from '../bls/points.ts'
 import { evaluateCommitments, interpolate } from '../bls/polynomials.ts'
@@ -38,7 +44,10 @@ export function encodeChoice(sizes: ClusterSizes, choice: Choice): Uint8Array {
   return packHexList(hashes, HASH)
 }
 
-/** Reverses `encodeChoice`. Throws `CodecError`, or `DkgError` unless it names exactly t dealers. */
+/**
+ * Reverses `encodeChoice`.
+ * @throws CodecError, or DkgError unless it names exactly t dealers.
+ */
 export function decodeChoice(sizes: ClusterSizes, bytes: Uint8Array): Choice {
   const dealers = listDealers(sizes)
   const hashes = unpackHexList(bytes, dealers.length, HASH) as readonly (Root | null)[]
@@ -57,7 +66,10 @@ function checkDealers(sizes: ClusterSizes, dealings: readonly { readonly dealer:
   }
 }
 
-/** Checks that its member has signed a statement for this attempt. Throws `DkgError`. */
+/**
+ * Checks that its member has signed a statement for this attempt.
+ * @throws DkgError
+ */
 export function checkSigned(
   context: AttemptId,
   { statement, signature }: { readonly statement: CeremonyStatement; readonly signature: EcdsaSignature },
@@ -75,8 +87,8 @@ export function checkSigned(
 /**
  * Checks all that is public in a choice: that it has a threshold of different dealers, and the signature, the
  * commitments and the proof of each dealing. The operator calls this before it votes, and the signer process before it
- * computes a share. Both run the same check, so that no signer refuses a choice on which its cluster has agreed. Throws
- * `DkgError`.
+ * computes a share. Both run the same check, so that no signer refuses a choice on which its cluster has agreed.
+ * @throws DkgError
  */
 export function checkChoice(context: PublicContext, chosen: readonly SignedDealing[], signers: Signers): void {
   const { current, currentPublicShares } = context

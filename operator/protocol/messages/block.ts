@@ -2,7 +2,7 @@ import { CodecError } from './bytes.ts'
 import { anyBytes, assertWellFormed, bool, container, decode, encode, mapped, uint, uint256, union } from './ssz.ts'
 
 /** A block as members exchange it: the name of its fork, whether it is blinded, and its SSZ summary. */
-export type BlockSummary = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
+type BlockSummary = { readonly fork: string; readonly blinded: boolean; readonly ssz: Uint8Array }
 
 /**
  * When a pool has to propose a block, its members take turns at offering the block that their own beacon node has
@@ -44,7 +44,10 @@ const offer = union({
 
 export const encodeOffer = (message: Offer): Uint8Array => encode(offer, message)
 
-/** Reverses `encodeOffer`. Throws `CodecError`. */
+/**
+ * Reverses `encodeOffer`.
+ * @throws CodecError
+ */
 export function decodeOffer(bytes: Uint8Array): Offer {
   if (bytes.length > MAX_OFFER_BYTES) {
     throw new CodecError('TOO_LONG', `expected an offer of at most ${MAX_OFFER_BYTES} bytes, got ${bytes.length}`)

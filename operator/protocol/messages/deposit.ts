@@ -1,4 +1,4 @@
-import type { PartialSignature, PoolId, Root } from '../../../client/ids.ts'
+import type { PartialSignature, PoolId, Root } from '#common/ids.ts'
 import { container, decode, encode, hex, root, uint, union } from './ssz.ts'
 
 /** A member's partial signature of a pool's deposit. The signing root determines the block that it is for. */
@@ -11,5 +11,8 @@ const message = union({
 export const encodeDepositMessage = (partial: DepositMessage): Uint8Array =>
   encode(message, { kind: 'partial', ...partial })
 
-/** Reverses `encodeDepositMessage`. Throws `CodecError`. */
+/**
+ * Reverses `encodeDepositMessage`.
+ * @throws CodecError
+ */
 export const decodeDepositMessage = (bytes: Uint8Array): DepositMessage => decode(message, bytes)

@@ -1,5 +1,5 @@
-import { encodeMemberBitmap } from '../../../client/cluster.ts'
-import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '../../../client/ids.ts'
+import { encodeMemberBitmap } from '#client/cluster.ts'
+import type { EcdsaSignature, Epoch, MemberIndex, PoolId } from '#common/ids.ts'
 import { toCompactSignature } from './ecdsa.ts'
 import type { TermId } from './participation.ts'
 import { assertWellFormed, container, decode, ecdsa, encode, member, perMemberList, uint, union } from './ssz.ts'
@@ -48,7 +48,10 @@ const payMessage = union({
 
 export const encodePayMessage = (message: PayMessage): Uint8Array => encode(payMessage, message)
 
-/** Reverses `encodePayMessage`. Throws `CodecError`. */
+/**
+ * Reverses `encodePayMessage`.
+ * @throws CodecError
+ */
 export function decodePayMessage(bytes: Uint8Array): PayMessage {
   const message = decode(payMessage, bytes, { size: MAX_MEMBERS })
   if (message.kind === 'reports') assertWellFormed(isAscending(message.reports), 'member indices in ascending order')

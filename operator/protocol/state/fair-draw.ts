@@ -1,20 +1,21 @@
-import { OpenPoolsError } from '../../../client/errors.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import type { Contracts } from '../../../upkeep/core/ports/chain.ts'
-import { readTurnout } from '../../../upkeep/core/turnout.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { OpenPoolsError } from '#common/errors.ts'
+import type { Contracts } from '#upkeep/ports/chain.ts'
+import { readTurnout } from '#upkeep/state/turnout.ts'
 
 /**
  * A member of the current cluster refuses to deal its share to the next cluster.
  * - UNFAIR: fewer than half of the producers were eligible for the draw, so a few may have got all seats
  */
-export class DrawError extends OpenPoolsError<'UNFAIR'> {}
+class DrawError extends OpenPoolsError<'UNFAIR'> {}
 
 /**
  * Checks the random draw of a pool's next cluster, before a member of the current cluster reshares the key to it.
  *
  * Only producers that have recently checked in, which shows that their operator is running, can be drawn. After a long
- * outage the few that stayed online would get all seats, and so whole keys (docs/rotation.md). Throws `DrawError` if
- * fewer than half of the producers were eligible, and `ChainError` if the draw cannot be read.
+ * outage the few that stayed online would get all seats, and so whole keys (docs/rotation.md).
+ * @throws DrawError if fewer than half of the producers were eligible.
+ * @throws ChainError if the draw cannot be read.
  */
 export async function checkDraw(contracts: Pick<Contracts, 'read'>, drawId: number): Promise<void> {
   const draw = await contracts.read({ contract: 'clusters', method: 'getDraw', args: [drawId] })

@@ -1,21 +1,21 @@
-import type { MemberIndex } from '../../../client/ids.ts'
-import type { CeremonyContext, CeremonySecrets, Complaint, Dealing } from '../../core/ports/ceremony.ts'
-import { proveDleq } from '../../protocol/bls/dleq.ts'
-import { G, g1ToEip2537, multiply } from '../../protocol/bls/points.ts'
-import { scalarFromBytes } from '../../protocol/bls/scalars.ts'
-import { makeComplaint } from '../../protocol/dkg/complaint.ts'
-import { makeDealing, openShare } from '../../protocol/dkg/dealing.ts'
-import { DkgError } from '../../protocol/dkg/errors.ts'
-import { createPossessionStatement, verifyPossession } from '../../protocol/dkg/join.ts'
-import { checkChoice, checkSigned, combineShares, computeResult } from '../../protocol/dkg/result.ts'
+import type { MemberIndex } from '#common/ids.ts'
+import type { CeremonyContext, CeremonySecrets, Complaint, Dealing } from '#operator/core/ports/ceremony.ts'
+import { proveDleq } from '#operator/protocol/bls/dleq.ts'
+import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { scalarFromBytes } from '#operator/protocol/bls/scalars.ts'
+import { makeComplaint } from '#operator/protocol/dkg/complaint.ts'
+import { makeDealing, openShare } from '#operator/protocol/dkg/dealing.ts'
+import { DkgError } from '#operator/protocol/dkg/errors.ts'
+import { createPossessionStatement, verifyPossession } from '#operator/protocol/dkg/join.ts'
+import { checkChoice, checkSigned, combineShares, computeResult } from '#operator/protocol/dkg/result.ts'
 import {
   computeCeremonyDigest,
   computeComplaintDigest,
   computeResultDigest,
   getDealingHash,
-} from '../../protocol/messages/ceremony.ts'
-import { verifyEcdsa } from '../../protocol/messages/ecdsa.ts'
-import { hashPublicShares } from '../../protocol/messages/public-shares.ts'
+} from '#operator/protocol/messages/ceremony.ts'
+import { verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { CeremonyError } from '../errors.ts'
 import type { Share, ShareStore } from '../keys/share-store.ts'
 import { signRootWith } from '../keys/signing-key.ts'
@@ -33,7 +33,7 @@ type Sources = {
   readonly seats: Seats
   readonly states: CeremonyStates
   readonly shares: ShareStore
-  /** Rejects if the draw with this number was unfair. */
+  /** @throws DrawError if the draw with this number was unfair. */
   readonly checkDraw: (drawId: number) => Promise<void>
 }
 

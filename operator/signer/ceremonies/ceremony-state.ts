@@ -1,6 +1,6 @@
-import type { Hex, Root } from '../../../client/ids.ts'
-import type { AttemptId, Complaint, Dealing, OwnJoin } from '../../core/ports/ceremony.ts'
-import { attemptIdFromHex, attemptIdToHex } from '../../protocol/dkg/context.ts'
+import type { Hex, Root } from '#common/ids.ts'
+import type { AttemptId, Complaint, Dealing, OwnJoin } from '#operator/core/ports/ceremony.ts'
+import { attemptIdFromHex, attemptIdToHex } from '#operator/protocol/dkg/context.ts'
 import { CeremonyError } from '../errors.ts'
 import { createDurableStates } from './durable-states.ts'
 import type { SealedStates } from './sealed-states.ts'
@@ -43,7 +43,10 @@ export function createCeremonyStates(sealed: SealedStates) {
 
   return {
     find: (attempt: AttemptId): CeremonyState | undefined => states.find(toStateId(attempt)),
-    /** Returns a state. Throws `CeremonyError` if the attempt was never begun. */
+    /**
+     * Returns a state.
+     * @throws CeremonyError if the attempt was never begun.
+     */
     get(attempt: AttemptId): CeremonyState {
       const state = states.find(toStateId(attempt))
       if (state === undefined)

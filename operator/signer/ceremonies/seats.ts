@@ -1,7 +1,7 @@
-import type { Address, ProducerId, Root } from '../../../client/ids.ts'
-import type { AttemptId, CeremonyContext } from '../../core/ports/ceremony.ts'
-import { attemptIdToHex } from '../../protocol/dkg/context.ts'
-import { getCeremonyContext, getFinalizedAttempt, listParticipants } from '../../protocol/state/attempts.ts'
+import type { Address, ProducerId, Root } from '#common/ids.ts'
+import type { AttemptId, CeremonyContext } from '#operator/core/ports/ceremony.ts'
+import { attemptIdToHex } from '#operator/protocol/dkg/context.ts'
+import { getCeremonyContext, getFinalizedAttempt, listParticipants } from '#operator/protocol/state/attempts.ts'
 import { type ChainTracker, getFinalizedEpoch } from '../chain/tracker.ts'
 import { CeremonyError } from '../errors.ts'
 
@@ -55,7 +55,10 @@ export function createSeats(sources: {
     )
 
   return {
-    /** Returns the seat in a running attempt. Throws `CeremonyError` or `ChainError`. */
+    /**
+     * Returns the seat in a running attempt.
+     * @throws CeremonyError or ChainError
+     */
     async get(attemptId: AttemptId): Promise<DrawnSeat> {
       const pool = findPool(attemptId) ?? findPool(attemptId, await chainTracker.sync([attemptId.poolId]))
       if (pool === undefined) throw createNotDrawnError(attemptId)
@@ -72,7 +75,7 @@ export function createSeats(sources: {
       seats.set(attemptIdToHex(attemptId), seat)
       return seat
     },
-    /** Throws `CeremonyError` unless the attempt is still running. */
+    /** @throws CeremonyError unless the attempt is still running. */
     assertOpen(attemptId: AttemptId): void {
       if (findPool(attemptId) === undefined) throw createNotDrawnError(attemptId)
     },

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Address, Hex } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { JsonRpc } from '../../../client/rpc/json-rpc.ts'
-import { isRevert } from '../../../client/rpc/revert.ts'
-import type { ContractName as AnyContract, MethodName } from '../../../client/typed-calls.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
-import type { CallResult, MethodCall } from '../../../upkeep/core/ports/chain.ts'
+import type { Pool } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { isRevert } from '#client/rpc/revert.ts'
+import type { ContractName as AnyContract, MethodName } from '#client/typed-calls.ts'
+import type { Address, Hex } from '#common/ids.ts'
+import type { CallResult, MethodCall } from '#upkeep/ports/chain.ts'
 import { SELECTORS } from './abi.generated.ts'
 import {
   decodeDeployment,
@@ -82,7 +82,8 @@ async function fetchDeployment(client: Client, registry: Address): Promise<Signe
 
 /**
  * Returns the deployment according to one client. A first or changed answer only counts if the client repeats it, so
- * a single false answer is never used. Throws `ChainError`.
+ * a single false answer is never used.
+ * @throws ChainError
  */
 async function getCachedDeployment(client: Client, registry: Address): Promise<SignerDeployment> {
   const { cached } = client
@@ -123,7 +124,10 @@ export function createJsonRpcChain({
     throw new ChainError('OTHER_CHAIN', message)
   }
 
-  /** Tries one client after the other. If all fail, throws the error of the first. */
+  /**
+   * Tries one client after the other.
+   * @throws The error of the first client if all fail.
+   */
   async function withFallback<T>(read: (client: Client, deployment: SignerDeployment) => Promise<T>): Promise<T> {
     const errors: unknown[] = []
     for (const client of clients) {

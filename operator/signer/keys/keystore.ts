@@ -1,9 +1,9 @@
 // EIP-2335 keystores for BLS keys. The password is stretched once for all shares, off the main thread. Doing it for
 // each file would block duties for 60 ms each, and take 12 s to open 200 shares.
 import { hash, randomBytes, randomUUID } from 'node:crypto'
-import { getErrorMessage } from '../../../client/errors.ts'
-import { anything, oneOf, record } from '../../../ethereum/core/schema.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { anything, oneOf, record } from '#common/schema.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
 import {
   applyCipher,
   CIPHER,
@@ -13,9 +13,9 @@ import {
   type Kdf,
   parseKdf,
   serializeKdf,
-} from '../../../ethereum/keys/keystore-crypto.ts'
-import { assertNotUtf16 } from '../../../ethereum/keys/password.ts'
-import { blst } from '../../protocol/bls/backend.ts'
+} from '#ethereum/keys/keystore-crypto.ts'
+import { assertNotUtf16 } from '#ethereum/keys/password.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
 /** Rounds of PBKDF2, as in the EIP's example. */
@@ -85,8 +85,9 @@ export async function writeKeystore(options: {
 }
 
 /**
- * Reads an EIP-2335 file. Throws `KeyFileError` BAD_FILE or WRONG_PASSWORD.
+ * Reads an EIP-2335 file.
  * @param cache Pass the same map for several files with the same password, so that it is stretched only once.
+ * @throws KeyFileError BAD_FILE or WRONG_PASSWORD
  */
 export async function readKeystore(
   path: string,
@@ -117,7 +118,10 @@ export async function readKeystore(
   throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
 }
 
-/** Returns the secret key and wipes `bytes`. Throws unless it matches the keystore's `pubkey`. */
+/**
+ * Returns the secret key and wipes `bytes`.
+ * @throws Error unless it matches the keystore's `pubkey`.
+ */
 function toSecretKey(bytes: Uint8Array, pubkey: string): NativeSecretKey {
   try {
     const secret = blst.SecretKey.fromBytes(bytes)

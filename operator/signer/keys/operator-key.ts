@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import secp256k1 from 'secp256k1'
-import type { EcdsaSignature, Root } from '../../../client/ids.ts'
-import { toRoot } from '../../../ethereum/core/parse.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import type { Synchronous } from '../../core/ports/keys.ts'
-import type { OperatorKey, SignOnceKey } from '../../core/ports/signer.ts'
-import { privateKeyToAddress, signEcdsa } from '../../protocol/messages/ecdsa.ts'
+import type { EcdsaSignature, Root } from '#common/ids.ts'
+import { toRoot } from '#common/parse.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import type { Synchronous } from '#operator/core/ports/keys.ts'
+import type { OperatorKey, SignOnceKey } from '#operator/core/ports/signer.ts'
+import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import type { Announcements } from '../protection/announcements.ts'
 import type { ProtectionDatabase } from '../protection/database.ts'
 import type { Gate } from '../protection/gate.ts'
@@ -18,7 +18,7 @@ export function randomOperatorKey(): Buffer {
   }
 }
 
-/** Throws `KeyFileError` if the bytes are no secp256k1 private key. */
+/** @throws KeyFileError if the bytes are no secp256k1 private key. */
 export function assertPrivateKey(privateKey: Uint8Array): void {
   if (privateKey.length !== 32 || !secp256k1.privateKeyVerify(privateKey)) {
     throw new KeyFileError('BAD_FILE', 'expected a secp256k1 private key of 32 bytes')

@@ -1,10 +1,10 @@
 // Derives the keys of a data directory from one phrase (docs/decisions/0045-one-recovery-phrase.md).
 import { randomBytes } from 'node:crypto'
 import { getBytes, HDNodeWallet, Mnemonic, wordlists } from 'ethers'
-import type { Address } from '../../../client/ids.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import { blst } from '../../protocol/bls/backend.ts'
-import { privateKeyToAddress } from '../../protocol/messages/ecdsa.ts'
+import type { Address } from '#common/ids.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
 import type { NativeSecretKey } from './keystore.ts'
 
 /** The first level of all paths: "OP" in ASCII. Wallets have 44 there, and validators 12381. */
@@ -28,7 +28,10 @@ export type RecoveryPhrase = {
 /** Returns a new phrase of 24 words (BIP-39). */
 export const createPhrase = (): RecoveryPhrase => deriveFromMnemonic(Mnemonic.fromEntropy(randomBytes(32)))
 
-/** Reads a phrase (BIP-39). Throws `KeyFileError` BAD_PHRASE, which repeats none of its words. */
+/**
+ * Reads a phrase (BIP-39).
+ * @throws KeyFileError BAD_PHRASE, which repeats none of its words.
+ */
 export function parsePhrase(text: string): RecoveryPhrase {
   const words = text.toLowerCase().match(/\p{L}+/gu) ?? []
   const createError = (reason: string) =>

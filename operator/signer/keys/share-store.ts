@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MemberIndex, PoolId, ProducerId, PublicKey } from '../../../client/ids.ts'
-import { bytesToHex } from '../../../ethereum/core/parse.ts'
-import { hex, type Infer, integer, list, oneOf, record, text } from '../../../ethereum/core/schema.ts'
-import { KeyFileError } from '../../../ethereum/keys/errors.ts'
-import type { PoolShareInfo } from '../../core/ports/signer.ts'
+import type { MemberIndex, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
+import { hex, type Infer, integer, list, oneOf, record, text } from '#common/schema.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { ProtectionLostError } from '../errors.ts'
 import { readIfPresent, shred, shredUnfinished, syncDirectory, writeDurably } from '../files.ts'
 import {
@@ -94,7 +94,7 @@ export async function openShareStore(options: {
      * Stores a share on disk, or does nothing if it is there already. It replaces the share of an earlier attempt of
      * the same draw. A share from a key generation also replaces those of earlier key generations, which must have
      * failed. A share from a rotation is kept next to the older share, which signs until the new cluster takes over.
-     * Throws `KeyFileError` KEYS_EXIST if the share conflicts with one that it may not replace.
+     * @throws KeyFileError KEYS_EXIST if the share conflicts with one that it may not replace.
      */
     async add(share: Share): Promise<void> {
       const { info, origin } = share

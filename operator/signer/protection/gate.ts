@@ -1,6 +1,6 @@
-import type { Root, Slot } from '../../../client/ids.ts'
-import { toRoot } from '../../../ethereum/core/parse.ts'
-import type { RecordedMessage, SignOnceKey } from '../../core/ports/signer.ts'
+import type { Root, Slot } from '#common/ids.ts'
+import { toRoot } from '#common/parse.ts'
+import type { RecordedMessage, SignOnceKey } from '#operator/core/ports/signer.ts'
 import { GateError } from '../errors.ts'
 import type { Announcements } from './announcements.ts'
 import type { Durability, ProtectionDatabase } from './database.ts'
@@ -52,8 +52,8 @@ export function openGate(database: ProtectionDatabase, announcements: Pick<Annou
 
   return {
     /**
-     * Records that this digest is signed under this key, with `body`. Repeating a digest changes nothing. Throws
-     * `GateError` if another digest is recorded, or may have been signed.
+     * Records that this digest is signed under this key, with `body`. Repeating a digest changes nothing.
+     * @throws GateError if another digest is recorded, or may have been signed.
      */
     checkAndRecord(key: SignOnceKey, digest: Root, body?: Uint8Array) {
       const { slot = NO_SLOT, domain, instance, round, type } = key

@@ -1,4 +1,4 @@
-import type { PublicKey } from '../../../client/ids.ts'
+import type { PublicKey } from '#common/ids.ts'
 import type { ProtectionDatabase } from './database.ts'
 import type { SlashingProtection } from './slashing-protection.ts'
 
@@ -35,7 +35,8 @@ export function createValidatorKeys(
       group.get(publicKey)?.key?.toString().slice(PREFIX.length) as PublicKey | undefined,
     /**
      * Stores a validator's key, before anything is signed for it. Records that were imported under that key are moved
-     * to the group key. Throws `ProtectionLostError`.
+     * to the group key.
+     * @throws ProtectionLostError
      */
     bind(groupKey: PublicKey, publicKey: PublicKey): void {
       if (getValidatorKey(groupKey) === publicKey) return

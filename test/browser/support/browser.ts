@@ -1,9 +1,9 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
-import { buildPage } from '../../../cli/page/build.ts'
-import { createPageLoader } from '../../../cli/page/loader.ts'
-import { TIMEOUT_MS } from '../../support/adapters/wait.ts'
+import { buildPage } from '#cli/page/build.ts'
+import { createPageLoader } from '#cli/page/loader.ts'
+import { TIMEOUT_MS } from '#test/support/adapters/wait.ts'
 
 /** Builds the page once for all tests of a process. */
 export const builtPage = createPageLoader(buildPage)
@@ -13,7 +13,7 @@ const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'googl
 
 /** The path of a Chromium on this machine, if there is one. */
 export const CHROMIUM = NAMES.flatMap((name) =>
-  (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name)),
+  (process.env.PATH ?? '').split(delimiter).map((dir) => join(dir, name)),
 ).find((path) => {
   try {
     accessSync(path, constants.X_OK)

@@ -1,7 +1,7 @@
 import { type BaseWallet, type BigNumberish, HDNodeWallet, JsonRpcProvider } from 'ethers'
 import { network } from 'hardhat'
-import { serveRpc } from '../../support/chain/rpc-server.ts'
-import { type NetworkOptions, NO_QUEUE, startNetwork } from '../../support/network/network.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+import { type NetworkOptions, NO_QUEUE, startNetwork } from '#test/support/network/network.ts'
 
 export type ServedNetwork = Awaited<ReturnType<typeof serveNetwork>>
 type Options = NetworkOptions & {
@@ -47,7 +47,7 @@ export async function serveNetwork({
       await net.networkHelpers.setBalance(wallet.address, ether)
       return wallet as unknown as BaseWallet
     },
-    /** Gives somebody CDT, as pay does. */
+    /** Gives an account CDT, as pay does. */
     giveCdt: async (to: string, amount: bigint) =>
       net.cdt.connect(await net.as(net.addresses.payroll)).mint(to, amount),
     /** Earns `amount` (wei) in tips, and counts it. */

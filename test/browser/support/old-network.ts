@@ -1,4 +1,4 @@
-import { SMALL } from '../../support/network/network.ts'
+import { SMALL } from '#test/support/network/network.ts'
 import { ETH } from './active-network.ts'
 import { serveNetwork } from './network.ts'
 
@@ -7,8 +7,6 @@ const REQUESTS_A_DAY = 7
 /** A term, and a day to spare. */
 const TERM_DAYS = 57
 const FULL = 10_000
-
-export type OldNetwork = Awaited<ReturnType<typeof startOldNetwork>>
 
 /**
  * A network with two years of daily counts and 5,000 withdrawal requests, all made by real calls. A user has staked from the first month on,
@@ -19,9 +17,9 @@ export async function startOldNetwork({ days = DAYS } = {}) {
   const chain = await serveNetwork({ parameters: SMALL, producers: 8, initialDate })
   const { clusters, producers, staker, stakingPool, withdrawalQueue } = chain
   const user = await chain.createUser(40n * ETH)
-  const [mine = 1n] = await clusters.getMembers(1)
-  await producers.connect(await chain.as((await producers.producer(mine)).owner)).proposeOwner(mine, user.address)
-  await (await producers.connect(user).acceptOwner(mine)).wait()
+  const [ownId = 1n] = await clusters.getMembers(1)
+  await producers.connect(await chain.as((await producers.producer(ownId)).owner)).proposeOwner(ownId, user.address)
+  await (await producers.connect(user).acceptOwner(ownId)).wait()
 
   const amounts = Array.from({ length: REQUESTS_A_DAY }, () => ETH / 50n)
   for (let day = 1; day <= days; day++) {

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import type { SecretKey } from '@chainsafe/blst'
 import { ssz } from '@lodestar/types'
 import { getBytes, id, ZeroHash } from 'ethers'
-import { compressed } from '../../support/contracts/deposits.ts'
-import { g1, g2, newKey } from '../../support/contracts/signatures.ts'
-import { assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { young } from '../../support/network/fixtures.ts'
-import { type Network, STAGE } from '../../support/network/network.ts'
-import { boundSecret, ORDER, signDeposit, toScalar, toSecretKey } from '../../support/network/signing.ts'
+import { compressed } from '#test/support/contracts/deposits.ts'
+import { g1, g2, newKey } from '#test/support/contracts/signatures.ts'
+import { assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { noPools } from '#test/support/network/fixtures.ts'
+import { type Network, STAGE } from '#test/support/network/network.ts'
+import { boundSecret, ORDER, signDeposit, toScalar, toSecretKey } from '#test/support/network/signing.ts'
 
 const GAS = { gasLimit: 1_000_000 }
 
 /** Returns a network whose first pool has its cluster. All members are thieves: the test knows their whole key. */
 async function drawn(): Promise<Network> {
-  const net = await young()
+  const net = await noPools()
   await net.stake(500n * ETH)
   await net.requestPool()
   await net.draw()

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { concat, dataLength, sha256, ZeroHash } from 'ethers'
-import { MAX_CALL_BYTES, MAX_CALL_GAS } from '../../../client/batch.ts'
-import { SLASHINGS_PROOF_GAS } from '../../../client/gas.ts'
-import { completeBalanceProof } from '../../../upkeep/rescue/balance-proof.ts'
-import { balanceProofTask, getNextProofCall, proveAllBalances } from '../../../upkeep/tasks/balance-proofs.ts'
-import { at } from '../../support/at.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { assertAtMost, assertNear, assertReverts, ETH } from '../../support/network/checks.ts'
-import { finalizeRequests, getSharePrice, shared, slash, tenPools } from '../../support/network/fixtures.ts'
-import { getEvents, getReceipt, type Network, NO_QUEUE, SMALL } from '../../support/network/network.ts'
-import { upkeepOn } from '../../support/network/upkeep.ts'
+import { MAX_CALL_BYTES, MAX_CALL_GAS } from '#client/batch.ts'
+import { SLASHINGS_PROOF_GAS } from '#client/gas.ts'
+import { at } from '#test/support/at.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { assertAtMost, assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
+import { finalizeRequests, getSharePrice, shared, slash, tenPools } from '#test/support/network/fixtures.ts'
+import { getEvents, getReceipt, type Network, NO_QUEUE, SMALL } from '#test/support/network/network.ts'
+import { createUpkeep } from '#test/support/network/upkeep.ts'
+import { completeBalanceProof } from '#upkeep/rescue/balance-proof.ts'
+import { balanceProofTask, getNextProofCall, proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 
 const beforeGloas = shared({ parameters: SMALL, rules: { ...NO_QUEUE, layout: 'fixed' } }, (net) =>
   net.launch({ pools: 1, producers: 20 }),
@@ -104,7 +104,7 @@ describe('The expected penalty, with mainnet.json', () => {
 
   it('pauses from the slashed stake at which it exceeds the bonds, and the upkeep predicts that', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await slashAndReport(net, [1])
     await net.proveBalances()
     const bonds = await net.stakingPool.balanceOf(net.producers)
@@ -183,11 +183,11 @@ describe('The expected penalty, with mainnet.json', () => {
     await slashAndReport(net, [1, 2])
     await net.request(10n * ETH)
     await net.wait({ epochs: 10 })
-    const kept = await net.snapshot()
+    const snapshot = await net.snapshot()
     net.beacon.slashStrangers(0.3)
     await net.request(10n * ETH)
     await net.wait({ epochs: 250 })
-    await net.sendProof(await net.buildProofArgs(kept))
+    await net.sendProof(await net.buildProofArgs(snapshot))
     assert.equal(await net.withdrawalQueue.nextRequestId(), 2n)
     assert.equal(await proveAndReadPause(net), true)
   })
@@ -223,7 +223,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('comes first in a staker’s balance proof, which then leaves its half-proven snapshot', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     const target = { since: net.ethereum.now + 1 }
     await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 1, 9)))
     assert.equal((await getNextProofCall(await upkeep.work(), target))?.method, 'proveBalances')
@@ -237,7 +237,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('makes an operator send all calls that start a pause in one turn', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await net.wait({ epochs: 11 })
     net.beacon.slashStrangers(0.1)
     await slashAndReport(net, [1])
@@ -247,7 +247,7 @@ describe('The report of a slashing, with mainnet.json', () => {
 
   it('A62 costs a prover one attempt and no backoff, each time that it front-runs the last call', async () => {
     const net = await tenPools()
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     const target = { since: net.ethereum.now + 1 }
     const victims = [1, 2, 3, 4]
     for (let attempt = 0; attempt < 5; attempt++) {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { assertNear, assertReverts, ETH, GWEI } from '../../support/network/checks.ts'
-import { tenPools } from '../../support/network/fixtures.ts'
-import { getEvents } from '../../support/network/network.ts'
-import { upkeepOn } from '../../support/network/upkeep.ts'
+import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
+import { tenPools } from '#test/support/network/fixtures.ts'
+import { getEvents } from '#test/support/network/network.ts'
+import { createUpkeep } from '#test/support/network/upkeep.ts'
 
 const GRACE_EPOCHS = 15
 /** Eight in each block. */
@@ -58,7 +58,7 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
 
   it('is not asked for again by the upkeep after the grace period either', async () => {
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
-    const upkeep = await upkeepOn(net)
+    const upkeep = await createUpkeep(net)
     await net.toEpoch(due + GRACE_EPOCHS + 1)
     assert.ok((await net.stakingPool.freeEther()) < 0n)
     await upkeep.settle()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { network } from 'hardhat'
-import { randomBytes } from '../../support/randomness.ts'
+import { randomBytes } from '#test/support/randomness.ts'
 
 const BEACON_ROOTS = '0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02'
 const BLOCK_HASHES = '0x0000F90827F1C53a10cb7A02335B175320002935'
@@ -18,14 +18,14 @@ const randomRoot = () => `0x${randomBytes(32).toString('hex')}`
 
 /** Writes an entry of the ring as the chain would at the start of the block with this timestamp. */
 async function remember({ timestamp, root }: { readonly timestamp: bigint; readonly root: string }): Promise<void> {
-  const place = timestamp % RING
+  const ringIndex = timestamp % RING
   await provider.request({
     method: 'hardhat_setStorageAt',
-    params: [BEACON_ROOTS, ethers.toQuantity(place), word(timestamp)],
+    params: [BEACON_ROOTS, ethers.toQuantity(ringIndex), word(timestamp)],
   })
   await provider.request({
     method: 'hardhat_setStorageAt',
-    params: [BEACON_ROOTS, ethers.toQuantity(place + RING), root],
+    params: [BEACON_ROOTS, ethers.toQuantity(ringIndex + RING), root],
   })
 }
 

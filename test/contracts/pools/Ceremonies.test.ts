@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { keccak256, parseEther, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
-import { g1, newKey } from '../../support/contracts/signatures.ts'
+import { g1, newKey } from '#test/support/contracts/signatures.ts'
 import {
   type Network,
   NO_BALANCE,
@@ -10,9 +10,9 @@ import {
   NO_QUEUE,
   SMALL,
   startNetwork,
-} from '../../support/network/network.ts'
-import { randomShares } from '../../support/network/signing.ts'
-import type { ResultOptions } from '../../support/network/steps/pools.ts'
+} from '#test/support/network/network.ts'
+import { randomShares } from '#test/support/network/signing.ts'
+import type { ResultOptions } from '#test/support/network/steps/pools.ts'
 
 const PARAMETERS = { ...SMALL, maxPoolSize: parseEther('32'), term: 450n }
 const ATTEMPT = 48n
@@ -79,8 +79,8 @@ describe('Ceremonies', () => {
       await expect(net.ceremonies.completeDkg(2, infinity, signed)).to.revert(net.ethers)
       // The compressed key has only the sign of y.
       const [, key, result] = await net.buildDkgArgs(2)
-      const bent = { ...key, yLo: net.ethers.toBeHex(BigInt(key.yLo) ^ 1n, 32) }
-      await refuses(net.ceremonies.completeDkg(2, bent, result), 'InvalidGroupKey')
+      const tampered = { ...key, yLo: net.ethers.toBeHex(BigInt(key.yLo) ^ 1n, 32) }
+      await refuses(net.ceremonies.completeDkg(2, tampered, result), 'InvalidGroupKey')
     })
 
     it('A32 A77 costs nobody anything if it fails: the pool expires after its deadline, and takes no key then', async () => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 
 const eth = (amount: number) => parseEther(String(amount))
 const FAULT = { badDealing: 0n, slashed: 2n } as const
@@ -134,12 +134,12 @@ describe('Bonds', () => {
     await expect(net.producers.withdrawBond(2))
       .to.emit(net.producers, 'BondWithdrawn')
       .withArgs(2n, net.getMember(2).owner, 0n)
-    for (const [id, worth] of [
+    for (const [id, bondValue] of [
       [9, 4],
       [1, 2],
       [4, 0],
     ] as const)
-      expect(await readBondValue(id)).to.be.closeTo(eth(worth), eth(0.0001))
+      expect(await readBondValue(id)).to.be.closeTo(eth(bondValue), eth(0.0001))
   })
 
   it('lets a penalty pass when a loss has wiped out all bonds', async () => {

@@ -3,13 +3,13 @@ import { aggregatePublicKeys, PublicKey } from '@chainsafe/blst'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { network } from 'hardhat'
-import { TURNOUT_PAGE } from '../../../upkeep/core/turnout.ts'
-import { at } from '../../support/at.ts'
-import { assertGasBelow } from '../../support/contracts/gas-bounds.ts'
-import { aggregateG1, g1, newKey, operatorSignature, proofOfPossession } from '../../support/contracts/signatures.ts'
-import { type Member, type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
-import { newProducer, signCheckIn } from '../../support/network/signing.ts'
-import { randomWallet } from '../../support/randomness.ts'
+import { at } from '#test/support/at.ts'
+import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
+import { aggregateG1, g1, newKey, operatorSignature, proofOfPossession } from '#test/support/contracts/signatures.ts'
+import { type Member, type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
+import { newProducer, signCheckIn } from '#test/support/network/signing.ts'
+import { randomWallet } from '#test/support/randomness.ts'
+import { TURNOUT_PAGE } from '#upkeep/state/turnout.ts'
 
 const BOND = { value: parseEther('4') }
 const ADDRESS = '/ip4/127.0.0.1/tcp/9000'
@@ -29,8 +29,8 @@ describe('Producers', () => {
   const refuses = (sent: Promise<unknown>, error: string) =>
     expect(sent).to.be.revertedWithCustomError(net.producers, error)
   const newcomer = () => newProducer(net.verifier(net.producers), randomWallet().address)
-  const ownedBy = async ({ owner }: Member) => net.producers.connect(await net.as(owner))
-  const leave = async (member: Member) => (await ownedBy(member)).leaveNetwork(member.id)
+  const connectAsOwner = async ({ owner }: Member) => net.producers.connect(await net.as(owner))
+  const leave = async (member: Member) => (await connectAsOwner(member)).leaveNetwork(member.id)
   const checkIn = (members: readonly Member[], time = net.ethereum.now) =>
     net.producers.checkIn(...signCheckIn(net.verifier(net.producers), members, time))
   /** Makes the next transaction the first at or after this time. */
@@ -169,11 +169,11 @@ describe('Producers', () => {
     await leave(net.getMember(2))
     await net.register(1, { checksIn: false })
     const { leftAt } = await net.producers.producer(2)
-    const { eligibleFrom: ofAge } = await net.producers.producer(8)
+    const { eligibleFrom: eligibleAt } = await net.producers.producer(8)
     assert.deepEqual([...(await turnout(leftAt))], [7, 7, 8])
     assert.deepEqual([...(await turnout(leftAt, leftAt + 1n))], [7, 6, 8])
-    assert.deepEqual([...(await turnout(ofAge - 1n))], [6, 6, 8])
-    assert.deepEqual([...(await turnout(ofAge))], [7, 6, 8])
+    assert.deepEqual([...(await turnout(eligibleAt - 1n))], [6, 6, 8])
+    assert.deepEqual([...(await turnout(eligibleAt))], [7, 6, 8])
     assert.deepEqual([...(await turnout(leftAt, leftAt, 0, 3))], [2, 2, 8])
     assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil - 1n, 1, 1))], [1, 1, 8])
     assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil, 1, 1))], [1, 0, 8])
@@ -218,20 +218,20 @@ describe('Producers', () => {
   })
 
   it('change hands in two steps, and their peer address by owner or operator', async () => {
-    const owned = await ownedBy(first)
-    const heir = net.producers.connect(net.stranger)
-    await refuses(heir.proposeOwner(1, net.stranger), 'NotOwner')
-    await refuses(heir.acceptOwner(1), 'NotOwner')
-    await refuses(heir.setPeerAddress(1, '/dns4/a'), 'NotOwner')
+    const owned = await connectAsOwner(first)
+    const newOwner = net.producers.connect(net.stranger)
+    await refuses(newOwner.proposeOwner(1, net.stranger), 'NotOwner')
+    await refuses(newOwner.acceptOwner(1), 'NotOwner')
+    await refuses(newOwner.setPeerAddress(1, '/dns4/a'), 'NotOwner')
     await expect(owned.proposeOwner(1, net.stranger))
       .to.emit(net.producers, 'OwnerProposed')
       .withArgs(1n, net.stranger.address)
-    await refuses(heir.leaveNetwork(1), 'NotOwner')
-    await expect(heir.acceptOwner(1)).to.emit(net.producers, 'OwnerChanged').withArgs(1n, net.stranger.address)
-    await refuses(heir.acceptOwner(1), 'NotOwner')
+    await refuses(newOwner.leaveNetwork(1), 'NotOwner')
+    await expect(newOwner.acceptOwner(1)).to.emit(net.producers, 'OwnerChanged').withArgs(1n, net.stranger.address)
+    await refuses(newOwner.acceptOwner(1), 'NotOwner')
     await refuses(owned.leaveNetwork(1), 'NotOwner')
-    await expect(heir.setPeerAddress(1, 'a'.repeat(256))).to.emit(net.producers, 'PeerAddressChanged')
-    await refuses(heir.setPeerAddress(1, 'a'.repeat(257)), 'PeerAddressTooLong')
+    await expect(newOwner.setPeerAddress(1, 'a'.repeat(256))).to.emit(net.producers, 'PeerAddressChanged')
+    await refuses(newOwner.setPeerAddress(1, 'a'.repeat(257)), 'PeerAddressTooLong')
     await net.producers.connect(await net.as(first.operator)).setPeerAddress(1, '/dns4/b')
     assert.equal((await net.producers.producer(1)).peerAddress, '/dns4/b')
   })
@@ -337,7 +337,7 @@ describe('Producers', () => {
 
     it('does not prolong a check-in that expires in the same second', async () => {
       const { eligibleUntil } = await net.producers.producer(1)
-      const owned = await ownedBy(first)
+      const owned = await connectAsOwner(first)
       await nextAt(eligibleUntil)
       await owned.leaveNetwork(1)
       const after = await net.producers.producer(1)

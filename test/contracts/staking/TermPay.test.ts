@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther } from 'ethers'
 import { network } from 'hardhat'
-import { at } from '../../support/at.ts'
-import { getEvents, type Network, NO_QUEUE, SMALL, startNetwork } from '../../support/network/network.ts'
+import { at } from '#test/support/at.ts'
+import { getEvents, type Network, NO_QUEUE, SMALL, startNetwork } from '#test/support/network/network.ts'
 
 const GWEI = 10n ** 9n
 const CHARGE = parseEther('0.1')
@@ -64,8 +64,8 @@ describe('The pay of a term', () => {
     assert.equal(paid.shares, earned)
     assert.ok(earned > 0n && paid.cdt > 0n)
     let returned = earned
-    for (const [place, id] of members.entries()) {
-      const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, place))) / 40_000n)
+    for (const [index, id] of members.entries()) {
+      const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, index))) / 40_000n)
       returned -= part ?? 0n
       const claims = await getEvents(net.payroll.connect(net.stranger).claimPay(id), net.payroll, 'PayClaimed')
       assert.equal(claims.length, part ? 1 : 0)

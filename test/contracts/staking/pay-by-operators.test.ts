@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
-import { hexToBytes, toAddress, toEpoch, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
-import { findRevertReason, type ParticipationArgs, type PayCase } from '../../simulation/pay/payroll.ts'
-import { runPay } from '../../simulation/pay/run.ts'
-import { decodeRevert } from '../../support/network/checks.ts'
-import { NO_QUEUE, startNetwork } from '../../support/network/network.ts'
+import { toAddress, toEpoch, toPoolId, toProducerId } from '#common/parse.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
+import { findRevertReason, type ParticipationArgs, type PayCase } from '#test/simulation/pay/payroll.ts'
+import { runPay } from '#test/simulation/pay/run.ts'
+import { decodeRevert } from '#test/support/network/checks.ts'
+import { NO_QUEUE, startNetwork } from '#test/support/network/network.ts'
 
 const FULL = 10_000n
 const SCHEDULES = 3
@@ -31,7 +32,7 @@ describe('The participation that operators sign, with Byzantine members, crashes
       const { violations, paid = assert.fail('nothing was signed') } = await runPay({
         seed,
         size: members.length,
-        given: known,
+        payCase: known,
       })
       assert.deepEqual(violations, [], `seed ${seed}`)
       for (const other of [paid, ...createForgeries(paid)]) {
@@ -42,10 +43,10 @@ describe('The participation that operators sign, with Byzantine members, crashes
       const { cdt } = await payroll.earned(1)
       assert.ok(cdt > 0n)
       await payroll.endLastTerm(1, plain(paid))
-      for (const [place, id] of members.entries()) {
+      for (const [index, id] of members.entries()) {
         assert.equal(
           (await payroll.claimablePay(id)).cdt,
-          (cdt * BigInt(paid.participation[place] ?? 0)) / FULL / BigInt(members.length),
+          (cdt * BigInt(paid.participation[index] ?? 0)) / FULL / BigInt(members.length),
         )
       }
     }

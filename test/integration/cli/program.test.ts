@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import type { OperatorKeys } from '../../../operator/app/account/keys.ts'
-import { listProducerDirs, mapProducerDirs } from '../../../operator/app/producer-dirs.ts'
-import { backUp } from '../../../operator/signer/backup.ts'
-import { readPublicKeys } from '../../../operator/signer/open.ts'
-import { rpcServer } from '../../support/adapters/json-rpc.ts'
-import { folderWithPassword } from '../../support/passwords.ts'
-import { openpools, openpoolsShared } from '../../support/processes/operator-process.ts'
+import type { OperatorKeys } from '#cli/account/keys.ts'
+import { listProducerDirs, mapProducerDirs } from '#operator/app/producer-dirs.ts'
+import { backUp } from '#operator/signer/backup.ts'
+import { readPublicKeys } from '#operator/signer/open.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { createPasswordFolder } from '#test/support/passwords.ts'
+import { openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const NOWHERE = 'http://127.0.0.1:9'
 const SECRET = `0x${'5c'.repeat(32)}`
@@ -25,7 +25,7 @@ const getFiles = (folder: string): string[] =>
 const ADDRESS = ['--address', '/ip4/127.0.0.1/tcp/9000']
 
 describe('openpools', { concurrency: 2 }, () => {
-  const { folder, passwordFile } = folderWithPassword()
+  const { folder, passwordFile } = createPasswordFolder()
   after(() => rmSync(folder, { recursive: true, force: true }))
   const getKeys = (name: string): string[] => ['--data-dir', join(folder, name), '--password-file', passwordFile]
   const getInit = (name: string): string[] => [
@@ -50,18 +50,7 @@ describe('openpools', { concurrency: 2 }, () => {
   it('shows examples in its help', async () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)
-    for (const command of [
-      'init',
-      'register',
-      'run',
-      'status',
-      'ceremony',
-      'doctor',
-      'restore',
-      'add-bond',
-      'leave',
-      'signer',
-    ]) {
+    for (const command of ['init', 'register', 'run', 'status', 'doctor', 'restore', 'add-bond', 'leave', 'signer']) {
       assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
       const own = await openpoolsShared([command, '--help'])
       assert.equal(own.status, 0)
@@ -160,9 +149,9 @@ describe('openpools', { concurrency: 2 }, () => {
   })
 
   it('generates keys only once, encrypted and readable only by their owner', async () => {
-    const made = await openpools([...getInit('b'), '--json'])
-    assert.equal(made.status, 0, made.stderr)
-    const [keys] = (JSON.parse(made.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
+    const created = await openpools([...getInit('b'), '--json'])
+    assert.equal(created.status, 0, created.stderr)
+    const [keys] = (JSON.parse(created.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
     assert.match(String(keys?.operator), /^0x[0-9a-f]{40}$/)
     assert.match(String(keys?.signingKey), /^0x[0-9a-f]{96}$/)
     for (const file of getFiles(join(folder, 'b')).filter((name) => name.endsWith('.json'))) {
@@ -170,9 +159,9 @@ describe('openpools', { concurrency: 2 }, () => {
       assert.doesNotMatch(readFileSync(file, 'utf8'), /private|secret/i)
     }
     const before = getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex'))
-    const again = await openpools(['init', ...getKeys('b')])
-    assert.equal(again.status, 0)
-    assert.doesNotMatch(again.stdout, /recovery phrase/)
+    const repeated = await openpools(['init', ...getKeys('b')])
+    assert.equal(repeated.status, 0)
+    assert.doesNotMatch(repeated.stdout, /recovery phrase/)
     assert.deepEqual(
       getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex')),
       before,
@@ -198,16 +187,16 @@ describe('openpools', { concurrency: 2 }, () => {
       )
     }
     const dataDir = join(folder, 'many')
-    const operatorsIn = (of: string) =>
+    const listOperators = (of: string) =>
       listProducerDirs(of).map((producerDir) => readPublicKeys(producerDir).operatorAddress)
     const two = await make(2)
-    assert.deepEqual([two.length, operatorsIn(dataDir)], [2, two])
+    assert.deepEqual([two.length, listOperators(dataDir)], [2, two])
     // Without a chain to ask, further keys of a phrase count as used.
     await assert.rejects(make(3), /give --rpc-url and --registry/)
-    const more = await make(3, '--recover')
-    assert.deepEqual([more.slice(0, 2), more.length, operatorsIn(dataDir)], [two, 3, more])
-    assert.deepEqual(await make(1), more)
-    const other = folderWithPassword('another password')
+    const additional = await make(3, '--recover')
+    assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
+    assert.deepEqual(await make(1), additional)
+    const other = createPasswordFolder('another password')
     const refused = await openpools([
       'init',
       '--data-dir',
@@ -222,11 +211,11 @@ describe('openpools', { concurrency: 2 }, () => {
       refused.stderr,
       /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/,
     )
-    assert.deepEqual(operatorsIn(dataDir), more)
+    assert.deepEqual(listOperators(dataDir), additional)
     // Making more was interrupted.
     mkdirSync(join(dataDir, 'producers', '4'))
     for (const route of mapProducerDirs({ from: dataDir, to: join(folder, 'copy') })) await backUp(route)
-    assert.deepEqual(operatorsIn(join(folder, 'copy')), more)
+    assert.deepEqual(listOperators(join(folder, 'copy')), additional)
   })
 
   it('resolves paths from the directory in which npm was run, and quotes them in the next command', async () => {
@@ -241,18 +230,18 @@ describe('openpools', { concurrency: 2 }, () => {
         env: { ...process.env, HOME: join(folder, 'my home') },
       },
     )
-    const made = join(folder, 'my pools')
-    assert.ok(readdirSync(made).includes('signer'))
-    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${made}'\n`), stdout)
+    const dataDir = join(folder, 'my pools')
+    assert.ok(readdirSync(dataDir).includes('signer'))
+    assert.ok(stdout.includes(`\n  npm run openpools -- init --data-dir '${dataDir}'\n`), stdout)
   })
 
   it('refuses passwords that are short or wrong', async () => {
-    const short = folderWithPassword('short')
+    const short = createPasswordFolder('short')
     const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
     assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
     rmSync(short.folder, { recursive: true })
     await openpools([...getInit('d'), '--light-kdf'])
-    const other = folderWithPassword('another password')
+    const other = createPasswordFolder('another password')
     const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
     rmSync(other.folder, { recursive: true })
@@ -266,9 +255,9 @@ describe('openpools', { concurrency: 2 }, () => {
     assert.match(none.stderr, /^openpools: expected keys in .*, found none: make them with "openpools init"/)
     await openpools([...getInit('f'), '--light-kdf'])
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
-    const nobody = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
-    assert.equal(nobody.status, 1)
-    assert.match(nobody.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
+    const unregistered = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
+    assert.equal(unregistered.status, 1)
+    assert.match(unregistered.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
     // On mainnet the others are elsewhere.
     const mainnet = rpcServer({ eth_chainId: () => '0x1' })
     await mainnet.start()

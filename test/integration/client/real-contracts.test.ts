@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { type Filter, parseEther } from 'ethers'
-import { getEpochStartTime } from '../../../client/epochs.ts'
-import { computeGains, getMovements, getPriceHistory } from '../../../client/history.ts'
-import { getLatestView, type Network, openNetwork } from '../../../client/network.ts'
-import { getPoolStates, getPoolsAndProducers } from '../../../client/pool-lifecycle.ts'
-import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '../../../client/producers.ts'
-import { computeReserves, getLastBalanceProof } from '../../../client/proof-of-reserves.ts'
-import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '../../../client/queries.ts'
-import { checkDeposit, explainError } from '../../../client/refusals.ts'
-import { type ServedNetwork, serveNetwork } from '../../browser/support/network.ts'
-import { deploySafes } from '../../browser/support/safe.ts'
-import { at } from '../../support/at.ts'
-import { SMALL } from '../../support/network/network.ts'
+import { getEpochStartTime } from '#client/epochs.ts'
+import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
+import { getLatestView, type Network, openNetwork } from '#client/network.ts'
+import { getPoolStates, getPools, getTermEnd } from '#client/pool-lifecycle.ts'
+import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '#client/producers.ts'
+import { computeReserves, getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '#client/queries.ts'
+import { checkDeposit, explainError } from '#client/refusals.ts'
+import { type ServedNetwork, serveNetwork } from '#test/browser/support/network.ts'
+import { deploySafes } from '#test/browser/support/safe.ts'
+import { at } from '#test/support/at.ts'
+import { SMALL } from '#test/support/network/network.ts'
 
 const ETH = parseEther('1')
 const DAY = 86_400
@@ -46,7 +46,7 @@ describe('the client against the real contracts', () => {
     return [checkDeposit(network, overview, amount), await sent.then(() => undefined, explainError)] as const
   }
 
-  it('getPoolStates and getPoolsAndProducers return the same stages and amounts', async () => {
+  it('getPoolStates and getPools return the same stages and amounts', async () => {
     await chain.stake(192n * ETH)
     await chain.makePools()
     await chain.requestPool()
@@ -58,7 +58,7 @@ describe('the client against the real contracts', () => {
       stages.map((stage, index) => ({ id: index + 1, stage, sent: 96n * ETH })),
     )
     assert.deepEqual(
-      (await getPoolsAndProducers(network, view, overview)).pools.map(({ id, stage, sent }) => ({ id, stage, sent })),
+      (await getPools(view, [1, 2, 3, 4, 5])).map(({ id, stage, amount }) => ({ id, stage, sent: amount * 10n ** 9n })),
       states,
     )
     assert.equal(overview.allocatedEther, 96n * ETH)
@@ -89,13 +89,13 @@ describe('the client against the real contracts', () => {
     await chain.stake(ETH)
     const { view, seen: overview } = await readState()
     const getLogs = network.provider.getLogs.bind(network.provider)
-    let isKept = (block: number) => block < view.block.number
+    let isRetained = (block: number) => block < view.block.number
     t.mock.method(network.provider, 'getLogs', async (filter: Filter) =>
-      (await getLogs(filter)).filter(({ blockNumber }) => isKept(blockNumber)),
+      (await getLogs(filter)).filter(({ blockNumber }) => isRetained(blockNumber)),
     )
     const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
     await assert.rejects(getMovements(network, view, chain.staker.address), expected)
-    isKept = (block) => block === view.block.number
+    isRetained = (block) => block === view.block.number
     // An account that has withdrawn everything looks like one that has never staked.
     await assert.rejects(getMovements(network, view, `0x${'ab'.repeat(20)}`), expected)
     await assert.rejects(getPenalties({ ...network }, view, overview, 1), expected)
@@ -135,9 +135,11 @@ describe('the client against the real contracts', () => {
     assert.ok((await lose(cover + ETH / 100n)) > 0n)
   })
 
-  it('termEnd is when a draw becomes possible, and getPaidTerms returns each member’s pay', async () => {
+  it('getTermEnd is when a draw becomes possible, and getPaidTerms returns each member’s pay', async () => {
     const first = await readState()
-    const { termEnd = 0, members } = at((await getPoolsAndProducers(network, first.view, first.seen)).pools, 0)
+    const pool = at(await getPools(first.view, [1]), 0)
+    const { members } = pool
+    const termEnd = getTermEnd(network, first.seen, pool) ?? assert.fail('no term')
     await chain.advance({ seconds: termEnd - chain.ethereum.now - 600 })
     await assert.rejects(chain.clusters.requestDraw(1), /TooEarly/)
     await chain.wait({ seconds: termEnd - chain.ethereum.now })
@@ -149,7 +151,7 @@ describe('the client against the real contracts', () => {
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
     const [paid] = await getPoolTerms(network, view, overview, 1)
     assert.deepEqual(paid?.members[1], { producerId: members[1], participation: 0.975, ether: term?.ether })
-    const nonMember = [1, 2, 3, 4, 5, 6].find((id) => !members.includes(id)) ?? 0
+    const nonMember = [1, 2, 3, 4, 5, 6].find((id) => members.every((member) => member !== id)) ?? 0
     assert.deepEqual(await getPaidTerms(network, view, overview, nonMember), [])
     // Cached events of a reorganized chain are dropped.
     await restore()

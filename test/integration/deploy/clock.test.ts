@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { JsonRpcProvider } from 'ethers'
 import { network } from 'hardhat'
-import { getProbeAddress, readClockSource } from '../../../deploy/clock.ts'
-import { formatConstants } from '../../../deploy/verify/parameters.ts'
-import { verifyDeployment } from '../../../deploy/verify/verify.ts'
-import { serveRpc } from '../../support/chain/rpc-server.ts'
-import { deploy } from '../../support/network/deployment.ts'
+import { getProbeAddress, readClockSource } from '#deploy/clock.ts'
+import { formatConstants } from '#deploy/verify/parameters.ts'
+import { verifyDeployment } from '#deploy/verify/verify.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+import { deploy } from '#test/support/network/deployment.ts'
 
 it('readClockSource reports each source of the slot, and verifyDeployment detects a foreign probe', async (t) => {
   const connection = await network.create()
@@ -18,7 +18,7 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
     close()
   })
   const faults = async () =>
-    (await verifyDeployment(provider, addresses.registry)).contracts.flatMap((each) => each.faults)
+    (await verifyDeployment(provider, addresses.registry)).contracts.flatMap((contract) => contract.faults)
   assert.deepEqual(await faults(), [])
   const [, unbondingPeriod] =
     formatConstants({ ...facts, ...parameters }, {}).find(([name]) => name === 'unbondingPeriod') ?? []
@@ -28,7 +28,7 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
   await networkHelpers.setCode(getProbeAddress(addresses.clock), '0xfe')
   assert.deepEqual(await faults(), ['its probe is not this source’s'])
   assert.equal(await readClockSource(provider, addresses.clock), 'time')
-  await ethereum.tellSlotAt(getProbeAddress(addresses.clock))
+  await ethereum.installSlotProbe(getProbeAddress(addresses.clock))
   assert.equal(await readClockSource(provider, addresses.clock), 'adoptable')
   await clock.adoptSlotNumber()
   assert.equal(await readClockSource(provider, addresses.clock), 'slotNumber')

@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { it, type TestContext } from 'node:test'
-import { countGoals } from '../../../tools/prove/books.ts'
-import { BOOKS_FAULTS, SHARES_FAULTS } from '../../../tools/prove/faults.ts'
-import { PROOFS } from '../../../tools/prove/proofs.ts'
-import { sharesProof } from '../../../tools/prove/shares.ts'
-import { plant } from '../../../tools/prove/solc.ts'
-import { spinProof } from '../../../tools/prove/spin.ts'
+import { countGoals } from '#tools/prove/books.ts'
+import { BOOKS_FAULTS, SHARES_FAULTS } from '#tools/prove/faults.ts'
+import { PROOFS } from '#tools/prove/proofs.ts'
+import { sharesProof } from '#tools/prove/shares.ts'
+import { plant } from '#tools/prove/solc.ts'
+import { spinProof } from '#tools/prove/spin.ts'
 
 it('each model is run, and names only code that exists', () => {
   const names = globSync('test/proofs/{*.pml,*/}').map((path) => basename(path, '.pml'))
@@ -60,13 +60,13 @@ it('countGoals throws if the random calls missed a goal', () => {
 })
 
 function createProof(test: TestContext, body: string) {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-prove-'))
-  test.after(() => rmSync(folder, { recursive: true }))
-  mkdirSync(join(folder, 'models'))
-  copyFileSync('test/proofs/goal.h', join(folder, 'models/goal.h'))
-  const file = join(folder, 'models/counter.pml')
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-prove-'))
+  test.after(() => rmSync(dir, { recursive: true }))
+  mkdirSync(join(dir, 'models'))
+  copyFileSync('test/proofs/goal.h', join(dir, 'models/goal.h'))
+  const file = join(dir, 'models/counter.pml')
   writeFileSync(file, `#include "goal.h"\nint x; byte few[2];\nactive proctype counter() {\n${body}\n}\n`)
-  return spinProof({ file, property: '', sizes: [{}] }, folder)
+  return spinProof({ file, property: '', sizes: [{}] }, dir)
 }
 
 for (const [name, body, message] of [

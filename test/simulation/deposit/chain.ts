@@ -1,11 +1,11 @@
-import type { Address, BlsSignature, Epoch, Hex, PoolId, Root } from '../../../client/ids.ts'
-import type { DepositChain, DepositDomain, ParentBlock } from '../../../operator/core/ports/deposit.ts'
-import { blst } from '../../../operator/protocol/bls/backend.ts'
-import { computeBoundDeposit } from '../../../operator/protocol/bls/deposit.ts'
-import { verifySignature } from '../../../operator/protocol/bls/signatures.ts'
-import type { toG2Struct } from '../../../operator/protocol/bls/words.ts'
-import type { Pool } from '../../../upkeep/core/network.ts'
-import type { Call, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
+import type { Pool } from '#client/network-state.ts'
+import type { Address, BlsSignature, Epoch, Hex, PoolId, Root } from '#common/ids.ts'
+import type { DepositChain, DepositDomain, ParentBlock } from '#operator/core/ports/deposit.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { computeBoundDeposit } from '#operator/protocol/bls/deposit.ts'
+import { verifySignature } from '#operator/protocol/bls/signatures.ts'
+import type { toG2Struct } from '#operator/protocol/bls/words.ts'
+import type { Call, TransactionOutcome } from '#upkeep/ports/chain.ts'
 import { sha } from '../crypto.ts'
 import type { Random } from '../random.ts'
 import type { Scheduler } from '../scheduler.ts'
@@ -61,7 +61,7 @@ type Sent = { readonly call: Call; readonly arrivesAt: number; readonly settle: 
 export type IncludedDeposit = { readonly parentHash: Root; readonly slot: number }
 
 /** Ethereum with the rules of `Pools.deposit`. The contract's own tests compare the two. */
-export class DepositWorld {
+export class SimDepositChain {
   readonly deposits = new Map<PoolId, IncludedDeposit>()
   /** Transactions that failed at the first two checks, and those that failed later. */
   readonly reverted = { early: 0, late: 0 }

@@ -4,19 +4,20 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { duplexPair } from 'node:stream'
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { PublicKey } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toPublicKey } from '../../../ethereum/core/parse.ts'
-import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import { GREETING_ID, type Response } from '../../../operator/adapters/remote-signer/calls.ts'
-import { decodeLine, encodeLine } from '../../../operator/adapters/remote-signer/codec.ts'
-import { serveKeys } from '../../../operator/adapters/remote-signer/serve.ts'
-import { blst, GROUP_ORDER } from '../../../operator/protocol/bls/backend.ts'
-import type { SignerChain } from '../../../operator/signer/chain/port.ts'
-import { deriveKey, writeKeystore } from '../../../operator/signer/keys/keystore.ts'
-import { createSigner, FILES, openSigner, readManifest, SIGNER_DIR } from '../../../operator/signer/open.ts'
-import { DEPLOYMENT } from '../../support/signer-chain.ts'
-import { password, scryptCost } from '../../unit/operator/signer/support.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Milliseconds, PublicKey } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { toPublicKey } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
+import { GREETING_ID, type Response } from '#operator/adapters/remote-signer/calls.ts'
+import { decodeLine, encodeLine } from '#operator/adapters/remote-signer/codec.ts'
+import { serveKeys } from '#operator/adapters/remote-signer/serve.ts'
+import { blst, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
+import type { SignerChain } from '#operator/signer/chain/port.ts'
+import { deriveKey, writeKeystore } from '#operator/signer/keys/keystore.ts'
+import { createSigner, FILES, openSigner, readManifest, SIGNER_DIR } from '#operator/signer/open.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
+import { password, scryptCost } from '#test/unit/operator/signer/support.ts'
 
 export const SIZE = 16
 export const QUORUM = computeThreshold(SIZE)
@@ -86,15 +87,15 @@ export async function takeOver(options: {
 }) {
   const signer = await openSigner({ ...options, password, throttle: async () => {} })
   const [ours, theirs] = duplexPair()
-  const nothing = (): void => {}
+  const noop = (): void => {}
   const host = {
     seed: new Uint8Array(32),
     lost: [],
-    backups: nothing as never,
-    onSharesChanged: nothing,
+    backups: () => ({ backedUpAt: 0 as Milliseconds, sharesWithoutBackup: 0 }),
+    onSharesChanged: noop,
     log: silentLog,
-    admit: nothing,
-    onError: nothing,
+    admit: noop,
+    onError: noop,
   }
   serveKeys({ ...host, producers: new Map([[1, signer]]) })(theirs)
   const lines = createInterface({ input: ours })

@@ -1,10 +1,10 @@
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { ProducerId, Root, Slot, ValidatorIndex } from '../../../client/ids.ts'
-import mainnet from '../../../deploy/parameters/mainnet.json' with { type: 'json' }
-import type { BeaconHeaderInfo, BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import type { Network } from '../../../operator/core/ports/network.ts'
-import { getFirstRoundMs } from '../../../operator/duties/deadlines.ts'
-import { forkAt } from '../../support/duty-messages.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { ProducerId, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import mainnet from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import type { BeaconHeaderInfo, BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import { getFirstRoundMs } from '#operator/duties/deadlines.ts'
+import { forkAt } from '#test/support/duty-messages.ts'
 import { startKeyless } from '../keyless.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
@@ -113,7 +113,7 @@ export class Cluster {
 
   #idleBeacon(): Partial<BeaconNode> {
     const none = async () => ({ dependentRoot: DEPENDENT_ROOT, duties: [] })
-    const nothing = async (): Promise<void> => {}
+    const noop = async (): Promise<void> => {}
     return {
       spec: createChainSpec({ genesisTimeMs: 0, slotMs: SLOT_MS }),
       hasSeparatePayloads: () => this.#setting.fork === 'gloas',
@@ -121,9 +121,9 @@ export class Cluster {
       getAttesterDuties: none,
       getProposerDuties: none,
       getPayloadCommitteeDuties: none,
-      prepareProposers: nothing,
-      subscribeToCommittees: nothing,
-      publishPreferences: nothing,
+      prepareProposers: noop,
+      subscribeToCommittees: noop,
+      publishPreferences: noop,
       getSyncPeriod: async (epoch) => ({ from: epoch, until: epoch, duties: [] }),
       getGasLimit: async () => 60_000_000n,
       getIncludedAttesters: async () => [],

@@ -1,29 +1,29 @@
-import type { ProducerId } from '../../../client/ids.ts'
-import { hexToBytes } from '../../../ethereum/core/parse.ts'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import type { Log, LogData } from '../../../ethereum/core/ports/log.ts'
-import { notifySignerOfChanges } from '../../../operator/app/node/notify-signer.ts'
-import { startCeremonies } from '../../../operator/ceremonies/service.ts'
-import type { CeremonyPorts } from '../../../operator/ceremonies/types.ts'
-import type { DealingDispute } from '../../../operator/core/ports/disputes.ts'
-import type { Synchronous } from '../../../operator/core/ports/keys.ts'
-import type { ShareSigner } from '../../../operator/core/ports/signer.ts'
-import { createCeremonies } from '../../../operator/signer/ceremonies/ceremonies.ts'
-import { createCeremonyStates } from '../../../operator/signer/ceremonies/ceremony-state.ts'
-import { followChain } from '../../../operator/signer/chain/follow.ts'
-import { createChainTracker } from '../../../operator/signer/chain/tracker.ts'
-import { createOperatorKey } from '../../../operator/signer/keys/operator-key.ts'
-import { createSigningKey } from '../../../operator/signer/keys/signing-key.ts'
-import { createTypedOperatorKey } from '../../../operator/signer/keys/typed-messages.ts'
-import { openAnnouncements } from '../../../operator/signer/protection/announcements.ts'
-import { openGate } from '../../../operator/signer/protection/gate.ts'
-import { createLastSignedQuery } from '../../../operator/signer/protection/last-signed.ts'
-import { createShareTerms } from '../../../operator/signer/protection/share-terms.ts'
-import { createSlashingProtection } from '../../../operator/signer/protection/slashing-protection.ts'
-import { createValidatorKeys } from '../../../operator/signer/protection/validator-keys.ts'
-import { createShareSigner } from '../../../operator/signer/share-signer.ts'
-import { type CeremonyChain, POOL, SLOT_MS } from '../../stress/keygen/support/chain.ts'
-import { memoryStore } from '../../unit/operator/pay/support.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { Log, LogData } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
+import { notifySignerOfChanges } from '#operator/app/node/notify-signer.ts'
+import { startCeremonies } from '#operator/ceremonies/service.ts'
+import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
+import type { DealingDispute } from '#operator/core/ports/disputes.ts'
+import type { Synchronous } from '#operator/core/ports/keys.ts'
+import type { ShareSigner } from '#operator/core/ports/signer.ts'
+import { createCeremonies } from '#operator/signer/ceremonies/ceremonies.ts'
+import { createCeremonyStates } from '#operator/signer/ceremonies/ceremony-state.ts'
+import { followChain } from '#operator/signer/chain/follow.ts'
+import { createChainTracker } from '#operator/signer/chain/tracker.ts'
+import { createOperatorKey } from '#operator/signer/keys/operator-key.ts'
+import { createSigningKey } from '#operator/signer/keys/signing-key.ts'
+import { createTypedOperatorKey } from '#operator/signer/keys/typed-messages.ts'
+import { openAnnouncements } from '#operator/signer/protection/announcements.ts'
+import { openGate } from '#operator/signer/protection/gate.ts'
+import { createLastSignedQuery } from '#operator/signer/protection/last-signed.ts'
+import { createShareTerms } from '#operator/signer/protection/share-terms.ts'
+import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
+import { createValidatorKeys } from '#operator/signer/protection/validator-keys.ts'
+import { createShareSigner } from '#operator/signer/share-signer.ts'
+import { type CeremonyChain, POOL, SLOT_MS } from '#test/stress/keygen/support/chain.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
 import { sha } from '../crypto.ts'
 import type { SimNetwork } from '../network.ts'
 import type { Random } from '../random.ts'
@@ -61,8 +61,8 @@ export class Node {
   /** No process starts while this holds. */
   isUnplugged = false
   /** The epoch of its first pledge. */
-  pledgedIn = Infinity
-  readonly #world: Environment
+  pledgeEpoch = Infinity
+  readonly #env: Environment
   readonly #seed: number
   readonly #forgets: boolean
   readonly #tamper: Tamper | undefined
@@ -71,7 +71,7 @@ export class Node {
   #process: { readonly shares: Synchronous<ShareSigner>; readonly kill: () => void } | undefined
 
   constructor(
-    world: Environment,
+    env: Environment,
     options: {
       readonly id: ProducerId
       readonly seed: number
@@ -79,12 +79,12 @@ export class Node {
       readonly tamper: Tamper | undefined
     },
   ) {
-    this.#world = world
+    this.#env = env
     this.id = options.id
     this.#seed = options.seed
     this.#forgets = options.forgets
     this.#tamper = options.tamper
-    this.#random = world.random.fork()
+    this.#random = env.random.fork()
   }
 
   /** Undefined while the process is dead. */
@@ -94,7 +94,7 @@ export class Node {
 
   start(): void {
     if (this.#process !== undefined || this.isUnplugged) return
-    const { scheduler, network, chain } = this.#world
+    const { scheduler, network, chain } = this.#env
     const controller = new AbortController()
     const clock = new ProcessClock(scheduler)
     let alive = true
@@ -106,7 +106,7 @@ export class Node {
       this.#process = undefined
     }
     const afterWrite = (): void => {
-      if (states.listPledges().length > 0) this.pledgedIn = Math.min(this.pledgedIn, chain.epoch)
+      if (states.listPledges().length > 0) this.pledgeEpoch = Math.min(this.pledgeEpoch, chain.epoch)
       if (!alive || !this.#random.chance(this.crashProbability)) return
       // Dead from here on: what the process still does in this instant reaches nobody.
       alive = false

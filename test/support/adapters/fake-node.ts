@@ -1,14 +1,14 @@
-import type { Root } from '../../../client/ids.ts'
-import type { BeaconNodeClient } from '../../../ethereum/beacon/node.ts'
-import { toRoot, toSlot } from '../../../ethereum/core/parse.ts'
+import type { Root } from '#common/ids.ts'
+import { toRoot, toSlot } from '#common/parse.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import {
   BeaconError,
   type BeaconNode,
   type ChainSpec,
   type FinalizedEvent,
   type HeadEvent,
-} from '../../../ethereum/core/ports/beacon.ts'
-import type { EndpointHealth, EndpointState } from '../../../ethereum/core/ports/health.ts'
+} from '#ethereum/ports/beacon.ts'
+import type { EndpointHealth, EndpointState } from '#ethereum/ports/health.ts'
 
 export const SLOT_MS = 3_000
 export const SLOTS_PER_EPOCH = 8
@@ -25,7 +25,7 @@ type Answers = { [Name in keyof BeaconNode]?: unknown }
 /** A fake beacon node. It has only the blocks and duties that the test gives it. */
 export class FakeNode {
   readonly name: string
-  readonly asked: string[] = []
+  readonly calls: string[] = []
   answers: Answers = {}
   #state: EndpointState = 'up'
   readonly #listeners: (() => void)[] = []
@@ -39,10 +39,10 @@ export class FakeNode {
     const answer =
       (method: keyof BeaconNode) =>
       async (...args: readonly unknown[]): Promise<unknown> => {
-        this.asked.push(method)
+        this.calls.push(method)
         if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
-        const given = this.answers[method]
-        return typeof given === 'function' ? given(...args) : given
+        const stub = this.answers[method]
+        return typeof stub === 'function' ? stub(...args) : stub
       }
     const own: Partial<BeaconNodeClient> = {
       spec: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainSpec,
@@ -63,7 +63,7 @@ export class FakeNode {
     }) as BeaconNodeClient
   }
 
-  become(state: EndpointState): void {
+  setState(state: EndpointState): void {
     this.#state = state
     for (const listener of this.#listeners) listener()
   }

@@ -1,18 +1,18 @@
 import type { NetworkConnection } from 'hardhat/types/network'
-import type { Address, Hex } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import type { BlockId } from '../../../ethereum/core/block-id.ts'
-import { toAddress, toPoolId, toProducerId } from '../../../ethereum/core/parse.ts'
-import type { Store } from '../../../ethereum/core/ports/store.ts'
-import { type BlockRef, parseBlock } from '../../../ethereum/execution/blocks.ts'
-import type { ChainRpc } from '../../../ethereum/execution/rpc.ts'
-import { NetworkFeed } from '../../../operator/adapters/chain/network-feed.ts'
-import { NetworkStore } from '../../../operator/adapters/chain/network-store.ts'
-import type { OperatorIdentity } from '../../../operator/adapters/chain/operator-scope.ts'
-import { createReader } from '../../../upkeep/contracts/contracts.ts'
-import { type Deployment, readDeployment } from '../../../upkeep/contracts/deployment.ts'
-import { readLastIds, readNetwork } from '../../../upkeep/contracts/views.ts'
-import type { NetworkState } from '../../../upkeep/core/network.ts'
+import { type Deployment, readDeployment } from '#client/deployment.ts'
+import type { NetworkState } from '#client/network-state.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import type { Address, Hex } from '#common/ids.ts'
+import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
+import type { Store } from '#common/store.ts'
+import { type BlockRef, parseBlock } from '#ethereum/execution/blocks.ts'
+import type { ChainRpc } from '#ethereum/execution/rpc.ts'
+import type { BlockId } from '#ethereum/spec/block-id.ts'
+import { NetworkFeed } from '#operator/adapters/chain/network-feed.ts'
+import { NetworkStore } from '#operator/adapters/chain/network-store.ts'
+import type { OperatorIdentity } from '#operator/adapters/chain/operator-scope.ts'
+import { createReader } from '#upkeep/contracts.ts'
+import { readLastIds, readNetwork } from '#upkeep/views.ts'
 import { recordingLog } from './log.ts'
 import { derivePeerId, getPeerSeed } from './peers.ts'
 
@@ -36,7 +36,7 @@ export const getSlotSchedule = ({ chain }: Deployment) => ({
 export class SimulatedChain {
   readonly log = recordingLog()
   /** Requests so far, by method. */
-  readonly asked = new Map<string, number>()
+  readonly callCounts = new Map<string, number>()
   /** Pools of which the operator holds a share. */
   held: ReturnType<NonNullable<OperatorIdentity['held']>> = []
   /** The operator keys of the node. */
@@ -68,7 +68,7 @@ export class SimulatedChain {
       identity,
       getBlock,
       request: (method: string, params: readonly unknown[]) => this.#request(method, params),
-    } as unknown as ChainRpc
+    } as ChainRpc
   }
 
   async deployment() {
@@ -112,7 +112,7 @@ export class SimulatedChain {
   }
 
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
-    this.asked.set(method, (this.asked.get(method) ?? 0) + 1)
+    this.callCounts.set(method, (this.callCounts.get(method) ?? 0) + 1)
     const answer = this.answer(method, params)
     if (answer !== undefined) return answer
     try {

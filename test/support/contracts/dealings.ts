@@ -1,20 +1,17 @@
 import { concat } from 'ethers'
-import { computeThreshold } from '../../../client/cluster.ts'
-import type { Hex, MemberIndex } from '../../../client/ids.ts'
-import { bytesToHex, hexToBytes, toAddress, toPoolId } from '../../../ethereum/core/parse.ts'
-import type { AttemptContext, AttemptId, Complaint, Dealing } from '../../../operator/core/ports/ceremony.ts'
-import type { Scalar } from '../../../operator/protocol/bls/backend.ts'
-import { G, g1ToEip2537, multiply } from '../../../operator/protocol/bls/points.ts'
-import { scalarFromBigInt, scalarToBytes } from '../../../operator/protocol/bls/scalars.ts'
-import { toG1Struct } from '../../../operator/protocol/bls/words.ts'
-import { makeComplaint } from '../../../operator/protocol/dkg/complaint.ts'
-import { deriveSharePad, makeDealing, parseJoinKey, xorShare } from '../../../operator/protocol/dkg/dealing.ts'
-import {
-  computeCeremonyDigest,
-  computeComplaintDigest,
-  getDealingHash,
-} from '../../../operator/protocol/messages/ceremony.ts'
-import { signEcdsa } from '../../../operator/protocol/messages/ecdsa.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Hex, MemberIndex } from '#common/ids.ts'
+import { toAddress, toPoolId } from '#common/parse.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
+import type { AttemptContext, AttemptId, Complaint, Dealing } from '#operator/core/ports/ceremony.ts'
+import type { Scalar } from '#operator/protocol/bls/backend.ts'
+import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { scalarFromBigInt, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
+import { toG1Struct } from '#operator/protocol/bls/words.ts'
+import { makeComplaint } from '#operator/protocol/dkg/complaint.ts'
+import { deriveSharePad, makeDealing, parseJoinKey, xorShare } from '#operator/protocol/dkg/dealing.ts'
+import { computeCeremonyDigest, computeComplaintDigest, getDealingHash } from '#operator/protocol/messages/ceremony.ts'
+import { signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { at } from '../at.ts'
 import type { Network } from '../network/network.ts'
 import { randomBytes } from '../randomness.ts'
@@ -26,7 +23,7 @@ export const randomScalar = (): Scalar => scalarFromBigInt(BigInt(`0x${randomByt
  * Plays a pool's latest ceremony with all members' secrets known. Dealings and complaints are made by the operator's
  * own code, signed with the members' keys, and encoded as DkgDisputes takes them.
  */
-export async function makeCeremony(net: Network, poolId: number, changes: Partial<AttemptId> = {}) {
+export async function createCeremony(net: Network, poolId: number, changes: Partial<AttemptId> = {}) {
   const { drawId, members, dealers } = await net.clusters.getCeremony(poolId)
   const everyone = [...members, ...dealers]
   const context: AttemptId = {

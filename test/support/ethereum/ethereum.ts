@@ -9,7 +9,7 @@ import {
   ZeroHash,
 } from 'ethers'
 import type { NetworkConnection } from 'hardhat/types/network'
-import systemContracts from '../../../ethereum/execution/system-contracts.json' with { type: 'json' }
+import systemContracts from '#ethereum/execution/system-contracts.json' with { type: 'json' }
 import type { ProvableState } from '../network/beacon-state.ts'
 import { BeaconChain, type WithdrawalRequest } from './beacon-chain.ts'
 import type { Deposit } from './beacon-epoch.ts'
@@ -66,7 +66,7 @@ export class Ethereum {
     return new Ethereum(connection, mainnetRules(choices), genesis)
   }
 
-  /** What a deployment is told of the chain. */
+  /** The chain's constants, as a deployment takes them. */
   get facts() {
     const { rules } = this.beacon
     return {
@@ -140,7 +140,7 @@ export class Ethereum {
   }
 
   /** Makes the code at `address` return the slot, as SLOTNUM does (EIP-7843). Hardhat's chain knows nothing of these slots. */
-  async tellSlotAt(address: string): Promise<void> {
+  async installSlotProbe(address: string): Promise<void> {
     await this.connection.networkHelpers.setCode(address, STORED_WORD_CODE)
     this.#probe = address
     await this.mine()
@@ -237,7 +237,7 @@ function getDeposit(data: string): Deposit {
 }
 
 /** Reads the log of EIP-7002: the source address, the key and the amount. */
-export function parseWithdrawalRequest(data: string): WithdrawalRequest {
+function parseWithdrawalRequest(data: string): WithdrawalRequest {
   return {
     source: data.slice(0, 42),
     publicKey: `0x${data.slice(42, 138)}`,

@@ -8,21 +8,21 @@ import {
   type JsonRpcProvider,
   NonceManager,
 } from 'ethers'
-import { readChainFacts } from '../../../deploy/chain.ts'
-import { deployNetwork } from '../../../deploy/deploy.ts'
-import { type ProtocolParameters, readParameters } from '../../../deploy/parameters.ts'
-import { IDepositContract__factory } from '../../../typechain-types/factories/contracts/interfaces/IDepositContract__factory.ts'
-import { Ceremonies__factory } from '../../../typechain-types/factories/contracts/pools/Ceremonies__factory.ts'
-import { Clusters__factory } from '../../../typechain-types/factories/contracts/pools/Clusters__factory.ts'
-import { Pools__factory } from '../../../typechain-types/factories/contracts/pools/Pools__factory.ts'
-import { PoolWithdrawals__factory } from '../../../typechain-types/factories/contracts/pools/PoolWithdrawals__factory.ts'
-import { Producers__factory } from '../../../typechain-types/factories/contracts/producers/Producers__factory.ts'
-import { Accounting__factory } from '../../../typechain-types/factories/contracts/staking/Accounting__factory.ts'
-import { StakingPool__factory } from '../../../typechain-types/factories/contracts/staking/StakingPool__factory.ts'
-import { WindDown__factory } from '../../../typechain-types/factories/contracts/staking/WindDown__factory.ts'
-import { WithdrawalQueue__factory } from '../../../typechain-types/factories/contracts/staking/WithdrawalQueue__factory.ts'
+import { readChainFacts } from '#deploy/chain.ts'
+import { deployNetwork } from '#deploy/deploy.ts'
+import { type ProtocolParameters, readParameters } from '#deploy/parameters.ts'
+import { IDepositContract__factory } from '#typechain/factories/contracts/interfaces/IDepositContract__factory.ts'
+import { Ceremonies__factory } from '#typechain/factories/contracts/pools/Ceremonies__factory.ts'
+import { Clusters__factory } from '#typechain/factories/contracts/pools/Clusters__factory.ts'
+import { Pools__factory } from '#typechain/factories/contracts/pools/Pools__factory.ts'
+import { PoolWithdrawals__factory } from '#typechain/factories/contracts/pools/PoolWithdrawals__factory.ts'
+import { Producers__factory } from '#typechain/factories/contracts/producers/Producers__factory.ts'
+import { Accounting__factory } from '#typechain/factories/contracts/staking/Accounting__factory.ts'
+import { StakingPool__factory } from '#typechain/factories/contracts/staking/StakingPool__factory.ts'
+import { WindDown__factory } from '#typechain/factories/contracts/staking/WindDown__factory.ts'
+import { WithdrawalQueue__factory } from '#typechain/factories/contracts/staking/WithdrawalQueue__factory.ts'
 import { at } from '../at.ts'
-import { deployerOn } from '../contracts/deployer.ts'
+import { connectDeployer } from '../contracts/deployer.ts'
 import { compressed } from '../contracts/deposits.ts'
 import { g1, g2, newKey } from '../contracts/signatures.ts'
 import { boundSecret, type Member, newProducer, randomShares, signCheckIn, signDeposit, signResult } from './signing.ts'
@@ -42,7 +42,7 @@ export async function deployLive({
   readonly choices?: Partial<ProtocolParameters>
 }) {
   const chain = await readChainFacts(beaconUrl)
-  const deployer = deployerOn(provider)
+  const deployer = connectDeployer(provider)
   const parameters = { ...readParameters('devnet'), ...choices }
   const { addresses } = await deployNetwork({ signer: deployer, chain, parameters })
   const signer = new NonceManager(deployer)
@@ -59,7 +59,10 @@ export async function deployLive({
   }
   const { chainId } = await provider.getNetwork()
 
-  /** Sends a call. Throws the contract's custom error if it refuses: this client's receipts do not name it. */
+  /**
+   * Sends a call.
+   * @throws The contract's custom error if it refuses: this client's receipts do not name it.
+   */
   async function send(
     contract: BaseContract,
     method: string,
@@ -97,8 +100,8 @@ export async function deployLive({
     const { drawId, attempt, members: drawn } = await contracts.clusters.getCeremony(poolId)
     const cluster = drawn.map((id) => at(members, Number(id) - 1))
     const outcome = { poolId, drawId, attempt, groupKey: compressed(secret), publicShares: randomShares(drawn.length) }
-    const signers = { cluster, places: [...cluster.keys()] }
-    const result = signResult(verifier(addresses.ceremonies), outcome, signers, { cluster: [], places: [] })
+    const signers = { cluster, indices: [...cluster.keys()] }
+    const result = signResult(verifier(addresses.ceremonies), outcome, signers, { cluster: [], indices: [] })
     await send(contracts.ceremonies, 'completeDkg', [poolId, g1(secret.toPublicKey()), result])
     return secret
   }
@@ -109,7 +112,7 @@ export async function deployLive({
     const depositContract = IDepositContract__factory.connect(chain.depositContract, provider)
     const credentials = await stakingPool.withdrawalCredentials()
     const { sent } = await pools.pool(poolId)
-    for (let tries = 1; ; tries++) {
+    for (let sends = 1; ; sends++) {
       const parent = await provider.send('eth_getBlockByNumber', ['latest', false])
       const history = { poolId, parentHash: parent.hash, depositRoot: await depositContract.get_deposit_root() }
       const secret = boundSecret(verifier(addresses.pools), groupSecret, history)
@@ -126,7 +129,7 @@ export async function deployLive({
         ).wait()
         return secret
       } catch (error) {
-        if (!isError(error, 'CALL_EXCEPTION') || tries === DEPOSIT_TRIES) throw error
+        if (!isError(error, 'CALL_EXCEPTION') || sends === DEPOSIT_TRIES) throw error
       }
     }
   }

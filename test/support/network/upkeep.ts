@@ -1,35 +1,29 @@
 import assert from 'node:assert/strict'
 import { Transaction } from 'ethers'
-import { MAX_CALL_GAS } from '../../../client/batch.ts'
-import type { Hex, PublicKey } from '../../../client/ids.ts'
-import { ChainError } from '../../../client/rpc/errors.ts'
-import { toQuantity } from '../../../client/rpc/quantity.ts'
-import { toAddress, toRoot } from '../../../ethereum/core/parse.ts'
-import type { BeaconNode } from '../../../ethereum/core/ports/beacon.ts'
-import { silentLog } from '../../../ethereum/core/ports/log.ts'
-import type { Rpc } from '../../../ethereum/execution/rpc.ts'
-import type { AnchoredState } from '../../../ethereum/proofs/anchored-state.ts'
-import { Backoff } from '../../../upkeep/backoff.ts'
-import { createContracts } from '../../../upkeep/contracts/contracts.ts'
-import { readDeployment } from '../../../upkeep/contracts/deployment.ts'
-import { decodeRevert } from '../../../upkeep/contracts/revert.ts'
-import { readLastIds } from '../../../upkeep/contracts/views.ts'
-import { EMPTY_NETWORK, listIds } from '../../../upkeep/core/network.ts'
-import type { ChainView, TransactionOutcome } from '../../../upkeep/core/ports/chain.ts'
-import type { ProofCall } from '../../../upkeep/core/ports/proofs.ts'
-import { SnapshotSelector } from '../../../upkeep/core/snapshots.ts'
-import { StabilityTracker } from '../../../upkeep/core/stability.ts'
-import { performUpkeep, type Turn } from '../../../upkeep/pipeline.ts'
-import { buildProvenCall } from '../../../upkeep/proofs/calls.ts'
-import { createPoolReader } from '../../../upkeep/rescue/context.ts'
-import {
-  getProvableSlot,
-  type PoolTaskContext,
-  type Task,
-  type TaskContext,
-  type UpkeepPorts,
-} from '../../../upkeep/task.ts'
-import type { TransactionRequest } from '../../../upkeep/transactions/pending.ts'
+import { MAX_CALL_GAS } from '#client/batch.ts'
+import { readDeployment } from '#client/deployment.ts'
+import { EMPTY_NETWORK, listIds } from '#client/network-state.ts'
+import { decodeRevert } from '#client/reverts.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { toQuantity } from '#client/rpc/quantity.ts'
+import type { Hex, PublicKey } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { toAddress, toRoot } from '#common/parse.ts'
+import type { Rpc } from '#ethereum/execution/rpc.ts'
+import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
+import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
+import { Backoff } from '#upkeep/backoff.ts'
+import { createContracts } from '#upkeep/contracts.ts'
+import { performUpkeep, type Turn } from '#upkeep/pipeline.ts'
+import type { ChainView, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import type { ProofCall } from '#upkeep/ports/proofs.ts'
+import { buildProvenCall } from '#upkeep/proofs/calls.ts'
+import { createPoolReader } from '#upkeep/rescue/context.ts'
+import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
+import { StabilityTracker } from '#upkeep/state/stability.ts'
+import { getProvableSlot, type PoolTaskContext, type Task, type TaskContext, type UpkeepPorts } from '#upkeep/task.ts'
+import type { TransactionRequest } from '#upkeep/transactions/pending.ts'
+import { readLastIds } from '#upkeep/views.ts'
 import { at } from '../at.ts'
 import { NEVER } from '../ethereum/beacon-rules.ts'
 import type { Anchored } from '../ethereum/ethereum.ts'
@@ -44,13 +38,13 @@ const TURN = 8
 const GAS_PRICE = 10n ** 9n
 
 export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
-export type Upkeep = Awaited<ReturnType<typeof upkeepOn>>
+export type Upkeep = Awaited<ReturnType<typeof createUpkeep>>
 
 /**
  * Lets the shipped upkeep work on the real contracts. One operator has the turns of all producers.
  * A transaction fails the test if a client would not take it, or if it reverts.
  */
-export async function upkeepOn(net: Network) {
+export async function createUpkeep(net: Network) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []
@@ -58,13 +52,13 @@ export async function upkeepOn(net: Network) {
   const snapshots = new SnapshotSelector()
   const turns = new Map<string, Turn>()
   let stability = new StabilityTracker()
-  let noted = beacon.epoch
+  let recordedEpoch = beacon.epoch
   let headBlock = 0
   /** The newest state that the operator can prove. */
   let newest = await ethereum.stateAt()
   const ports = {
     payer: toAddress(at(net.signers, 5).address),
-    contracts: await contractsOf(net, sent),
+    contracts: await connectContracts(net, sent),
     beacon: createBeaconNode(net, () => newest),
     proofs: {
       prove: async (call: ProofCall) =>
@@ -81,7 +75,7 @@ export async function upkeepOn(net: Network) {
   }
 
   /** Makes two blocks, so that the state has what the last transaction asked for. */
-  async function look(): Promise<void> {
+  async function refreshState(): Promise<void> {
     await ethereum.mine()
     await ethereum.mine()
     newest = await ethereum.stateAt()
@@ -91,7 +85,7 @@ export async function upkeepOn(net: Network) {
 
   /** Returns what a user works with, as `openpools rescue` does. */
   async function work(): Promise<PoolTaskContext> {
-    await look()
+    await refreshState()
     const moment = (await getProvableSlot(ports.beacon, signal)) ?? assert.fail('expected a state')
     return {
       ...ports,
@@ -107,18 +101,19 @@ export async function upkeepOn(net: Network) {
 
   /** Gives each task one turn. The operator has followed the chain since the last turn. */
   async function turn(): Promise<void> {
-    await look()
-    for (; noted < beacon.epoch; noted++) stability.recordHead({ epoch: noted, finalizedEpoch: beacon.finalizedEpoch })
+    await refreshState()
+    for (; recordedEpoch < beacon.epoch; recordedEpoch++)
+      stability.recordHead({ epoch: recordedEpoch, finalizedEpoch: beacon.finalizedEpoch })
     headBlock += TURN
-    let line: Promise<unknown> = Promise.resolve()
-    const run = async (task: Task, given: TaskContext): Promise<void> => {
-      line = line.then(() => task.run(given))
-      await line
+    let queue: Promise<unknown> = Promise.resolve()
+    const run = async (task: Task, context: TaskContext): Promise<void> => {
+      queue = queue.then(() => task.run(context))
+      await queue
     }
     const operator = {
       ...ports,
       ownProducerIds: listIds((await readLastIds(ports.contracts, 'latest')).producerId),
-    } as unknown as UpkeepPorts
+    } satisfies Omit<UpkeepPorts, 'chain'> as unknown as UpkeepPorts
     await performUpkeep(
       operator,
       { view: { head: EMPTY_NETWORK, headBlock } as ChainView, backoff, snapshots, stability, turns, run },
@@ -138,13 +133,13 @@ export async function upkeepOn(net: Network) {
 
   /** Makes the operator forget that it has followed the chain. */
   function restart(): void {
-    ;[stability, noted] = [new StabilityTracker(), beacon.epoch]
+    ;[stability, recordedEpoch] = [new StabilityTracker(), beacon.epoch]
   }
 
   return { contracts: ports.contracts, sent, work, settle, restart }
 }
 
-async function contractsOf({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
+async function connectContracts({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
   const signer = at(signers, 5)
   const request = (method: string, params: unknown[]) =>
     ethers.provider
@@ -182,14 +177,14 @@ async function contractsOf({ ethers, signers, addresses, chainId }: Network, sen
   }
 
   // Each transaction has a slot of its own.
-  let line: Promise<unknown> = Promise.resolve()
+  let queue: Promise<unknown> = Promise.resolve()
   const send = (call: TransactionRequest): Promise<TransactionOutcome> => {
-    const outcome = line.then(() => sendNow(call))
-    line = outcome
+    const outcome = queue.then(() => sendNow(call))
+    queue = outcome
     return outcome
   }
   return createContracts({
-    rpc: { identity: { chainId }, request } as unknown as Rpc,
+    rpc: { identity: { chainId }, request } as Rpc,
     deployment,
     sender: { simulate, send },
   })
@@ -204,7 +199,7 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
     genesisTimeMs: ethereum.genesisTime * 1_000,
     slotDurationMs: first?.slotMs,
     slotChanges,
-  }
+  } satisfies Partial<Record<keyof ChainSpec, unknown>>
   const getInfo = (id: number | PublicKey) => {
     const index = typeof id === 'number' ? id : beacon.validators.get(id)?.index
     const record = index === undefined ? undefined : newest().state.getRecord(index)
@@ -213,10 +208,10 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
   }
   return {
     spec,
-    getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }),
+    getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }) as BeaconHeaderInfo,
     getFinality: async () => ({ finalized: { epoch: beacon.finalizedEpoch } }),
     getValidators: async (ids: readonly (number | PublicKey)[]) => ids.flatMap(getInfo),
-  } as unknown as BeaconNode
+  } satisfies Partial<Record<keyof BeaconNode, unknown>> as unknown as BeaconNode
 }
 
 /** Returns a simulated state in the shape that the prover's thread has. */
@@ -251,5 +246,7 @@ function toAnchoredState({ beacon }: Network, { timestamp, state }: Anchored): A
       validatorIndex: BigInt(indexOf(publicKey) ?? 0),
     })),
   } satisfies Record<Exclude<keyof AnchoredState['state'], 'root'>, unknown>
-  return { header, timestamp, state: provable } as unknown as AnchoredState
+  return { header, timestamp, state: provable } satisfies Partial<
+    Record<keyof AnchoredState, unknown>
+  > as unknown as AnchoredState
 }

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
-import { listChildPids } from '../../../devnet/scenario/watch/machine.ts'
-import type { OperatorStatus } from '../../../operator/app/status.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
 import type { Order } from './command-runner.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
@@ -25,14 +25,14 @@ function start(args: readonly string[], env: Readonly<Record<string, string>>, p
 /** Runs `openpools` to its end, as a user does. */
 export async function openpools(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   const child = start(args, env)
-  const said = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   for (const name of ['stdout', 'stderr'] as const) {
     child[name]?.setEncoding('utf8').on('data', (text: string) => {
-      said[name] += text
+      output[name] += text
     })
   }
   const [status] = (await once(child, 'close')) as [number | null]
-  return { status, ...said }
+  return { status, ...output }
 }
 
 let runner: ChildProcess | undefined
@@ -48,12 +48,12 @@ export function openpoolsShared(args: readonly string[], env: Readonly<Record<st
     if (runner?.connected !== true)
       runner = spawn(process.execPath, [...NODE_FLAGS, RUNNER], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
     const child = runner
-    const died = new AbortController()
-    const onExit = () => died.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
+    const exited = new AbortController()
+    const onExit = () => exited.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
     child.once('exit', onExit).ref()
     child.channel?.ref()
     child.send({ args, env: { ...createCleanEnv(), ...env } } satisfies Order)
-    const [ended] = await once(child, 'message', { signal: died.signal })
+    const [ended] = await once(child, 'message', { signal: exited.signal })
     // It ends with this process.
     child.off('exit', onExit).unref()
     child.channel?.unref()
@@ -68,7 +68,7 @@ export class OperatorProcess {
   readonly #child: ChildProcess
   readonly #url: string
   readonly #ended: Promise<number | null>
-  #said = ''
+  #output = ''
 
   constructor({
     args,
@@ -80,7 +80,7 @@ export class OperatorProcess {
     this.#ended = once(this.#child, 'close').then(([status]) => status as number | null)
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.#said += text
+        this.#output += text
       })
     }
   }
@@ -95,8 +95,8 @@ export class OperatorProcess {
   }
 
   /** All it has written. */
-  get said(): string {
-    return this.#said
+  get output(): string {
+    return this.#output
   }
 
   get ended(): Promise<number | null> {
@@ -117,7 +117,10 @@ export class OperatorProcess {
     return (await fetch(`${this.#url}/metrics`)).text()
   }
 
-  /** The first status that fits. Throws, with the end of its log, when it ends before or none fits in time. */
+  /**
+   * The first status that fits.
+   * @throws Error with the end of its log if it ends before, or if none fits in time.
+   */
   async until(what: string, fits: (status: OperatorStatus) => boolean, seconds = 300): Promise<OperatorStatus> {
     const deadline = Date.now() + seconds * 1_000
     let last: OperatorStatus | undefined
@@ -128,7 +131,7 @@ export class OperatorProcess {
     }
     const why =
       this.#child.exitCode === null ? `not within ${seconds} s` : `it ended with status ${this.#child.exitCode}`
-    throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; it said:\n${this.#said.slice(-4_000)}`)
+    throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; its output:\n${this.#output.slice(-4_000)}`)
   }
 
   /** The files of the system about it and its signer. */

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { HDNodeWallet } from 'ethers'
-import { MNEMONIC } from '../../../devnet/chain/execution/constants.ts'
-import type { Outcome } from '../../../devnet/scenario/report/outcome.ts'
+import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import type { Outcome } from '#devnet/scenario/report/outcome.ts'
 
 const MAIN = fileURLToPath(new URL('../../../devnet/scenario/main.ts', import.meta.url))
 
@@ -20,7 +20,8 @@ type Options = {
 
 /**
  * Runs the scenario of `npm start -- --full --once` on a chain that has funded the development mnemonic, and
- * shows its output. Returns its outcome. Throws if it fails, or with the signal's reason.
+ * shows its output. Returns its outcome.
+ * @throws Error if it fails, or the signal's reason.
  */
 export async function runScenario({ executionUrl, beaconUrl, folder, signal }: Options): Promise<Outcome> {
   const keyFile = join(folder, 'key')

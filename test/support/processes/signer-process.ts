@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { PublicKey } from '../../../client/ids.ts'
-import { createCleanEnv } from '../../../devnet/scenario/processes.ts'
-import { reserveFreePorts } from '../../../ethereum/endpoints/free-ports.ts'
-import { createPeerIdentity } from '../../../operator/signer/keys/peer-identity.ts'
-import { createSigner, openSigner } from '../../../operator/signer/open.ts'
-import { depositedPool, password, scryptCost, withShare } from '../../unit/operator/signer/support.ts'
+import type { PublicKey } from '#common/ids.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { createSigner, openSigner } from '#operator/signer/open.ts'
+import { depositedPool, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 import { DEPLOYMENT, FakeSignerChain } from '../signer-chain.ts'
 
 const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url))
@@ -50,13 +50,13 @@ export async function startSigner(
       stdio: ['ignore', 'pipe', 'inherit'],
     },
   )
-  let said = ''
+  let output = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said += text
+    output += text
   })
-  while (!said.includes('"signer runs"')) {
+  while (!output.includes('"signer runs"')) {
     await Promise.race([once(child.stdout, 'data'), once(child, 'close')])
-    if (child.exitCode !== null) throw new Error(`the signer process ended: ${said}`)
+    if (child.exitCode !== null) throw new Error(`the signer process ended: ${output}`)
   }
   return { child, host: '127.0.0.1', port, accessKeyFile: join(dataDir, 'signer-access.key'), groupKey }
 }

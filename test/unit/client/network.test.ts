@@ -4,10 +4,11 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { AbiCoder, type AbstractProvider, JsonRpcProvider, type ParamType } from 'ethers'
-import { getInterface } from '../../../client/contracts.ts'
-import type { ClientError } from '../../../client/errors.ts'
-import { openNetwork, toBoundedCount } from '../../../client/network.ts'
-import { PUBLISHED_REGISTRIES } from '../../../client/registries.ts'
+import { getInterface } from '#client/contracts.ts'
+import type { ClientError } from '#client/errors.ts'
+import { openNetwork, toBoundedCount } from '#client/network.ts'
+import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const REGISTRY = '0x5FbDB2315678afecb367f032d93F642f64180aa3'
 
@@ -45,10 +46,10 @@ async function getOpenError(
 }
 
 const eth_chainId = { result: '0x1' }
-const nothing = { eth_chainId, eth_call: { result: '0x' }, eth_getCode: { result: '0x' } }
+const noContract = { eth_chainId, eth_call: { result: '0x' }, eth_getCode: { result: '0x' } }
 
 test('openNetwork throws NO_NETWORK for an empty address, but NO_ANSWER if the node fails', async () => {
-  assert.equal((await getOpenError(nothing, REGISTRY)).code, 'NO_NETWORK')
+  assert.equal((await getOpenError(noContract, REGISTRY)).code, 'NO_NETWORK')
   assert.equal((await getOpenError({ eth_chainId }, REGISTRY)).code, 'NO_ANSWER')
 })
 
@@ -62,12 +63,12 @@ test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', 
 })
 
 test('openNetwork without an address uses the published registry of the chain', async () => {
-  const { code, data } = await getOpenError({ ...nothing, eth_chainId: { result: '0x7a69' } })
+  const { code, data } = await getOpenError({ ...noContract, eth_chainId: { result: '0x7a69' } })
   assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
   const known = { ...PUBLISHED_REGISTRIES }
   Object.assign(PUBLISHED_REGISTRIES, { 1: REGISTRY })
-  const { code: missing, data: where } = await getOpenError(nothing)
-  assert.deepEqual([missing, where], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
+  const { code: missing, data: details } = await getOpenError(noContract)
+  assert.deepEqual([missing, details], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
   Object.assign(PUBLISHED_REGISTRIES, { 1: undefined, ...known })
 })
 
@@ -87,7 +88,7 @@ test('openNetwork throws NO_NETWORK if the registry lists another address as its
     const data = getInterface('registry').getFunction('deployment')?.selector
     const call = async (transaction: { readonly data: string }) =>
       transaction.data === data ? encodeDeployment(address) : `0x${'1'.padStart(64, '0')}`
-    return openNetwork({ getNetwork: async () => ({ chainId: 1n }), call } as unknown as AbstractProvider, REGISTRY)
+    return openNetwork(partialMock<AbstractProvider>({ getNetwork: async () => ({ chainId: 1n }), call }), REGISTRY)
   }
   assert.equal((await openWithListed(REGISTRY)).deploymentBlock, 1)
   await assert.rejects(openWithListed(`0x${'ab'.repeat(20)}`), { code: 'NO_NETWORK' })

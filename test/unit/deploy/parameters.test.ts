@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { NETWORKS } from '../../../deploy/networks.ts'
-import { parseParameters, readParameters } from '../../../deploy/parameters.ts'
+import { NETWORKS } from '#deploy/networks.ts'
+import { parseParameters, readParameters } from '#deploy/parameters.ts'
 
 type Content = Record<string, Record<string, unknown>>
 const readContent = (network: string): Content =>
@@ -47,9 +47,9 @@ describe('parameters', () => {
       ['numbers', 'clusterSize', undefined],
       ['basisPoints', 'fee', '1000'],
     ] as const) {
-      const [reason, ...more] = getRejectionReasons(group, name, value)
+      const [reason, ...rest] = getRejectionReasons(group, name, value)
       assert.match(reason ?? 'taken', new RegExp(`^${group}\\.${name}: `))
-      assert.deepEqual(more, [])
+      assert.deepEqual(rest, [])
     }
     assert.match(getRejectionReasons('numbers', 'vaultSize', 4)[0] ?? 'taken', /vaultSize/)
   })

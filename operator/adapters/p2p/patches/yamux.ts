@@ -1,5 +1,5 @@
 import { yamux } from '@libp2p/yamux'
-import { CHANNELS } from '../../../core/ports/network.ts'
+import { CHANNELS } from '#operator/core/ports/network.ts'
 import { RELAY_LIMITS, STREAM_WINDOW } from '../limits.ts'
 import { FloodError, type PeerBudget } from '../peer-budget.ts'
 import type { Stream } from '../types.ts'
@@ -15,7 +15,7 @@ const SYN = 1
 const ACK = 2
 
 /** The limit for concurrent streams of a connection, in each direction. */
-export const MAX_STREAMS = 64
+const MAX_STREAMS = 64
 /**
  * How many bytes a peer may send on a stream that has no protocol yet, or that this node has opened. The library would
  * buffer megabytes there, or respond to each line of multistream-select.
@@ -91,7 +91,7 @@ class FrameValidator {
     this.#forward = requireMethod(muxer, 'onData')
   }
 
-  /** Throws `FloodError`. */
+  /** @throws FloodError */
   read(chunk: Uint8Array): void {
     if (this.#connection.writeBufferLength > MAX_UNREAD_BYTES) {
       throw new FloodError('NOT_READING', `expected at most ${MAX_UNREAD_BYTES} bytes that the peer has not read`)
@@ -170,7 +170,7 @@ function limitNegotiation(stream: Stream): Stream {
 class ResponseCounter {
   readonly #bytes = new WeakMap<Stream, number>()
 
-  /** Throws `FloodError`. */
+  /** @throws FloodError */
   count(stream: Stream, byteCount: number): void {
     if (isCircuit(stream) || (stream.direction === 'inbound' && stream.protocol !== '')) return
     const bytes = (this.#bytes.get(stream) ?? 0) + byteCount

@@ -6,19 +6,19 @@ import { genesisData, networksChainConfig } from '@lodestar/config/networks'
 import { mainnetPreset } from '@lodestar/params/presets/mainnet'
 import { hexlify, JsonRpcProvider, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
-import { connectAccount } from '../../../../cli/staker/connection.ts'
-import { deployNetwork, prepareNetwork } from '../../../../deploy/deploy.ts'
-import { KNOWN_CHAINS } from '../../../../deploy/known-chains.ts'
-import { readParameters } from '../../../../deploy/parameters.ts'
-import { CONTRACT_NAMES } from '../../../../deploy/plan.ts'
-import { countDeployed } from '../../../../deploy/unfinished.ts'
-import { assertTrusted } from '../../../../deploy/verify/trust.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import { createKeys } from '../../../../operator/app/account/keys.ts'
-import { createFaultyProxy } from '../../../support/adapters/faulty-proxy.ts'
-import { serveRpc } from '../../../support/chain/rpc-server.ts'
-import { openpools, openpoolsShared } from '../../../support/processes/operator-process.ts'
-import { createTempDir } from '../../../unit/operator/signer/support.ts'
+import { createKeys } from '#cli/account/keys.ts'
+import { connectAccount } from '#cli/staker/connection.ts'
+import { toAddress } from '#common/parse.ts'
+import { deployNetwork, prepareNetwork } from '#deploy/deploy.ts'
+import { KNOWN_CHAINS } from '#deploy/known-chains.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { CONTRACT_NAMES } from '#deploy/plan.ts'
+import { countDeployed } from '#deploy/unfinished.ts'
+import { assertTrusted } from '#deploy/verify/trust.ts'
+import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+import { openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 const chain = KNOWN_CHAINS.get(1n) ?? assert.fail()
 const parameters = readParameters('mainnet')
@@ -130,8 +130,8 @@ describe('assertTrusted', () => {
     )
     await pruned.start()
     test.after(() => pruned.stop())
-    const folder = createTempDir(test)
-    const keyFile = join(folder, 'key')
+    const dir = createTempDir(test)
+    const keyFile = join(dir, 'key')
     writeFileSync(keyFile, signer.privateKey)
     const env = {
       OPENPOOLS_RPC_URL: pruned.url,
@@ -146,8 +146,8 @@ describe('assertTrusted', () => {
       assert.match(await run(line), /cannot be checked here/, line)
     for (const line of ['rescue', 'prove-balances'])
       assert.match(await run(line), /cannot be verified.*at most 0\.001 ETH.*add --yes/s, line)
-    await run(`page --write ${folder}`)
-    assert.equal(JSON.parse(readFileSync(join(folder, 'network.json'), 'utf8')).isLeaveOnly, true)
+    await run(`page --write ${dir}`)
+    assert.equal(JSON.parse(readFileSync(join(dir, 'network.json'), 'utf8')).isLeaveOnly, true)
 
     const account = await connectAccount(
       { rpcUrl: pruned.url, registry: toAddress(registry), keyFile, yes: true },
@@ -179,10 +179,10 @@ describe('assertTrusted', () => {
     const addresses = await deploy()
     // It answers all calls like the real one, and so passes every simulation.
     await provider.send('hardhat_setCode', [addresses.producers, `${await provider.getCode(addresses.producers)}00`])
-    const folder = createTempDir(test)
-    const dataDir = join(folder, 'data')
-    const passwordFile = join(folder, 'password')
-    const keyFile = join(folder, 'key')
+    const dir = createTempDir(test)
+    const dataDir = join(dir, 'data')
+    const passwordFile = join(dir, 'password')
+    const keyFile = join(dir, 'key')
     writeFileSync(passwordFile, 'correct horse 1')
     writeFileSync(keyFile, signer.privateKey)
     await createKeys({ dataDir, passwordFile, count: 1, lightKdf: true })
@@ -206,7 +206,7 @@ describe('assertTrusted', () => {
       'wrap --yes 1',
       'cdt lock --yes 1',
       'rescue --yes --beacon-url http://127.0.0.1:9',
-      `page --write ${join(folder, 'page')}`,
+      `page --write ${join(dir, 'page')}`,
     ]) {
       const { status, stdout, stderr } = await openpoolsShared(line.split(' '), env)
       assert.deepEqual([status, stdout], [1, ''], line)

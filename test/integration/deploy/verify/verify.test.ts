@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider, type TransactionRequest, Wallet } from 'ethers'
-import { readChainFacts } from '../../../../deploy/chain.ts'
-import { buildStandardJsonInput } from '../../../../deploy/compiler.ts'
-import { deployNetwork } from '../../../../deploy/deploy.ts'
-import { readParameters } from '../../../../deploy/parameters.ts'
-import { CONTRACT_NAMES, type NetworkAddresses } from '../../../../deploy/plan.ts'
-import { verifyDeployment } from '../../../../deploy/verify/verify.ts'
-import { type RunningChain, startChain } from '../../../../devnet/chain/start-chain.ts'
-import { connectProvider } from '../../../../ethereum/execution/provider.ts'
-import { createFaultyProxy } from '../../../support/adapters/faulty-proxy.ts'
-import { openpools, openpoolsShared } from '../../../support/processes/operator-process.ts'
+import { readChainFacts } from '#deploy/chain.ts'
+import { buildStandardJsonInput } from '#deploy/compiler.ts'
+import { deployNetwork } from '#deploy/deploy.ts'
+import { readParameters } from '#deploy/parameters.ts'
+import { CONTRACT_NAMES, type NetworkAddresses } from '#deploy/plan.ts'
+import { verifyDeployment } from '#deploy/verify/verify.ts'
+import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
+import { openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const devnet = readParameters('devnet')
 const PASSWORD = 'correct horse battery staple'
@@ -29,9 +29,9 @@ class Tampering extends Wallet {
 }
 
 describe('openpools deploy and verify on a real chain', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
-  const keyFile = join(folder, 'key.json')
-  const passwordFile = join(folder, 'password')
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-verify-'))
+  const keyFile = join(dir, 'key.json')
+  const passwordFile = join(dir, 'password')
   let chain: RunningChain
   let provider: JsonRpcProvider
   let addresses: NetworkAddresses
@@ -76,7 +76,7 @@ describe('openpools deploy and verify on a real chain', () => {
   after(async () => {
     provider?.destroy()
     await chain?.stop()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(dir, { recursive: true, force: true })
   })
 
   it('deploy works with an encrypted wallet and flags from the environment, although requests get lost', () => {
@@ -108,7 +108,7 @@ describe('openpools deploy and verify on a real chain', () => {
   })
 
   it('verify accepts custom parameters only with their file, and marks them as custom', async () => {
-    const own = join(folder, 'own.json')
+    const own = join(dir, 'own.json')
     const content = JSON.parse(readFileSync('deploy/parameters/devnet.json', 'utf8')) as Record<string, object>
     content.wei = { ...content.wei, minDeposit: String(2n * 10n ** 16n) }
     content.numbers = { ...content.numbers, minProducers: 9 }
@@ -141,7 +141,7 @@ describe('openpools deploy and verify on a real chain', () => {
       assert.equal(status, 1)
       assert.match(
         stderr,
-        /^openpools: expected the registry of a deployment of this source at 0x[0-9a-fA-F]{40}, found none\n$/,
+        /^openpools: expected the registry of an Open Pools deployment at 0x[0-9a-fA-F]{40}, found none\n$/,
       )
     }
   })
@@ -190,11 +190,11 @@ describe('openpools deploy and verify on a real chain', () => {
 
   it('deploy sends nothing if the account has too little ETH', async () => {
     const chainFacts = await readChainFacts(chain.beaconUrl)
-    const poor = Wallet.createRandom(provider)
-    await assert.rejects(deployNetwork({ signer: poor, chain: chainFacts, parameters: devnet }), {
+    const unfunded = Wallet.createRandom(provider)
+    await assert.rejects(deployNetwork({ signer: unfunded, chain: chainFacts, parameters: devnet }), {
       code: 'BALANCE_TOO_LOW',
       message: /holds 0 ETH, .*fund it/,
     })
-    assert.equal(await poor.getNonce('pending'), 0)
+    assert.equal(await unfunded.getNonce('pending'), 0)
   })
 })

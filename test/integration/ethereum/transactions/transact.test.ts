@@ -2,23 +2,24 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { computeAddress, HDNodeWallet, type JsonRpcProvider, type Provider, parseEther } from 'ethers'
-import { TEST_KEY } from '../../../../client/local-chain.ts'
-import { waitForReceipt } from '../../../../client/rpc/receipt.ts'
-import { MNEMONIC } from '../../../../devnet/chain/execution/constants.ts'
-import { connectProvider } from '../../../../ethereum/execution/provider.ts'
-import { broadcast, sign } from '../../../../ethereum/transactions/broadcast.ts'
-import { assertBalance, transact } from '../../../../ethereum/transactions/transact.ts'
-import { explain } from '../../../../upkeep/contracts/revert.ts'
-import { startTestExecution, type TestExecution } from '../../../support/adapters/execution.ts'
-import { createFaultyProxy, type RpcFault } from '../../../support/adapters/faulty-proxy.ts'
-import type { TestServer } from '../../../support/adapters/http.ts'
+import { TEST_KEY } from '#client/local-chain.ts'
+import { waitForReceipt } from '#client/rpc/receipt.ts'
+import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { formatError } from '#ethereum/execution/format-error.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
+import { broadcast, sign } from '#ethereum/transactions/broadcast.ts'
+import { assertBalance, transact } from '#ethereum/transactions/transact.ts'
+import { startTestExecution, type TestExecution } from '#test/support/adapters/execution.ts'
+import { createFaultyProxy, type RpcFault } from '#test/support/adapters/faulty-proxy.ts'
+import type { TestServer } from '#test/support/adapters/http.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const INDEXING = { code: -32_000, message: 'transaction indexing is in progress' }
 const value = parseEther('1')
 
 it('assertBalance refuses the public test account unless the chain is local', async () => {
   const check = (chainId: bigint) => {
-    const provider = { getNetwork: async () => ({ chainId }), getBalance: async () => value } as unknown as Provider
+    const provider = partialMock<Provider>({ getNetwork: async () => ({ chainId }), getBalance: async () => value })
     return assertBalance({ provider, address: computeAddress(TEST_KEY), value })
   }
   await check(31_337n)
@@ -92,7 +93,7 @@ describe('transact on a real execution client, over an unreliable connection', (
     faults = { eth_sendRawTransaction: [rejection, rejection, rejection] }
     const nonce = await wallet.getNonce('pending')
     await assert.rejects(transact(wallet, { to: wallet.address, value }), (error) => {
-      assert.equal(explain(error), 'the execution client refused: txpool is full')
+      assert.equal(formatError(error), 'the execution client refused: txpool is full')
       return true
     })
     assert.equal(await wallet.getNonce('pending'), nonce)

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { network } from 'hardhat'
-import { toQuantity } from '../../../../client/rpc/quantity.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import { openStore } from '../../../../operator/adapters/store/sqlite.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../../operator/app/config.ts'
-import { DEADLINE_URGENCY, type GasLimits } from '../../../../upkeep/core/ports/chain.ts'
-import { GasBudget } from '../../../../upkeep/transactions/gas-budget.ts'
-import { TransactionSender } from '../../../../upkeep/transactions/sender.ts'
-import { getAccount, ONCE } from '../../../support/adapters/execution.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { SimulatedChain } from '../../../support/adapters/simulated-chain.ts'
-import { until } from '../../../support/adapters/wait.ts'
-import { createTempDir } from '../../../unit/operator/signer/support.ts'
+import { toQuantity } from '#client/rpc/quantity.ts'
+import { toAddress } from '#common/parse.ts'
+import { openStore } from '#operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
+import { getAccount, ONCE } from '#test/support/adapters/execution.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
+import { DEADLINE_URGENCY, type GasLimits } from '#upkeep/ports/chain.ts'
+import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
+import { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 const GWEI = 10n ** 9n
 const to = toAddress(`0x${'77'.repeat(20)}`)
@@ -127,12 +127,12 @@ describe('TransactionSender with a GasBudget', () => {
     await rpc.request('evm_setAutomine', [false])
     await mineAt(10n)
     const { sender } = start()
-    const usual = assert.rejects(sender.send(transfer(1n)), { code: 'HELD_BACK' })
+    const ordinary = assert.rejects(sender.send(transfer(1n)), { code: 'HELD_BACK' })
     await until('it is sent', () => logged('transaction sent') === 1)
     await mineAt(100n)
     await until('its fee does not follow', () => logged('held back by') === 1)
     assert.equal((await whileMining(100n, sender.send(transfer(2n, DEADLINE_URGENCY)))).status, 'included')
-    await usual
+    await ordinary
     assert.equal(await balance(to), 2n)
   })
 

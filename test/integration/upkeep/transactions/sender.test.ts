@@ -5,17 +5,14 @@ import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Transaction } from 'ethers'
-import type { Hex, Root } from '../../../../client/ids.ts'
-import { toRefusedError } from '../../../../client/rpc/revert.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import type { UnsignedTransaction } from '../../../../ethereum/core/ports/transaction-signer.ts'
-import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
-import { openStore, type SqliteStore } from '../../../../operator/adapters/store/sqlite.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../../operator/app/config.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import { GasBudget } from '../../../../upkeep/transactions/gas-budget.ts'
-import type { TransactionRequest } from '../../../../upkeep/transactions/pending.ts'
-import { TransactionSender } from '../../../../upkeep/transactions/sender.ts'
+import { getInterface } from '#client/contracts.ts'
+import { toRefusedError } from '#client/rpc/revert.ts'
+import type { Hex, Root } from '#common/ids.ts'
+import { toAddress } from '#common/parse.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import type { UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
+import { openStore, type SqliteStore } from '#operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import {
   deploy,
   EMITTER,
@@ -23,19 +20,22 @@ import {
   ONCE,
   startTestExecution,
   type TestExecution,
-} from '../../../support/adapters/execution.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { until } from '../../../support/adapters/wait.ts'
+} from '#test/support/adapters/execution.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { GasBudget } from '#upkeep/transactions/gas-budget.ts'
+import type { TransactionRequest } from '#upkeep/transactions/pending.ts'
+import { TransactionSender } from '#upkeep/transactions/sender.ts'
 
 // Refusals as the contracts make them: the call data of the ONCE contract is what it reverts with.
-const [errorName] = INTERFACES.clusters.fragments
-  .filter((fragment) => fragment.type === 'error')
+const [errorName] = getInterface('clusters')
+  .fragments.filter((fragment) => fragment.type === 'error')
   .map((fragment) => fragment.format().split('(')[0])
-const ERROR = INTERFACES.clusters.getError(errorName ?? '')
+const ERROR = getInterface('clusters').getError(errorName ?? '')
 
 describe('TransactionSender on a real execution client', () => {
   let execution: TestExecution
-  let folder: string
+  let dir: string
   let tip: string
   let store: SqliteStore
   let stop: AbortController
@@ -46,8 +46,8 @@ describe('TransactionSender on a real execution client', () => {
   before(async () => {
     execution = await startTestExecution()
     tip = execution.genesis
-    folder = mkdtempSync(join(tmpdir(), 'open-pools-sender-'))
-    store = openStore(join(folder, 'state.db'))
+    dir = mkdtempSync(join(tmpdir(), 'open-pools-sender-'))
+    store = openStore(join(dir, 'state.db'))
   })
   beforeEach(() => {
     stop = new AbortController()
@@ -57,7 +57,7 @@ describe('TransactionSender on a real execution client', () => {
     stop.abort()
     await execution.stop()
     store.close()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
 
   const mine = async (): Promise<void> => {
@@ -233,8 +233,8 @@ describe('TransactionSender on a real execution client', () => {
     await assert.rejects(send, /stopping/)
     stop.abort()
     stop = new AbortController()
-    const again = await open()
-    const next = again.send(requestTo(to, 6n))
+    const reopened = await open()
+    const next = reopened.send(requestTo(to, 6n))
     await sent(2)
     await mine()
     assert.equal((await next).status, 'included')
@@ -267,10 +267,10 @@ describe('TransactionSender on a real execution client', () => {
     const to = await put(EMITTER)
     const common = tip
     const sender = await open()
-    const taken = sender.send(requestTo(to, 1n))
+    const accepted = sender.send(requestTo(to, 1n))
     await sent(1)
     await mine()
-    assert.equal((await taken).status, 'included')
+    assert.equal((await accepted).status, 'included')
     const waiting = sender.send(requestTo(to, 2n))
     await sent(2)
     // The other branch knows of neither; this client does not put what it had included back into its pool.

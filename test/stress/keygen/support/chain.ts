@@ -1,24 +1,7 @@
 import { AbiCoder } from 'ethers'
-import { computeThreshold, decodeMemberBitmap } from '../../../../client/cluster.ts'
-import type {
-  Address,
-  Epoch,
-  Hex,
-  PoolId,
-  ProducerId,
-  PublicKey,
-  Root,
-  Slot,
-  ValidatorIndex,
-} from '../../../../client/ids.ts'
-import { toAddress, toPublicKey } from '../../../../ethereum/core/parse.ts'
-import { publicKeyFromEip2537 } from '../../../../ethereum/keys/eip2537.ts'
-import type { TermEvidence } from '../../../../operator/core/ports/term.ts'
-import type { toG1Struct, toG2Struct } from '../../../../operator/protocol/bls/words.ts'
-import { computeResultDigest } from '../../../../operator/protocol/messages/ceremony.ts'
-import { hashPublicShares } from '../../../../operator/protocol/messages/public-shares.ts'
-import type { SignerBlock, SignerChain } from '../../../../operator/signer/chain/port.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
+import { computeThreshold, decodeMemberBitmap } from '#client/cluster.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import type { ChainFacts, ContractAddresses, DeploymentParameters } from '#client/deployment.ts'
 import {
   getAttemptAt,
   type NetworkState,
@@ -26,24 +9,22 @@ import {
   type Producer,
   TAKEOVER_DELAY,
   type Term,
-} from '../../../../upkeep/core/network.ts'
-import type {
-  Call,
-  ChainFacts,
-  ChainFollower,
-  ChainView,
-  ContractAddresses,
-  Contracts,
-  DeploymentParameters,
-  TransactionOutcome,
-} from '../../../../upkeep/core/ports/chain.ts'
-import { CONTRACTS } from '../../../../upkeep/core/ports/chain.ts'
-import { ChainListeners } from '../../../simulation/listeners.ts'
-import type { Random } from '../../../simulation/random.ts'
-import type { Scheduler } from '../../../simulation/scheduler.ts'
-import { aggregateKeys, verifyWords } from '../../../simulation/signatures.ts'
-import { poolWith, producerWith, turnoutAmong } from '../../../support/network-state.ts'
-import { DEPLOYMENT } from '../../../support/signer-chain.ts'
+} from '#client/network-state.ts'
+import type { Address, Epoch, Hex, PoolId, ProducerId, PublicKey, Root, Slot, ValidatorIndex } from '#common/ids.ts'
+import { toAddress, toPublicKey } from '#common/parse.ts'
+import { publicKeyFromEip2537 } from '#ethereum/keys/eip2537.ts'
+import type { TermEvidence } from '#operator/core/ports/term.ts'
+import type { toG1Struct, toG2Struct } from '#operator/protocol/bls/words.ts'
+import { computeResultDigest } from '#operator/protocol/messages/ceremony.ts'
+import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import type { SignerBlock, SignerChain } from '#operator/signer/chain/port.ts'
+import { ChainListeners } from '#test/simulation/listeners.ts'
+import type { Random } from '#test/simulation/random.ts'
+import type { Scheduler } from '#test/simulation/scheduler.ts'
+import { aggregateKeys, verifyWords } from '#test/simulation/signatures.ts'
+import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
+import type { Call, ChainFollower, ChainView, Contracts, RevertName, TransactionOutcome } from '#upkeep/ports/chain.ts'
 
 export const SLOT_MS = 2_000
 export const GENESIS_MS = 1_000_000
@@ -75,7 +56,7 @@ export const ONE_ATTEMPT: Periods = { deadline: 64, ceremonyDeadline: 32 }
 export const HALF_TIME_MS = GENESIS_MS + (ONE_ATTEMPT.deadline / 2) * EPOCH_MS
 
 /** `ICeremonies.Result`. */
-export type ResultArgs = {
+type ResultArgs = {
   readonly attempt: number
   readonly publicShares: Hex
   readonly transcriptRoot: Root
@@ -83,11 +64,11 @@ export type ResultArgs = {
   readonly dealers: bigint
   readonly signature: ReturnType<typeof toG2Struct>
 }
-/** A result that was once included at the head. `lasted` is in epochs since the draw. */
+/** A result that was once included at the head. `durationEpochs` is in epochs since the draw. */
 export type Completed = {
   readonly by: ProducerId
   readonly at: number
-  readonly lasted: number
+  readonly durationEpochs: number
   readonly groupKey: PublicKey
   readonly result: ResultArgs
 }
@@ -96,7 +77,7 @@ export type FullTerm = Term & { readonly members: readonly ProducerId[]; readonl
 /** The pool from a time on, and all the terms that it ever had. */
 export type PoolSnapshot = { readonly time: number; readonly pool: Pool; readonly terms: readonly FullTerm[] }
 /** What becomes of a member's nth try to send. Undefined: it reaches the contract. */
-export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'SomethingElse' | undefined
+export type SendFailure = (by: ProducerId, tries: number) => 'unreachable' | 'Reverted' | undefined
 
 type Options = {
   readonly scheduler: Scheduler
@@ -109,7 +90,9 @@ type Options = {
 
 /** A placeholder for the participation and the balance proof, which only has the types of the contract's arguments. */
 const EVIDENCE = [
-  ...AbiCoder.defaultAbiCoder().getDefaultValue(INTERFACES.ceremonies.getFunction('endTerm')?.inputs.slice(2) ?? []),
+  ...AbiCoder.defaultAbiCoder().getDefaultValue(
+    getInterface('ceremonies').getFunction('endTerm')?.inputs.slice(2) ?? [],
+  ),
 ]
 
 /**
@@ -120,14 +103,14 @@ export class CeremonyChain {
   readonly spec: typeof SPEC
   readonly completed: Completed[] = []
   /** How often each member has tried to send. */
-  readonly tries = new Map<ProducerId, number>()
+  readonly sendAttempts = new Map<ProducerId, number>()
   /** The errors by which the contract has refused calls. */
   readonly refusals: string[] = []
   reorganized = 0
   /** Epochs by which finality is late now. */
   lag = 0
   /** Epochs from a draw until t current members have signed their participation. */
-  unsignedFor = 0
+  unsignedEpochs = 0
   /** Nodes with a stuck execution client. It shows the last state that it saw. */
   readonly stuck = new Set<ProducerId>()
   /** Called with the drawn cluster when a result is included, before any node sees it. */
@@ -139,7 +122,7 @@ export class CeremonyChain {
   /** When each draw was requested (seconds), by its number. */
   readonly #requests = new Map<unknown, number>()
   readonly #listeners = new ChainListeners()
-  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: poolWith({ id: POOL }), terms: [] }]
+  #history: readonly PoolSnapshot[] = [{ time: -Infinity, pool: mockPool({ id: POOL }), terms: [] }]
   #finalizedEpoch = 0
   #announced = 0
 
@@ -219,10 +202,10 @@ export class CeremonyChain {
 
   /** Reorgs away all changes from `since` on that are not finalized. */
   reorganize(since = 0): void {
-    const kept = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
-    if (kept.length === this.#history.length) return
+    const retained = this.#history.filter(({ time }) => time < since || time <= this.finalized.time)
+    if (retained.length === this.#history.length) return
     this.reorganized += 1
-    this.#history = kept
+    this.#history = retained
     this.#announce()
   }
 
@@ -284,7 +267,7 @@ export class CeremonyChain {
     const read = async ({ method, args }: Call) =>
       method === 'getDraw'
         ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) }
-        : turnoutAmong(this.#producers, args)
+        : mockTurnout(this.#producers, args)
     const unused = (): never => {
       throw new Error('ceremonies do not ask this')
     }
@@ -309,18 +292,18 @@ export class CeremonyChain {
   }
 
   #isSigned(): boolean {
-    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedFor
+    return this.epoch >= (this.head.pool.ceremony?.since ?? 0) + this.unsignedEpochs
   }
 
   #send(by: ProducerId, call: Call): Promise<TransactionOutcome> {
     const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
-    INTERFACES[call.contract].encodeFunctionData(call.method, call.args)
-    const tries = (this.tries.get(by) ?? 0) + 1
-    this.tries.set(by, tries)
+    getInterface(call.contract).encodeFunctionData(call.method, call.args)
+    const count = (this.sendAttempts.get(by) ?? 0) + 1
+    this.sendAttempts.set(by, count)
     return new Promise((resolve, reject) => {
       scheduler.at(scheduler.now + random.int(10, SLOT_MS), () => {
-        const failure = sendFailure?.(by, tries)
+        const failure = sendFailure?.(by, count)
         if (failure === 'unreachable') return reject(new Error('no execution client'))
         const error = failure ?? this.#complete(by, call)
         if (error === undefined)
@@ -332,7 +315,7 @@ export class CeremonyChain {
   }
 
   /** As `Ceremonies.completeDkg` and `Ceremonies.endTerm`. Returns the error of a refusal. */
-  #complete(by: ProducerId, { method, args }: Call): string | undefined {
+  #complete(by: ProducerId, { method, args }: Call): RevertName | undefined {
     const { pool, terms } = this.head
     const { ceremony } = pool
     const isRotation = method === 'endTerm'
@@ -371,7 +354,13 @@ export class CeremonyChain {
       members,
       publicSharesHash: hashPublicShares(publicShares),
     }
-    this.completed.push({ by, at: this.#options.scheduler.now, lasted: this.epoch - ceremony.since, groupKey, result })
+    this.completed.push({
+      by,
+      at: this.#options.scheduler.now,
+      durationEpochs: this.epoch - ceremony.since,
+      groupKey,
+      result,
+    })
     this.onCompletion(members)
     const all = [...terms, term]
     const cluster = {
@@ -386,7 +375,7 @@ export class CeremonyChain {
   }
 
   #begin(pool: Partial<Pool>, terms: readonly FullTerm[]): void {
-    this.#history = [{ time: GENESIS_MS, pool: poolWith({ id: POOL, ...pool }), terms }]
+    this.#history = [{ time: GENESIS_MS, pool: mockPool({ id: POOL, ...pool }), terms }]
     this.#announce()
   }
 
@@ -434,7 +423,7 @@ export class CeremonyChain {
 }
 
 export const createProducer = (id: number, operator: Address, signingKey: PublicKey): Producer =>
-  producerWith({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
+  mockProducer({ id: id as ProducerId, operator, signingKey, eligible: { from: 0, until: Infinity } })
 
 const selectByBitmap = (members: readonly ProducerId[], bits: bigint): readonly ProducerId[] =>
   decodeMemberBitmap(bits).flatMap((memberIndex) => members[memberIndex - 1] ?? [])

@@ -1,26 +1,26 @@
 import assert from 'node:assert/strict'
-import { computeThreshold } from '../../../../client/cluster.ts'
-import type { Hex, MemberIndex } from '../../../../client/ids.ts'
-import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import type { CeremonyStatement } from '../../../../operator/core/ports/operator-messages.ts'
-import { proveDleq } from '../../../../operator/protocol/bls/dleq.ts'
-import { G, g1ToEip2537, multiply } from '../../../../operator/protocol/bls/points.ts'
-import { scalarFromBigInt } from '../../../../operator/protocol/bls/scalars.ts'
-import { makeDealing } from '../../../../operator/protocol/dkg/dealing.ts'
-import { createPossessionStatement } from '../../../../operator/protocol/dkg/join.ts'
-import { computeCeremonyDigest } from '../../../../operator/protocol/messages/ceremony.ts'
+import { computeThreshold } from '#client/cluster.ts'
+import type { Hex, MemberIndex } from '#common/ids.ts'
+import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
+import type { Dealing } from '#operator/core/ports/ceremony.ts'
+import type { CeremonyStatement } from '#operator/core/ports/operator-messages.ts'
+import { proveDleq } from '#operator/protocol/bls/dleq.ts'
+import { G, g1ToEip2537, multiply } from '#operator/protocol/bls/points.ts'
+import { scalarFromBigInt } from '#operator/protocol/bls/scalars.ts'
+import { makeDealing } from '#operator/protocol/dkg/dealing.ts'
+import { createPossessionStatement } from '#operator/protocol/dkg/join.ts'
+import { computeCeremonyDigest } from '#operator/protocol/messages/ceremony.ts'
 import {
   type CeremonyMessage,
   decodeCeremony,
   decodeCeremonyHeader,
   encodeCeremony,
-} from '../../../../operator/protocol/messages/ceremony-codec.ts'
-import { privateKeyToAddress, signEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { computeMessageDigest } from '../../../../operator/protocol/messages/operator-messages.ts'
+} from '#operator/protocol/messages/ceremony-codec.ts'
+import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { ADDRESSES, FIRST_ATTEMPT, POOL } from './chain.ts'
 import type { Member, Tamper } from './member.ts'
-import { deriveFaultyKey, type World } from './world.ts'
+import { deriveFaultyKey, type Simulation } from './simulation.ts'
 
 export const SIZE = 4
 export const FAULTY_ID = 3
@@ -131,9 +131,9 @@ export function createOtherDealing(mark: number): Uint8Array {
 }
 
 /** Drops all dealings of one honest member, so that the faulty member's dealing is needed. */
-export function dropDealingsFrom(world: World, dealer: number): void {
-  const send = world.network.send.bind(world.network)
-  world.network.send = (from, to, bytes) => {
+export function dropDealingsFrom(sim: Simulation, dealer: number): void {
+  const send = sim.network.send.bind(sim.network)
+  sim.network.send = (from, to, bytes) => {
     const message = decodeCeremony(bytes, CLUSTER_SIZES)
     if (message.kind !== 'dealing' || message.dealing.dealer !== dealer) send(from, to, bytes)
   }

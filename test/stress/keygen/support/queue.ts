@@ -1,10 +1,10 @@
-import type { Job, JobOutcome, JobQueue } from '../../../../operator/core/ports/queue.ts'
-import type { Scheduler } from '../../../simulation/scheduler.ts'
+import type { Job, JobOutcome, JobQueue } from '#operator/core/ports/queue.ts'
+import type { Scheduler } from '#test/simulation/scheduler.ts'
 
 const RETRY_MS = 1_000
 
 /** What a job queue keeps on disk. */
-export type StoredJob = {
+type StoredJob = {
   readonly id: string
   readonly data: Job['data']
   dueAt: number

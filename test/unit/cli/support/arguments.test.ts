@@ -3,8 +3,8 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { InvalidArgumentError } from 'commander'
-import { parseHost, parsePath, shellQuote } from '../../../../cli/support/arguments.ts'
-import { parseBeaconUrl, parseRedisUrl, parseUrl } from '../../../../cli/support/flags.ts'
+import { parseHost, parsePath, shellQuote } from '#cli/support/arguments.ts'
+import { parseBeaconUrl, parseRedisUrl, parseUrl } from '#cli/support/flags.ts'
 
 it('parsePath expands ~ and resolves relative paths', () => {
   assert.equal(parsePath('~'), homedir())
@@ -36,7 +36,8 @@ it('assertNoShellArtifacts rejects quotes, comments and placeholders around a va
     }
   }
   for (const text of ['file:///data', '%h/.op1']) assert.throws(() => parsePath(text), InvalidArgumentError, text)
-  for (const between of [' ', ';']) assert.throws(() => parseUrl(`http://a/${between}http://b/`), InvalidArgumentError)
+  for (const separator of [' ', ';'])
+    assert.throws(() => parseUrl(`http://a/${separator}http://b/`), InvalidArgumentError)
 })
 
 it('parsePath never echoes a secret that was typed instead of a path', () => {

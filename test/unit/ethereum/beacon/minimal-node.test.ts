@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it } from 'node:test'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import {
-  bytesToHex,
-  toBlsSignature,
-  toEpoch,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import type { HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { type Route, root, ServedNode } from '../../../support/adapters/served-node.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import type { HeadEvent } from '#ethereum/ports/beacon.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { type Route, root, ServedNode } from '#test/support/adapters/served-node.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 /** Slots of Electra, Fulu and Gloas on the served chain. Blinded, a block of slot 12 begins as contents do. */
@@ -128,14 +122,14 @@ describe('BeaconNode with a node that omits everything optional', () => {
   it('requests a Gloas block by POST, and falls back to the draft’s GET', async () => {
     const path = `/eth/v4/validator/blocks/${GLOAS}`
     const data = ssz.gloas.BlockContents.toJson(gloasContents())
-    let asked: unknown
+    let lastRequest: unknown
     routes.set(`POST ${path}`, (response, body, _, query) => {
       const { headers } = response.req
-      asked = [JSON.parse(body), headers['eth-consensus-version'], [...new URLSearchParams(query).keys()]]
+      lastRequest = [JSON.parse(body), headers['eth-consensus-version'], [...new URLSearchParams(query).keys()]]
       sendJson(response, { data }, headers['content-length'] === undefined ? 411 : 200)
     })
     await node.produceBlock(GLOAS, SIGNATURE)
-    assert.deepEqual(asked, [
+    assert.deepEqual(lastRequest, [
       { min_bid: '0', builder_boost_factor: '100', builders: [] },
       'gloas',
       ['randao_reveal', 'graffiti', 'include_payload'],
@@ -151,7 +145,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
   })
 
   it('publishes a block as JSON after any rejection of SSZ', async () => {
-    const { summarize } = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     const own = { fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(gloasContents()) }
     const block = { ...(await node.readBlock({ ...own, ssz: summarize(own) })), fullSsz: own.ssz }
     for (const status of [400, 500, 415]) {
@@ -202,7 +196,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
     const head = toRoot(root('01'))
     const checkpoint = { epoch: toEpoch(1), root: toRoot(root('01')) }
     const data = { slot: FULU, index: 0, source: checkpoint, target: checkpoint, beaconBlockRoot: head } as const
-    const questions = {
+    const requests = {
       'GET /eth/v2/validator/aggregate_attestation': () => node.aggregates.collect(duty, data),
       'GET /eth/v1/validator/sync_committee_contribution': () =>
         node.contributions.collect({ ...duty, positions: [0] }, head),
@@ -213,9 +207,9 @@ describe('BeaconNode with a node that omits everything optional', () => {
       'GET /eth/v1/validator/payload_attestation_data': () => node.getPayloadStatus(GLOAS),
     }
     for (const status of [200, 204, ...REFUSALS]) {
-      for (const [route, ask] of Object.entries(questions)) {
+      for (const [route, request] of Object.entries(requests)) {
         routes.set(route, (response) => sendJson(response, { data: null }, status))
-        await ask().catch((error: { code: string }) => assert.match(error.code, /NOT_FOUND|REFUSED/))
+        await request().catch((error: { code: string }) => assert.match(error.code, /NOT_FOUND|REFUSED/))
         assert.equal(node.health().state, 'up', `${route} got ${status}`)
       }
     }

@@ -1,23 +1,15 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import type { Gwei } from '../../../../client/ids.ts'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toBlsSignature,
-  toEpoch,
-  toPublicKey,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
-import { computeSigningRoot } from '../../../../ethereum/core/signing-roots.ts'
-import { getGenesisFork } from '../../../../ethereum/core/validator-messages.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
-import { rootAt } from '../../../support/duty-messages.ts'
+import type { Gwei } from '#common/ids.ts'
+import { toBlsSignature, toEpoch, toPublicKey, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
+import { computeSigningRoot } from '#ethereum/spec/signing-roots.ts'
+import { getGenesisFork } from '#ethereum/spec/validator-messages.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
+import { rootAt } from '#test/support/duty-messages.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
@@ -165,7 +157,7 @@ describe('BeaconNode over the standard REST API', () => {
 
   it('readBlock rejects garbage, truncated bytes, other forks and an impossible slot', async () => {
     const { ssz } = await import('@lodestar/types')
-    const { summarize } = await import('../../../../ethereum/beacon/blocks/blocks.ts')
+    const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     const { BlockContents } = ssz.electra
     const good = summarize({
       fork: 'electra',
@@ -355,23 +347,23 @@ describe('BeaconNode over the standard REST API', () => {
   it('shares one request among concurrent reads of a block, and does not cache a failure', async () => {
     const { ssz } = await import('@lodestar/types')
     const signed = ssz.electra.SignedBeaconBlock.defaultValue()
-    let asked = 0
+    let requestCount = 0
     routes.set(`GET /eth/v2/beacon/blocks/${root('b3')}`, (response) => {
       const meta = { version: 'electra', execution_optimistic: false, finalized: true }
-      if (++asked === 1) sendJson(response, { code: 500, message: 'busy' }, 500)
+      if (++requestCount === 1) sendJson(response, { code: 500, message: 'busy' }, 500)
       else sendJson(response, { ...meta, data: ssz.electra.SignedBeaconBlock.toJson(signed) })
     })
     const readConcurrently = () =>
       Promise.allSettled(Array.from({ length: 25 }, () => node.getIncludedAttesters(root('b3'))))
     assert.ok((await readConcurrently()).every(({ status }) => status === 'rejected'))
-    assert.equal(asked, 1)
+    assert.equal(requestCount, 1)
     assert.ok((await readConcurrently()).every(({ status }) => status === 'fulfilled'))
     await node.getIncludedSyncPositions(root('b3'))
-    assert.equal(asked, 2)
+    assert.equal(requestCount, 2)
   })
 
   it('caches headers by root, but never the head', async () => {
-    const asked: string[] = []
+    const requests: string[] = []
     const serve = (id: string, value: string): void => {
       const path = `/eth/v1/beacon/headers/${id}`
       const message = {
@@ -383,7 +375,7 @@ describe('BeaconNode over the standard REST API', () => {
       }
       const served = { root: value, canonical: true, header: { message, signature: `0x${'00'.repeat(96)}` } }
       routes.set(`GET ${path}`, (response) => {
-        asked.push(id)
+        requests.push(id)
         sendJson(response, { data: served, execution_optimistic: false, finalized: false })
       })
     }
@@ -397,7 +389,7 @@ describe('BeaconNode over the standard REST API', () => {
     await node.getHeader(root('e2'))
     serve('head', root('e2'))
     assert.equal((await node.getHeader('head'))?.root, root('e2'))
-    assert.deepEqual(asked, ['head', root('e2'), 'head'])
+    assert.deepEqual(requests, ['head', root('e2'), 'head'])
     routes.delete('GET /eth/v1/beacon/headers/head')
   })
 })

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it } from 'node:test'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import { toBlsSignature, toEpoch, toValidatorIndex } from '../../../../ethereum/core/parse.ts'
-import { BeaconError, type FinalizedEvent, type HeadEvent } from '../../../../ethereum/core/ports/beacon.ts'
-import { sendJson } from '../../../support/adapters/http.ts'
-import { GENESIS, type Route, root, ServedNode, SPEC } from '../../../support/adapters/served-node.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import { toBlsSignature, toEpoch, toValidatorIndex } from '#common/parse.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError, type FinalizedEvent, type HeadEvent } from '#ethereum/ports/beacon.ts'
+import { sendJson } from '#test/support/adapters/http.ts'
+import { GENESIS, type Route, root, ServedNode, SPEC } from '#test/support/adapters/served-node.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 
@@ -24,7 +24,7 @@ describe('BeaconNode during outages', () => {
 
   it('is down while all requests fail, even if the chain check succeeds', async () => {
     data('/eth/v2/validator/duties/proposer/7', [])
-    const usual = new Map(routes)
+    const originalRoutes = new Map(routes)
     const broken = [
       (response: ServerResponse) => sendJson(response, { code: 500, message: 'database closed' }, 500),
       (response: ServerResponse) =>
@@ -38,7 +38,7 @@ describe('BeaconNode during outages', () => {
         await assert.rejects(node.getProposerDuties(toEpoch(7)), BeaconError)
         assert.equal(node.health().state, 'down')
       }
-      for (const [path, route] of usual) routes.set(path, route)
+      for (const [path, route] of originalRoutes) routes.set(path, route)
       await node.getFinality()
       assert.equal(node.health().state, 'up')
     }

@@ -1,23 +1,16 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { connectBeaconNode } from '../../../../ethereum/beacon/connect.ts'
-import type { BeaconNodeClient } from '../../../../ethereum/beacon/node.ts'
-import {
-  bytesToHex,
-  hexToBytes,
-  toBlsSignature,
-  toEpoch,
-  toRoot,
-  toSlot,
-  toValidatorIndex,
-} from '../../../../ethereum/core/parse.ts'
-import { BeaconError } from '../../../../ethereum/core/ports/beacon.ts'
-import { MAX_VALUE_BYTES } from '../../../../operator/duties/consensus.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
-import { recordingLog } from '../../../support/adapters/log.ts'
-import { MAINNET_GENESIS, MAINNET_SPEC } from '../../../support/chain/spec-server.ts'
-import { rootAt } from '../../../support/duty-messages.ts'
-import { attestationData } from '../../operator/duties/support.ts'
+import { toBlsSignature, toEpoch, toRoot, toSlot, toValidatorIndex } from '#common/parse.ts'
+import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
+import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
+import { MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC } from '#test/support/chain/spec-server.ts'
+import { rootAt } from '#test/support/duty-messages.ts'
+import { attestationData } from '#test/unit/operator/duties/support.ts'
 
 const SIGNATURE = toBlsSignature(`0xc0${'00'.repeat(95)}`)
 const HEAD = toRoot(`0x${'77'.repeat(32)}`)
@@ -118,13 +111,13 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
   })
 
   it('uses the node’s target number of aggregators, and 16 if that is missing or invalid', async () => {
-    const { isAggregator } = await import('../../../../devnet/chain/beacon/pools/aggregators.ts')
+    const { isAggregator } = await import('#devnet/chain/beacon/pools/aggregators.ts')
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     const duty = { ...task, committeeIndex: 7, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 3 }
-    for (const told of ['2', '0', 'many', undefined]) {
-      targets = { TARGET_AGGREGATORS_PER_COMMITTEE: told, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: told }
+    for (const reported of ['2', '0', 'many', undefined]) {
+      targets = { TARGET_AGGREGATORS_PER_COMMITTEE: reported, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: reported }
       const { contributions, aggregates } = await connectBeaconNode({ url: server.url, log: recordingLog() })
-      const chain = { aggregators: told === '2' ? 2 : 16 }
+      const chain = { aggregators: reported === '2' ? 2 : 16 }
       for (const proof of proofs) {
         assert.equal(contributions.isSelected(task, proof), isAggregator(chain, 128, hexToBytes(proof)))
         assert.equal(aggregates.isSelected(duty, proof), isAggregator(chain, 480, hexToBytes(proof)))
@@ -177,7 +170,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
       '@lodestar/state-transition'
     )
     const params = await import('@lodestar/params')
-    const { attestationDataToSsz } = await import('../../../../ethereum/beacon/attestations.ts')
+    const { attestationDataToSsz } = await import('#ethereum/beacon/attestations.ts')
     const { Attestation, AggregateAndProof, SignedAggregateAndProof } = ssz.electra
     const domain = (type: Uint8Array): Uint8Array =>
       computeDomain(type, hexToBytes(FULU), hexToBytes(MAINNET_GENESIS.genesis_validators_root as `0x${string}`))

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { ChainError } from '../../../../client/rpc/errors.ts'
-import { toAddress } from '../../../../ethereum/core/parse.ts'
-import { LogRangeReader } from '../../../../ethereum/execution/logs.ts'
-import { ChainRpc } from '../../../../ethereum/execution/rpc.ts'
-import { sendJson, TestServer } from '../../../support/adapters/http.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { toAddress } from '#common/parse.ts'
+import { LogRangeReader } from '#ethereum/execution/logs.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 
 const root = (byte: string): string => `0x${byte.repeat(32)}`
 const block = (number: number, hash: string) => ({
@@ -107,7 +107,7 @@ describe('ChainRpc', () => {
   })
 
   it('halves a range of logs until the client takes it', async () => {
-    const asked: number[] = []
+    const requests: number[] = []
     const address = toAddress(`0x${'11'.repeat(20)}`)
     answers = {
       eth_getLogs: ([filter]) => {
@@ -115,7 +115,7 @@ describe('ChainRpc', () => {
         const from = Number(fromBlock)
         const to = Number(toBlock)
         if (to - from >= 100) throw { code: -32005, message: 'query returned more than 10000 results' }
-        asked.push(from)
+        requests.push(from)
         const log = { address, topics: [], data: '0x', blockHash: root('01'), logIndex: '0x0' }
         return [{ ...log, blockNumber: `0x${from.toString(16)}`, transactionHash: root('02'), transactionIndex: '0x0' }]
       },
@@ -123,9 +123,9 @@ describe('ChainRpc', () => {
     const logs = await new LogRangeReader(rpc).read({ addresses: [address], from: 1, to: 400 })
     assert.deepEqual(
       logs.map(({ blockNumber }) => blockNumber),
-      asked,
+      requests,
     )
-    assert.deepEqual(asked, [1, 101, 201, 301])
+    assert.deepEqual(requests, [1, 101, 201, 301])
   })
 
   it('throws MALFORMED for a response that violates the specification', async () => {

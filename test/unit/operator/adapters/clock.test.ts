@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Milliseconds } from '../../../../client/ids.ts'
-import { systemClock } from '../../../../operator/adapters/clock.ts'
-import { until } from '../../../support/adapters/wait.ts'
+import type { Milliseconds } from '#common/ids.ts'
+import { systemClock } from '#operator/adapters/clock.ts'
+import { until } from '#test/support/adapters/wait.ts'
 
 describe('systemClock.at', () => {
   it('never fires early, and fires at once for a past time', async () => {
@@ -40,10 +40,10 @@ describe('systemClock.at', () => {
   it('can be cancelled, and supports delays beyond the limit of setTimeout', async () => {
     const called: string[] = []
     const cancel = systemClock.at((systemClock.now() + 20) as Milliseconds, () => called.push('cancelled'))
-    const far = systemClock.at((systemClock.now() + 2 ** 33) as Milliseconds, () => called.push('far'))
+    const distant = systemClock.at((systemClock.now() + 2 ** 33) as Milliseconds, () => called.push('far'))
     cancel()
     await new Promise((resolve) => setTimeout(resolve, 60))
-    far()
+    distant()
     assert.deepEqual(called, [])
   })
 })

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, ProducerId } from '../../../../client/ids.ts'
-import { trackEarlyJoins } from '../../../../operator/ceremonies/early-joins.ts'
-import { Progress } from '../../../../operator/ceremonies/progress.ts'
-import { Session } from '../../../../operator/ceremonies/session.ts'
-import type { CeremonyPorts } from '../../../../operator/ceremonies/types.ts'
-import { encodeCeremony, type JoinMessage } from '../../../../operator/protocol/messages/ceremony-codec.ts'
-import { verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
-import { createProducer } from '../../../stress/keygen/support/chain.ts'
+import type { Epoch, ProducerId } from '#common/ids.ts'
+import { trackEarlyJoins } from '#operator/ceremonies/early-joins.ts'
+import { Progress } from '#operator/ceremonies/progress.ts'
+import { Session } from '#operator/ceremonies/session.ts'
+import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
+import { encodeCeremony, type JoinMessage } from '#operator/protocol/messages/ceremony-codec.ts'
+import { verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { createProducer } from '#test/stress/keygen/support/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { memoryStore } from '../pay/support.ts'
 import { createCeremony } from '../protocol/dkg/support.ts'
 
@@ -23,7 +24,7 @@ function createMachine() {
   const scheduler = new Scheduler(0)
   const store = memoryStore()
   const warnings: string[] = []
-  const ports = {
+  const ports = partialMock<CeremonyPorts>({
     self: 1,
     clock: new ProcessClock(scheduler),
     beacon: { spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 1 } },
@@ -32,7 +33,7 @@ function createMachine() {
     log: { debug() {}, warn: (message: string) => warnings.push(message) },
     store,
     verifyEcdsa,
-  } as unknown as CeremonyPorts
+  })
 
   async function start(joins: readonly JoinMessage[], attempt = 1) {
     const from = 0 as Epoch

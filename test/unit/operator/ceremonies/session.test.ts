@@ -1,22 +1,19 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { BlsSignature, MemberIndex, ProducerId } from '../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import { Session } from '../../../../operator/ceremonies/session.ts'
-import { MAX_INVALID_JOINS } from '../../../../operator/ceremonies/verification-budget.ts'
-import type { Dealing } from '../../../../operator/core/ports/ceremony.ts'
-import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { computeResult } from '../../../../operator/protocol/dkg/result.ts'
-import { getDealingHash } from '../../../../operator/protocol/messages/ceremony.ts'
-import {
-  type CeremonyMessage,
-  decodeCeremony,
-  encodeCeremony,
-} from '../../../../operator/protocol/messages/ceremony-codec.ts'
-import { verifyEcdsa } from '../../../../operator/protocol/messages/ecdsa.ts'
-import { packPublicShares } from '../../../../operator/protocol/messages/public-shares.ts'
-import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
-import { createProducer } from '../../../stress/keygen/support/chain.ts'
+import type { BlsSignature, MemberIndex, ProducerId } from '#common/ids.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import { Session } from '#operator/ceremonies/session.ts'
+import { MAX_INVALID_JOINS } from '#operator/ceremonies/verification-budget.ts'
+import type { Dealing } from '#operator/core/ports/ceremony.ts'
+import type { DealingDispute } from '#operator/core/ports/disputes.ts'
+import { computeResult } from '#operator/protocol/dkg/result.ts'
+import { getDealingHash } from '#operator/protocol/messages/ceremony.ts'
+import { type CeremonyMessage, decodeCeremony, encodeCeremony } from '#operator/protocol/messages/ceremony-codec.ts'
+import { verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
+import { packPublicShares } from '#operator/protocol/messages/public-shares.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { createProducer } from '#test/stress/keygen/support/chain.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { recordingLog } from '../duties/support.ts'
 import { createCeremony, noSignature } from '../protocol/dkg/support.ts'
 
@@ -47,10 +44,10 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
         onMessage: () => () => {},
       },
       clock: new ProcessClock(scheduler),
-      beacon: { spec: { slotDurationMs: 1_000 } } as BeaconNode,
-      verifyEcdsa: (question) => {
+      beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: 1_000 } }),
+      verifyEcdsa: (request) => {
         checks.count += 1
-        return verifyEcdsa(question)
+        return verifyEcdsa(request)
       },
       disputes: { raise: async (dispute) => void raised.push(dispute) },
       log: recordingLog().log,
@@ -235,8 +232,8 @@ describe('Session', () => {
     for (const from of [2, 4]) receive(from, { kind: 'result', member: member(from), ...result, partial: signature })
     for (const from of [3, 4]) receive(from, { kind: 'signature', member: member(from), signature })
     await scheduler.run(4_500, () => false)
-    const helped = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
-    assert.deepEqual(helped, [2, 3])
+    const recipients = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
+    assert.deepEqual(recipients, [2, 3])
   })
 
   it('keeps its pace of help for a member without a share after the decision, however long nothing happens', async () => {

@@ -1,23 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type {
-  EcdsaSignature,
-  Hex,
-  MemberIndex,
-  Milliseconds,
-  PoolId,
-  ProducerId,
-  Root,
-} from '../../../../client/ids.ts'
-import type { BeaconNode } from '../../../../ethereum/core/ports/beacon.ts'
-import type { Log } from '../../../../ethereum/core/ports/log.ts'
-import type { DealingDispute } from '../../../../operator/core/ports/disputes.ts'
-import { buildDisputeCall, startDisputes } from '../../../../operator/disputes/service.ts'
-import { INTERFACES } from '../../../../upkeep/contracts/interfaces.ts'
-import type { Call, ChainFollower, Contracts, TransactionOutcome } from '../../../../upkeep/core/ports/chain.ts'
-import { DEADLINE_URGENCY } from '../../../../upkeep/core/ports/chain.ts'
-import { ProcessClock, Scheduler } from '../../../simulation/scheduler.ts'
-import { createJobQueue, type JobDisk } from '../../../stress/keygen/support/queue.ts'
+import { getInterface } from '#client/contracts.ts'
+import type { EcdsaSignature, Hex, MemberIndex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { DealingDispute } from '#operator/core/ports/disputes.ts'
+import { buildDisputeCall, startDisputes } from '#operator/disputes/service.ts'
+import { ProcessClock, Scheduler } from '#test/simulation/scheduler.ts'
+import { createJobQueue, type JobDisk } from '#test/stress/keygen/support/queue.ts'
+import { partialMock } from '#test/support/mock.ts'
+import type { Call, ChainFollower, Contracts, RevertName, TransactionOutcome } from '#upkeep/ports/chain.ts'
+import { DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 
 const SLOT_MS = 1_000
 const MEMBERS = [7, 3, 9, 5].map((id) => id as ProducerId)
@@ -61,7 +54,7 @@ const included: TransactionOutcome = {
   blockNumber: 1,
   gasUsed: 1n,
 }
-const refused = (error: string): TransactionOutcome => ({ status: 'refused', error, args: {} })
+const refused = (error: RevertName): TransactionOutcome => ({ status: 'refused', error, args: {} })
 
 type Send = (by: ProducerId, call: Call) => TransactionOutcome
 
@@ -75,11 +68,11 @@ function createServices(send: Send) {
     return startDisputes({
       self,
       clock: new ProcessClock(scheduler),
-      chain: {
+      chain: partialMock<ChainFollower>({
         view: () => ({ headBlock: Math.floor(scheduler.now / SLOT_MS) }),
-      } as Partial<ChainFollower> as ChainFollower,
-      beacon: { spec: { slotDurationMs: SLOT_MS } } as BeaconNode,
-      contracts: { send: async (call: Call) => send(self, call) } as unknown as Contracts,
+      }),
+      beacon: partialMock<BeaconNode>({ spec: { slotDurationMs: SLOT_MS } }),
+      contracts: partialMock<Contracts>({ send: async (call: Call) => send(self, call) }),
       queue: createJobQueue({ scheduler, disk, signal }),
       log,
     })
@@ -126,7 +119,7 @@ describe('startDisputes', () => {
     const sent: ProducerId[] = []
     const { start, pass, areDone } = createServices((by) => {
       sent.push(by)
-      return sent.length < 3 ? refused('UnexpectedState') : sent.length === 3 ? included : refused('AlreadyJudged')
+      return sent.length < 3 ? refused('Reverted') : sent.length === 3 ? included : refused('AlreadyJudged')
     })
     for (const id of MEMBERS) await start(id).raise(dispute)
     await pass(40)
@@ -168,10 +161,10 @@ describe('startDisputes', () => {
       return included
     })
     const [first = 7 as ProducerId] = MEMBERS
-    const dies = new AbortController()
-    const disputes = start(first, dies.signal)
+    const crash = new AbortController()
+    const disputes = start(first, crash.signal)
     await disputes.raise(dispute)
-    dies.abort()
+    crash.abort()
     await pass(10)
     assert.equal(sent.length, 0)
     start(first)
@@ -184,7 +177,7 @@ describe('startDisputes', () => {
   it('encodes the signed dealing and each kind of evidence as the contract takes them', () => {
     const { contract, method, args } = buildDisputeCall(dispute)
     assert.deepEqual([contract, method], ['dkgDisputes', 'disputeDealing'])
-    assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(method, args))
+    assert.ok(getInterface('dkgDisputes').encodeFunctionData(method, args))
     const [poolId, dealing, complaint] = args as readonly [number, Record<string, unknown>, Record<string, unknown>]
     assert.equal(poolId, 4)
     assert.equal(dealing.joinKeys, `0x${'1'.repeat(256)}${'0'.repeat(256)}${'3'.repeat(256)}${'4'.repeat(256)}`)
@@ -199,7 +192,7 @@ describe('startDisputes', () => {
     ] as const) {
       const other = buildDisputeCall({ ...dispute, against })
       assert.deepEqual([other.method, other.args], [expected, [4, dealing, last]])
-      assert.ok(INTERFACES.dkgDisputes.encodeFunctionData(other.method, other.args))
+      assert.ok(getInterface('dkgDisputes').encodeFunctionData(other.method, other.args))
     }
   })
 })

@@ -16,11 +16,11 @@ import {
   toBeHex,
   toQuantity,
 } from 'ethers'
-import { type ExecutionClient, startExecutionClient } from '../../../../../devnet/chain/execution/client.ts'
-import { CHAIN_ID, MNEMONIC } from '../../../../../devnet/chain/execution/constants.ts'
-import { Engine } from '../../../../../devnet/chain/execution/engine.ts'
-import { jsonRpc } from '../../../../../devnet/chain/execution/json-rpc.ts'
-import { reserveFreePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
+import { type ExecutionClient, startExecutionClient } from '#devnet/chain/execution/client.ts'
+import { CHAIN_ID, MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { Engine } from '#devnet/chain/execution/engine.ts'
+import { jsonRpc } from '#devnet/chain/execution/json-rpc.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 
 const GWEI = 10n ** 9n
 const root = HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0")
@@ -56,8 +56,8 @@ describe('JSON-RPC of the local execution client', () => {
 
   async function send(wallet: HDNodeWallet, request: TransactionRequest): Promise<string> {
     const fees = request.type === 0 ? {} : { maxFeePerGas: 3n * GWEI, maxPriorityFeePerGas: GWEI }
-    const usual = { chainId: CHAIN_ID, nonce: 0, to: root.address, gasLimit: 200_000, ...fees }
-    return rpc('eth_sendRawTransaction', await wallet.signTransaction({ ...usual, ...request }))
+    const defaults = { chainId: CHAIN_ID, nonce: 0, to: root.address, gasLimit: 200_000, ...fees }
+    return rpc('eth_sendRawTransaction', await wallet.signTransaction({ ...defaults, ...request }))
   }
 
   async function mine(): Promise<void> {

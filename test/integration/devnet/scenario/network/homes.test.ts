@@ -6,16 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { after, describe, it } from 'node:test'
-import {
-  enterHomeNamespaces,
-  type Home,
-  readTraffic,
-  startHomes,
-} from '../../../../../devnet/scenario/network/homes.ts'
-import { computeRoundTripMs, getPublicHost, LINK } from '../../../../../devnet/scenario/network/links.ts'
-import { Processes } from '../../../../../devnet/scenario/processes.ts'
-import { createMainnetProfile, hasOpenPort } from '../../../../../devnet/scenario/profile.ts'
-import { until } from '../../../../../devnet/scenario/wait.ts'
+import { enterHomeNamespaces, type Home, readTraffic, startHomes } from '#devnet/scenario/network/homes.ts'
+import { computeRoundTripMs, getPublicHost, LINK } from '#devnet/scenario/network/links.ts'
+import { Processes } from '#devnet/scenario/processes.ts'
+import { createMainnetProfile, hasOpenPort } from '#devnet/scenario/profile.ts'
+import { until } from '#devnet/scenario/wait.ts'
 
 const namespaceError = enterHomeNamespaces()
 const PORT = 8640
@@ -56,8 +51,8 @@ describe('startHomes', { skip: namespaceError ?? false }, () => {
     return String((await once(createInterface({ input: child.stdout }), 'line'))[0])
   }
   const serve = `net.createServer((s) => s.end(s.remoteAddress.padEnd(${BYTES}))).listen(${PORT}, '0.0.0.0', () => console.log())`
-  const fetchFrom = (home: number, orElse = '') => `let text = ''; net.connect(${PORT}, '${getPublicHost(home)}')
-    .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${orElse}`
+  const fetchFrom = (home: number, fallback = '') => `let text = ''; net.connect(${PORT}, '${getPublicHost(home)}')
+    .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${fallback}`
 
   it('lets a home behind NAT connect to an open one, and blocks connections to it', async () => {
     await Promise.all([runIn(open, serve), runIn(closed, serve)])

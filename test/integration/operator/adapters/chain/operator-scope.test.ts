@@ -3,17 +3,18 @@ import { after, before, beforeEach, describe, it } from 'node:test'
 import { toBeHex, ZeroHash } from 'ethers'
 import { network } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
-import { toAddress, toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import type { Store } from '../../../../../ethereum/core/ports/store.ts'
-import { MAX_IDLE_FINALIZATIONS, type NetworkFeed } from '../../../../../operator/adapters/chain/network-feed.ts'
-import { SAMPLED_PRODUCERS, sampleProducers } from '../../../../../operator/adapters/chain/operator-scope.ts'
-import { createPeerAddress } from '../../../../../operator/adapters/p2p/identity.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { listIds } from '../../../../../upkeep/core/network.ts'
-import { PEER_SEED, SimulatedChain } from '../../../../support/adapters/simulated-chain.ts'
-import { type Network, startNetwork } from '../../../../support/network/network.ts'
-import { plantPools, plantProducers } from '../../../../support/network/planted.ts'
-import { newProducer } from '../../../../support/network/signing.ts'
+import { getInterface } from '#client/contracts.ts'
+import { listIds } from '#client/network-state.ts'
+import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
+import type { Store } from '#common/store.ts'
+import { MAX_IDLE_FINALIZATIONS, type NetworkFeed } from '#operator/adapters/chain/network-feed.ts'
+import { SAMPLED_PRODUCERS, sampleProducers } from '#operator/adapters/chain/operator-scope.ts'
+import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { PEER_SEED, SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { type Network, startNetwork } from '#test/support/network/network.ts'
+import { plantPools, plantProducers } from '#test/support/network/planted.ts'
+import { newProducer } from '#test/support/network/signing.ts'
 
 const PRODUCERS = 320
 const POOLS = 20
@@ -55,16 +56,17 @@ describe('NetworkFeed in a large network', () => {
   beforeEach(async () => {
     await restore()
     const rows = new Map<string, string>()
-    store = {
+    store = partialMock({
       get: (_: string, key: string) => rows.get(key),
       put: (_: string, key: string, text: string) => rows.set(key, text),
-    } as never
+    })
     chain = new SimulatedChain(connection, net.addresses.registry)
     chain.operators.push(getOperator(SELF))
     chain.final = await net.networkHelpers.time.latestBlock()
     calls = []
     chain.answer = (method, [call]) => {
-      const parsed = method === 'eth_call' ? INTERFACES.views.parseTransaction(call as { readonly data: string }) : null
+      const parsed =
+        method === 'eth_call' ? getInterface('views').parseTransaction(call as { readonly data: string }) : null
       if (parsed !== null && parsed.args.length > 0) calls.push(`${parsed.name} ${parsed.args.at(-1).length}`)
     }
     feed = await chain.follow(store)
@@ -136,12 +138,12 @@ describe('NetworkFeed in a large network', () => {
   })
 
   it("reads a new producer once, and follows it only if it proves this node's peer id", async () => {
-    const register = async (addressOf: (operator: string) => Promise<string>) => {
+    const register = async (getPeerAddress: (operator: string) => Promise<string>) => {
       const [owner, operator, signature, key, proof] = newProducer(
         net.verifier(net.producers),
         net.stranger.address,
       ).registration
-      return net.producers.register(owner, operator, signature, key, proof, await addressOf(String(operator)), {
+      return net.producers.register(owner, operator, signature, key, proof, await getPeerAddress(String(operator)), {
         value: net.parameters.bond,
       })
     }

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { encodeEnvelopeHeader, getChannelProtocol } from '../../../../../operator/adapters/p2p/envelopes.ts'
-import { encodeFrameHeader } from '../../../../../operator/adapters/p2p/frames.ts'
-import { createHost } from '../../../../../operator/adapters/p2p/host.ts'
-import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
-import { readInSlices, SLICE_BYTES } from '../../../../../operator/adapters/p2p/patches/read-slices.ts'
-import { PeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
-import type { Connection, Stream } from '../../../../../operator/adapters/p2p/types.ts'
-import { getPeerSeed, oneCluster, registeredAt } from '../../../../support/adapters/peers.ts'
-import { answerPings, useTestNodes } from '../../../../unit/operator/adapters/p2p/test-nodes.ts'
+import { toProducerId } from '#common/parse.ts'
+import { encodeEnvelopeHeader, getChannelProtocol } from '#operator/adapters/p2p/envelopes.ts'
+import { encodeFrameHeader } from '#operator/adapters/p2p/frames.ts'
+import { createHost } from '#operator/adapters/p2p/host.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { readInSlices, SLICE_BYTES } from '#operator/adapters/p2p/patches/read-slices.ts'
+import { PeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
+import type { Connection, Stream } from '#operator/adapters/p2p/types.ts'
+import { getPeerSeed, oneCluster, registeredAt } from '#test/support/adapters/peers.ts'
+import { answerPings, useTestNodes } from '#test/unit/operator/adapters/p2p/test-nodes.ts'
 
 const COUNT = 4_000
 const MESSAGE = Buffer.concat([
@@ -24,13 +24,13 @@ const times = (count: number, bytes: Buffer): Buffer => Buffer.alloc(count * byt
 
 /** Writes a frame of yamux for each message, and so many frames in each message of Noise. */
 const inFrames =
-  (together: number) =>
+  (batchSize: number) =>
   (stream: Stream, connection: Connection): void => {
     const header = Buffer.alloc(12)
     header.writeUInt32BE(Number(stream.id), 4)
     header.writeUInt32BE(MESSAGE.length, 8)
     const { muxer } = connection as unknown as { readonly muxer: { send(bytes: Uint8Array): boolean } }
-    for (let sent = 0; sent < COUNT; sent += together) muxer.send(times(together, Buffer.concat([header, MESSAGE])))
+    for (let sent = 0; sent < COUNT; sent += batchSize) muxer.send(times(batchSize, Buffer.concat([header, MESSAGE])))
   }
 const atOnce = (stream: Stream): unknown => stream.send(times(COUNT, MESSAGE))
 

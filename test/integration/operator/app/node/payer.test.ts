@@ -4,37 +4,39 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { Wallet } from 'ethers'
-import { hexToBytes, toAddress } from '../../../../../ethereum/core/parse.ts'
-import type { TransactionSigner } from '../../../../../ethereum/core/ports/transaction-signer.ts'
-import { ChainRpc } from '../../../../../ethereum/execution/rpc.ts'
-import { openStore } from '../../../../../operator/adapters/store/sqlite.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
-import { createPayer } from '../../../../../operator/app/node/payer.ts'
-import type { OwnKeys } from '../../../../../operator/app/node/producers.ts'
-import { createTransactionSigner } from '../../../../../operator/signer/keys/transactions.ts'
-import type { Deployment } from '../../../../../upkeep/contracts/deployment.ts'
-import { deploy, EMITTER, getAccount, startTestExecution } from '../../../../support/adapters/execution.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
+import type { Deployment } from '#client/deployment.ts'
+import { toAddress } from '#common/parse.ts'
+import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import type { TransactionSigner } from '#ethereum/ports/transaction-signer.ts'
+import { hexToBytes } from '#ethereum/spec/hex.ts'
+import { openStore } from '#operator/adapters/store/sqlite.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
+import { createPayer } from '#operator/app/node/payer.ts'
+import type { OwnKeys } from '#operator/app/node/producers.ts'
+import { createTransactionSigner } from '#operator/signer/keys/transactions.ts'
+import { deploy, EMITTER, getAccount, startTestExecution } from '#test/support/adapters/execution.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 it("createPayer pays from one account, and funds another producer's key for a call that only that key may send", async (t) => {
   const execution = await startTestExecution()
-  const folder = mkdtempSync(join(tmpdir(), 'open-pools-payer-'))
-  const store = openStore(join(folder, 'state.db'))
+  const dir = mkdtempSync(join(tmpdir(), 'open-pools-payer-'))
+  const store = openStore(join(dir, 'state.db'))
   const stop = new AbortController()
   t.after(async () => {
     stop.abort()
     await execution.stop()
     store.close()
-    rmSync(folder, { recursive: true })
+    rmSync(dir, { recursive: true })
   })
   let tip = await execution.build(execution.genesis)
   const producers = toAddress(await deploy(execution, { runtime: EMITTER, account: getAccount(0), nonce: 0 }))
   tip = await execution.build(tip)
 
   const createKeys = (transactionSigner: TransactionSigner) =>
-    ({ operator: toAddress(transactionSigner.address), signer: { transactionSigner } }) as unknown as OwnKeys
+    partialMock<OwnKeys>({ operator: toAddress(transactionSigner.address), signer: { transactionSigner } })
   const rpc = await ChainRpc.connect({ url: execution.url })
-  const deployment = { addresses: { producers } } as unknown as Deployment
+  const deployment = partialMock<Deployment>({ addresses: { producers } })
   const sources = {
     getDeployment: () => ({ ...deployment, chainId: rpc.identity.chainId }),
     isOwn: () => false,

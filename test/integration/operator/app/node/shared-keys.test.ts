@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
-import { openSharedKeys } from '../../../../../operator/app/node/shared-keys.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { WITHOUT_REDIS } from '../../../../support/processes/redis.ts'
-import { assertSound, shareWork } from '../../../../support/processes/shared-work.ts'
-import { NETWORK, startSigner } from '../../../../support/processes/signer-process.ts'
-import { createTempDir } from '../../../../unit/operator/signer/support.ts'
+import { openSharedKeys } from '#operator/app/node/shared-keys.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { WITHOUT_REDIS } from '#test/support/processes/redis.ts'
+import { assertSound, runSharedWork } from '#test/support/processes/shared-work.ts'
+import { NETWORK, startSigner } from '#test/support/processes/signer-process.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 it('processes that share a signer never sign conflicting messages while they are killed and paused', {
   skip: WITHOUT_REDIS,
 }, async () => {
-  const outcome = await shareWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
+  const outcome = await runSharedWork({ slots: 60, slotMs: 100, leaseMs: 1_000 })
   assertSound(outcome)
   for (const kind of ['attestation', 'block', 'message'])
     assert.ok(
-      outcome.signatures.some((signature) => signature.said === kind),
+      outcome.signatures.some((signature) => signature.kind === kind),
       kind,
     )
 })
@@ -40,11 +40,11 @@ it('a process without Redis displaces nobody, and stands by until the active one
   const state = Promise.withResolvers<string>()
   const work = { network: NETWORK, canWork: () => true, enter: state.resolve }
   await first.takeOver(work)
-  const taken = second.takeOver(work)
-  assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^standing by/)
+  const takeover = second.takeOver(work)
+  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^standing by/)
   assert.equal(await first.producers[0]?.hasClockJumped(), false)
   await first.close()
-  await taken
+  await takeover
   assert.equal(await second.producers[0]?.hasClockJumped(), false)
 })
 
@@ -52,8 +52,8 @@ it('an unhealthy process that starts first leaves the work to a healthy one', as
   const [unhealthy, healthy] = await openTwo(t, 3_600_000)
   const work = { network: NETWORK, canWork: () => true, enter: () => {} }
   const state = Promise.withResolvers<string>()
-  const taken = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
-  assert.match(await Promise.race([state.promise, taken.then(() => 'works')]), /^not healthy/)
+  const takeover = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
+  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^not healthy/)
   await healthy.takeOver(work)
   assert.equal(await healthy.producers[0]?.hasClockJumped(), false)
 })

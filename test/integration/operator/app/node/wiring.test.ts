@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { toAddress } from '../../../../../ethereum/core/parse.ts'
-import { DEFAULT_GAS_LIMITS } from '../../../../../operator/app/config.ts'
-import { startOperator } from '../../../../../operator/app/node/wiring.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { createSigner } from '../../../../../operator/signer/open.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { attestationRequest } from '../../../../support/duty-messages.ts'
-import { startMainnet } from '../../../../unit/operator/app/account/support.ts'
-import { openDeposited, password, scryptCost, withShare } from '../../../../unit/operator/signer/support.ts'
+import { toAddress } from '#common/parse.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
+import { startOperator } from '#operator/app/node/wiring.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { createSigner } from '#operator/signer/open.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { attestationRequest } from '#test/support/duty-messages.ts'
+import { startMainnet } from '#test/unit/cli/account/support.ts'
+import { openDeposited, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 
 it('startOperator requires --single-user on mainnet, and sets no watermark before it has verified the chain', async (t) => {
   const { folder, passwordFile, beaconUrl } = await startMainnet(t)
@@ -34,7 +34,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
     fatal: assert.fail,
     flush: async () => {},
     toggleDebug: () => 'info' as const,
-    // Only the execution client could tell that the beacon node is of another chain.
+    // Only the execution client could detect that the beacon node is of another chain.
     warn: (message: string) => message === 'waiting for the execution client' && ended.abort(new Error('enough')),
   }
   const config = {

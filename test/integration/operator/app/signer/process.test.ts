@@ -20,12 +20,12 @@ import { text } from 'node:stream/consumers'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { createCleanEnv } from '../../../../../devnet/scenario/processes.ts'
-import { listChildPids } from '../../../../../devnet/scenario/watch/machine.ts'
-import { reserveFreePorts } from '../../../../../ethereum/endpoints/free-ports.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { createSigner } from '../../../../../operator/signer/open.ts'
-import { password, scryptCost, withShare } from '../../../../unit/operator/signer/support.ts'
+import { createCleanEnv } from '#devnet/scenario/processes.ts'
+import { listChildPids } from '#devnet/scenario/watch/machine.ts'
+import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { createSigner } from '#operator/signer/open.ts'
+import { password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 
 const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url))
 const HOLDER = join(ROOT, 'test/support/processes/keys-holder.ts')
@@ -62,7 +62,7 @@ function start(
       const line = JSON.parse(next.value) as Line
       if (String(line.msg).startsWith(message)) return line
     }
-    return assert.fail(`the process has ended, and never said "${message}"`)
+    return assert.fail(`the process has ended, and never logged "${message}"`)
   }
   return { child, waitForLog, ended: once(child, 'exit') }
 }
@@ -144,14 +144,17 @@ describe('the signer’s process', () => {
         ([, name]) => [url, name],
       ),
     )
-    for (const [url, name = ''] of late)
-      assert.ok(modules.has(new URL(name.slice(1, -1), url).href), `${url} loads ${name} later`)
+    for (const [url, quoted = ''] of late) {
+      const name = quoted.slice(1, -1)
+      const loaded = name.startsWith('#') ? import.meta.resolve(name) : new URL(name, url).href
+      assert.ok(modules.has(loaded), `${url} loads ${name} later`)
+    }
   })
 
   const skip = process.getuid?.() !== 0 && 'only root can start processes as other users'
   it('keeps its keys from an operator of another user', { skip }, async (test) => {
     chmodSync(top, 0o755)
-    // Node may lie in root's home.
+    // Node may be installed in root's home.
     const node = join(top, 'node')
     copyFileSync(process.execPath, node)
     const as = (user: number) => ({ node, uid: user, gid: user, cwd: top, env: { HOME: '/dev/null' } })

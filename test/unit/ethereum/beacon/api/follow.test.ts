@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import type { ServerResponse } from 'node:http'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import { readEvents } from '../../../../../ethereum/beacon/api/event-stream.ts'
-import { follow } from '../../../../../ethereum/beacon/api/follow.ts'
-import { toEpoch, toRoot, toSlot } from '../../../../../ethereum/core/parse.ts'
-import type { ChainSpec, HeadEvent } from '../../../../../ethereum/core/ports/beacon.ts'
-import { TestServer } from '../../../../support/adapters/http.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import '../../../../support/steady-time.ts'
+import { toEpoch, toRoot, toSlot } from '#common/parse.ts'
+import { readEvents } from '#ethereum/beacon/api/event-stream.ts'
+import { follow } from '#ethereum/beacon/api/follow.ts'
+import type { ChainSpec, HeadEvent } from '#ethereum/ports/beacon.ts'
+import { TestServer } from '#test/support/adapters/http.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import '#test/support/steady-time.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 const root = (byte: string) => toRoot(`0x${byte.repeat(32)}`)
 const headAt = (slot: number): HeadEvent => ({
@@ -32,8 +33,8 @@ describe('follow, with an event stream that sends only heartbeats', () => {
   const server = new TestServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
     streams.push(response)
-    const beat = setInterval(() => response.write(':\n\n'), 10)
-    response.on('close', () => clearInterval(beat))
+    const keepAlive = setInterval(() => response.write(':\n\n'), 10)
+    response.on('close', () => clearInterval(keepAlive))
   })
   before(() => server.start())
   after(() => server.stop())
@@ -45,7 +46,7 @@ describe('follow, with an event stream that sends only heartbeats', () => {
     const abort = new AbortController()
     const source = {
       url: server.url,
-      spec: { genesisTimeMs: Date.now() - 10_000, slotDurationMs: 50, slotsPerEpoch: 4 } as ChainSpec,
+      spec: partialMock<ChainSpec>({ genesisTimeMs: Date.now() - 10_000, slotDurationMs: 50, slotsPerEpoch: 4 }),
       log: recordingLog(),
       checkChain: async () => {},
       readHead: () => chain.head(),

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { applyPreset } from '../../../../../ethereum/beacon/api/preset.ts'
-import type { EncodedBlock } from '../../../../../ethereum/beacon/blocks/summarizer.ts'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import { BeaconError, type ChainSpec } from '../../../../../ethereum/core/ports/beacon.ts'
-import { encodeOffer, MAX_OFFER_BYTES } from '../../../../../operator/protocol/messages/block.ts'
-import { mutate } from '../../../../fuzz/mutations.ts'
-import { SUMMARY_BYTES } from '../../../../simulation/lines/proposing.ts'
-import { Random } from '../../../../simulation/random.ts'
+import { applyPreset } from '#ethereum/beacon/api/preset.ts'
+import type { EncodedBlock } from '#ethereum/beacon/blocks/summarizer.ts'
+import { BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import { encodeOffer, MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
+import { mutate } from '#test/fuzz/mutations.ts'
+import { SUMMARY_BYTES } from '#test/simulation/lines/proposing.ts'
+import { Random } from '#test/simulation/random.ts'
+import { partialMock } from '#test/support/mock.ts'
 
 /** Nearly `MAX_PAYLOAD_SIZE` of the consensus specification: no larger block is passed on. */
 const TRANSACTIONS = Array.from({ length: 85 }, () => new Uint8Array(120_000).fill(1))
@@ -17,7 +18,7 @@ type Sample = EncodedBlock & { readonly fork: 'fulu' | 'gloas'; readonly root: U
 
 /** Returns a self-built block of each fork and one with a builder's bid, each as large as possible. */
 async function fullBlocks(): Promise<readonly Sample[]> {
-  const { ssz } = await import('../../../../../ethereum/ssz.ts')
+  const { ssz } = await import('#ethereum/ssz.ts')
   const { fulu, gloas } = ssz
   const own = fulu.BlockContents.defaultValue()
   Object.assign(own.block.body.executionPayload, { transactions: TRANSACTIONS, extraData: new Uint8Array(5).fill(7) })
@@ -30,8 +31,8 @@ async function fullBlocks(): Promise<readonly Sample[]> {
   Object.assign(block.body.signedExecutionPayloadBid.message, { builderIndex: Infinity, executionRequestsRoot })
   Object.assign(envelope, { builderIndex: Infinity, beaconBlockRoot: gloas.BeaconBlock.hashTreeRoot(block) })
 
-  const bought = gloas.BeaconBlock.defaultValue()
-  bought.body.signedExecutionPayloadBid.message.blobKzgCommitments = COMMITMENTS
+  const externalBlock = gloas.BeaconBlock.defaultValue()
+  externalBlock.body.signedExecutionPayloadBid.message.blobKzgCommitments = COMMITMENTS
   return [
     {
       fork: 'fulu',
@@ -43,18 +44,18 @@ async function fullBlocks(): Promise<readonly Sample[]> {
     {
       fork: 'gloas',
       blinded: true,
-      ssz: gloas.BeaconBlock.serialize(bought),
-      root: gloas.BeaconBlock.hashTreeRoot(bought),
+      ssz: gloas.BeaconBlock.serialize(externalBlock),
+      root: gloas.BeaconBlock.hashTreeRoot(externalBlock),
     },
   ]
 }
 
 describe('summaries of blocks', () => {
-  let blocks: typeof import('../../../../../ethereum/beacon/blocks/blocks.ts')
+  let blocks: typeof import('#ethereum/beacon/blocks/blocks.ts')
   let summaries: readonly Sample[]
   before(async () => {
-    applyPreset({ presetBase: 'mainnet', values: {} } as unknown as ChainSpec)
-    blocks = await import('../../../../../ethereum/beacon/blocks/blocks.ts')
+    applyPreset(partialMock<ChainSpec>({ presetBase: 'mainnet', values: {} }))
+    blocks = await import('#ethereum/beacon/blocks/blocks.ts')
     summaries = (await fullBlocks()).map((whole) => ({ ...whole, ssz: blocks.summarize(whole) }))
   })
 
@@ -86,7 +87,7 @@ describe('summaries of blocks', () => {
       const bytes = mutate(
         random,
         sample.ssz,
-        summaries.map((each) => each.ssz),
+        summaries.map((summary) => summary.ssz),
       )
       try {
         const signed = getSigned({ ...sample, ssz: new Uint8Array(bytes) })

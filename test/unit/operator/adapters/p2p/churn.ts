@@ -5,16 +5,16 @@ import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { queryObjects } from 'node:v8'
 import { multiaddr } from '@multiformats/multiaddr'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { CONNECT_MS, createHost, type Host } from '../../../../../operator/adapters/p2p/host.ts'
-import { privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { InboundLimiter } from '../../../../../operator/adapters/p2p/inbound-limiter.ts'
-import { createCircuitTransport } from '../../../../../operator/adapters/p2p/patches/relay.ts'
-import { sendHello } from '../../../../../operator/adapters/p2p/pending-peers.ts'
-import type { Connection } from '../../../../../operator/adapters/p2p/types.ts'
-import { TokenBucket } from '../../../../../operator/core/token-bucket.ts'
-import { getPeerSeed, registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
+import { toProducerId } from '#common/parse.ts'
+import { CONNECT_MS, createHost, type Host } from '#operator/adapters/p2p/host.ts'
+import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { InboundLimiter } from '#operator/adapters/p2p/inbound-limiter.ts'
+import { createCircuitTransport } from '#operator/adapters/p2p/patches/relay.ts'
+import { sendHello } from '#operator/adapters/p2p/pending-peers.ts'
+import type { Connection } from '#operator/adapters/p2p/types.ts'
+import { TokenBucket } from '#operator/core/token-bucket.ts'
+import { getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
 import { createPeerView, getPeerStatus, startTestNetwork } from './test-network.ts'
 import { answerPings } from './test-nodes.ts'
 
@@ -49,8 +49,8 @@ function liftRateLimits(t: TestContext): void {
 /** Starts an open node, a hidden one and an attacker. Returns a function that makes one connection. */
 async function startChurn(t: TestContext, churn: Churn): Promise<() => Promise<Connection>> {
   const [open, hidden] = await startTestNetwork(t, ['open', 'hidden'], [[1, 2]])
-  open.cards.push(await registeredAt(MEMBER, ''))
-  for (const { node, self } of [open, hidden]) node.follow(createPeerView(self, open.cards, [[1, 2, MEMBER]]))
+  open.registrations.push(await registeredAt(MEMBER, ''))
+  for (const { node, self } of [open, hidden]) node.follow(createPeerView(self, open.registrations, [[1, 2, MEMBER]]))
   await until('the honest connection', () => getPeerStatus(open, hidden)?.connected === true)
 
   let direct: Connection | undefined
@@ -88,17 +88,17 @@ export async function churnConnections(
     churn,
     count,
     onConnection,
-  }: { readonly churn: Churn; readonly count: number; readonly onConnection?: (made: Connection) => void },
+  }: { readonly churn: Churn; readonly count: number; readonly onConnection?: (connection: Connection) => void },
 ): Promise<Retained> {
   liftRateLimits(t)
   const connect = await startChurn(t, churn)
   let connectionClass: Connection['constructor'] = Object
   const run = async (times: number): Promise<void> => {
-    for (let made = 0, failed = 0; made < times; ) {
+    for (let opened = 0, failed = 0; opened < times; ) {
       // A node may end a connection before its dial has returned.
       const connection = await connect().catch((error: unknown) => void assert.ok(++failed < 10 * times, String(error)))
       if (connection === undefined) continue
-      made++
+      opened++
       connectionClass = connection.constructor
       onConnection?.(connection)
       connection.abort(new Error('and another'))

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { HEADER_BYTES } from '../../../../../operator/adapters/p2p/envelopes.ts'
-import { CHANNEL_LIMITS, CONNECTION_LIMITS, RELAY_LIMITS } from '../../../../../operator/adapters/p2p/limits.ts'
-import { CHANNELS, type Channel } from '../../../../../operator/core/ports/network.ts'
-import { type ConsensusType, MAX_VALUE_BYTES } from '../../../../../operator/duties/consensus.ts'
+import { HEADER_BYTES } from '#operator/adapters/p2p/envelopes.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { CHANNELS, type Channel } from '#operator/core/ports/network.ts'
+import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
 import { ceremonyMessages, depositMessage, dutyMessages, payMessages } from './largest-messages.ts'
 
 /** The largest cluster that the contracts can store (contracts/pools/Clusters.sol). */
@@ -75,10 +75,10 @@ function terms(): Messages {
 describe('honest traffic', () => {
   for (const channel of CHANNELS) {
     it(`on the channel "${channel}" fits its limit, which is less than twice the largest message`, (t) => {
-      const [usual = 0, largest = 0] = [SIZE, LARGEST].map((size) =>
+      const [typical = 0, largest = 0] = [SIZE, LARGEST].map((size) =>
         Math.max(...listMessages(size)[channel].map(({ length }) => length)),
       )
-      t.diagnostic(`${usual} bytes in a cluster of ${SIZE}, ${largest} in one of ${LARGEST}`)
+      t.diagnostic(`${typical} bytes in a cluster of ${SIZE}, ${largest} in one of ${LARGEST}`)
       assert.ok(
         largest <= CHANNEL_LIMITS[channel].message && CHANNEL_LIMITS[channel].message < 2 * largest,
         `${largest} bytes`,

@@ -3,21 +3,22 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
-import type { ProducerId } from '../../../../../client/ids.ts'
-import { silentLog } from '../../../../../ethereum/core/ports/log.ts'
-import { monotonicClock } from '../../../../../operator/adapters/clock.ts'
-import { AddressBook, type PeerNode } from '../../../../../operator/adapters/p2p/address-book.ts'
-import { DialScheduler } from '../../../../../operator/adapters/p2p/dial-scheduler.ts'
-import { Heartbeats } from '../../../../../operator/adapters/p2p/heartbeats.ts'
-import { createPeerAddress, privateKeyFromSeed } from '../../../../../operator/adapters/p2p/identity.ts'
-import { TICK_MS } from '../../../../../operator/adapters/p2p/link.ts'
-import { Outbox } from '../../../../../operator/adapters/p2p/outbox.ts'
-import type { Peer } from '../../../../../operator/adapters/p2p/peer.ts'
-import { InboundPeerBudget } from '../../../../../operator/adapters/p2p/peer-budget.ts'
-import { PeerSet } from '../../../../../operator/adapters/p2p/peer-set.ts'
-import type { Connection, Stream } from '../../../../../operator/adapters/p2p/types.ts'
-import { listIds } from '../../../../../upkeep/core/network.ts'
-import { getOperatorAddress } from '../../../../support/adapters/peers.ts'
+import { listIds } from '#client/network-state.ts'
+import type { ProducerId } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
+import { monotonicClock } from '#operator/adapters/clock.ts'
+import { AddressBook, type PeerNode } from '#operator/adapters/p2p/address-book.ts'
+import { DialScheduler } from '#operator/adapters/p2p/dial-scheduler.ts'
+import { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
+import { createPeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
+import { TICK_MS } from '#operator/adapters/p2p/link.ts'
+import { Outbox } from '#operator/adapters/p2p/outbox.ts'
+import type { Peer } from '#operator/adapters/p2p/peer.ts'
+import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
+import { PeerSet } from '#operator/adapters/p2p/peer-set.ts'
+import type { Connection, Stream } from '#operator/adapters/p2p/types.ts'
+import { getOperatorAddress } from '#test/support/adapters/peers.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from './mock-clock.ts'
 import { createPeerView } from './test-network.ts'
 
@@ -26,7 +27,7 @@ const SELF = 1 as ProducerId
 const createSeed = (producer: number): Uint8Array => Buffer.from(String(producer).padStart(32))
 const CLUSTERS = listIds<number>(POOLS).map((pool) => [
   SELF,
-  ...listIds<number>(15).map((place) => SELF + 15 * (pool - 1) + place),
+  ...listIds<number>(15).map((offset) => SELF + 15 * (pool - 1) + offset),
 ])
 const REGISTERED = await Promise.all(
   listIds<ProducerId>(1 + 15 * POOLS).map(async (producer) => {
@@ -40,10 +41,11 @@ const REGISTERED = await Promise.all(
 function connect(peer: Peer): () => void {
   const inbound = new EventTarget()
   let isAnswering = true
-  const send = (): void => {
+  const send = (): boolean => {
     if (isAnswering) inbound.dispatchEvent(Object.assign(new Event('message'), { data: Uint8Array.of(1) }))
+    return true
   }
-  const connection = {
+  const connection = partialMock<Connection>({
     id: peer.node.peerId,
     direct: true,
     direction: 'outbound',
@@ -51,9 +53,9 @@ function connect(peer: Peer): () => void {
     remoteAddr: multiaddr('/ip4/203.0.113.7/tcp/1'),
     newStream: async () => ({ writeStatus: 'writable', writeBufferLength: 0, send }),
     abort: () => peer.removeConnection(connection),
-  } as unknown as Connection
+  })
   peer.addConnection(connection)
-  peer.receiveFrom(connection, inbound as unknown as Stream)
+  peer.receiveFrom(connection, partialMock<Stream>(inbound))
   return () => {
     isAnswering = false
   }
@@ -148,10 +150,10 @@ describe('a node with 300 cluster members', () => {
     silence()
     await run(60_000)
     assert.ok(first.isMember)
-    const asked = new Set(relays.flatMap(({ node }) => node.producers))
-    assert.equal(asked.size, 128)
+    const requested = new Set(relays.flatMap(({ node }) => node.producers))
+    assert.equal(requested.size, 128)
     assert.ok(
-      CLUSTERS[0]?.slice(2).every((member) => asked.has(member as ProducerId)),
+      CLUSTERS[0]?.slice(2).every((member) => requested.has(member as ProducerId)),
       'its former cluster is among them',
     )
   })

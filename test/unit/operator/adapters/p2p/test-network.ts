@@ -1,14 +1,14 @@
 import type { TestContext } from 'node:test'
-import type { PoolId } from '../../../../../client/ids.ts'
-import { toProducerId } from '../../../../../ethereum/core/parse.ts'
-import type { ProducerLookup, RegisteredPeer } from '../../../../../operator/adapters/p2p/address-book.ts'
-import { type P2pNetwork, startNetwork } from '../../../../../operator/adapters/p2p/network.ts'
-import type { PeerStatus } from '../../../../../operator/adapters/p2p/peer.ts'
-import type { PeerView } from '../../../../../operator/adapters/p2p/peer-set.ts'
-import type { Network } from '../../../../../operator/core/ports/network.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { getPeerSeed, registeredAt } from '../../../../support/adapters/peers.ts'
-import { until } from '../../../../support/adapters/wait.ts'
+import type { PoolId } from '#common/ids.ts'
+import { toProducerId } from '#common/parse.ts'
+import type { ProducerLookup, RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
+import { type P2pNetwork, startNetwork } from '#operator/adapters/p2p/network.ts'
+import type { PeerStatus } from '#operator/adapters/p2p/peer.ts'
+import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
+import type { Network } from '#operator/core/ports/network.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { getPeerSeed, registeredAt } from '#test/support/adapters/peers.ts'
+import { until } from '#test/support/adapters/wait.ts'
 import { findFreeAddress, getListenAddress } from './test-nodes.ts'
 
 /** `closed`: nobody listens at the address that it has registered. */
@@ -16,10 +16,10 @@ export type Kind = 'open' | 'hidden' | 'closed'
 export type TestPeer = Network & {
   readonly node: P2pNetwork
   readonly log: ReturnType<typeof recordingLog>
-  readonly cards: RegisteredPeer[]
+  readonly registrations: RegisteredPeer[]
 }
 
-export const createLookup = (registrations: readonly RegisteredPeer[]): ProducerLookup => ({
+const createLookup = (registrations: readonly RegisteredPeer[]): ProducerLookup => ({
   last: async () => Math.max(...registrations.map(({ producer }) => producer)),
   read: async (producers) => registrations.filter(({ producer }) => producers.includes(producer)),
 })
@@ -38,14 +38,14 @@ export function createPeerView(
 }
 
 /**
- * Starts a node for each of the producers 1, 2 and so on, which ends with the test. `front` may
+ * Starts a node for each of the producers 1, 2 and so on, which ends with the test. `createProxy` may
  * put something between a node and its registered address.
  */
 export async function startTestNetwork<const Kinds extends readonly Kind[]>(
   t: TestContext,
   kinds: Kinds,
   clusters: readonly (readonly number[])[],
-  front: (endpoint: string, self: number) => Promise<string> | string = (endpoint) => endpoint,
+  createProxy: (endpoint: string, self: number) => Promise<string> | string = (endpoint) => endpoint,
 ): Promise<{ readonly [At in keyof Kinds]: TestPeer }> {
   const registrations: RegisteredPeer[] = []
   const homes: TestPeer[] = []
@@ -65,10 +65,10 @@ export async function startTestNetwork<const Kinds extends readonly Kind[]>(
     registrations.push(
       await registeredAt(
         self,
-        kind === 'open' ? await front(getListenAddress(node), self) : kind === 'hidden' ? '' : undefined,
+        kind === 'open' ? await createProxy(getListenAddress(node), self) : kind === 'hidden' ? '' : undefined,
       ),
     )
-    homes.push({ ...node.forProducer(self), node, log, cards: registrations })
+    homes.push({ ...node.forProducer(self), node, log, registrations })
   }
   for (const { node, self } of homes) node.follow(createPeerView(self, registrations, clusters))
   return homes as never

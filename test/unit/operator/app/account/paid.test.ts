@@ -1,25 +1,26 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ChainError } from '../../../../../client/rpc/errors.ts'
-import { toQuantity } from '../../../../../client/rpc/quantity.ts'
-import { toAddress, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { readPaid } from '../../../../../operator/app/account/paid.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { memoryStore } from '../../pay/support.ts'
+import { getInterface } from '#client/contracts.ts'
+import { ChainError } from '#client/rpc/errors.ts'
+import { toQuantity } from '#client/rpc/quantity.ts'
+import { toAddress, toProducerId } from '#common/parse.ts'
+import { readPaid } from '#operator/app/account/paid.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
 
 const SELF = toProducerId(1)
 const PAYROLL = toAddress(`0x${'11'.repeat(20)}`)
 
 const claim = (blockNumber: number, producer: number, shares: bigint) => ({
   blockNumber: toQuantity(blockNumber),
-  ...INTERFACES.payroll.encodeEventLog('PayClaimed', [producer, PAYROLL, shares, 1n]),
+  ...getInterface('payroll').encodeEventLog('PayClaimed', [producer, PAYROLL, shares, 1n]),
 })
 
 /** Returns a function that calls `readPaid` with one store, on a client whose logs come from `getLogs`. */
 function createReader(getLogs: () => readonly ReturnType<typeof claim>[]) {
   const store = memoryStore()
   return async (finalizedBlock: number, headBlock: number) => {
-    const sources = {
+    const sources = partialMock<Parameters<typeof readPaid>[0]>({
       ownProducerIds: [SELF],
       payroll: PAYROLL,
       store,
@@ -36,8 +37,8 @@ function createReader(getLogs: () => readonly ReturnType<typeof claim>[]) {
             )
             .filter(({ topics }) => filter.topics[1].includes(topics[1] ?? '')),
       },
-    }
-    return (await readPaid(sources as unknown as Parameters<typeof readPaid>[0])).get(SELF)
+    })
+    return (await readPaid(sources)).get(SELF)
   }
 }
 

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { toAddress } from '../../../../../ethereum/core/parse.ts'
-import { connectExecution } from '../../../../../operator/app/node/execution.ts'
-import { waitFor } from '../../../../../operator/app/node/retry.ts'
-import type { StatusBoard } from '../../../../../operator/app/status/board.ts'
-import { rpcServer } from '../../../../support/adapters/json-rpc.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { memoryStore } from '../../pay/support.ts'
+import { toAddress } from '#common/parse.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
+import { connectExecution } from '#operator/app/node/execution.ts'
+import { waitFor } from '#operator/app/node/retry.ts'
+import type { StatusBoard } from '#operator/app/status/board.ts'
+import { rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { memoryStore } from '#test/unit/operator/pay/support.ts'
 
 const genesis = {
   number: '0x0',
@@ -22,7 +24,8 @@ test('waitFor retries after malformed responses, and throws only for a definite 
   const answers: Record<string, unknown[]> = {
     eth_chainId: ['0x', null, '0x1'],
     eth_getBlockByNumber: [genesis, genesis, null, genesis],
-    eth_call: [null, {}, '0x'],
+    // The registry is read with two calls at once.
+    eth_call: [null, null, {}, {}, '0x'],
     eth_syncing: [false],
   }
   const next = (method: string) => (): unknown => {
@@ -33,13 +36,13 @@ test('waitFor retries after malformed responses, and throws only for a definite 
   await server.start()
   t.after(() => server.stop())
   const { signal } = new AbortController()
-  const entered: string[] = []
-  const board = { enter: (state: string) => void entered.push(state) } as unknown as StatusBoard
-  const spec = { depositChainId: 1n } as never
+  const states: string[] = []
+  const board = partialMock<StatusBoard>({ enter: (state: string) => void states.push(state) })
+  const spec = partialMock<ChainSpec>({ depositChainId: 1n })
   const connect = () =>
     connectExecution({ urls: [server.url], registry, spec, store: memoryStore(), log: recordingLog() }, signal)
   await assert.rejects(waitFor({ what: 'the execution client', board, log: recordingLog() }, connect, signal), {
     code: 'NOT_A_REGISTRY',
   })
-  assert.equal(entered.filter((state) => state.includes('from the execution client, got')).length, 4)
+  assert.equal(states.filter((state) => state.includes('from the execution client, got')).length, 4)
 })

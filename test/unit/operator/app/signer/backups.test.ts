@@ -2,12 +2,13 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { BACKUP_CHECK_MS, startBackups } from '../../../../../operator/app/signer/backups.ts'
-import type { PoolShareInfo } from '../../../../../operator/core/ports/signer.ts'
-import { createPeerIdentity } from '../../../../../operator/signer/keys/peer-identity.ts'
-import { until } from '../../../../support/adapters/wait.ts'
-import { recordingLog } from '../../duties/support.ts'
-import { createTempDir, newSigner, password, scryptCost, withShare } from '../../signer/support.ts'
+import { BACKUP_CHECK_MS, startBackups } from '#operator/app/signer/backups.ts'
+import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
+import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { recordingLog } from '#test/unit/operator/duties/support.ts'
+import { createTempDir, newSigner, password, scryptCost, withShare } from '#test/unit/operator/signer/support.ts'
 
 it('startBackups copies a new share, reports a failure, and catches up when the disk is back', async (test) => {
   const { dataDir, signer } = await newSigner(test)
@@ -31,7 +32,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   rmSync(backupDir, { recursive: true })
   writeFileSync(backupDir, 'no folder')
   await withShare(dataDir)
-  held.push({ poolId: 1, drawId: 0 } as PoolShareInfo)
+  held.push(partialMock<PoolShareInfo>({ poolId: 1, drawId: 0 }))
   backups.update()
   await until('the failure', () => lines.length > 1)
   assert.equal(backups.status().sharesWithoutBackup, 1)

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PublicKey } from '../../../../../client/ids.ts'
-import { toPoolId, toProducerId } from '../../../../../ethereum/core/parse.ts'
-import { watchAttesting } from '../../../../../operator/app/status/attesting.ts'
-import type { DutyRecord } from '../../../../../operator/duties/tracker.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { settle, slot, TestClock } from '../../duties/support.ts'
+import type { Epoch, PublicKey } from '#common/ids.ts'
+import { toPoolId, toProducerId } from '#common/parse.ts'
+import { watchAttesting } from '#operator/app/status/attesting.ts'
+import type { DutyRecord } from '#operator/duties/tracker.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { mockPool } from '#test/support/network-state.ts'
+import { settle, slot, TestClock } from '#test/unit/operator/duties/support.ts'
 
 const EPOCH_MS = 32 * 12_000
 const POOL = toPoolId(1)
@@ -24,10 +25,10 @@ async function watch({
   const terms = [{ drawId: 1, from: takeoverEpoch as Epoch }]
   const state = {
     producers: new Map(),
-    pools: new Map([[POOL, poolWith({ id: POOL, members: [SELF], publicKey: PUBLIC_KEY, terms })]]),
+    pools: new Map([[POOL, mockPool({ id: POOL, members: [SELF], publicKey: PUBLIC_KEY, terms })]]),
   }
   const records: DutyRecord[] = []
-  const sources = {
+  const sources = partialMock<Parameters<typeof watchAttesting>[0]>({
     self: SELF,
     clock,
     log: recordingLog(),
@@ -38,8 +39,8 @@ async function watch({
     },
     records: () => records,
     shares: async () => (hasShare ? [{ poolId: POOL, drawId: 1 }] : []),
-  }
-  const read = watchAttesting(sources as unknown as Parameters<typeof watchAttesting>[0], new AbortController().signal)
+  })
+  const read = watchAttesting(sources, new AbortController().signal)
   await settle()
   let epoch = 0
   /** Lets epochs pass, each with this result. Returns the state after each. */

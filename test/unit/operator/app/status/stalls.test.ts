@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '../../../../../client/ids.ts'
-import { getEpochStartTime, getSlotStartTime } from '../../../../../ethereum/core/slots.ts'
-import { findStall, logStalls } from '../../../../../operator/app/status/stalls.ts'
-import type { CeremonyRecord } from '../../../../../operator/app/status.ts'
-import { UNSIGNED_PARTICIPATION } from '../../../../../operator/ceremonies/types.ts'
-import type { Pool } from '../../../../../upkeep/core/network.ts'
-import type { ChainView } from '../../../../../upkeep/core/ports/chain.ts'
-import { recordingLog } from '../../../../support/adapters/log.ts'
-import { poolWith } from '../../../../support/network-state.ts'
+import type { Pool } from '#client/network-state.ts'
+import type { Epoch, MemberIndex, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
+import { getEpochStartTime, getSlotStartTime } from '#ethereum/spec/slots.ts'
+import { findStall, logStalls } from '#operator/app/status/stalls.ts'
+import type { CeremonyRecord } from '#operator/app/status.ts'
+import { UNSIGNED_PARTICIPATION } from '#operator/ceremonies/types.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { partialMock } from '#test/support/mock.ts'
+import { mockPool } from '#test/support/network-state.ts'
+import type { ChainView } from '#upkeep/ports/chain.ts'
 
 const DAY = 225
 const spec = { genesisTimeMs: 1_606_824_023_000, slotsPerEpoch: 32, slotDurationMs: 12_000 }
@@ -17,15 +18,15 @@ const TERM_END = parameters.term
 const DRAWN = (TERM_END + 3) as Epoch
 const ids = (...numbers: number[]) => numbers as ProducerId[]
 
-const serving = poolWith({ stage: 'indexed', clusterStage: 'serving', members: ids(1, 2, 3, 4), termStart: 0 as Epoch })
+const serving = mockPool({ stage: 'indexed', clusterStage: 'serving', members: ids(1, 2, 3, 4), termStart: 0 as Epoch })
 const rotating: Pool = {
   ...serving,
   clusterStage: 'ceremony',
   ceremony: { drawId: 2, isRotation: true, members: ids(5, 6, 7, 8), since: DRAWN },
 }
 
-const recordWith = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
-  ({
+const createRecord = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
+  partialMock<CeremonyRecord>({
     poolId: 1,
     drawId: 2,
     attempt: 5,
@@ -34,7 +35,7 @@ const recordWith = (changes: Partial<CeremonyRecord>): CeremonyRecord =>
     waitingFor: [],
     blocker: null,
     ...changes,
-  }) as CeremonyRecord
+  })
 
 /** The execution client's finalized block after Gloas, `lag` epochs behind. */
 const finalizedTimestampIn = (epoch: number, lag = 2): number =>
@@ -54,13 +55,13 @@ describe('findStall', () => {
   })
 
   it('blames finality, and no member, while the chain does not finalize', () => {
-    const stall = getStall(rotating, { lag: 9, records: [recordWith({ waitingFor })] })
+    const stall = getStall(rotating, { lag: 9, records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'NO_FINALITY')
     assert.doesNotMatch(stall.reason, /producers/)
   })
 
   it("gives this node's own obstacle before any member that is missing", () => {
-    const records = [recordWith({ waitingFor, blocker: 'no proof of the balance: 503' })]
+    const records = [createRecord({ waitingFor, blocker: 'no proof of the balance: 503' })]
     assert.deepEqual(getStall(rotating, { records }), {
       code: 'BLOCKED',
       reason: 'no proof of the balance: 503',
@@ -70,29 +71,29 @@ describe('findStall', () => {
 
   it('blames the old cluster, and not this node, if that withholds its participation', () => {
     assert.equal(
-      getStall(rotating, { records: [recordWith({ blocker: UNSIGNED_PARTICIPATION })] })?.code,
+      getStall(rotating, { records: [createRecord({ blocker: UNSIGNED_PARTICIPATION })] })?.code,
       'MEMBERS_MISSING',
     )
   })
 
   it('names the producers that are missing, of both clusters', () => {
-    const stall = getStall(rotating, { records: [recordWith({ waitingFor })] })
+    const stall = getStall(rotating, { records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'MEMBERS_MISSING')
     assert.match(stall.reason, /the producers 6, 3$/)
   })
 
   it('says that the draw is missing, that no attempt runs, or why the last one failed', () => {
     assert.equal(getStall(serving)?.code, 'NOT_DRAWN')
-    assert.match(getStall(rotating, { records: [recordWith({ drawId: 1 })] })?.reason ?? '', /no attempt has begun/)
+    assert.match(getStall(rotating, { records: [createRecord({ drawId: 1 })] })?.reason ?? '', /no attempt has begun/)
     assert.match(
-      getStall(rotating, { records: [recordWith({ outcome: 'the disk is full' })] })?.reason ?? '',
+      getStall(rotating, { records: [createRecord({ outcome: 'the disk is full' })] })?.reason ?? '',
       /attempt 5 .* disk is full/,
     )
   })
 
   it('finds a late key generation too, whose deadline counts from the request', () => {
     const ceremony = { drawId: 2, isRotation: false, members: ids(5, 6, 7, 8), since: 103 as Epoch }
-    const pool = poolWith({ requested: 100 as Epoch, clusterStage: 'ceremony', ceremony })
+    const pool = mockPool({ requested: 100 as Epoch, clusterStage: 'ceremony', ceremony })
     assert.equal(getStall(pool, { epoch: 100 + DAY }), undefined)
     assert.equal(getStall(pool, { epoch: 101 + DAY })?.deadline, 100 + 7 * DAY)
   })
@@ -108,7 +109,7 @@ describe('logStalls', () => {
       return () => {}
     }
     const chain = { view: () => assert.fail(), onChange }
-    const records = () => [recordWith({ blocker: 'no proof of the balance' })]
+    const records = () => [createRecord({ blocker: 'no proof of the balance' })]
     logStalls(
       { self: 1 as ProducerId, chain, clock: { now: () => now }, spec, parameters, records, log },
       new AbortController().signal,

@@ -1,24 +1,25 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ssz } from '@lodestar/types'
-import type { Epoch } from '../../../../../client/ids.ts'
-import type { AttestationDataValue } from '../../../../../ethereum/core/ports/beacon.ts'
-import type { ConsensusRequest } from '../../../../../operator/duties/consensus.ts'
+import type { Epoch } from '#common/ids.ts'
+import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
+import type { ConsensusRequest } from '#operator/duties/consensus.ts'
 import {
   createAttestationStages,
   decodeAttestationData,
   encodeAttestationData,
-} from '../../../../../operator/duties/stages/attestation.ts'
-import type { StagePorts } from '../../../../../operator/duties/stages/ports.ts'
-import { SlotClock } from '../../../../../operator/duties/time.ts'
-import { forkAt } from '../../../../support/duty-messages.ts'
+} from '#operator/duties/stages/attestation.ts'
+import type { StagePorts } from '#operator/duties/stages/ports.ts'
+import { SlotClock } from '#operator/duties/time.ts'
+import { forkAt } from '#test/support/duty-messages.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { attestationData, attestationDuty, root, slot, TestClock, testPool } from '../support.ts'
 
 /** Returns the request that the stage passes to `Consensus`, with a view that supports `own`. */
 async function captureRequest({ own }: { readonly own: AttestationDataValue }): Promise<ConsensusRequest> {
-  let asked: ConsensusRequest | undefined
+  let lastRequest: ConsensusRequest | undefined
   const time = new SlotClock(new TestClock(), { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 })
-  const ports = {
+  const ports = partialMock<StagePorts>({
     time,
     view: {
       supports: (data: AttestationDataValue) => JSON.stringify(data) === JSON.stringify(own),
@@ -27,19 +28,19 @@ async function captureRequest({ own }: { readonly own: AttestationDataValue }): 
     beacon: { spec: { slotsPerEpoch: 32 }, getForkAt: forkAt },
     splits: { watch: () => ({ onMessage: () => {}, end: () => undefined }) },
     consensus: {
-      agree: async (question: ConsensusRequest) => {
-        asked = question
+      agree: async (request: ConsensusRequest) => {
+        lastRequest = request
         return { round: 1, root: root('value'), value: encodeAttestationData(own), proof: [] }
       },
     },
-  } as unknown as StagePorts
+  })
   await createAttestationStages(ports).agree(
     attestationDuty(testPool().pool),
     async () => own,
     new AbortController().signal,
   )
-  if (asked === undefined) throw new Error('nothing was asked')
-  return asked
+  if (lastRequest === undefined) throw new Error('no consensus was requested')
+  return lastRequest
 }
 
 describe('createAttestationStages', () => {

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { Signature, TypedDataEncoder } from 'ethers'
-import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '../../../../../client/ids.ts'
-import { CodecError } from '../../../../../operator/protocol/messages/bytes.ts'
-import { signEcdsa, toCompactSignature } from '../../../../../operator/protocol/messages/ecdsa.ts'
-import { getDomainSeparator } from '../../../../../operator/protocol/messages/eip712.ts'
-import { computeParticipationDigest } from '../../../../../operator/protocol/messages/participation.ts'
-import { decodePayMessage, encodePayMessage, type PayMessage } from '../../../../../operator/protocol/messages/pay.ts'
+import type { EcdsaSignature, Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
+import { CodecError } from '#operator/protocol/messages/bytes.ts'
+import { signEcdsa, toCompactSignature } from '#operator/protocol/messages/ecdsa.ts'
+import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeParticipationDigest } from '#operator/protocol/messages/participation.ts'
+import { decodePayMessage, encodePayMessage, type PayMessage } from '#operator/protocol/messages/pay.ts'
 
 const term = { poolId: 7 as PoolId, termStart: 100 as Epoch }
 const signature = `0x${'ab'.repeat(64)}1b` as EcdsaSignature
 const participation = [10_000, 0, 9_999, 5_000]
-const votes = [1, 4].map((place) => ({ memberIndex: place as MemberIndex, signature }))
+const votes = [1, 4].map((index) => ({ memberIndex: index as MemberIndex, signature }))
 const reports = votes.map((vote) => ({ ...vote, participation }))
 const messages: readonly PayMessage[] = [
   { term, kind: 'reports', reports },
@@ -35,8 +35,8 @@ describe('pay messages', () => {
     assert.throws(() => decodePayMessage(twice), /expected member indices in ascending order/)
     const doubled = encodePayMessage({ term, kind: 'signed', participation, votes: [...votes, ...votes] })
     assert.throws(() => decodePayMessage(doubled), /expected member indices in ascending order/)
-    const over = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
-    assert.throws(() => decodePayMessage(over), /expected a number from 0 to 10000, got 10001/)
+    const outOfRange = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
+    assert.throws(() => decodePayMessage(outOfRange), /expected a number from 0 to 10000, got 10001/)
     for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
   })
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { type ParamType, toBeHex } from 'ethers'
-import type { PoolId, ProducerId } from '../../../../../client/ids.ts'
-import { decodeOperators, decodePools, parseNonce, prepareDrawView } from '../../../../../operator/signer/chain/abi.ts'
-import { createJsonRpcChain, DEPLOYMENT_TTL_MS } from '../../../../../operator/signer/chain/json-rpc-chain.ts'
-import { readDeployment } from '../../../../../upkeep/contracts/deployment.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { parsePool } from '../../../../../upkeep/core/pool-view.ts'
-import { RpcRefusal, rpcServer } from '../../../../support/adapters/json-rpc.ts'
-import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+import { getInterface } from '#client/contracts.ts'
+import { readDeployment } from '#client/deployment.ts'
+import { parsePool } from '#client/views.ts'
+import type { PoolId, ProducerId } from '#common/ids.ts'
+import { decodeOperators, decodePools, parseNonce, prepareDrawView } from '#operator/signer/chain/abi.ts'
+import { createJsonRpcChain, DEPLOYMENT_TTL_MS } from '#operator/signer/chain/json-rpc-chain.ts'
+import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { filledRoot, withCode } from '../support.ts'
 
 const { registry } = DEPLOYMENT.addresses
@@ -18,6 +18,7 @@ let last = 0
 function filled(type: ParamType): unknown {
   if (type.isTuple()) return Object.fromEntries(type.components.map((field) => [field.name, filled(field)]))
   if (type.isArray()) return [filled(type.arrayChildren), filled(type.arrayChildren)]
+  if (type.name === 'registry') return registry
   if (type.name === 'stage') return 2n
   if (type.type === 'bool') return false
   if (type.type === 'string') return 'an address'
@@ -26,8 +27,8 @@ function filled(type: ParamType): unknown {
   return toBeHex(last, { address: 20, bytes: 48, bytes4: 4 }[type.type] ?? 32)
 }
 const fillOutputs = (contract: 'registry' | 'views', method: string) =>
-  INTERFACES[contract].getFunction(method)?.outputs.map(filled) ?? []
-const deployment = INTERFACES.registry.encodeFunctionResult('deployment', fillOutputs('registry', 'deployment'))
+  getInterface(contract).getFunction(method)?.outputs.map(filled) ?? []
+const deployment = getInterface('registry').encodeFunctionResult('deployment', fillOutputs('registry', 'deployment'))
 const [[view]] = fillOutputs('views', 'pools') as [[Parameters<typeof parsePool>[0]]]
 const [producers] = fillOutputs('views', 'producers') as [{ readonly operator: string }[]]
 
@@ -38,11 +39,13 @@ const header = (number: number) => ({
 })
 
 function call({ data }: { readonly data: string }): string {
-  if (INTERFACES.registry.parseTransaction({ data })?.name === 'deployment') return deployment
-  const asked = INTERFACES.views.parseTransaction({ data })
-  if (asked?.name === 'producers') return INTERFACES.views.encodeFunctionResult('producers', [producers])
-  if (asked?.name !== 'pools') return toBeHex(1, 32)
-  return INTERFACES.views.encodeFunctionResult('pools', [[...asked.args[0]].map((poolId) => ({ ...view, poolId }))])
+  if (getInterface('registry').parseTransaction({ data })?.name === 'deployment') return deployment
+  const parsed = getInterface('views').parseTransaction({ data })
+  if (parsed?.name === 'producers') return getInterface('views').encodeFunctionResult('producers', [producers])
+  if (parsed?.name !== 'pools') return toBeHex(1, 32)
+  return getInterface('views').encodeFunctionResult('pools', [
+    [...parsed.args[0]].map((poolId) => ({ ...view, poolId })),
+  ])
 }
 
 async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0] = {}): Promise<string> {
@@ -59,13 +62,13 @@ async function client(test: TestContext, changes: Parameters<typeof rpcServer>[0
 
 describe('createJsonRpcChain', () => {
   it('encodes and decodes the views about a draw as ethers does', async (test) => {
-    const questions = [
+    const queries = [
       { contract: 'clusters', method: 'getDraw', args: [7] },
       { contract: 'producers', method: 'turnout', args: [5, 6, 1, 4_000] },
     ] as const
-    for (const question of questions) {
-      const { contract, method, args } = question
-      const outputs = INTERFACES[contract].getFunction(method)?.outputs ?? []
+    for (const query of queries) {
+      const { contract, method, args } = query
+      const outputs = getInterface(contract).getFunction(method)?.outputs ?? []
       const values = outputs.map(filled)
       const named = Object.assign(
         {},
@@ -73,12 +76,12 @@ describe('createJsonRpcChain', () => {
       )
       const eth_call = ({ to, data }: { readonly to: string; readonly data: string }): string => {
         if (to === registry) return deployment
-        assert.deepEqual([to, data], [addresses[contract], INTERFACES[contract].encodeFunctionData(method, args)])
-        return INTERFACES[contract].encodeFunctionResult(method, values)
+        assert.deepEqual([to, data], [addresses[contract], getInterface(contract).encodeFunctionData(method, args)])
+        return getInterface(contract).encodeFunctionResult(method, values)
       }
       const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
       const { addresses } = await chain.getDeployment()
-      assert.deepEqual(await chain.read(question as never), named)
+      assert.deepEqual(await chain.read(query as never), named)
     }
   })
 
@@ -178,8 +181,8 @@ describe('createJsonRpcChain', () => {
   })
 
   it('returns undefined for a pruned state, and calls by number if a block hash is refused', async (test) => {
-    const eth_call = (asked: { readonly data: string }, block: unknown) =>
-      block === 'latest' || block === '0x14' ? call(asked) : new RpcRefusal(-32_000, 'missing trie node')
+    const eth_call = (request: { readonly data: string }, block: unknown) =>
+      block === 'latest' || block === '0x14' ? call(request) : new RpcRefusal(-32_000, 'missing trie node')
     const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
     const { head, finalized = head } = await chain.getBlocks()
     const ids = [1 as PoolId]
@@ -203,8 +206,8 @@ describe('createJsonRpcChain', () => {
     let refusal = new RpcRefusal(-32_000, 'finalized block not found')
     const url = await client(test, {
       eth_getBlockByNumber: (tag: string) => (tag === 'finalized' ? refusal : header(20)),
-      eth_call: (asked: { readonly data: string }, block: unknown) =>
-        typeof block === 'string' ? call(asked) : refusal,
+      eth_call: (request: { readonly data: string }, block: unknown) =>
+        typeof block === 'string' ? call(request) : refusal,
     })
     const chain = createJsonRpcChain({ urls: [url], registry })
     const { head, finalized } = await chain.getBlocks()
@@ -226,7 +229,7 @@ describe('createJsonRpcChain', () => {
 
 describe('the decoders of the signer', () => {
   it('refuse another pool, or another number of items, than was asked for', () => {
-    const pools = INTERFACES.views.encodeFunctionResult('pools', [[{ ...view, poolId: 1 }]])
+    const pools = getInterface('views').encodeFunctionResult('pools', [[{ ...view, poolId: 1 }]])
     for (const ids of [[2], [1, 2]]) assert.throws(() => decodePools(pools, ids as PoolId[]), withCode('MALFORMED'))
   })
 

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Epoch, PoolId, Slot, ValidatorIndex } from '../../../../../client/ids.ts'
-import { createChainTracker, toKnownTerms } from '../../../../../operator/signer/chain/tracker.ts'
-import { poolWith } from '../../../../support/network-state.ts'
-import { FakeSignerChain } from '../../../../support/signer-chain.ts'
+import type { Epoch, PoolId, Slot, ValidatorIndex } from '#common/ids.ts'
+import { createChainTracker, toKnownTerms } from '#operator/signer/chain/tracker.ts'
+import { mockPool } from '#test/support/network-state.ts'
+import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { withCode } from '../support.ts'
 
 const ONE = 1 as PoolId
 const TWO = 2 as PoolId
 const createTerm = (drawId: number, from: number) => ({ drawId, from: from as Epoch })
-const serving = poolWith({
+const serving = mockPool({
   stage: 'indexed',
   clusterStage: 'serving',
   validatorIndex: 7 as ValidatorIndex,
@@ -29,34 +29,37 @@ describe('createChainTracker', () => {
     const chain = new FakeSignerChain({ finalized: [serving], finalizedEpoch: 5 })
     const known = await open(chain).sync()
     chain.isDown = true
-    const again = open(chain)
-    await assert.rejects(again.sync(), withCode('UNREACHABLE'))
-    assert.deepEqual(again.getState()?.finalized?.pools.get(ONE)?.terms, serving.terms)
-    assert.deepEqual([again.getState()?.deployment, again.getState()?.head.block], [known.deployment, known.head.block])
+    const reopened = open(chain)
+    await assert.rejects(reopened.sync(), withCode('UNREACHABLE'))
+    assert.deepEqual(reopened.getState()?.finalized?.pools.get(ONE)?.terms, serving.terms)
+    assert.deepEqual(
+      [reopened.getState()?.deployment, reopened.getState()?.head.block],
+      [known.deployment, known.head.block],
+    )
   })
 
   it('counts an epoch as finalized once its last block is, and no slot earlier', async () => {
     const known = await createDataDir()(new FakeSignerChain({ finalized: [serving], finalizedEpoch: 5 })).sync()
     const { finalized = assert.fail(), deployment } = known
-    const epochWith = (slot: number) =>
+    const getEpochAt = (slot: number) =>
       toKnownTerms({ ...known, finalized: { ...finalized, block: { ...finalized.block, slot: slot as Slot } } })
         .finalizedEpoch
     const first = 6 * deployment.slotsPerEpoch
-    assert.deepEqual([first - 2, first - 1, first].map(epochWith), [5, 6, 6])
+    assert.deepEqual([first - 2, first - 1, first].map(getEpochAt), [5, 6, 6])
   })
 
   it('shares one sync among all calls while throttled, and reads no pool twice at one block', async () => {
-    const chain = new FakeSignerChain({ finalized: [serving, poolWith({ id: TWO })] })
+    const chain = new FakeSignerChain({ finalized: [serving, mockPool({ id: TWO })] })
     const pause = Promise.withResolvers<void>()
     const tracker = createDataDir()(chain, () => pause.promise)
     await tracker.sync()
     const syncs = Array.from({ length: 1_000 }, (_, at) => tracker.sync([(at + 1) as PoolId]))
     await new Promise(setImmediate)
-    assert.deepEqual(chain.asked, [[ONE], [ONE]])
+    assert.deepEqual(chain.calls, [[ONE], [ONE]])
     pause.resolve()
     assert.equal(new Set(await Promise.all(syncs)).size, 1)
     assert.deepEqual(
-      chain.asked.slice(2).map((ids) => [ids[0], ids.length]),
+      chain.calls.slice(2).map((ids) => [ids[0], ids.length]),
       [
         [TWO, 255],
         [TWO, 255],

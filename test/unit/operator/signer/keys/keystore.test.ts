@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { Keystore } from '@chainsafe/bls-keystore'
 import { decryptKeystoreJsonSync, encryptKeystoreJsonSync, Wallet } from 'ethers'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import { readOperatorPassword } from '../../../../../ethereum/keys/password.ts'
-import { decryptWallet, encryptWallet } from '../../../../../ethereum/keys/wallet-file.ts'
-import { blst } from '../../../../../operator/protocol/bls/backend.ts'
-import { deriveKey, readKeystore, writeKeystore } from '../../../../../operator/signer/keys/keystore.ts'
+import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import { blst } from '#operator/protocol/bls/backend.ts'
+import { deriveKey, readKeystore, writeKeystore } from '#operator/signer/keys/keystore.ts'
 import { createTempDir, password, scryptCost, withCode } from '../support.ts'
 
 const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(7))
@@ -116,10 +116,14 @@ describe('wallet files', () => {
   it('open in ethers, and those of ethers open here', () => {
     const text = encryptWallet({ privateKey, password, cost: scryptCost })
     assert.equal(decryptKeystoreJsonSync(text, password).privateKey, wallet.privateKey)
-    const theirs = encryptKeystoreJsonSync({ address: wallet.address, privateKey: wallet.privateKey }, password, {
-      scrypt: { N: scryptCost, r: 8, p: 1 },
-    })
-    assert.deepEqual(decryptWallet({ text: theirs, password, path: 'theirs' }), privateKey)
+    const ethersKeystore = encryptKeystoreJsonSync(
+      { address: wallet.address, privateKey: wallet.privateKey },
+      password,
+      {
+        scrypt: { N: scryptCost, r: 8, p: 1 },
+      },
+    )
+    assert.deepEqual(decryptWallet({ text: ethersKeystore, password, path: 'theirs' }), privateKey)
   })
 
   it('open with PBKDF2, as in the format’s test vector', () => {

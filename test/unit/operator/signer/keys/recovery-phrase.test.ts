@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { HDNodeWallet } from 'ethers'
-import type { Slot } from '../../../../../client/ids.ts'
-import { parsePhrase } from '../../../../../operator/signer/keys/recovery-phrase.ts'
+import type { Slot } from '#common/ids.ts'
+import { parsePhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { newSigner } from '../support.ts'
 
 const WORDS = `${'abandon '.repeat(23)}art`
@@ -20,8 +20,8 @@ it('a phrase gives the same keys in every release', () => {
 })
 
 it('parsePhrase reads a phrase as it was shown, and no error repeats one of its words', () => {
-  const shown = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
-  assert.equal(parsePhrase(shown.join('')).words, WORDS)
+  const numbered = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
+  assert.equal(parsePhrase(numbered.join('')).words, WORDS)
   for (const [text, why] of [
     [WORDS.slice(8), /got 23$/],
     [WORDS.replace('art', 'abandom'), /word 24 is not/],

@@ -2,24 +2,20 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { Wallet } from 'ethers'
-import type { Address, Hex } from '../../../../../client/ids.ts'
-import { bytesToHex } from '../../../../../ethereum/core/parse.ts'
-import {
-  MAX_CALL_VALUE,
-  MAX_PRIORITY_FEE,
-  type UnsignedTransaction,
-} from '../../../../../ethereum/core/ports/transaction-signer.ts'
-import { randomOperatorKey } from '../../../../../operator/signer/keys/operator-key.ts'
+import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import type { ContractName } from '#client/typed-calls.ts'
+import type { Address, Hex } from '#common/ids.ts'
+import { MAX_CALL_VALUE, MAX_PRIORITY_FEE, type UnsignedTransaction } from '#ethereum/ports/transaction-signer.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
+import { randomOperatorKey } from '#operator/signer/keys/operator-key.ts'
 import {
   createTransactionSigner,
   MAX_PENDING_ADDRESS_NONCES,
   MAX_PENDING_NONCES,
   OPERATOR_CALLS,
-} from '../../../../../operator/signer/keys/transactions.ts'
-import { INTERFACES } from '../../../../../upkeep/contracts/interfaces.ts'
-import { CONTRACTS, type ContractName } from '../../../../../upkeep/core/ports/chain.ts'
-import { fc } from '../../../../support/properties.ts'
-import { DEPLOYMENT } from '../../../../support/signer-chain.ts'
+} from '#operator/signer/keys/transactions.ts'
+import { fc } from '#test/support/properties.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { withCode } from '../support.ts'
 
 const ROOT = new URL('../../../../../', import.meta.url).pathname
@@ -28,7 +24,7 @@ const key = randomOperatorKey()
 const wallet = new Wallet(bytesToHex(key))
 const sources = { getDeployment: () => DEPLOYMENT, isOwn: (account: Address) => account === SIBLING }
 const signer = createTransactionSigner(key, { ...sources, getNonce: async () => 2 ** 31 })
-const USUAL = {
+const DEFAULTS = {
   chainId: DEPLOYMENT.chainId,
   nonce: 0,
   gasLimit: 21_000n,
@@ -38,9 +34,9 @@ const USUAL = {
 }
 
 const createCall = (contract: ContractName, method: string): UnsignedTransaction => ({
-  ...USUAL,
+  ...DEFAULTS,
   to: DEPLOYMENT.addresses[contract],
-  data: (INTERFACES[contract].getFunction(method)?.selector ?? assert.fail(method)) as Hex,
+  data: (getInterface(contract).getFunction(method)?.selector ?? assert.fail(method)) as Hex,
 })
 const refuses = (transaction: UnsignedTransaction, why?: string) =>
   assert.rejects(signer.signTransaction(transaction), withCode('NOT_OUR_WORK'), why)
@@ -53,7 +49,7 @@ const WRITING = CONTRACTS.flatMap((contract) => {
     readonly selector: string
     readonly isPayable: boolean
   }[] = []
-  INTERFACES[contract].forEachFunction(({ name, selector, constant, payable }) => {
+  getInterface(contract).forEachFunction(({ name, selector, constant, payable }) => {
     if (!constant) found.push({ contract, name, selector, isPayable: payable })
   })
   return found
@@ -76,10 +72,10 @@ describe('createTransactionSigner', () => {
   })
 
   it('allows the functions that the operator’s code calls, and no others', () => {
-    const files = globSync(['operator/**/*.ts', 'upkeep/**/*.ts'], {
+    const files = globSync(['operator/**/*.ts', 'lib/upkeep/**/*.ts'], {
       cwd: ROOT,
       // `leave` and the rescue send their calls from a user's wallet, not through the signer.
-      exclude: ['operator/signer', 'operator/app/account/leave.ts', 'upkeep/rescue'],
+      exclude: ['operator/signer', 'cli/account/leave.ts', 'lib/upkeep/rescue'],
     })
     const code = files.map((file) => readFileSync(`${ROOT}${file}`, 'utf8')).join()
     const named = [...code.matchAll(/(?:method: |callTask\('\w+', |\bcall\()'(\w+)'/g)].map(([, name]) => name)
@@ -90,7 +86,7 @@ describe('createTransactionSigner', () => {
   it('signs only allow-listed functions, none of which moves a bond or a token or uses an owner’s right', async () => {
     for (const contractFunction of WRITING) {
       const call = {
-        ...USUAL,
+        ...DEFAULTS,
         to: DEPLOYMENT.addresses[contractFunction.contract],
         data: contractFunction.selector as Hex,
       }
@@ -120,18 +116,18 @@ describe('createTransactionSigner', () => {
 
   it('sends ETH only to accounts of its own producers, and calls nobody else', async () => {
     for (const to of [signer.address as Address, SIBLING])
-      await signer.signTransaction({ ...USUAL, to, data: '0x', value: 5n })
-    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) await refuses({ ...USUAL, to, data: '0x' })
+      await signer.signTransaction({ ...DEFAULTS, to, data: '0x', value: 5n })
+    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) await refuses({ ...DEFAULTS, to, data: '0x' })
     for (const to of [STRANGER, SIBLING, DEPLOYMENT.addresses.producers])
       await refuses({ ...createCall('accounting', 'takeSnapshot'), to })
   })
 
   it('signs only a few nonces beyond the chain’s, and does not cache a false nonce', async () => {
     let next = 1_000_000
-    const near = createTransactionSigner(key, { ...sources, getNonce: async () => next })
+    const synced = createTransactionSigner(key, { ...sources, getNonce: async () => next })
     const countSigned = async (method: string): Promise<number> => {
       const calls = Array.from({ length: 100 }, (_, at) =>
-        near.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
+        synced.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
       )
       const ends = await Promise.allSettled(calls)
       assert.ok(ends.every((end) => end.status === 'fulfilled' || withCode('NONCE_TOO_HIGH')(end.reason)))
@@ -156,11 +152,11 @@ describe('createTransactionSigner', () => {
     ]) {
       await refuses({ ...call, ...change })
     }
-    const blind = createTransactionSigner(key, {
+    const offline = createTransactionSigner(key, {
       getDeployment: () => undefined,
       isOwn: () => true,
       getNonce: assert.fail,
     })
-    await assert.rejects(blind.signTransaction(call), /check its execution client/)
+    await assert.rejects(offline.signTransaction(call), /check its execution client/)
   })
 })

@@ -1,0 +1,153 @@
+import { type AbstractProvider, type Block, isError } from 'ethers'
+import {
+  type Addresses,
+  createContractReader,
+  createProviderCall,
+  createWordReader,
+  type ReadWords,
+} from './contracts.ts'
+import { DeploymentError, readRegistry } from './deployment.ts'
+import type { ModelParameters } from './economics/network.ts'
+import type { Genesis } from './epochs.ts'
+import { ClientError } from './errors.ts'
+import { splitIntoPages } from './network-state.ts'
+import { PUBLISHED_REGISTRIES } from './registries.ts'
+import { findRpcError } from './rpc/revert.ts'
+import type { ReadContract } from './typed-calls.ts'
+
+/** Hardhat's error for a call at the very block at which it has forked a chain that it does not know. */
+const FRESH_FORK_MESSAGE = /No known hardfork for execution/
+
+/** A deployment of Open Pools: its addresses and parameters, none of which ever changes. */
+export type Network = Genesis & {
+  readonly provider: AbstractProvider
+  readonly chainId: bigint
+  /** The address of each contract, such as `stakingPool` (which is bETH), `wrappedBondEther` and `withdrawalQueue`. */
+  readonly addresses: Addresses
+  /** The first block that can have events of this deployment. */
+  readonly deploymentBlock: number
+  /** The smallest deposit, in wei. */
+  readonly minDeposit: bigint
+  /** The smallest withdrawal request after the exit fee, in wei. */
+  readonly minRequest: bigint
+  /** What each block producer bonds, in wei. */
+  readonly bond: bigint
+  /** Seconds by which a request must precede the snapshot of the balance proof that pays it. */
+  readonly minRequestAge: number
+  /** Seconds for which the bond of a producer that has left stays locked. */
+  readonly unbondingPeriod: number
+  /** Seconds after a balance proof from which the next one is due. */
+  readonly balanceProofInterval: number
+  /** Seconds without a balance proof after which the price is stale and deposits stop. */
+  readonly staleAfter: number
+  /** Epochs for which a cluster holds a pool. */
+  readonly term: number
+  /** Epochs that Ethereum takes at least to return a validator's ETH: 256 on mainnet. */
+  readonly exitDelay: number
+  /** The fee on rewards, in basis points. */
+  readonly fee: number
+  /** The fee on withdrawals, in basis points. */
+  readonly exitFee: number
+  /** Deposits stop when the total assets reach this multiple of the bonds of all producers that have not left. */
+  readonly maxLeverage: number
+  /** The parameters in the registry's own units, for the model of what a producer earns. */
+  readonly parameters: ModelParameters
+}
+
+/** Reads the contracts at one block, so that the results of several calls are consistent with each other. */
+export type BlockView = {
+  readonly block: Block
+  /** Calls a view, with its arguments and its result typed: `await view.read('stakingPool', 'balanceOf', account)`. */
+  readonly read: ReadContract
+  /** Returns a long array of numbers as raw 32-byte words, which is much faster to decode. */
+  readonly readWords: ReadWords
+}
+
+/**
+ * Reads a deployment's addresses and parameters from its registry. It does not verify the deployment's code, so take
+ * the address from a source that you trust, or check it with `openpools verify`.
+ * @param registryAddress Without it, the published deployment of the provider's chain is opened.
+ * @throws ClientError NO_NETWORK if there is no registry at the address.
+ * @throws ClientError NOT_PUBLISHED if an address is needed.
+ * @throws ClientError NO_ANSWER if the node fails.
+ * @throws ClientError FRESH_FORK if a Hardhat fork has to mine a block first.
+ * @example
+ * const network = await openNetwork(new JsonRpcProvider('http://127.0.0.1:8545'), registry)
+ * console.log(network.addresses.stakingPool)
+ */
+export async function openNetwork(provider: AbstractProvider, registryAddress?: string): Promise<Network> {
+  const { chainId } = await provider.getNetwork()
+  const registry = registryAddress ?? PUBLISHED_REGISTRIES[String(chainId)]
+  if (registry === undefined) throw new ClientError('NOT_PUBLISHED', { chainId })
+  const reading = readRegistry(createProviderCall(provider), registry)
+  const { addresses, chain, parameters, deploymentBlock } = await reading.catch((error: unknown) => {
+    if (FRESH_FORK_MESSAGE.test(String(findRpcError(error)?.message))) throw new ClientError('FRESH_FORK', {})
+    if (error instanceof DeploymentError) throw new ClientError('NO_NETWORK', { registry, chainId })
+    throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
+  })
+  // The contracts convert these periods with the epoch length at genesis, so they stay the same if slots get shorter.
+  const secondsPerEpoch = Number(chain.secondsPerSlot) * Number(chain.slotsPerEpoch)
+  return {
+    provider,
+    chainId,
+    addresses: addresses as Addresses,
+    deploymentBlock: Number(deploymentBlock),
+    genesisTime: Number(chain.genesisTime),
+    secondsPerEpoch,
+    slotsPerEpoch: Number(chain.slotsPerEpoch),
+    minDeposit: parameters.minDeposit,
+    minRequest: parameters.minRequest,
+    bond: parameters.bond,
+    minRequestAge: Number(parameters.minRequestAge) * secondsPerEpoch,
+    unbondingPeriod: Number(parameters.unbondingPeriod) * secondsPerEpoch,
+    balanceProofInterval: Number(parameters.balanceProofInterval) * secondsPerEpoch,
+    staleAfter: Number(parameters.staleAfter) * secondsPerEpoch,
+    term: Number(parameters.term),
+    exitDelay: Number(chain.shardCommitteePeriod),
+    fee: Number(parameters.fee),
+    exitFee: Number(parameters.exitFee),
+    maxLeverage: Number(parameters.maxLeverage),
+    parameters,
+  }
+}
+
+/**
+ * Returns a view of the latest block. It stays at that block, so get a new one to see a later transaction.
+ * @throws ClientError NO_ANSWER if the node returns no block.
+ * @example
+ * const view = await getLatestView(network)
+ * const balance = await view.read('stakingPool', 'balanceOf', account)
+ */
+export async function getLatestView(network: Network): Promise<BlockView> {
+  const { provider, addresses } = network
+  const block = await provider.getBlock('latest')
+  if (block === null) throw new ClientError('NO_ANSWER', {})
+  const call = createProviderCall(provider, block.number)
+  return { block, read: createContractReader(addresses, call), readWords: createWordReader(addresses, call) }
+}
+
+/**
+ * Converts a length that a node has returned. A faulty or malicious node could otherwise make us read pages for ever.
+ * @throws ClientError NO_ANSWER if it is above `max`.
+ */
+export function toBoundedCount(count: bigint, max: number): number {
+  if (count > BigInt(max)) throw new ClientError('NO_ANSWER', { expectedAtMost: max, actual: count })
+  return Number(count)
+}
+
+/** Requests that `readEach` has in flight at once. */
+export const MAX_CONCURRENT_READS = 50
+
+/** Reads something for each item of a list that strangers can make long, without flooding the node. */
+export async function readEach<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const results: R[] = []
+  for (const page of splitIntoPages(items, MAX_CONCURRENT_READS)) results.push(...(await Promise.all(page.map(read))))
+  return results
+}
+
+/** Returns the timestamp of a block, in seconds since 1970. */
+export async function getBlockTime({ provider }: Pick<Network, 'provider'>, blockNumber: number): Promise<number> {
+  const block = await provider.getBlock(blockNumber)
+  if (block === null) throw new ClientError('NO_ANSWER', { block: blockNumber })
+  return block.timestamp
+}

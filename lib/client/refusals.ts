@@ -1,0 +1,102 @@
+import { isError } from 'ethers'
+import { escapeControls } from '#common/text.ts'
+import { formatEthPair, ROUNDING_TOLERANCE } from './amounts.ts'
+import { ClientError } from './errors.ts'
+import type { Network } from './network.ts'
+import { computeExitFee, type Overview } from './queries.ts'
+import { explainRevert, REVERT_MESSAGES } from './reverts.ts'
+import { ChainError } from './rpc/errors.ts'
+import { findRpcError, isDelegationLimit, isRevert, isTransient } from './rpc/revert.ts'
+
+/**
+ * Returns a sentence for the user if the contract would refuse a deposit of `amount` (wei), and otherwise undefined.
+ * @example
+ * const refusal = checkDeposit(network, overview, parseEther('0.001'))
+ * console.log(refusal) // The smallest deposit is 0.01 ETH.
+ */
+export function checkDeposit(network: Network, overview: Overview, amount: bigint): string | undefined {
+  const { minDeposit } = network
+  const { maxDeposit, isWoundDown, isSlashingPaused, isStale } = overview
+  if (isWoundDown) return REVERT_MESSAGES.WoundDown()
+  if (isSlashingPaused) return REVERT_MESSAGES.SlashingPauseActive()
+  if (isStale) return REVERT_MESSAGES.StalePrice()
+  if (amount < minDeposit) return REVERT_MESSAGES.DepositTooSmall({ minimum: minDeposit, actual: amount })
+  if (amount > maxDeposit) return REVERT_MESSAGES.MaxDepositExceeded({ maxDeposit, actual: amount })
+  return undefined
+}
+
+/**
+ * Returns a sentence for the user if a withdrawal of `amount` from `balance` (both in wei) is not possible, and
+ * otherwise undefined.
+ * @example
+ * const balance = await view.read('stakingPool', 'balanceOf', account)
+ * const refusal = checkWithdrawal(network, overview, { amount: parseEther('5'), balance })
+ * console.log(refusal) // You have 1 ETH staked, less than 5 ETH.
+ */
+export function checkWithdrawal(
+  network: Network,
+  overview: Overview,
+  request: { amount: bigint; balance: bigint },
+): string | undefined {
+  const { isWoundDown } = overview
+  const { amount, balance } = request
+  const { minRequest } = network
+  if (isWoundDown) return REVERT_MESSAGES.WoundDown()
+  // The contract caps a request at the balance, so an excess that is only a rounding error does no harm.
+  if (amount > balance + ROUNDING_TOLERANCE) {
+    const [balanceText, amountText] = formatEthPair(balance, amount)
+    return `You have ${balanceText} staked, less than ${amountText}.`
+  }
+  if (amount - computeExitFee(network, amount) < minRequest)
+    return REVERT_MESSAGES.RequestTooSmall({ minimum: minRequest, actual: amount })
+  return undefined
+}
+
+/**
+ * Returns a sentence for the user about an error from ethers, a wallet or this package. It decodes the contracts'
+ * custom errors, and tells a revert from an outage of the node.
+ * @example
+ * await signer.sendTransaction(deposit(network, 1n)).catch((error: unknown) => {
+ *   console.log(explainError(error)) // The smallest deposit is 0.01 ETH.
+ * })
+ */
+export function explainError(thrown: unknown): string {
+  const refusal = explainRefusal(thrown)
+  if (refusal !== undefined) return refusal
+  if (isRevert(thrown)) return 'The contract refused this. Nothing was changed.'
+  if (thrown instanceof ClientError && thrown.code !== 'NO_ANSWER') return thrown.message
+  if (thrown instanceof ChainError && 'hasNoCode' in thrown.data)
+    return 'The node’s answer does not fit these contracts. Check the network’s address, or use another node.'
+  if (isOutage(thrown)) return 'Ethereum does not answer. That does not affect your ETH.'
+  return extractMessage(thrown)
+}
+
+/** Returns a sentence if a wallet, a node or a contract has refused a transaction for a known reason. */
+export function explainRefusal(thrown: unknown): string | undefined {
+  if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
+  if (isError(thrown, 'INSUFFICIENT_FUNDS'))
+    return 'Your account has too little ETH for the amount and the network fee.'
+  if (isDelegationLimit(thrown))
+    return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
+  if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED'))
+    return 'Another transaction of this account came in between. Try again when it is included.'
+  return explainRevert(thrown)
+}
+
+function isOutage(thrown: unknown): boolean {
+  if (thrown instanceof ClientError || isTransient(thrown)) return true
+  if (thrown instanceof ChainError) return thrown.code !== 'HISTORY_PRUNED' && thrown.code !== 'REFUSED'
+  return isError(thrown, 'NETWORK_ERROR') || isError(thrown, 'SERVER_ERROR') || isError(thrown, 'TIMEOUT')
+}
+
+/** Messages of wallets and nodes are cut off at this length. */
+const MAX_MESSAGE_LENGTH = 200
+
+/** Returns the original message of a wallet or a node. ethers wraps it in a much longer one. */
+function extractMessage(thrown: unknown): string {
+  const { shortMessage, message } = Object(thrown) as { readonly shortMessage?: unknown; readonly message?: unknown }
+  const text = findRpcError(thrown)?.message ?? shortMessage ?? message
+  return typeof text === 'string' && text !== ''
+    ? escapeControls(text.slice(0, MAX_MESSAGE_LENGTH))
+    : 'That did not work, for an unknown reason. Try again.'
+}

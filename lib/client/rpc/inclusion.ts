@@ -1,0 +1,125 @@
+import { type Log, type Provider, type TransactionResponse, toBeHex } from 'ethers'
+import { ChainError } from './errors.ts'
+import { getLogsPaged } from './logs.ts'
+import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
+
+// Tracks a call that a wallet sends. The hash that the wallet returns may never be mined: "speed up" signs another
+// transaction, and a Safe returns the hash of its own internal transaction.
+
+/** What became of a call. It is `replaced` if another transaction has used its nonce. */
+export type Outcome = 'done' | 'failed' | 'replaced'
+
+/** The outcome, and the hash of the mined transaction if it is known. */
+export type InclusionResult = { readonly outcome: Outcome; readonly hash?: string | undefined }
+
+type Call = { readonly to: string; readonly data: string; readonly value: bigint }
+
+/** The chain's state just before the wallet was asked to send. */
+export type StateBeforeSend = {
+  /** The number of the latest block. */
+  readonly block: number
+  /** The account's next nonce, with its pending transactions. */
+  readonly nonce: number
+}
+
+export type SentCall = {
+  readonly account: string
+  /** The call, or the last call of a batch. */
+  readonly call: Call
+  readonly before: StateBeforeSend
+  /** The hash that the wallet has returned, if any. */
+  readonly hash?: string
+  /** Asks the wallet for the outcome. Undefined while it knows none. */
+  readonly getWalletOutcome?: () => Promise<Outcome | undefined>
+}
+
+const POLL_MS = 2_000
+/** Blocks whose logs are read again at each poll. A node behind a load balancer may not have had them yet. */
+const OVERLAP_BLOCKS = 8
+/** Consecutive polls that must find the nonce used, and the call nowhere, before it counts as replaced. */
+const POLLS_UNTIL_REPLACED = 3
+
+const toHexDigits = (hex: string): string => hex.slice(2).toLowerCase()
+const isSameHex = (a: string | null, b: string): boolean => a?.toLowerCase() === b.toLowerCase()
+
+/**
+ * Returns whether the transaction that emitted `log` made the call. For a smart account, an owner or a relayer sends
+ * the transaction, and the call is nested in its calldata.
+ */
+function containsCall(transaction: TransactionResponse, log: Log, { account, call }: SentCall): boolean {
+  const { from, to, data, value } = transaction
+  if (isSameHex(to, call.to)) return isSameHex(from, account) && isSameHex(data, call.data) && value === call.value
+  const parts = [call.to, call.data, toBeHex(call.value, 32)]
+  const isFromAccount =
+    isSameHex(to, account) ||
+    (data.includes(toHexDigits(account)) && log.topics.some((topic) => topic.endsWith(toHexDigits(account))))
+  return isFromAccount && parts.every((part) => data.includes(toHexDigits(part)))
+}
+
+/**
+ * Waits until the call is mined, under whatever hash, or until it can no longer be. That can take days while a Safe
+ * collects signatures.
+ * @throws Only the signal's reason.
+ */
+export async function waitForOutcome(
+  provider: Provider,
+  sent: SentCall,
+  signal?: AbortSignal,
+): Promise<InclusionResult> {
+  const { account, call, before, hash, getWalletOutcome } = sent
+  const checkedLogs = new Set<string>()
+  let readUntil = before.block
+  let replacedPolls = 0
+  /** The nonce of the transaction, once the node has seen it. */
+  let nonce: number | undefined
+
+  const pollReceipt = async (): Promise<Outcome | undefined> => {
+    if (hash === undefined) return undefined
+    const receipt = await provider.getTransactionReceipt(hash).catch(ignoreIndexingError)
+    if (receipt === null) {
+      const pending = nonce === undefined ? await provider.getTransaction(hash).catch(ignoreIndexingError) : null
+      if (pending !== null && isSameHex(pending.from, account)) nonce = pending.nonce
+      return undefined
+    }
+    // A smart account's transaction can succeed although the nested call has failed.
+    const reachedTarget =
+      isSameHex(receipt.to, call.to) || receipt.logs.some(({ address }) => isSameHex(address, call.to))
+    return receipt.status !== 0 && reachedTarget ? 'done' : 'failed'
+  }
+
+  const findHashInLogs = async (): Promise<string | undefined> => {
+    const head = (await provider.getBlock('latest'))?.number ?? readUntil
+    const range = { from: Math.max(before.block + 1, readUntil - OVERLAP_BLOCKS), to: head }
+    for (const log of await getLogsPaged(provider, { address: call.to }, range)) {
+      const key = `${log.transactionHash}/${log.index}`
+      if (checkedLogs.has(key)) continue
+      const transaction = await provider.getTransaction(log.transactionHash)
+      if (transaction === null) throw new ChainError('BEHIND', `the node lacks transaction ${log.transactionHash}`)
+      // An identical call with a lower nonce was already pending, and is not ours.
+      const isOlder = isSameHex(transaction.from, account) && transaction.nonce < (nonce ?? before.nonce)
+      if (!isOlder && containsCall(transaction, log, sent)) return log.transactionHash
+      checkedLogs.add(key)
+    }
+    readUntil = head
+    return undefined
+  }
+
+  const poll = async (): Promise<InclusionResult | undefined> => {
+    const receiptOutcome = await pollReceipt()
+    if (receiptOutcome !== undefined) return { outcome: receiptOutcome, hash }
+    const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
+    if (walletOutcome === 'failed') return { outcome: walletOutcome }
+    if (walletOutcome === 'done') return { outcome: walletOutcome, hash: await findHashInLogs().catch(() => undefined) }
+    const minedHash = await findHashInLogs()
+    if (minedHash !== undefined) return { outcome: 'done', hash: minedHash }
+    // Without a hash this is a batch, whose nonce is unknown: an account upgrade (EIP-7702) uses one too.
+    const isNonceUsed =
+      hash !== undefined && (await provider.getTransactionCount(account, readUntil)) > (nonce ?? before.nonce)
+    replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
+    return replacedPolls < POLLS_UNTIL_REPLACED ? undefined : { outcome: 'replaced' }
+  }
+  return (
+    (await poll().catch(() => undefined)) ??
+    (await waitUntilIncluded({ receipt: poll, pollMs: POLL_MS }, signal)) ?? { outcome: 'replaced' }
+  )
+}

@@ -1,0 +1,56 @@
+import { KeyFileError } from './errors.ts'
+import { describeUnreadableFile, readFileWithPath } from './file-errors.ts'
+
+const MIN_LENGTH = 8
+
+/**
+ * Reads a password: the first line of a file, untrimmed and not normalized, because each keystore format has its own
+ * rules for that.
+ * @throws KeyFileError BAD_PASSWORD if the file cannot be read or is not UTF-8.
+ */
+export function readPassword(path: string): string {
+  const [line = ''] = readUtf8(path).split(/\r?\n/, 1)
+  return line
+}
+
+/**
+ * Reads the password of an operator's own keys.
+ * @throws KeyFileError BAD_PASSWORD like `readPassword`, and if the password has less than 8 characters.
+ */
+export function readOperatorPassword(path: string): string {
+  const password = readPassword(path)
+  if (password.length >= MIN_LENGTH) return password
+  const message = `expected a password of at least ${MIN_LENGTH} characters in the first line of ${path}, got ${password.length}`
+  throw new KeyFileError('BAD_PASSWORD', message, { path })
+}
+
+/**
+ * Call it for a new password or a wrong one. Keys that an earlier release has encrypted with a UTF-16 file must still
+ * open.
+ * @throws KeyFileError BAD_PASSWORD for zero bytes, which give away UTF-16 without a byte order mark.
+ */
+export function assertNotUtf16(password: string): void {
+  if (password.includes('\0'))
+    throw new KeyFileError(
+      'BAD_PASSWORD',
+      'expected UTF-8 text in the password file, got UTF-16: save it again as UTF-8',
+    )
+}
+
+function readUtf8(path: string): string {
+  let bytes: Buffer
+  try {
+    bytes = readFileWithPath(path)
+  } catch (cause) {
+    throw new KeyFileError('BAD_PASSWORD', describeUnreadableFile('a password file', path, cause), { path }, { cause })
+  }
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+  } catch {
+    throw new KeyFileError(
+      'BAD_PASSWORD',
+      `expected UTF-8 text in the password file ${path}: save it again in that encoding`,
+      { path },
+    )
+  }
+}

@@ -1,0 +1,64 @@
+import { type JsonRpcProvider, SigningKey, Wallet } from 'ethers'
+import { KeyFileError } from './errors.ts'
+import { describeUnreadableFile, readFileWithPath } from './file-errors.ts'
+import { readPassword } from './password.ts'
+import { decryptWallet } from './wallet-file.ts'
+
+export type KeyFiles = {
+  readonly keyFile: string
+  readonly passwordFile?: string | undefined
+  /** A password that was typed, instead of its file. */
+  readonly password?: string
+}
+
+/**
+ * Returns whether a key file needs a password.
+ * @throws KeyFileError BAD_FILE
+ */
+export const isEncrypted = (keyFile: string): boolean => readKeyFile(keyFile).startsWith('{')
+
+/**
+ * Opens the wallet of a user, such as a staker or a producer's owner. The file is either encrypted (Web3 Secret
+ * Storage) or holds a plain private key in hex.
+ * @throws KeyFileError BAD_FILE, BAD_PASSWORD or WRONG_PASSWORD
+ */
+export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles, provider?: JsonRpcProvider): Wallet {
+  const text = readKeyFile(keyFile)
+  if (!text.startsWith('{')) return new Wallet(parsePrivateKey(text, keyFile), provider)
+  if (typed !== undefined)
+    return new Wallet(new SigningKey(decryptWallet({ text, password: typed, path: keyFile })), provider)
+  if (passwordFile === undefined) {
+    const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
+    throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
+  }
+  const password = readPassword(passwordFile)
+  try {
+    return new Wallet(new SigningKey(decryptWallet({ text, password, path: keyFile })), provider)
+  } catch (cause) {
+    if (!(cause instanceof KeyFileError && cause.code === 'WRONG_PASSWORD')) throw cause
+    const given =
+      password === ''
+        ? `the first line of ${passwordFile} is empty: an empty password`
+        : `the password in ${passwordFile}`
+    throw new KeyFileError('WRONG_PASSWORD', `${given} does not open ${keyFile}`, { keyFile, passwordFile }, { cause })
+  }
+}
+
+function readKeyFile(path: string): string {
+  try {
+    return readFileWithPath(path).toString('utf8').trim()
+  } catch (cause) {
+    throw new KeyFileError('BAD_FILE', describeUnreadableFile('a key file', path, cause), { path }, { cause })
+  }
+}
+
+function parsePrivateKey(text: string, keyFile: string): SigningKey {
+  try {
+    return new SigningKey(text.startsWith('0x') ? text : `0x${text}`)
+  } catch {
+    // The cause is left out, because it could put a mistyped key into logs.
+    const expected =
+      'an encrypted key file (JSON, as geth and most wallets write it) or a private key of 32 bytes in hex'
+    throw new KeyFileError('BAD_FILE', `expected ${expected} at ${keyFile}, found neither`, { keyFile })
+  }
+}
