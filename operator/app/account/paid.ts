@@ -51,7 +51,7 @@ type Sources = {
  * Returns what each of this node's producers has been paid, for the status. Pay accrues in the payroll contract until
  * somebody calls `claimPay`, which sends it to the owner and emits `PayClaimed`. The contract keeps no total, and
  * execution clients prune old logs. So each call adds the newly finalized events to a ledger in the store, which begins
- * with the first call, and begins anew if the client has pruned the events of an outage.
+ * with the first call, and restarts if the client has pruned the events of an outage.
  * @throws ChainError
  */
 export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId, Paid>> {
