@@ -14,12 +14,12 @@ import { judgeGrowth, measureUsage, type Usage } from './usage.ts'
 /** Two pools have more duties than one. */
 const POOLS = 2
 /** A cluster that takes longer to start never will. */
-const STARTS_MS = 2_400_000
+const START_TIMEOUT_MS = 2_400_000
 /** Stays well below the 5 s that `MachineWatch` takes for a pause. */
 const SAMPLE_MS = 2_000
-const LEAST_DONE = 0.99
+const MIN_INCLUDED_FRACTION = 0.99
 /** Missed duties that are reported one by one. */
-const TOLD = 12
+const MAX_LISTED_MISSES = 12
 
 type Run = {
   readonly faults: readonly Fault[]
@@ -42,7 +42,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
   const cluster = new RunningCluster()
   const { watchers, signal } = cluster
   const reader = new SignatureReader()
-  const maker = new FaultInjector({ watchers, random, faketime })
+  const injector = new FaultInjector({ watchers, random, faketime })
   let machine: MachineWatch | undefined
   let tap: Tap | undefined
   let isGood = false
@@ -50,8 +50,8 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
   process.on('SIGINT', interrupt)
   process.on('SIGTERM', interrupt)
   const starting = setTimeout(
-    () => cluster.end(new Error(`the cluster did not start within ${STARTS_MS / 60_000} minutes`)),
-    STARTS_MS,
+    () => cluster.end(new Error(`the cluster did not start within ${START_TIMEOUT_MS / 60_000} minutes`)),
+    START_TIMEOUT_MS,
   )
   try {
     console.log('A cluster starts, and its pools deposit. This takes some minutes.')
@@ -62,7 +62,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
         tap = await new Tap(beaconUrl, reader).open()
         return { beaconUrl: tap.url, executionUrl }
       },
-      start: (operator, network) => maker.seat(operator, network),
+      start: (operator, network) => injector.seat(operator, network),
       onAttestation: (validator, attestation) => reader.attestation(toSignedAttestation(validator, attestation.data)),
     })
     await cluster.attestOn()
@@ -78,9 +78,9 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
         blocks.add(header.slot)
       }
     })
-    const begun = Date.now()
+    const startedAt = Date.now()
     const slotMs = slotSeconds * 1_000
-    const getStart = (slot: number): number => chain.genesisTime * 1_000 + slot * slotMs - begun
+    const getStart = (slot: number): number => chain.genesisTime * 1_000 + slot * slotMs - startedAt
     const firstEpoch = Math.ceil(-getStart(0) / slotMs / slotsPerEpoch) + 1
     for (const validator of validators) duties.watch(validator, firstEpoch)
 
@@ -90,7 +90,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       ticks: readCpuTicks,
     })
     machine = watch
-    const elapsed = (): number => Date.now() - begun
+    const elapsed = (): number => Date.now() - startedAt
     const usage: Usage[] = []
     const sampling = setInterval(() => {
       try {
@@ -104,9 +104,9 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
     const injectFault = async (fault: Fault): Promise<void> => {
       await wait(fault.from)
       console.log(`${formatElapsed(elapsed())}  ${formatFault(fault)}`)
-      await maker.begin(fault)
+      await injector.begin(fault)
       await wait(fault.until)
-      await maker.end(fault)
+      await injector.end(fault)
     }
     await Promise.all([wait(lengthMs), ...faults.map(injectFault)])
     clearInterval(sampling)
@@ -131,7 +131,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       isSoak: faults.length === 0,
     }
     isGood = judge(verdict)
-    for (const { type, slot } of judged.missed.slice(0, TOLD)) {
+    for (const { type, slot } of judged.missed.slice(0, MAX_LISTED_MISSES)) {
       const why = listFaultsNear(slot).map(formatFault).join('; ') || 'no fault'
       console.log(
         `missed: ${type} of slot ${slot} at ${formatElapsed(getStart(slot))} (${why}). The logs name it ".../${slot}/${type}".`,
@@ -142,7 +142,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
   } finally {
     clearTimeout(starting)
     await cluster.stop({ keep: !isGood })
-    await maker.close()
+    await injector.close()
     tap?.close()
   }
   const overload = machine?.describeOverload()
@@ -191,7 +191,7 @@ function judge({ filled, reader, read, unread, all, judged, usage, isSoak }: Ver
     ],
     [read > 0 && unread === 0, 'sent by operators', `${read} attestations and blocks read, ${unread} not readable`],
     [
-      done.due > 0 && done.included >= done.due * LEAST_DONE,
+      done.due > 0 && done.included >= done.due * MIN_INCLUDED_FRACTION,
       'duties that a quorum could do',
       `${count(done)} on the chain (${percent.toFixed(1)} %)`,
     ],

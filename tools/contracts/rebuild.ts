@@ -1,5 +1,5 @@
 // Builds the contracts again with one source changed. `hardhat build` would start the compiler cold and write all
-// bindings anew, which takes three times as long, and mutation testing needs hundreds of builds.
+// bindings again, which takes three times as long, and mutation testing needs hundreds of builds.
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'

@@ -35,7 +35,7 @@ for (const [layout, load] of [
   ['fixed', beforeGloas],
 ] as const) {
   describe(`Accounting.proveSlashings, in the ${layout} layout`, () => {
-    it('is required when a slashed pool exceeds the bonds, for each snapshot anew', async () => {
+    it('is required when a slashed pool exceeds the bonds, again for each snapshot', async () => {
       const net = await load()
       await slashAndReport(net, [1])
       for (const snapshotId of [await net.snapshot(), await net.snapshot()]) {

@@ -49,7 +49,7 @@ export class FakeNode {
       health: () => ({
         name: this.name,
         state: this.#state,
-        reason: 'told by the test',
+        reason: 'set by the test',
         since: 0 as EndpointHealth['since'],
       }),
       onHealthChange: (listener) => {

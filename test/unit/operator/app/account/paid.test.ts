@@ -52,7 +52,7 @@ it('readPaid counts each payment to its own producers once, and stores only fina
   assert.deepEqual(await read(30, 35), { pooledEth: 200n, cdt: 1n, since: 10_000 })
 })
 
-it('readPaid begins anew if the client refuses the logs of a long outage, but not for a recent refusal', async () => {
+it('readPaid starts over if the client refuses the logs of a long outage, but not for a recent refusal', async () => {
   const read = createReader(() => {
     throw new ChainError('REFUSED', 'pruned history unavailable', { rpcCode: 4444 })
   })
@@ -61,7 +61,7 @@ it('readPaid begins anew if the client refuses the logs of a long outage, but no
   assert.deepEqual(await read(19_990, 20_000), { pooledEth: 0n, cdt: 0n, since: 20_000_000 })
 })
 
-it('readPaid begins anew if the client leaves out the logs of a long outage without an error', async () => {
+it('readPaid starts over if the client leaves out the logs of a long outage without an error', async () => {
   const read = createReader(() => [])
   await read(10, 10)
   assert.equal((await read(19_990, 20_000))?.since, 20_000_000)

@@ -33,7 +33,7 @@ describe('SealedStates', () => {
     assert.throws(() => other.load('a'), { code: 'BAD_STATE' })
   })
 
-  it('reports a missing key, so that the attempt does not begin anew', async (test) => {
+  it('reports a missing key, so that the attempt does not start over', async (test) => {
     const { states, directory } = await open(test)
     rmSync(join(directory, 'a.key'))
     assert.throws(() => states.load('a'), { code: 'BAD_STATE', message: /missing/ })
