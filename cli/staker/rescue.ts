@@ -101,7 +101,7 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
     gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  const paid = await upkeep.rescue(account, options)
+  const paid = await upkeep.rescue(account, amount === 'all' ? options : { ...options, shouldRequest: !isContinuing })
   const cost = sumGasFees(options.steps.map(({ receipt }) => receipt))
   const steps = options.steps.map(({ call, receipt }) => ({ call, ...toReceiptJson(receipt) }))
   printResult(flags, `${formatEth(paid)} paid to ${address}; all steps together cost ${formatEth(cost)} of gas`, {

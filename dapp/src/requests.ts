@@ -5,7 +5,7 @@ import { connection } from './wallet.ts'
 /** The page shows, and claims at once, at most this many of an account's requests. */
 export const MAX_REQUESTS = 100
 
-/** Returns the connected account's oldest withdrawal requests. Undefined until they are read. */
+/** Returns the connected account's largest withdrawal requests. Undefined until they are read. */
 export const useWithdrawalRequests = (): readonly WithdrawalRequest[] | undefined =>
   useChainRead(async (_, view, overview) => {
     const owner = connection.value?.account

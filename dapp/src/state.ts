@@ -128,33 +128,38 @@ export async function refresh(): Promise<void> {
 type ChainRead<T> = (network: Network, view: BlockView, overview: Overview) => Promise<T>
 
 /**
- * Runs `read` after each refresh while the component is mounted, and returns its latest result.
+ * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs never overlap:
+ * strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
  * @param minInterval Minimum seconds of chain time between two runs, for expensive reads.
  * @returns Undefined until the first run has finished.
  */
 export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefined {
   const result = useSignal<T | undefined>(undefined)
-  const runs = useRef({ lastStarted: 0, lastApplied: 0, notBefore: 0 }).current
+  const reruns = useSignal(0)
+  const runs = useRef({ isRunning: false, isOutdated: false, notBefore: 0 }).current
   useSignalEffect(() => {
     const network = store.network.value
     const view = store.view.value
     const overview = store.overview.value
+    const rerunCount = reruns.value
     if (network === undefined || view === undefined || overview === undefined) return
     if (minInterval > 0 && overview.time < runs.notBefore) return
+    runs.isOutdated = runs.isRunning
+    if (runs.isRunning) return
+    runs.isRunning = true
     runs.notBefore = overview.time + minInterval
-    const runId = ++runs.lastStarted
-    read(network, view, overview).then(
-      (value) => {
-        // A run for a later block may have finished first.
-        if (runId < runs.lastApplied) return
-        runs.lastApplied = runId
+    read(network, view, overview)
+      .then((value) => {
         result.value = value
-      },
-      (error: unknown) => {
+      })
+      .catch((error: unknown) => {
         runs.notBefore = 0
         store.error.value = explainError(error)
-      },
-    )
+      })
+      .finally(() => {
+        runs.isRunning = false
+        if (runs.isOutdated) reruns.value = rerunCount + 1
+      })
   })
   return result.value
 }

@@ -1,7 +1,7 @@
 import { formatEther, ZeroAddress } from 'ethers'
 import { getEvents } from '#client/events.ts'
 import type { Gain, RecordedMovement } from '#client/history.ts'
-import { type BlockView, getBlockTime, type Network } from '#client/network.ts'
+import { type BlockView, getBlockTime, type Network, readEach } from '#client/network.ts'
 
 /** ETH that an account received by claiming a withdrawal request. */
 export type Claim = { readonly time: number; readonly amount: bigint; readonly transactionHash: string }
@@ -24,13 +24,11 @@ const HEADER = 'time (UTC),type,stake change (ETH),exit fee (ETH),claimed (ETH),
 export async function getClaims(network: Network, view: BlockView, receiver: string): Promise<readonly Claim[]> {
   const query = { contract: 'withdrawalQueue', event: 'WithdrawalClaimed', indexed: [null, receiver] } as const
   const events = await getEvents(network, view, query)
-  return Promise.all(
-    events.map(async ({ log, values }) => ({
-      time: await getBlockTime(network, log.blockNumber),
-      amount: values.amount,
-      transactionHash: log.transactionHash,
-    })),
-  )
+  return readEach(events, async ({ log, values }) => ({
+    time: await getBlockTime(network, log.blockNumber),
+    amount: values.amount,
+    transactionHash: log.transactionHash,
+  }))
 }
 
 function classifyMovement({ shares, exitFee, counterparty }: RecordedMovement): string {

@@ -1,4 +1,4 @@
-import { type BytesLike, getBytes, type Log, toBeHex } from 'ethers'
+import { AbiCoder, type BytesLike, dataSlice, getBytes, type Log, toBeHex } from 'ethers'
 import { WEI_PER_GWEI } from './amounts.ts'
 import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
@@ -8,7 +8,6 @@ import { getPackedPools, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
 import { getLogsPaged } from './rpc/logs.ts'
 import { ignoreIndexingError } from './rpc/receipt.ts'
-import type { MethodArgs } from './typed-calls.ts'
 
 // Recomputes the total assets independently of the contracts, so that a staker can audit the price of bETH. That price
 // follows from balance proofs: Merkle proofs of the balances of all pools (validators) at one block, the snapshot. The
@@ -73,17 +72,23 @@ export function decodeBalances(
   )
 }
 
-type ProveBalancesArgs = MethodArgs<'accounting', 'proveBalances'>
-
 /**
- * Decodes a call of `proveBalances`. Undefined if ethers cannot: Solidity checks only the parts of calldata that it
- * reads, so a prover can send a valid proof with garbage in the others.
+ * The arguments of `proveBalances`, cut down to `proof.balances.leaves`. Solidity checks only the parts of calldata that
+ * it reads. So a valid proof can have garbage in the others, or overlapping arrays that take minutes to decode.
  */
+const PROOF_ARGUMENTS = [
+  'uint256 snapshotId',
+  'uint256 first',
+  'uint256 pools',
+  '(uint256 stateOffset, (bytes32[] leaves) balances) proof',
+]
+
+/** Decodes a call of `proveBalances`. Undefined for another call, or for offsets that only Solidity accepts. */
 function decodeProof(calldata: string): { readonly first: bigint; readonly leaves: readonly BytesLike[] } | undefined {
   try {
-    const args: readonly unknown[] = getInterface('accounting').decodeFunctionData('proveBalances', calldata)
-    const [, first, , proof] = args as ProveBalancesArgs
-    return { first: BigInt(first), leaves: [...proof.balances.leaves] }
+    if (getInterface('accounting').getFunctionName(dataSlice(calldata, 0, 4)) !== 'proveBalances') return undefined
+    const { first, proof } = AbiCoder.defaultAbiCoder().decode(PROOF_ARGUMENTS, dataSlice(calldata, 4))
+    return { first, leaves: [...proof.balances.leaves] }
   } catch {
     return undefined
   }

@@ -344,6 +344,8 @@ describe('the page of a network with pools', {
     await (await chain.withdrawalQueue.connect(user).requestWithdrawal(ETH / 2n)).wait()
     const wrapper = WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, user)
     await (await wrapper.depositEth(user.address, { value: ETH })).wait()
+    const dust = [2n * 10n ** 9n, 2n * 10n ** 9n]
+    await (await chain.withdrawalQueue.connect(chain.staker).requestWithdrawals(dust, user.address)).wait()
     await chain.wait({ epochs: 1_001 })
     await chain.windDown.declare()
     await visit.to('stake')
@@ -359,6 +361,7 @@ describe('the page of a network with pools', {
     await visit.waitForText('Done. The ETH is in your account.')
     assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
     assert.ok((await chain.provider.getBalance(user.address)) > before + ETH)
+    assert.equal(await chain.withdrawalQueue.balanceOf(user.address), 2n, 'a stranger’s dust costs no transaction')
     await visit.assertReadable(['stake'])
     await visit.assertKeyboard(['stake'])
     await visit.to('cdt')

@@ -320,6 +320,52 @@ describe('the page with real wallets', {
     assert.deepEqual([...new Set(requests)], [origin])
   })
 
+  it('neither waits nor pays gas for tiny requests that a stranger has given to the account', async () => {
+    const tab = await newTab()
+    const { user } = tab
+    for (const staker of [user, otherUser]) await pool(staker).deposit({ value: 2n * ETH })
+    await chain.withdrawalQueue.connect(user).requestWithdrawal(ETH)
+    await chain.wait({ seconds: 2 * HOUR })
+    await chain.withdrawalQueue.connect(otherUser).requestWithdrawals([2n * 10n ** 9n, 2n * 10n ** 9n], user.address)
+    await enter(tab, 'withdraw')
+    await tab.waitForText('Do not wait for the next balance proof')
+    assert.equal(await tab.page.getByText('No proof can pay your last request').count(), 0)
+
+    await gain(ETH / 1_000n)
+    await tab.button(/^Claim 0\.99/).click()
+    await tab.waitForText(/^Done\. 0\.99/)
+    assert.equal(await chain.withdrawalQueue.balanceOf(user.address), 2n)
+  })
+
+  it('starts no second read of an account’s requests while a slow one runs, and catches up after it', async () => {
+    const tab = await newTab()
+    const queue = chain.withdrawalQueue.connect(tab.user)
+    await pool(tab.user).deposit({ value: 5n * ETH })
+    await queue.requestWithdrawal(ETH)
+    const { selector } = queue.interface.getFunction('requestsOf')
+    const release = Promise.withResolvers<void>()
+    let reads = 0
+    await tab.page.route('**/rpc', async (route) => {
+      if (route.request().postData()?.includes(selector)) {
+        reads++
+        await release.promise
+      }
+      await route.fallback()
+    })
+    await tab.to('withdraw')
+    // One request that is held back stands for thousands, none of which would time out.
+    await tab.page.evaluate('void (AbortSignal.timeout = () => new AbortController().signal)')
+    await tab.connect()
+    await until('the first read', () => reads > 0)
+    for (const left of [/You have (2\.5|2\.49)/, /You have (1 |1\.00|0\.99)/]) {
+      await queue.requestWithdrawal((3n * ETH) / 2n)
+      await tab.waitForText(left)
+    }
+    assert.equal(reads, 1)
+    release.resolve()
+    await tab.page.locator('.request').nth(2).waitFor()
+  })
+
   it('shows wbETH as part of the one stake, in the tax file too, and withdraws it in one step', async () => {
     const tab = await newTab()
     const { user } = tab

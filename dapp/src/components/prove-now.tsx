@@ -1,6 +1,6 @@
 import type { Call } from '#client/actions.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
-import type { WithdrawalRequest } from '#client/queries.ts'
+import { dropDust, type WithdrawalRequest } from '#client/queries.ts'
 import { formatAmount, formatDateTime } from '../format.ts'
 import { store, useChainRead } from '../state.ts'
 import { Action } from './action.tsx'
@@ -46,7 +46,7 @@ function ProofCost() {
 export function ProveNow({ requests }: { readonly requests: readonly WithdrawalRequest[] }) {
   const network = store.network.value
   const overview = store.overview.value
-  const request = requests.findLast(({ stage }) => stage === 'awaitingProof')
+  const request = network && dropDust(network, requests).findLast(({ stage }) => stage === 'awaitingProof')
   if (network === undefined || overview === undefined || request === undefined || overview.isSlashingPaused) return null
   const payableAt = request.requestedAt + network.minRequestAge
   const isTooEarly = payableAt > overview.time

@@ -1,6 +1,6 @@
 import type { Call } from '#client/actions.ts'
 import { claimInBatches, reclaimShares, redeem, unwrap } from '#client/actions.ts'
-import { getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
+import { getWithdrawalRequests, isDust, type WithdrawalRequest } from '#client/queries.ts'
 import { Action } from '../components/action.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
 import { Fact } from '../components/fact.tsx'
@@ -22,11 +22,15 @@ type Entitlements = { readonly requests: readonly WithdrawalRequest[]; readonly 
 function Redemption({ account, requests, redeemable }: Entitlements & { readonly account: Account }) {
   const network = store.network.value
   if (network === undefined) return null
-  const paid = requests.filter(({ claimable }) => claimable > 0n)
-  const open = requests.filter(({ stage }) => stage !== 'ready')
+  // Each open request costs a transaction, and anybody can give an account tiny ones. They wait until nothing else is due.
+  const larger = requests.filter((request) => !isDust(network, request))
+  const hasTokensToRedeem = account.wrapped > 0n || redeemable >= DUST
+  const selected = hasTokensToRedeem || larger.length > 0 ? larger : requests
+  const paid = selected.filter(({ claimable }) => claimable > 0n)
+  const open = selected.filter(({ stage }) => stage !== 'ready')
   const claimable = addUp(paid.map((request) => request.claimable))
   const waiting = addUp(open.map(({ amount }) => amount))
-  const isEmpty = claimable === 0n && waiting === 0n && account.wrapped === 0n && redeemable < DUST
+  const isEmpty = claimable === 0n && waiting === 0n && !hasTokensToRedeem
   const buildCalls = async (owner: string): Promise<readonly Call[]> => [
     ...(await claimInBatches(
       network,

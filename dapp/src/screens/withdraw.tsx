@@ -3,7 +3,7 @@ import { claimInBatches, withdraw } from '#client/actions.ts'
 import { ROUNDING_TOLERANCE } from '#client/amounts.ts'
 import type { Network } from '#client/network.ts'
 import { getWithdrawalNotices, type Notice } from '#client/notices.ts'
-import { computeExitFee, type Overview, type RequestStage, type WithdrawalRequest } from '#client/queries.ts'
+import { computeExitFee, dropDust, type Overview, type RequestStage, type WithdrawalRequest } from '#client/queries.ts'
 import { checkWithdrawal } from '#client/refusals.ts'
 import {
   estimateClaimPeriod,
@@ -93,8 +93,10 @@ function OpenRequest({
 function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }) {
   const network = store.network.value
   if (network === undefined) return null
-  const ids = requests.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
-  const total = sumClaimable(requests)
+  const paid = requests.filter(({ claimable }) => claimable > 0n)
+  const selected = dropDust(network, paid)
+  const ids = selected.map(({ id }) => id)
+  const total = sumClaimable(selected)
   return (
     <section class={total > 0n ? 'card ready' : ''}>
       {total > 0n && (

@@ -1,4 +1,4 @@
-import { type Log, type Provider, type TransactionResponse, toBeHex } from 'ethers'
+import { type Provider, type TransactionResponse, toBeHex } from 'ethers'
 import { ChainError } from './errors.ts'
 import { getLogsPaged } from './logs.ts'
 import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
@@ -43,17 +43,14 @@ const toHexDigits = (hex: string): string => hex.slice(2).toLowerCase()
 const isSameHex = (a: string | null, b: string): boolean => a?.toLowerCase() === b.toLowerCase()
 
 /**
- * Returns whether the transaction that emitted `log` made the call. For a smart account, an owner or a relayer sends
- * the transaction, and the call is nested in its calldata.
+ * Returns whether a transaction in which the call's target has emitted a log made the call. For a smart account, the
+ * call is nested in the calldata of a transaction to that account. Calldata for any other contract proves nothing,
+ * because a stranger can append a copy of the call to it. So only the wallet can confirm a call that a bundler relays.
  */
-function containsCall(transaction: TransactionResponse, log: Log, { account, call }: SentCall): boolean {
-  const { from, to, data, value } = transaction
+function containsCall({ from, to, data, value }: TransactionResponse, { account, call }: SentCall): boolean {
   if (isSameHex(to, call.to)) return isSameHex(from, account) && isSameHex(data, call.data) && value === call.value
   const parts = [call.to, call.data, toBeHex(call.value, 32)]
-  const isFromAccount =
-    isSameHex(to, account) ||
-    (data.includes(toHexDigits(account)) && log.topics.some((topic) => topic.endsWith(toHexDigits(account))))
-  return isFromAccount && parts.every((part) => data.includes(toHexDigits(part)))
+  return isSameHex(to, account) && parts.every((part) => data.includes(toHexDigits(part)))
 }
 
 /**
@@ -67,7 +64,7 @@ export async function waitForOutcome(
   signal?: AbortSignal,
 ): Promise<InclusionResult> {
   const { account, call, before, hash, getWalletOutcome } = sent
-  const checkedLogs = new Set<string>()
+  const checkedHashes = new Set<string>()
   let readUntil = before.block
   let replacedPolls = 0
   /** The nonce of the transaction, once the node has seen it. */
@@ -91,14 +88,13 @@ export async function waitForOutcome(
     const head = (await provider.getBlock('latest'))?.number ?? readUntil
     const range = { from: Math.max(before.block + 1, readUntil - OVERLAP_BLOCKS), to: head }
     for (const log of await getLogsPaged(provider, { address: call.to }, range)) {
-      const key = `${log.transactionHash}/${log.index}`
-      if (checkedLogs.has(key)) continue
+      if (checkedHashes.has(log.transactionHash)) continue
       const transaction = await provider.getTransaction(log.transactionHash)
       if (transaction === null) throw new ChainError('BEHIND', `the node lacks transaction ${log.transactionHash}`)
       // An identical call with a lower nonce was already pending, and is not ours.
       const isOlder = isSameHex(transaction.from, account) && transaction.nonce < (nonce ?? before.nonce)
-      if (!isOlder && containsCall(transaction, log, sent)) return log.transactionHash
-      checkedLogs.add(key)
+      if (!isOlder && containsCall(transaction, sent)) return log.transactionHash
+      checkedHashes.add(log.transactionHash)
     }
     readUntil = head
     return undefined

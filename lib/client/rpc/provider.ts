@@ -20,6 +20,18 @@ const QUANTITY_METHODS = new Set([
 ])
 
 /**
+ * Removes `authorizationList` from a node's answer that is a transaction, or a block with its transactions. Anybody can
+ * send a valid transaction with a malformed signature in that list (EIP-7702), and ethers then throws for the whole
+ * answer. Nothing here needs the list.
+ */
+function dropAuthorizations(answer: unknown): unknown {
+  const fields = Object(answer)
+  if (Array.isArray(fields.transactions))
+    return { ...fields, transactions: fields.transactions.map(dropAuthorizations) }
+  return fields.authorizationList ? { ...fields, authorizationList: null } : answer
+}
+
+/**
  * An ethers provider that sends through a `Transport`, and retries after transient errors. Unlike ethers' own, it
  * throws CALL_EXCEPTION only for a revert. A failure of the node is a `ChainError`.
  */
@@ -37,7 +49,7 @@ export class NodeProvider extends JsonRpcProvider {
       try {
         const answer = await this.#transport.request(method, params)
         if (QUANTITY_METHODS.has(method)) parseQuantity(method, answer)
-        return answer
+        return dropAuthorizations(answer)
       } catch (error) {
         const backoff = BACKOFF_MS[tries]
         if (backoff === undefined || this.destroyed || !isTransient(error))

@@ -25,6 +25,11 @@ import { redeemAfterWindDown } from './wind-down.ts'
 
 export type RescueRequest = {
   readonly amount: Amount
+  /**
+   * Whether the user has approved a new withdrawal request. It is not decided again, because the account can get or lose
+   * a request during the prompt. By default `needsNewRequest` decides.
+   */
+  readonly shouldRequest?: boolean
   readonly nodes: Nodes
   readonly progress: Progress
   readonly signal: AbortSignal
@@ -63,7 +68,7 @@ export const getNextRescueCall = (account: Account, request: RescueRequest): Pro
   dryRun(account, async (dry) => (await startRescue(dry, request)).round())
 
 /** Requests the withdrawal if necessary. Returns a function that runs one round of the remaining steps. */
-async function startRescue(account: Account, { amount, nodes, progress, signal }: RescueRequest) {
+async function startRescue(account: Account, { amount, shouldRequest, nodes, progress, signal }: RescueRequest) {
   const { network, address, send } = account
   const getContext = await openContext(account, { nodes, progress, signal })
   const first = await getContext()
@@ -75,7 +80,8 @@ async function startRescue(account: Account, { amount, nodes, progress, signal }
   const holdings = await readHoldings(account)
   const open = await readOpenRequests(account)
   const createdIds: bigint[] = []
-  if (!holdings.overview.isWoundDown && needsNewRequest(network, { amount, held: holdings.balance, open })) {
+  const isRequesting = shouldRequest ?? needsNewRequest(network, { amount, held: holdings.balance, open })
+  if (isRequesting && !holdings.overview.isWoundDown) {
     for (const call of buildRequestCalls(account, holdings, amount)) {
       const receipt = await send(call).catch(rethrowRevert)
       if (call.to === network.addresses.wrappedBondEther) {

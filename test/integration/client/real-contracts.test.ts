@@ -230,7 +230,7 @@ describe('the client against the real contracts', () => {
     await (await (await chain.createUser(ETH)).sendTransaction({ to, data: data.slice(0, -64) })).wait()
     assert.deepEqual(
       (await readReserves()).count.pools.map(({ kind }) => kind),
-      ['validator', 'unread', 'unread'],
+      ['validator', 'validator', 'validator'],
     )
   })
 

@@ -1,0 +1,132 @@
+// The chain accepts transactions that ethers cannot parse, and calldata with parts that no contract reads. Each
+// function that reads other people's transactions is tried with them here.
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { type BaseWallet, concat, dataSlice, encodeRlp, keccak256, parseEther, toBeArray, toBeHex } from 'ethers'
+import { deposit } from '#client/actions.ts'
+import { encodeCall } from '#client/contracts.ts'
+import { findCreations } from '#client/creations.ts'
+import { getLatestView, type Network, openNetwork } from '#client/network.ts'
+import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import { getOverview } from '#client/queries.ts'
+import { waitForOutcome } from '#client/rpc/inclusion.ts'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { NodeProvider } from '#client/rpc/provider.ts'
+import { type ServedNetwork, serveNetwork } from '#test/browser/support/network.ts'
+import { deploySafes } from '#test/browser/support/safe.ts'
+import { SMALL } from '#test/support/network/network.ts'
+
+const ETH = parseEther('1')
+const toWord = (value: number | bigint): string => toBeHex(value, 32)
+
+describe('a stranger’s transactions', () => {
+  let chain: ServedNetwork
+  let network: Network
+  let stranger: BaseWallet
+
+  before(async () => {
+    chain = await serveNetwork({ parameters: { ...SMALL, maxPoolSize: 96n * ETH }, pools: 2 })
+    const { chainId } = await chain.provider.getNetwork()
+    network = await openNetwork(new NodeProvider(new JsonRpc(chain.rpcUrl), chainId), chain.addresses.registry)
+    stranger = await chain.createUser(10n * ETH)
+  })
+  after(() => chain?.close())
+
+  /** Sends an EIP-7702 transaction whose authorization has `yParity` 5. The chain skips that, and makes the call. */
+  async function sendWithInvalidAuthorization({ to, data }: { readonly to: string; readonly data: string }) {
+    const encode = (...numbers: readonly (number | bigint | string)[]) => numbers.map((value) => toBeArray(value))
+    const authorization = [...encode(1), stranger.address, ...encode(0, 5, 1, 1)]
+    const header = encode(network.chainId, await stranger.getNonce(), 1, 10n ** 10n, 5_000_000)
+    const fields = [...header, to, '0x', data, [], [authorization]]
+    const { yParity, r, s } = stranger.signingKey.sign(keccak256(concat(['0x04', encodeRlp(fields)])))
+    const signed = concat(['0x04', encodeRlp([...fields, ...encode(yParity, r, s)])])
+    const receipt = await chain.provider.getTransactionReceipt(
+      await chain.provider.send('eth_sendRawTransaction', [signed]),
+    )
+    assert.equal(receipt?.status, 1)
+  }
+
+  /** Notes the state before a deposit. Returns a function that polls once for the deposit's outcome. */
+  async function watchDeposit(account: string) {
+    const before = {
+      block: await chain.provider.getBlockNumber(),
+      nonce: await chain.provider.getTransactionCount(account),
+    }
+    const sent = { account, call: deposit(network, ETH), before, hash: toWord(1) }
+    return () =>
+      waitForOutcome(network.provider, sent, AbortSignal.abort()).then(
+        ({ outcome }) => outcome,
+        () => 'pending',
+      )
+  }
+
+  /** Proves the first pool, and returns the call for the second. It ends with `payload`, which only a first call reads. */
+  async function buildProof() {
+    await chain.wait({ epochs: 1 })
+    const id = await chain.snapshot()
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+    const [, first, pools, proof] = await chain.buildProofArgs(id, 2)
+    return chain.accounting.proveBalances.populateTransaction(id, first, pools, { ...proof, payload: [] })
+  }
+
+  async function assertProofIsRead() {
+    const view = await getLatestView(network)
+    const proof = await getLastBalanceProof(network, view, await getOverview(network, view))
+    assert.deepEqual(
+      proof?.pools.map(({ kind }) => kind),
+      ['validator', 'validator'],
+    )
+  }
+
+  it('findCreations reads past a block with an invalid authorization', async () => {
+    const fromBlock = await chain.provider.getBlockNumber()
+    await sendWithInvalidAuthorization({ to: stranger.address, data: '0x' })
+    const receipt = await (await stranger.sendTransaction({ data: '0x00' })).wait()
+    const creations = await findCreations(network.provider, { addresses: [receipt?.contractAddress ?? ''], fromBlock })
+    assert.equal(creations.size, 1)
+  })
+
+  it('waitForOutcome finds a sped-up deposit behind a call with an invalid authorization', async () => {
+    const staker = await chain.createUser(2n * ETH)
+    const poll = await watchDeposit(staker.address)
+    const data = encodeCall('stakingPool', 'approve', [staker.address, 0n])
+    await sendWithInvalidAuthorization({ to: network.addresses.stakingPool, data })
+    await staker.sendTransaction(deposit(network, ETH))
+    assert.equal(await poll(), 'done')
+  })
+
+  it('waitForOutcome ignores a copy of the call behind other calldata, for a plain account and a Safe', async () => {
+    const owner = await chain.createUser(2n * ETH)
+    const safe = await (await deploySafes(owner))(owner)
+    const { to, data, value } = deposit(network, ETH)
+    for (const { address } of [owner, safe]) {
+      const poll = await watchDeposit(address)
+      // This makes the staking pool log a transfer to the account.
+      const redeem = encodeCall('wrappedBondEther', 'redeem', [0n, address, stranger.address])
+      const forged = concat([redeem, to, data, toWord(value)])
+      await stranger.sendTransaction({ to: network.addresses.wrappedBondEther, data: forged })
+      assert.equal(await poll(), 'pending')
+    }
+    const poll = await watchDeposit(safe.address)
+    await safe.propose([{ to, data, value: String(value) }])
+    await safe.execute()
+    assert.equal(await poll(), 'done')
+  })
+
+  it('getLastBalanceProof reads a proof with an invalid authorization', async () => {
+    await sendWithInvalidAuthorization(await buildProof())
+    await assertProofIsRead()
+  })
+
+  it('getLastBalanceProof does not decode the parts of a proof that the contract ignores', async () => {
+    const { to, data } = await buildProof()
+    // All entries of `payload` point to one long branch, so decoding them takes quadratic time. The last word is
+    // missing, so that a decoder which tries fails this test without a stopwatch.
+    const count = 1_000
+    const offsets = Array.from({ length: count }, () => 32 * count)
+    const branch = Array.from({ length: count - 1 }, () => 0)
+    const payload = [count, ...offsets, 0, 64, count, ...branch].map(toWord)
+    await stranger.sendTransaction({ to, data: concat([dataSlice(data, 0, -32), ...payload]) })
+    await assertProofIsRead()
+  })
+})
