@@ -8,22 +8,24 @@ type Request = Omit<NetworkPlan, 'addresses'> & { readonly provider: JsonRpcProv
 
 /**
  * Detects an interrupted deployment, so that it can be resumed. Returns how many contracts of exactly this plan the
- * account's latest transactions have created. Returns 0 if there is nothing to resume, or if it is too late: `verify`
- * searches for all creations within `VERIFIED_BLOCKS` of the first.
+ * account's latest transactions have created. That is often all of them, because they are broadcast at once. Returns 0
+ * if there is nothing to resume, or if it is too late: `verify` searches for all creations within `VERIFIED_BLOCKS` of
+ * the first.
  */
 export async function countDeployed({ provider, deployer, chain, parameters }: Request): Promise<number> {
   const [nextNonce, head] = await Promise.all([
     provider.getTransactionCount(deployer, 'latest'),
     provider.getBlockNumber(),
   ])
-  for (let count = 1; count < CONTRACT_NAMES.length && count <= nextNonce; count++) {
+  for (let count = 1; count <= CONTRACT_NAMES.length && count <= nextNonce; count++) {
     const firstNonce = nextNonce - count
     const registry = getCreateAddress({ from: deployer, nonce: firstNonce })
     const found = await readPlan(provider, registry).catch((error: unknown) => {
       if (!(error instanceof DeployError)) throw error
     })
     if (found === undefined) continue
-    if (head - Number(found.deploymentBlock) > VERIFIED_BLOCKS / 2) return 0
+    const isComplete = count === CONTRACT_NAMES.length
+    if (!isComplete && head - Number(found.deploymentBlock) > VERIFIED_BLOCKS / 2) return 0
     const wanted = planCreations({ addresses: predictAddresses(deployer, firstNonce), chain, parameters })
     if (planCreations(found.plan).registry.data !== wanted.registry.data) return 0
     const { contracts } = await verifyDeployment(provider, registry)

@@ -116,7 +116,7 @@ export async function register(
       throw new AppError('OTHER_PRODUCER', message, { owner })
     }
     const { payer, isPayerLow, funding } = await planFunding(request, context)
-    if (funding === 0n) assertAnyUnregistered(context)
+    if (funding === 0n) await assertAnyUnregistered(context)
     const count = missing.length
     const quote = await quoteGas(provider, request)
     await assertAffords(wallet, { bond, count, fundOperator: funding })
@@ -181,7 +181,7 @@ export function buildRegistrationTransactions(
   return withRegistrationContext(request, async (context) => {
     const addressChanges = request.address === undefined ? [] : await buildAddressChanges(context)
     const { payer, funding: value } = await planFunding(request, context)
-    if (addressChanges.length === 0 && value === 0n) assertAnyUnregistered(context)
+    if (addressChanges.length === 0 && value === 0n) await assertAnyUnregistered(context)
     const transfer = { chainId: context.chainId, to: payer, data: '0x', value } as const
     return [
       ...addressChanges,
@@ -253,14 +253,15 @@ async function withRegistrationContext<T>(
 }
 
 /** @throws AppError ALREADY_REGISTERED if all producers are registered. */
-function assertAnyUnregistered({ operators, missing }: RegistrationContext): void {
+async function assertAnyUnregistered({ operators, missing, read }: RegistrationContext): Promise<void> {
   if (missing.length > 0) return
-  const { operator, producer } = operators[0] ?? {}
-  throw new AppError(
-    'ALREADY_REGISTERED',
-    `operator ${operator} is registered already, as producer ${producer}: run it`,
-    { producer },
-  )
+  for (const { operator, producer } of operators) {
+    if (producer === undefined || (await read('producers', 'producer', producer)).leftAt !== 0n) continue
+    const message = `operator ${operator} is registered already, as producer ${producer}: run it`
+    throw new AppError('ALREADY_REGISTERED', message, { producer })
+  }
+  const message = `each producer of these keys has left, and that is final: to join again, add one with "openpools init --count ${operators.length + 1}", and register it`
+  throw new AppError('ALREADY_REGISTERED', message, { producer: operators[0]?.producer })
 }
 
 /** Returns a `setPeerAddress` transaction for each producer that is registered with another address. */

@@ -1,6 +1,7 @@
 import type { Epoch } from '#common/ids.ts'
 import { silentLog } from '#common/log.ts'
 import { connectBeaconNode } from '#ethereum/beacon/connect.ts'
+import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { type ChainTime, readChainTime } from '#operator/app/node/sync-status.ts'
 import { listProducerDirs, mapProducerDirs } from '#operator/app/producer-dirs.ts'
@@ -30,7 +31,7 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
   const { dataDir, passwordFile, beaconUrl, from } = request
   const password = readOperatorPassword(passwordFile)
   // A wrong password must not leave half a copy behind.
-  if (from !== undefined) openPeerIdentity({ dataDir: from, password })
+  if (from !== undefined) assertBackupOpens(from, password)
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   const network = await requireKeysNetwork(request, beacon.spec)
   await approve?.([
@@ -56,4 +57,18 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
     }
   }
   return { slot, ...vote, targetEpoch }
+}
+
+/** @throws KeyFileError, with advice that fits a backup. */
+function assertBackupOpens(from: string, password: string): void {
+  try {
+    openPeerIdentity({ dataDir: from, password })
+  } catch (cause) {
+    if (!(cause instanceof KeyFileError) || (cause.code !== 'NO_KEYS' && cause.code !== 'WRONG_PASSWORD')) throw cause
+    const message =
+      cause.code === 'NO_KEYS'
+        ? `there is no backup in ${from}: check --from, and that its disk is mounted`
+        : `the password does not open the backup in ${from}: check that it belongs to this recovery phrase, or give its --password-file`
+    throw new KeyFileError(cause.code, message, { from }, { cause })
+  }
 }

@@ -12,11 +12,10 @@ import {
   readParameters,
   readParametersFile,
 } from '#deploy/parameters.ts'
-import type { ChainFacts } from '#deploy/plan.ts'
+import type { ChainFacts, NetworkAddresses } from '#deploy/plan.ts'
 import { countDeployed } from '#deploy/unfinished.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { approve, type PayerFlags, resolvePayer } from '../support/approve.ts'
-import { rewriteCommandName } from '../support/invocation.ts'
 import { print } from '../support/print.ts'
 
 type Flags = PayerFlags & {
@@ -42,15 +41,20 @@ export async function deploy(flags: Flags): Promise<void> {
   const deployed = await countDeployed(request)
   const prepared = await prepareNetwork({ ...request, deployed })
   const { addresses, creations } = prepared
+  if (creations.length === 0) {
+    writeStandardJson(flags.standardJson)
+    console.error('Nothing was sent. For a second network with the same parameters, deploy from another account.')
+    // With --print, stdout has nothing but transactions.
+    if (flags.print) return console.error(`The registry is ${addresses.registry}.`)
+    return printRegistry(flags, 'deployed already', addresses)
+  }
   const summary = [
     `Deploy ${creations.length} contracts with the parameters of ${flags.network ?? flags.parameters}. Nobody can change them afterwards.`,
     ...(deployed > 0
       ? [`This finishes the last deployment of this account, of which ${deployed} contracts exist already.`]
       : []),
     `The registry will be ${addresses.registry}. The account must send nothing else meanwhile.`,
-    rewriteCommandName(
-      'If this ends early, "openpools verify" shows whether all contracts exist. If not, run this command again at once: it sends the rest.',
-    ),
+    'If this ends early, run it again at once: it sends only what is missing.',
   ]
   const transactions = creations.map(({ transaction, estimate }) => ({ ...transaction, estimate }))
   const approved = await approve(flags, { provider, address }, { summary, transactions })
@@ -69,8 +73,12 @@ export async function deploy(flags: Flags): Promise<void> {
   // clock source too.
   const source = await readClockSource(provider, addresses.clock).catch(() => undefined)
   if (source !== undefined) console.error(describeClockSource(source, addresses.clock))
+  printRegistry(flags, `deployed with ${gas} gas`, addresses)
+}
+
+function printRegistry(flags: Flags, outcome: string, addresses: NetworkAddresses): void {
   const text = [
-    `deployed with ${gas} gas; the registry, ${addresses.registry}, is all that others need to know (docs/network.md)`,
+    `${outcome}; the registry, ${addresses.registry}, is all that others need to know (docs/network.md)`,
     'Each producer begins with this line:',
     `  openpools init --registry ${addresses.registry}`,
   ]

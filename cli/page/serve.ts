@@ -1,8 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { InvalidArgumentError } from 'commander'
 import type { Address } from '#common/ids.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
 import { servePage } from '#dapp/server/serve.ts'
+import { describeListenFailure } from '#operator/core/listen-failure.ts'
 import { connectTrusted, UNVERIFIED_WARNING } from '../staker/connection.ts'
 import type { TestChainFlag } from '../support/flags.ts'
 import { createPageLoader } from './loader.ts'
@@ -42,6 +44,12 @@ export async function page(flags: Flags): Promise<void> {
       new AbortController().signal,
     ),
   }
-  const { url } = await servePage({ files, registry, rpcUrls: [rpcUrl], ...prover, ...mode }, port)
+  const { url } = await servePage({ files, registry, rpcUrls: [rpcUrl], ...prover, ...mode }, port).catch(
+    (cause: unknown) => {
+      throw new InvalidArgumentError(
+        `cannot serve the page on port ${port}: ${describeListenFailure(cause)}; give another --port`,
+      )
+    },
+  )
   console.log(`The page is at ${url}`)
 }

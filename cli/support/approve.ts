@@ -80,7 +80,9 @@ export async function approve(
     ...(value > 0n ? [`  sends    ${formatEth(value)}`] : []),
     `  gas      about ${formatEth(gas * gasPrice)} (${gas} gas at ${formatGwei(gasPrice)})${gasCaveat}`,
     // With --print, the other wallet chooses the fees.
-    ...(flags.print ? [] : [`  limit    ${describeCeiling(quote, gas)}`]),
+    ...(flags.print
+      ? []
+      : [`  limit    ${describeCeiling(quote, gas)}${hasDependentTransaction ? ' for the first' : ''}`]),
   ]
   await confirm(summary, flags.print ? { yes: true } : flags)
   if (flags.print === undefined) return quote

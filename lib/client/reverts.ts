@@ -6,7 +6,7 @@ import { CONTRACTS, type ErrorAbi, getInterface } from './contracts.ts'
 import { LIBRARY_ERRORS } from './library-errors.ts'
 import { SLASHING_PAUSE_NOTICE } from './notices.ts'
 
-/** Errors that the tokens inherit (ERC-6093), so that their interfaces do not declare them. */
+/** Errors that the tokens inherit from OpenZeppelin, so that their interfaces do not declare them. */
 const INHERITED_ERRORS = [
   { type: 'error', name: 'ERC721NonexistentToken', inputs: [{ name: 'tokenId', type: 'uint256' }] },
   {
@@ -25,6 +25,24 @@ const INHERITED_ERRORS = [
       { name: 'sender', type: 'address' },
       { name: 'balance', type: 'uint256' },
       { name: 'needed', type: 'uint256' },
+    ],
+  },
+  {
+    type: 'error',
+    name: 'ERC4626ExceededMaxRedeem',
+    inputs: [
+      { name: 'owner', type: 'address' },
+      { name: 'shares', type: 'uint256' },
+      { name: 'max', type: 'uint256' },
+    ],
+  },
+  {
+    type: 'error',
+    name: 'ERC4626ExceededMaxWithdraw',
+    inputs: [
+      { name: 'owner', type: 'address' },
+      { name: 'assets', type: 'uint256' },
+      { name: 'max', type: 'uint256' },
     ],
   },
 ] as const
@@ -70,6 +88,8 @@ export const REVERT_MESSAGES = {
   SharesWorthless: () => 'This network has lost nearly all its ETH. It takes no deposits.',
   NotEnoughShares: () => 'You do not have that much.',
   ERC20InsufficientBalance: () => 'You do not have that much.',
+  ERC4626ExceededMaxRedeem: () => 'You do not have that much.',
+  ERC4626ExceededMaxWithdraw: () => 'You do not have that much.',
   ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much. Approve it first.`,
   RequestTooSmall: ({ minimum }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
   WoundDown: () => 'This network has ended. It takes no deposits and no requests any more.',

@@ -12,6 +12,7 @@ import { openNetwork } from '#client/network.ts'
 import { createCleanEnv } from '#devnet/scenario/processes.ts'
 import { StakingPool__factory } from '#typechain/factories/contracts/staking/StakingPool__factory.ts'
 import { until } from '../support/adapters/wait.ts'
+import { openpools } from '../support/processes/operator-process.ts'
 import { CHROMIUM, newPage } from './support/browser.ts'
 import { fastForwardUntil } from './support/checks.ts'
 import { corruptResponses, misdirect } from './support/malicious-node.ts'
@@ -261,6 +262,12 @@ describe('the page', {
     await visit.page.locator('.wallet').click()
     await visit.button('Disconnect').click()
     await visit.connect()
+  })
+
+  it('says what to do if its port is taken', async () => {
+    const flags = ['--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry]
+    const { stderr } = await openpools(['page', ...flags, '--port', new URL(chain.rpcUrl).port])
+    assert.match(stderr, /the port is taken; give another --port\n$/)
   })
 
   it('works as static files on any web host, reading the chain through the wallet', async () => {

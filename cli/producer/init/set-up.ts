@@ -64,17 +64,21 @@ function formatNextSteps(
   backupDir: string | undefined,
   { areRegistered, hasRecords }: { readonly areRegistered: boolean; readonly hasRecords: boolean },
 ): readonly string[] {
-  if (missingFlags.length > 0)
-    return [`Not set yet: ${missingFlags.join(', ')}. Add them with:`, formatCommand('init', dataDir)]
+  const missing =
+    missingFlags.length > 0
+      ? [`Not set yet: ${missingFlags.join(', ')}. Add them with:`, formatCommand('init', dataDir)]
+      : []
   if (hasRecords) {
+    if (missing.length > 0) return missing
     return [
-      'Next:',
+      areRegistered ? 'Start the operator. If it runs already, restart it, or it keeps its old settings:' : 'Next:',
       ...(areRegistered ? [] : [formatCommand('register', dataDir)]),
       formatCommand('run', dataDir),
       ...formatInstallHint(dataDir),
     ]
   }
   return [
+    ...missing,
     'These keys sign nothing yet. Make sure that no other machine runs them. Then bring the shares back (without a backup, leave --from out), and start:',
     `${formatCommand('restore', dataDir)} --from ${backupDir === undefined ? '…' : shellQuote(backupDir)}`,
     formatCommand('run', dataDir),

@@ -51,7 +51,7 @@ export function VerifyDeployment() {
         )}
         {result !== undefined && result.faults.length === 0 && (
           <p class="done">
-            {result.isChainKnown ? <strong>Yes. </strong> : 'As far as a browser can tell. '}
+            {result.isChainKnown ? <strong>Yes. </strong> : 'Yes, as far as a browser can tell. '}
             All {result.contracts} contracts were created by this source, with the parameters of {result.parameters}.
           </p>
         )}

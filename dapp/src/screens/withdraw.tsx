@@ -196,7 +196,7 @@ export function Withdraw() {
       <Claim requests={requests ?? []} />
       {hasNoStake && requests?.length === 0 && (
         <section class="card empty">
-          <p>You have nothing staked yet.</p>
+          <p>You have nothing staked.</p>
           {!isLeaveOnly.value && <a href="#stake">Stake ETH</a>}
         </section>
       )}

@@ -46,10 +46,8 @@ export async function quoteGas(
 ): Promise<GasQuote> {
   const { baseFee, fees } = await readMarket(provider)
   const overduePrice = baseFee + toOverdueFees(fees).maxPriorityFeePerGas
-  return {
-    gasPrice: baseFee + fees.maxPriorityFeePerGas,
-    maxGasPrice: maxGasPrice ?? max(CEILING_FACTOR * overduePrice, minCeiling),
-  }
+  const ceiling = maxGasPrice ?? max(CEILING_FACTOR * overduePrice, minCeiling)
+  return { gasPrice: baseFee + capFirstFees(fees, ceiling).maxPriorityFeePerGas, maxGasPrice: ceiling }
 }
 
 /** Describes a quote's ceiling, and what an amount of gas costs at it. */

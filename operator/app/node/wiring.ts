@@ -304,6 +304,5 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     producers: ownProducerIds,
     operator,
     peerId: network.peerId,
-    listens: network.addresses(),
   })
 }

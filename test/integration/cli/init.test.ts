@@ -131,6 +131,8 @@ describe('openpools init', () => {
         '--light-kdf',
       )
       assert.deepEqual(recovered.producers, created.producers)
+      const { stdout: nextSteps } = await runInHome(['init', '--data-dir', next])
+      assert.match(nextSteps, /Not set yet: .*no other machine runs them.*openpools restore/s)
       const password = readFileSync(join(next, 'password'), 'utf8').trim()
       assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
       const dirs = [next, join(next, 'producers/2')]
@@ -252,6 +254,17 @@ describe('openpools init', () => {
       (await runInHome([...init, '--recover', '--phrase-file', otherPhraseFile])).stderr,
       /do not come from this recovery phrase/,
     )
+  })
+
+  it('says how to join again after the only producer has left, and that works', async () => {
+    const dir = ['--data-dir', join(home, 'returning')]
+    const init = ['init', ...dir, '--phrase-file', join(home, 'returning-phrase'), '--light-kdf']
+    await done(...init, ...network, '--owner-key-file', keyFile)
+    await done('register', ...dir, '--yes')
+    await done('leave', ...dir, '--yes')
+    assert.match((await runInHome(['register', ...dir, '--yes'])).stderr, /has left.*init --count 2"/)
+    await done(...init, '--count', '2')
+    assert.equal((await done('register', ...dir, '--yes')).producers.length, 1)
   })
 
   it('accepts a host with or without a port as the peer address', () => {

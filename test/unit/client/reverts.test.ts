@@ -64,6 +64,8 @@ it('the errors that the tokens inherit have messages too', () => {
     ['ERC721NonexistentToken(uint256)', [99], /^There is no open request 99\./],
     ['ERC20InsufficientAllowance(address,uint256,uint256)', [account, 1, 2], /Approve it first\.$/],
     ['ERC20InsufficientBalance(address,uint256,uint256)', [account, 1, 2], /^You do not have that much\.$/],
+    ['ERC4626ExceededMaxRedeem(address,uint256,uint256)', [account, 2, 1], /^You do not have that much\.$/],
+    ['ERC4626ExceededMaxWithdraw(address,uint256,uint256)', [account, 2, 1], /^You do not have that much\.$/],
   ] as const) {
     const { selector, inputs } = ErrorFragment.from(signature)
     assert.match(explainError(createRevert(concat([selector, coder.encode(inputs, args)]))), message)

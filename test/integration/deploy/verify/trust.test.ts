@@ -72,7 +72,7 @@ describe('assertTrusted', () => {
     assert.equal(prepared.creations.length, CONTRACT_NAMES.length - 5)
     await deploy({ prepared })
     assert.match(await assertTrusted(provider, { registry }), /parameters of mainnet/)
-    assert.equal(await countDeployed(request), 0)
+    assert.equal(await countDeployed(request), CONTRACT_NAMES.length)
 
     const forged = await deploy({ chain: { ...chain, depositContract: THIEF }, parameters: other })
     await assert.rejects(

@@ -86,6 +86,22 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
   })
 
+  it('deploy names the same network and sends nothing if it is run again', async () => {
+    const nonce = await provider.getTransactionCount(wallet(0).address)
+    const files = ['--key-file', keyFile, '--key-password-file', passwordFile, '--standard-json', `${keyFile}.input`]
+    const { status, stdout, stderr } = await openpoolsShared([
+      'deploy',
+      '--yes',
+      '--network',
+      'devnet',
+      ...clients,
+      ...files,
+    ])
+    assert.equal(status, 0, stderr)
+    assert.match(stdout, new RegExp(`^deployed already.*init --registry ${addresses.registry}`, 's'))
+    assert.equal(await provider.getTransactionCount(wallet(0).address, 'pending'), nonce)
+  })
+
   it('verify prints every contract and every parameter', async () => {
     const flags = [...clients, '--registry', addresses.registry]
     const { status, stdout, stderr } = await openpoolsShared(['verify', ...flags])
