@@ -9,7 +9,6 @@ import { DocumentLink } from './components/links.tsx'
 import { WalletButton } from './components/wallet-button.tsx'
 import { GUIDES, type GuideName } from './documents.ts'
 import { getChainName, shortenAddress } from './format.ts'
-import { Rewards } from './screens/rewards.tsx'
 import { Stake } from './screens/stake.tsx'
 import { WindDown } from './screens/wind-down.tsx'
 import { Withdraw } from './screens/withdraw.tsx'
@@ -24,7 +23,7 @@ const SCREENS = {
   stake: ['Stake', Stake, 'wide'],
   wrap: ['Wrap', Wrap, 'wide'],
   withdraw: ['Withdraw', Withdraw, 'narrow'],
-  rewards: ['Rewards', Rewards, 'wide'],
+  rewards: ['Rewards', lazyScreen(async () => (await import('./screens/rewards.tsx')).Rewards), 'wide'],
   reserves: ['Reserves', lazyScreen(async () => (await import('./screens/reserves.tsx')).ReservesScreen), 'wide'],
   network: ['Network', lazyScreen(async () => (await import('./screens/network.tsx')).NetworkScreen), 'wide'],
   contracts: ['Contracts', lazyScreen(async () => (await import('./screens/contracts.tsx')).ContractsScreen), 'wide'],
