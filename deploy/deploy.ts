@@ -68,8 +68,9 @@ const TIMEOUT_SECONDS = 60
  * Waits until the client can estimate the creations, and returns the nonce of the first one. Estimates run on the
  * latest block. The deployer must have no pending transaction, so that the registry gets its predicted address there,
  * and that block must not be older than the beacon chain's genesis.
+ * @throws DeployError DEPLOYMENT_FAILED after a minute.
  */
-async function waitUntilEstimable({ provider, deployer, chain: { genesisTime } }: PlanRequest): Promise<number> {
+export async function waitUntilEstimable({ provider, deployer, chain: { genesisTime } }: PlanRequest): Promise<number> {
   for (let waited = 0; ; waited++) {
     const [latestNonce, pendingNonce, head] = await Promise.all([
       provider.getTransactionCount(deployer, 'latest'),

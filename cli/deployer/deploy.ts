@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { connectChain } from '#deploy/chain.ts'
 import { describeClockSource, readClockSource } from '#deploy/clock.ts'
 import { buildStandardJsonInput, SOLC_VERSION } from '#deploy/compiler.ts'
-import { deployNetwork, prepareNetwork } from '#deploy/deploy.ts'
+import { deployNetwork, prepareNetwork, waitUntilEstimable } from '#deploy/deploy.ts'
 import { DeployError } from '#deploy/errors.ts'
 import { DEPLOY_TARGETS, type DeployTarget } from '#deploy/networks.ts'
 import {
@@ -38,6 +38,8 @@ export async function deploy(flags: Flags): Promise<void> {
   const signer = wallet?.connect(provider)
   if (signer !== undefined) await waitForPendingTransactions(signer)
   const request = { provider, deployer: address, chain, parameters }
+  // With --print, the other wallet's creations may still be pending. They have to be counted too.
+  await waitUntilEstimable(request)
   const deployed = await countDeployed(request)
   const prepared = await prepareNetwork({ ...request, deployed })
   const { addresses, creations } = prepared

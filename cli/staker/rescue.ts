@@ -7,7 +7,6 @@ import { getLatestView } from '#client/network.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
 import { computeExitFee, convertToAssets, dropDust, getOverview, sumRequest } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import type { Account, Progress } from '#upkeep/rescue/account.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
@@ -79,8 +78,6 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
   if (flags.print && amount !== 'all')
     console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
-  // An interrupted rescue may have left its withdrawal request pending.
-  if (account.wallet !== undefined) await waitForPendingTransactions(account.wallet)
   const { overview, balance, wrapped } = await readHoldings(account)
   const open = await readOpenRequests(account)
   const queued = dropDust(network, open).reduce((sum, request) => sum + sumRequest(request), 0n)

@@ -127,12 +127,13 @@ export async function send(calls: Calls, wallet: Connection, { onStep, onInclude
         call,
         estimate && computeGasLimit({ estimate, blockGasLimit: before.gasLimit }),
       )
-      // A Safe returns its own hash, which is in no block, and reports its status as that of a batch.
+      // A Safe returns its own hash, which is in no block, and reports its status as that of a batch. The wallet of a
+      // delegated account (EIP-7702) may relay the call too.
       await waitForInclusion({
         call,
         before,
         hash,
-        ...(isContractCode(code) ? { getWalletOutcome: () => readBatchOutcome(wallet, hash) } : {}),
+        ...(code !== '0x' ? { getWalletOutcome: () => readBatchOutcome(wallet, hash) } : {}),
       })
       sentCount++
       if (isStepwise) onStep('proving')

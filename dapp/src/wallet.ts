@@ -4,7 +4,7 @@ import { createStore } from 'mipd'
 import type { Call } from '#client/actions.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { Outcome } from '#client/rpc/inclusion.ts'
-import { createWalletTransport, NodeProvider } from '#client/rpc/provider.ts'
+import { createWalletTransport, NodeProvider, withTimeout } from '#client/rpc/provider.ts'
 import { sleep } from '#client/rpc/sleep.ts'
 import { getChainName } from './format.ts'
 import { getErrorCode, isUnsupported, WALLET_ERROR } from './wallet-errors.ts'
@@ -183,6 +183,9 @@ export async function switchChain({ provider }: Connection, chainId: bigint, rpc
   if (connection.value?.provider === provider) connection.value = { ...connection.value, chainId: currentChainId }
 }
 
+/** Generous, because wallets queue and retry requests. Prompts for the user do not go this way. */
+const READ_TIMEOUT_MS = 60_000
+
 const walletNodes = new WeakMap<Provider, Map<bigint, NodeProvider>>()
 
 /** Returns an ethers provider that reads through the wallet's node. There is one instance per wallet and chain. */
@@ -197,7 +200,7 @@ export function getWalletNode({ provider, chainId }: Connection): NodeProvider {
     }
     return createWalletTransport(provider).request(method, params)
   }
-  const node = byChain.get(chainId) ?? new NodeProvider({ request }, chainId)
+  const node = byChain.get(chainId) ?? new NodeProvider(withTimeout({ request }, READ_TIMEOUT_MS), chainId)
   walletNodes.set(provider, byChain.set(chainId, node))
   return node
 }
@@ -265,7 +268,8 @@ const OUTCOMES: Readonly<Record<number, Outcome>> = { 2: 'done', 4: 'replaced', 
 
 /** Reads a batch's outcome from the wallet. Undefined while it is pending. */
 export async function readBatchOutcome({ provider }: Connection, id: string): Promise<Outcome | undefined> {
-  const { status }: { status: number } = await provider.request({ method: 'wallet_getCallsStatus', params: [id] })
+  const transport = withTimeout(createWalletTransport(provider), READ_TIMEOUT_MS)
+  const { status } = (await transport.request('wallet_getCallsStatus', [id])) as { readonly status: number }
   return OUTCOMES[Math.floor(status / 100)]
 }
 

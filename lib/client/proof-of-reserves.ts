@@ -3,7 +3,7 @@ import { WEI_PER_GWEI } from './amounts.ts'
 import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import { decodeEvent, getEventTopic } from './events.ts'
-import type { BlockView, Network } from './network.ts'
+import { type BlockView, type Network, readEach } from './network.ts'
 import { getPackedPools, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
 import { getLogsPaged } from './rpc/logs.ts'
@@ -155,7 +155,7 @@ export async function getLastBalanceProof(
       deposited !== 0n && deposited <= lastProvenSnapshotId && (closed === 0n || closed >= lastProvenSnapshotId),
   )
   const provenLogs = logs.filter(({ topics }) => topics[0] === provenTopic)
-  const pools = (await Promise.all(provenLogs.map((log) => readProvenPools(network, log, snapshotPools)))).flat()
+  const pools = (await readEach(provenLogs, (log) => readProvenPools(network, log, snapshotPools))).flat()
   if (pools.length < snapshotPools.length) throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
   return {
     time: Number(timestamp),

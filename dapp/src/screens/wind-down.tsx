@@ -25,7 +25,8 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
   // Each open request costs a transaction, and anybody can give an account tiny ones. They wait until nothing else is due.
   const larger = requests.filter((request) => !isDust(network, request))
   const hasTokensToRedeem = account.wrapped > 0n || redeemable >= DUST
-  const selected = hasTokensToRedeem || larger.length > 0 ? larger : requests
+  const hasOnlyDust = !hasTokensToRedeem && larger.length === 0
+  const selected = hasOnlyDust ? requests : larger
   const paid = selected.filter(({ claimable }) => claimable > 0n)
   const open = selected.filter(({ stage }) => stage !== 'ready')
   const claimable = addUp(paid.map((request) => request.claimable))
@@ -49,6 +50,9 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
         <Fact name="Your stake">{formatAmount(stakeValue.value)} ETH</Fact>
         <Fact name="Your part of the ETH that has arrived">{formatAmount(redeemable)} ETH</Fact>
       </dl>
+      {hasOnlyDust && !isEmpty && (
+        <p class="note">Only tiny requests are left. Their gas may cost more than they pay.</p>
+      )}
       <Action
         isDisabled={isEmpty}
         calls={({ account: owner }) => buildCalls(owner)}

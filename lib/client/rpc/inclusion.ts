@@ -44,13 +44,14 @@ const isSameHex = (a: string | null, b: string): boolean => a?.toLowerCase() ===
 
 /**
  * Returns whether a transaction in which the call's target has emitted a log made the call. For a smart account, the
- * call is nested in the calldata of a transaction to that account. Calldata for any other contract proves nothing,
- * because a stranger can append a copy of the call to it. So only the wallet can confirm a call that a bundler relays.
+ * call is nested in the calldata of a transaction from or to that account. Any other calldata proves nothing, because a
+ * stranger can append a copy of the call to it. So only the wallet can confirm a call that a bundler relays. Whoever
+ * executes another fully signed transaction of a Safe to the same target could still append such a copy.
  */
 function containsCall({ from, to, data, value }: TransactionResponse, { account, call }: SentCall): boolean {
   if (isSameHex(to, call.to)) return isSameHex(from, account) && isSameHex(data, call.data) && value === call.value
   const parts = [call.to, call.data, toBeHex(call.value, 32)]
-  return isSameHex(to, account) && parts.every((part) => data.includes(toHexDigits(part)))
+  return (isSameHex(from, account) || isSameHex(to, account)) && parts.every((part) => data.includes(toHexDigits(part)))
 }
 
 /**
@@ -78,7 +79,9 @@ export async function waitForOutcome(
       if (pending !== null && isSameHex(pending.from, account)) nonce = pending.nonce
       return undefined
     }
-    // A smart account's transaction can succeed although the nested call has failed.
+    // A smart account's transaction can succeed although the nested call has failed. In a bundle, the target's logs may
+    // then be a stranger's.
+    if ((await getWalletOutcome?.().catch(() => undefined)) === 'failed') return 'failed'
     const reachedTarget =
       isSameHex(receipt.to, call.to) || receipt.logs.some(({ address }) => isSameHex(address, call.to))
     return receipt.status !== 0 && reachedTarget ? 'done' : 'failed'

@@ -83,3 +83,16 @@ export const createWalletTransport = (wallet: Eip1193Provider): Transport => ({
       throw toRefusedError(method, inner ?? Object(error))
     }),
 })
+
+/** Returns a transport whose requests fail with `ChainError` TIMEOUT after `timeoutMs`. A wallet may never answer. */
+export const withTimeout = (transport: Transport, timeoutMs: number): Transport => ({
+  request: (method, params) =>
+    new Promise((resolve, reject) => {
+      const fail = () => reject(new ChainError('TIMEOUT', `${method}: no answer within ${timeoutMs} ms`, { method }))
+      const timer = setTimeout(fail, timeoutMs)
+      transport
+        .request(method, params)
+        .finally(() => clearTimeout(timer))
+        .then(resolve, reject)
+    }),
+})

@@ -19,15 +19,16 @@ type PoolTransaction = Fees & { readonly hash: string; readonly to: string | und
 
 /**
  * Waits until all earlier transactions of an account are included, because a new one would only queue behind them.
+ * @returns Whether there were any.
  * @throws WalletError STUCK, which names the oldest one and how to replace it.
  */
-export async function waitForPendingTransactions(wallet: BaseWallet): Promise<void> {
+export async function waitForPendingTransactions(wallet: BaseWallet): Promise<boolean> {
   const next = await wallet.getNonce('pending')
-  for (;;) {
+  for (let hasWaited = false; ; hasWaited = true) {
     const nonce = await wallet.getNonce('latest')
     // Look into the pool even if the nonces agree: some clients do not count an underpriced transaction as pending.
     const waiting = nonce > next ? undefined : await findInTxPool(wallet, nonce)
-    if (nonce >= next && waiting === undefined) return
+    if (nonce >= next && waiting === undefined) return hasWaited
     if (await isIncludedSoon(wallet, nonce, waiting)) continue
     const known = waiting && [
       waiting.hash,

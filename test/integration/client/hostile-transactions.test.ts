@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { type BaseWallet, concat, dataSlice, encodeRlp, keccak256, parseEther, toBeArray, toBeHex } from 'ethers'
-import { deposit } from '#client/actions.ts'
+import { deposit, depositWrapped } from '#client/actions.ts'
 import { encodeCall } from '#client/contracts.ts'
 import { findCreations } from '#client/creations.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
@@ -111,6 +111,14 @@ describe('a stranger’s transactions', () => {
     await safe.propose([{ to, data, value: String(value) }])
     await safe.execute()
     assert.equal(await poll(), 'done')
+  })
+
+  it('waitForOutcome believes the wallet that a call has failed, if a stranger’s call shares its transaction', async () => {
+    const { address: account } = await chain.createUser(ETH)
+    const before = { block: await chain.provider.getBlockNumber(), nonce: 0 }
+    const { hash } = await stranger.sendTransaction(depositWrapped(network, ETH, stranger.address))
+    const sent = { account, call: deposit(network, ETH), before, hash, getWalletOutcome: async () => 'failed' as const }
+    assert.equal((await waitForOutcome(network.provider, sent)).outcome, 'failed')
   })
 
   it('getLastBalanceProof reads a proof with an invalid authorization', async () => {

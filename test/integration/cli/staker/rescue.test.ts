@@ -86,6 +86,27 @@ describe('a rescue', () => {
     )
   })
 
+  it('warns if an interrupted run has left a transaction, as every command of a staker does', async (t) => {
+    const { provider, rpcUrl, addresses } = chain
+    const staker = await chain.createUser(3n * ETH)
+    const keyFile = join(home, 'interrupted-key')
+    writeFileSync(keyFile, staker.privateKey)
+    await provider.send('evm_setAutomine', [false])
+    t.after(() => provider.send('evm_setAutomine', [true]))
+    await staker.sendTransaction(deposit(await openNetwork(provider, addresses.registry), ETH))
+    const hasLooked = Promise.withResolvers<void>()
+    const proxy = createFaultyProxy(rpcUrl, (method) => void (method === 'txpool_contentFrom' && hasLooked.resolve()))
+    await proxy.start()
+    t.after(() => proxy.stop())
+    const nodes = ['--rpc-url', proxy.url, '--beacon-url', 'http://127.0.0.1:9', '--registry', addresses.registry]
+    const run = () => openpools(['rescue', '--key-file', keyFile, ...nodes], { HOME: home })
+    const ended = run()
+    await Promise.race([hasLooked.promise, ended])
+    await provider.send('evm_mine', [])
+    assert.match((await ended).stderr, /An earlier transaction.*add --yes/s)
+    assert.doesNotMatch((await run()).stderr, /An earlier transaction/)
+  })
+
   it('names an older transaction that is stuck', async (t) => {
     const { provider, rpcUrl, addresses } = chain
     const staker = await chain.createUser(ETH)

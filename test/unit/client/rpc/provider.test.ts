@@ -5,7 +5,7 @@ import { getInterface } from '#client/contracts.ts'
 import { openNetwork } from '#client/network.ts'
 import { explainError } from '#client/refusals.ts'
 import { getLogsPaged } from '#client/rpc/logs.ts'
-import { createWalletTransport, NodeProvider } from '#client/rpc/provider.ts'
+import { createWalletTransport, NodeProvider, withTimeout } from '#client/rpc/provider.ts'
 
 const to = `0x${'ab'.repeat(20)}`
 const TOO_SMALL = getInterface('stakingPool').encodeErrorResult('DepositTooSmall', [10n ** 16n, 1n])
@@ -39,6 +39,11 @@ describe('NodeProvider', { concurrency: true }, () => {
       }
     })
   }
+
+  it('gives up on a wallet that never answers, if its transport has a timeout', async () => {
+    const silent = createWalletTransport({ request: () => new Promise(() => {}) })
+    await assert.rejects(new NodeProvider(withTimeout(silent, 1), 1).call({ to }), { code: 'TIMEOUT' })
+  })
 
   it('throws a revert without a retry, also if a wallet has wrapped it', async () => {
     const revert = { code: 3, message: 'execution reverted', data: TOO_SMALL }
