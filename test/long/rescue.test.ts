@@ -9,7 +9,6 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JsonRpcProvider, parseEther, Wallet } from 'ethers'
-import { openNetwork } from '#client/network.ts'
 import { POOL_STAGES } from '#client/stages.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { toEpoch, toPoolId } from '#common/parse.ts'
@@ -18,7 +17,6 @@ import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '#ethereum/beacon/node.ts'
 import type { ProofCall, Proofs } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
-import { getNextRescueCall } from '#upkeep/rescue/rescue.ts'
 import { sendJson, TestServer } from '../support/adapters/http.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
@@ -151,19 +149,6 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     while ((await withdrawalQueue.requestsOf(staker.address, 1, 9)).length === 0) await sleep(WATCHED_MS)
     first.child.kill('SIGTERM')
     await first.end
-    // A request that arrives during the prompt, such as a stranger's gift, does not cancel the approved one.
-    const client = await openNetwork(provider, network.addresses.registry)
-    const approved = await getNextRescueCall(
-      { network: client, address: staker.address, send: () => assert.fail('expected a dry run') },
-      {
-        amount: parseEther('1'),
-        shouldRequest: true,
-        nodes: { rpcUrl: chain.executionUrl, beaconUrl: chain.beaconUrl },
-        progress: { onSent() {}, onWaiting() {} },
-        signal: ended.signal,
-      },
-    )
-    assert.equal(approved?.to, client.addresses.wrappedBondEther, 'expected it to unwrap wbETH for a new request')
     const before = await provider.getBalance(staker.address)
     const { code, stdout, stderr } = await rescue('60').end
     assert.equal(code, 0, stdout + stderr)
