@@ -45,6 +45,10 @@ function createConsensusConfig(slotSeconds: number): Record<string, string> {
     SLOT_DURATION_MS: String(slotSeconds * 1000),
     // The pools get into the sync committee soon, and its period changes several times.
     EPOCHS_PER_SYNC_COMMITTEE_PERIOD: '4',
+    // Selecting a sync committee from validators of 32 ETH shuffles about 33,000 candidates. With mainnet's 90 rounds,
+    // Prysm stalls for up to a minute in each of these short periods if the CPU has no SHA extensions. Operators and
+    // contracts never shuffle, so this spares only Prysm.
+    SHUFFLE_ROUND_COUNT: '10',
     // Each contribution costs Prysm's beacon node 128 signatures, and here one node makes them all.
     TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: '4',
     // Both pools may enter in one epoch.
