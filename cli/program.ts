@@ -49,13 +49,16 @@ export function createProgram(): Command {
   for (const [heading, commands] of Object.entries(groups))
     for (const command of commands) program.addCommand(command.helpGroup(heading))
   acceptYes(program)
-  program.commandsGroup('For anybody:')
   inheritSettings(
-    program
-      .helpCommand('help [command]', 'show the help of a command')
-      .configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }),
+    addHelpCommand(program).configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }),
   )
+  // Subcommands share the help command that they inherit, so only a new one may get the heading.
+  addHelpCommand(program.commandsGroup('For anybody:'))
   return program
+}
+
+function addHelpCommand(command: Command): Command {
+  return command.helpCommand('help [command]', 'show the help of a command')
 }
 
 /** Lets commands that never ask ignore --yes, because scripts pass it to every command. */

@@ -17,6 +17,7 @@ const POOLS = 2
 const START_TIMEOUT_MS = 2_400_000
 /** Stays well below the 5 s that `MachineWatch` takes for a pause. */
 const SAMPLE_MS = 2_000
+const PROGRESS_MS = 300_000
 const MIN_INCLUDED_FRACTION = 0.99
 /** Missed duties that are reported one by one. */
 const MAX_LISTED_MISSES = 12
@@ -108,7 +109,13 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       await wait(fault.until)
       await injector.end(fault)
     }
-    await Promise.all([wait(lengthMs), ...faults.map(injectFault)])
+    const reportProgress = async (): Promise<void> => {
+      for (let time = 0; time < lengthMs; time += PROGRESS_MS) {
+        await wait(time)
+        console.log(`${formatElapsed(time)}  slot ${cluster.slotNow()}, ${formatElapsed(lengthMs - time)} left`)
+      }
+    }
+    await Promise.all([wait(lengthMs), reportProgress(), ...faults.map(injectFault)])
     clearInterval(sampling)
     const last = cluster.slotNow()
     // An attestation can be included for an epoch.

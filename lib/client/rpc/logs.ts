@@ -8,10 +8,14 @@ export type BlockRange = { readonly from: number; readonly to: number }
 /** Consecutive pages that a node must accept before the page size is doubled again. */
 const SUCCESSES_TO_GROW = 16
 
-/** There is no standard error for a range that is too large: nodes send any JSON-RPC error, HTTP 413, or time out. */
+/**
+ * There is no standard error for a range that is too large: nodes send any JSON-RPC error, HTTP 413, or time out. A node
+ * without limits sends more than `readText` accepts.
+ */
 const mayBeTooLarge = (error: unknown): boolean =>
   findRpcError(error) !== undefined ||
-  (error instanceof ChainError && (error.code === 'TIMEOUT' || error.data.status === 413))
+  (error instanceof ChainError &&
+    (error.code === 'TIMEOUT' || error.data.status === 413 || error.cause instanceof RangeError))
 
 /**
  * Reads the logs of a block range in pages. It halves the page size when the node refuses a page, and remembers that

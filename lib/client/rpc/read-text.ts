@@ -3,7 +3,7 @@ const MAX_CHARACTERS = 2 ** 28
 
 /**
  * Returns the body of an answer as text.
- * @throws Error if it is too long, or if the connection breaks.
+ * @throws RangeError if it is too long, or another error if the connection breaks.
  */
 export async function readText(response: Response, maxCharacters = MAX_CHARACTERS): Promise<string> {
   const decoder = new TextDecoder()
@@ -16,7 +16,7 @@ export async function readText(response: Response, maxCharacters = MAX_CHARACTER
     length += part.length
     if (length > maxCharacters) {
       await reader?.cancel()
-      throw new Error(`expected an answer of at most ${maxCharacters} characters, it goes on`)
+      throw new RangeError(`expected an answer of at most ${maxCharacters} characters, it goes on`)
     }
     parts.push(part)
   }

@@ -1,12 +1,30 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { LogPager } from '#client/rpc/logs.ts'
 import { readText } from '#client/rpc/read-text.ts'
 import { createParser } from '#ethereum/beacon/api/event-stream.ts'
+import { sendJson, TestServer } from '../../../support/adapters/http.ts'
 
 it('readText returns a body unchanged, and rejects an endless one', async () => {
   assert.equal(await readText(new Response('½ an answer')), '½ an answer')
   const endless = new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(1_000).fill(0x20)) })
   await assert.rejects(readText(new Response(endless), 10_000), /expected an answer of at most 10000 characters/)
+})
+
+it('logs are read in smaller pages if a node without limits sends more than we accept', async (t) => {
+  const node = new TestServer((_, response, body) => {
+    const [{ from, to }] = JSON.parse(body).params
+    sendJson(response, { result: Array.from({ length: to - from + 1 }, () => 'x'.repeat(100)) })
+  })
+  await node.start()
+  t.after(() => node.stop())
+  const read = (maxCharacters: number) => {
+    const rpc = new JsonRpc(node.url, maxCharacters)
+    return new LogPager().read({ from: 1, to: 50 }, (page) => rpc.request('eth_getLogs', [page]) as Promise<string[]>)
+  }
+  assert.equal((await read(1_000)).length, 50)
+  await assert.rejects(read(100), /at most 100 characters/)
 })
 
 it('createParser rejects an endless event, of empty or full lines', () => {
