@@ -9,8 +9,8 @@ export type BlockRange = { readonly from: number; readonly to: number }
 const SUCCESSES_TO_GROW = 16
 
 /**
- * There is no standard error for a range that is too large: nodes send any JSON-RPC error, HTTP 413, or time out. A node
- * without limits sends more than `readText` accepts.
+ * There is no standard error for a range that is too large: nodes send any JSON-RPC error, HTTP 413, or time out.
+ * A node without limits sends more than `readText` accepts.
  */
 const mayBeTooLarge = (error: unknown): boolean =>
   findRpcError(error) !== undefined ||
