@@ -17,7 +17,7 @@ import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '#ethereum/beacon/node.ts'
 import type { ProofCall, Proofs } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
-import { sendJson, TestServer } from '../support/adapters/http.ts'
+import { type Handler, sendJson, TestServer } from '../support/adapters/http.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
 import { connectDeployer } from '../support/contracts/deployer.ts'
@@ -70,6 +70,21 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     return { child, end: end.finally(() => running.delete(child)) }
   }
   const rescue = (...args: readonly string[]) => stake('rescue', '--beacon-url', chain.beaconUrl, ...args)
+
+  const forwardToBeaconNode: Handler = (request, response, body) => {
+    const { accept = '*/*', 'content-type': type = 'application/json' } = request.headers
+    const post = request.method === 'POST' ? { method: 'POST', body } : {}
+    fetch(`${chain.beaconUrl}${request.url}`, { headers: { accept, 'content-type': type }, ...post })
+      .then(async (answer) => {
+        const forwardedHeaders = ['content-type', 'eth-consensus-version'].map((name) => [
+          name,
+          answer.headers.get(name) ?? '',
+        ])
+        response.writeHead(answer.status, Object.fromEntries(forwardedHeaders))
+        response.end(new Uint8Array(await answer.arrayBuffer()))
+      })
+      .catch(() => response.destroy())
+  }
 
   /** Proves a call and sends it, as soon as the contract takes it. */
   async function sendProven(proofs: Proofs, call: ProofCall): Promise<void> {
@@ -140,17 +155,27 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('gets a part out of a living pool, also for wbETH, though it is stopped and started again', async () => {
+  it('gets a part out of a living pool, also for wbETH, though it is stopped and started again', async (t) => {
     const { withdrawalQueue, poolWithdrawals, pools, stakingPool } = network
     chain.paceMs = WATCHED_MS
     const wrapped = await stake('wrap', '50').end
     assert.equal(wrapped.code, 0, wrapped.stderr)
-    const first = rescue('60')
-    while ((await withdrawalQueue.requestsOf(staker.address, 1, 9)).length === 0) await sleep(WATCHED_MS)
+    // The beacon node is first asked after the approval. A request that appears then must not replace the approved one.
+    let otherRequest: Promise<Ended> | undefined
+    const node = new TestServer((...args) => {
+      otherRequest ??= stake('withdraw', '0.5').end
+      void otherRequest.then(() => forwardToBeaconNode(...args))
+    })
+    await node.start()
+    t.after(() => node.stop())
+    const first = stake('rescue', '--beacon-url', node.url, '59.5')
+    const countRequests = async () => (await withdrawalQueue.requestsOf(staker.address, 1, 9)).length
+    while (first.child.exitCode === null && (await countRequests()) < 2) await sleep(WATCHED_MS)
     first.child.kill('SIGTERM')
-    await first.end
+    const interrupted = await first.end
+    assert.equal(await countRequests(), 2, interrupted.stdout + interrupted.stderr)
     const before = await provider.getBalance(staker.address)
-    const { code, stdout, stderr } = await rescue('60').end
+    const { code, stdout, stderr } = await rescue('59.5').end
     assert.equal(code, 0, stdout + stderr)
     assert.match(stdout, /requested withdrawals from the validators \(gas: .*\n(.*\n)*claimed \S+ ETH/)
     assert.ok((await provider.getBalance(staker.address)) - before > parseEther('59'))
@@ -197,18 +222,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     // This node gives no states, so nothing can be counted.
     const node = new TestServer((request, response, body) => {
       if (request.url?.includes('/debug/')) return sendJson(response, { code: 404, message: 'state not found' }, 404)
-      const { accept = '*/*', 'content-type': type = 'application/json' } = request.headers
-      const post = request.method === 'POST' ? { method: 'POST', body } : {}
-      fetch(`${chain.beaconUrl}${request.url}`, { headers: { accept, 'content-type': type }, ...post })
-        .then(async (answer) => {
-          const forwardedHeaders = ['content-type', 'eth-consensus-version'].map((name) => [
-            name,
-            answer.headers.get(name) ?? '',
-          ])
-          response.writeHead(answer.status, Object.fromEntries(forwardedHeaders))
-          response.end(new Uint8Array(await answer.arrayBuffer()))
-        })
-        .catch(() => response.destroy())
+      forwardToBeaconNode(request, response, body)
     })
     await node.start()
     const { code, stdout, stderr } = await stake('rescue', '--beacon-url', node.url, '--json').end
