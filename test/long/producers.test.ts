@@ -53,9 +53,11 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
     const { network } = cluster.parts
     const { processes } = cluster.watchers
     const keys = ['--data-dir', folder, '--password-file', owner.passwordFile]
+    const chain = ['--rpc-url', network.executionUrl, '--registry', network.registry]
     await processes.run(CLI, [
       'init',
       ...keys,
+      ...chain,
       '--phrase-file',
       `${folder}/recovery-phrase`,
       '--count',
@@ -65,10 +67,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
     const registered = await processes.run(CLI, [
       'register',
       ...keys,
-      '--rpc-url',
-      network.executionUrl,
-      '--registry',
-      network.registry,
+      ...chain,
       '--yes',
       '--json',
       ...['--owner-key-file', owner.keyFile, '--owner-password-file', owner.passwordFile],
