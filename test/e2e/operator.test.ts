@@ -264,7 +264,7 @@ it('operator on a real chain', async (t) => {
     }
     const findings = await until(unlessStalled, AbortSignal.timeout(TIMEOUT_MS))
     const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
-    assert.deepEqual([findings.length, wrong], [11, []])
+    assert.deepEqual([findings.length, wrong], [12, []])
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 

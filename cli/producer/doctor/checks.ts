@@ -21,7 +21,7 @@ import { readFreeBytes } from '#operator/app/status/disk-space.ts'
 import type { OperatorStatus, ProducerStatus } from '#operator/app/status.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
 import { createReader } from '#upkeep/contracts.ts'
-import { describePortStatus, LOW_BALANCE, readStatus } from '../status/table.ts'
+import { describeBackupStatus, describePortStatus, LOW_BALANCE, readStatus } from '../status/table.ts'
 import { checkPort, sampleNodes } from './port.ts'
 
 export type DoctorOptions = {
@@ -37,6 +37,8 @@ export type DoctorOptions = {
 
 /** One line of the report: its subject, what was found, and what to do about it. Only problems have `advice`. */
 export type Finding = { readonly what: string; readonly found: string; readonly advice?: string }
+
+type Findings = Finding | readonly Finding[]
 
 const SLOW_FSYNC_MS = 20
 const MIN_DISK_BYTES = 2 ** 30
@@ -80,7 +82,7 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
     const port = status && describePortStatus(status)
     return port === undefined ? [] : [{ what: 'port', ...port }]
   }
-  const checks: readonly (readonly [what: string, check: () => Finding | Promise<Finding | readonly Finding[]>])[] = [
+  const checks: readonly (readonly [what: string, check: () => Findings | Promise<Findings>])[] = [
     ...beacons.map((node) => [node.what, () => checkBeaconNode(node)] as const),
     ...clients.map((node) => [node.what, () => checkExecutionClient(node)] as const),
     ['network', () => checkNetwork(options.registry, { beacons, clients }, signal)],
@@ -105,6 +107,7 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
     ...producers
       .filter(({ bondUnlocksAt }) => bondUnlocksAt === null)
       .map((producer) => ['check-in', () => describeCheckIn(producer)] as const),
+    ['backup', () => (status === undefined ? [] : { what: 'backup', ...describeBackupStatus(status, Date.now()) })],
     ['disk', () => checkDisk(options.dataDir)],
     ['memory', checkMemory],
   ]

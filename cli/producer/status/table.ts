@@ -201,11 +201,15 @@ function formatUpdateRows(fork: OperatorStatus['unknownFork']): readonly (readon
   return [['update', `install a newer release before ${day}: this one does not know the fork ${fork.name}`]]
 }
 
-function formatBackup({ backedUpAt: at, sharesWithoutBackup: shares }: OperatorStatus, now: number): string {
-  const last = at === 0 ? 'none' : `checked ${formatDuration(now - at)} ago`
-  return shares > 0
-    ? `${last}: ${shares === 1 ? '1 share is' : `${shares} shares are`} in no backup, check the signer’s --backup-dir and its log`
-    : last
+/** Describes the signer's backup. It has advice if a lost disk would cost key shares. `now` is in ms since 1970. */
+export function describeBackupStatus(
+  { backedUpAt, sharesWithoutBackup }: OperatorStatus,
+  now: number,
+): { readonly found: string; readonly advice?: string } {
+  const found = backedUpAt === 0 ? 'none' : `checked ${formatDuration(now - backedUpAt)} ago`
+  if (sharesWithoutBackup === 0) return { found }
+  const shares = sharesWithoutBackup === 1 ? '1 share is' : `${sharesWithoutBackup} shares are`
+  return { found, advice: `${shares} in no backup, check the signer’s --backup-dir and its log` }
 }
 
 /**
@@ -250,7 +254,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
     ...formatUpdateRows(status.unknownFork),
     ['for gas', formatBalance(status)],
     ...formatGasRows(status.gas, now),
-    ['backup', formatBackup(status, now)],
+    ['backup', Object.values(describeBackupStatus(status, now)).join(': ')],
     ['peers', formatPeers(status)],
     ['port', Object.values(describePortStatus(status) ?? ['–']).join(': ')],
     ...formatEndpointRows('beacon node', status.endpoints.beacon, issueCodes.has('BEACON_NODE')),

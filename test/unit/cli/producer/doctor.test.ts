@@ -154,6 +154,23 @@ describe('runDoctor', () => {
     )
   })
 
+  it('reports key shares that are in no backup', async (t) => {
+    let backup = {}
+    const status = { operator: `0x${'22'.repeat(20)}`, producers: [], notReady: [] }
+    const running = new TestServer((_, response) => sendJson(response, { ...status, ...backup }))
+    await running.start()
+    t.after(() => running.stop())
+    const check = async (backedUpAt: number, sharesWithoutBackup: number): Promise<string> => {
+      backup = { backedUpAt, sharesWithoutBackup }
+      const finding = (await runChecks(t, { head_slot: slotNow() }, { url: running.url })).get('backup')
+      return `${finding?.found}; ${finding?.advice}`
+    }
+    assert.match(await check(0, 2), /^none; 2 shares are in no backup, check the signer’s --backup-dir/)
+    assert.match(await check(Date.now() - 7_200_000, 1), /^checked .* ago; 1 share is in no backup/)
+    assert.match(await check(Date.now() - 60_000, 0), /^checked .* ago; undefined$/)
+    assert.equal(await check(0, 0), 'none; undefined')
+  })
+
   it('reports whether the operator of these keys is running', async (t) => {
     const { dataDir } = await newSigner(t)
     let operator: string = readPublicKeys(dataDir).operatorAddress
