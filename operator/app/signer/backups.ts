@@ -27,7 +27,7 @@ type Sources = {
  * costs no duty. Call `update` when the shares have changed.
  */
 export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
-  /** The shares that the backup had after the last copy, by producer. */
+  /** The shares that the backup had after the last copy, by producer. None if that copy has failed. */
   const copied = new Map<number, ReadonlySet<PoolShareInfo>>()
   // Each file is read once, soon after the signer has opened or written it, and then cached. So a file that is
   // corrupted or deleted later cannot spoil its backup.
@@ -59,6 +59,8 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
         copied.set(number, new Set(heldShares))
       } catch (error) {
         isComplete = false
+        // The disk may be gone, and the earlier copies with it.
+        copied.delete(number)
         log.error('the backup has failed: check --backup-dir and its disk', {
           to,
           reason: describeFileError(error) ?? getErrorMessage(error),

@@ -51,4 +51,11 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   backups.update()
   await until('the next check', () => backups.status().backedUpAt > backedUpAt)
   assert.deepEqual(readFileSync(join(backupDir, keystore)), good, 'damage is not copied')
+
+  rmSync(backupDir, { recursive: true })
+  writeFileSync(backupDir, 'no folder')
+  const lineCount = lines.length
+  test.mock.timers.tick(BACKUP_CHECK_MS)
+  await until('the second failure', () => lines.length > lineCount)
+  assert.equal(backups.status().sharesWithoutBackup, 1, 'a share in a lost backup counts as backed up')
 })
