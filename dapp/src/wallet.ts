@@ -263,14 +263,20 @@ export async function sendBatch(
   }
 }
 
-/** Outcomes by the first digit of an EIP-5792 status code. 1xx is pending. */
+const PENDING_CATEGORY = 1
+/** Outcomes by the first digit of an EIP-5792 status code. */
 const OUTCOMES: Readonly<Record<number, Outcome>> = { 2: 'done', 4: 'replaced', 5: 'failed', 6: 'failed' }
 
-/** Reads a batch's outcome from the wallet. Undefined while it is pending. */
+/**
+ * Reads a batch's outcome from the wallet. Undefined while it is pending.
+ * @throws Error if the wallet does not know the batch, or answers with no status code of EIP-5792.
+ */
 export async function readBatchOutcome({ provider }: Connection, id: string): Promise<Outcome | undefined> {
   const transport = withTimeout(createWalletTransport(provider), READ_TIMEOUT_MS)
   const { status } = (await transport.request('wallet_getCallsStatus', [id])) as { readonly status: number }
-  return OUTCOMES[Math.floor(status / 100)]
+  const category = Math.floor(status / 100)
+  if (category !== PENDING_CATEGORY && !(category in OUTCOMES)) throw new Error(`Unknown status: ${status}`)
+  return OUTCOMES[category]
 }
 
 export type Token = { readonly address: string; readonly symbol: string }

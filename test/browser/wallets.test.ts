@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { type BaseWallet, parseEther, type TransactionLike } from 'ethers'
+import { type BaseWallet, concat, parseEther, type TransactionLike } from 'ethers'
 import type { Page } from 'playwright-core'
 import { StakingPool__factory } from '#typechain/factories/contracts/staking/StakingPool__factory.ts'
 import { WrappedBondEther__factory } from '#typechain/factories/contracts/tokens/WrappedBondEther__factory.ts'
@@ -144,6 +144,26 @@ describe('the page with real wallets', {
       await tab.waitForTextFast(isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH is staked`)
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
       assert.deepEqual(await tab.page.locator('.action code').allTextContents(), isCancelled ? [] : [hash])
+    }
+  })
+
+  it('waits for the wallet’s verdict on a relayed call, unless its status is none of EIP-5792', async () => {
+    const tab = await newTab()
+    const delegation = concat(['0xef0100', otherUser.address])
+    await chain.provider.send('hardhat_setCode', [tab.user.address, delegation])
+    await tab.page.clock.install()
+    await enter(tab)
+    // As in a bundle, the relayer's transaction goes to another contract, and the pool logs a deposit in it.
+    const send = async () => (await wrapper().depositEth(otherUser.address, { value: ETH })).hash
+    const cases: readonly (readonly [statuses: unknown[], amount: string, text: string])[] = [
+      [[100, 100, 500], '0.1', 'The transaction was included, but it failed'],
+      [[100, 200], '0.2', 'Done. 0.2 ETH is staked'],
+      [['CONFIRMED'], '0.3', 'Done. 0.3 ETH is staked'],
+    ]
+    for (const [statuses, amount, text] of cases) {
+      tab.wallet.relayer = { send, getStatus: () => (statuses.length > 1 ? statuses.shift() : statuses[0]) }
+      await stake(tab, amount)
+      await tab.waitForTextFast(text)
     }
   })
 

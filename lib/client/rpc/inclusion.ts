@@ -1,4 +1,4 @@
-import { type Provider, type TransactionResponse, toBeHex } from 'ethers'
+import { type Provider, type TransactionReceipt, type TransactionResponse, toBeHex } from 'ethers'
 import { ChainError } from './errors.ts'
 import { getLogsPaged } from './logs.ts'
 import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
@@ -29,7 +29,7 @@ export type SentCall = {
   readonly before: StateBeforeSend
   /** The hash that the wallet has returned, if any. */
   readonly hash?: string
-  /** Asks the wallet for the outcome. Undefined while it knows none. */
+  /** Asks the wallet for the outcome. Undefined while the call is pending. Rejects if the wallet cannot tell. */
   readonly getWalletOutcome?: () => Promise<Outcome | undefined>
 }
 
@@ -55,6 +55,22 @@ function containsCall({ from, to, data, value }: TransactionResponse, { account,
 }
 
 /**
+ * Returns the outcome of a call whose own hash is mined. Undefined while the wallet still calls it pending.
+ *
+ * A smart account's transaction can succeed although the nested call has failed, and in a bundle the target's logs may
+ * then be a stranger's. So the wallet decides on a nested call. The logs decide only if the wallet cannot tell.
+ */
+async function readMinedOutcome(
+  { status, to, logs }: TransactionReceipt,
+  { call, getWalletOutcome }: SentCall,
+): Promise<Outcome | undefined> {
+  if (status === 0) return 'failed'
+  if (isSameHex(to, call.to)) return 'done'
+  if (!logs.some(({ address }) => isSameHex(address, call.to))) return 'failed'
+  return getWalletOutcome === undefined ? 'done' : getWalletOutcome().catch(() => 'done')
+}
+
+/**
  * Waits until the call is mined, under whatever hash, or until it can no longer be. That can take days while a Safe
  * collects signatures.
  * @throws Only the signal's reason.
@@ -71,20 +87,14 @@ export async function waitForOutcome(
   /** The nonce of the transaction, once the node has seen it. */
   let nonce: number | undefined
 
-  const pollReceipt = async (): Promise<Outcome | undefined> => {
-    if (hash === undefined) return undefined
+  const pollReceipt = async (): Promise<TransactionReceipt | null> => {
+    if (hash === undefined) return null
     const receipt = await provider.getTransactionReceipt(hash).catch(ignoreIndexingError)
-    if (receipt === null) {
-      const pending = nonce === undefined ? await provider.getTransaction(hash).catch(ignoreIndexingError) : null
+    if (receipt === null && nonce === undefined) {
+      const pending = await provider.getTransaction(hash).catch(ignoreIndexingError)
       if (pending !== null && isSameHex(pending.from, account)) nonce = pending.nonce
-      return undefined
     }
-    // A smart account's transaction can succeed although the nested call has failed. In a bundle, the target's logs may
-    // then be a stranger's.
-    if ((await getWalletOutcome?.().catch(() => undefined)) === 'failed') return 'failed'
-    const reachedTarget =
-      isSameHex(receipt.to, call.to) || receipt.logs.some(({ address }) => isSameHex(address, call.to))
-    return receipt.status !== 0 && reachedTarget ? 'done' : 'failed'
+    return receipt
   }
 
   const findHashInLogs = async (): Promise<string | undefined> => {
@@ -104,8 +114,11 @@ export async function waitForOutcome(
   }
 
   const poll = async (): Promise<InclusionResult | undefined> => {
-    const receiptOutcome = await pollReceipt()
-    if (receiptOutcome !== undefined) return { outcome: receiptOutcome, hash }
+    const receipt = await pollReceipt()
+    if (receipt !== null) {
+      const outcome = await readMinedOutcome(receipt, sent)
+      return outcome && { outcome, hash }
+    }
     const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
     if (walletOutcome === 'failed') return { outcome: walletOutcome }
     if (walletOutcome === 'done') return { outcome: walletOutcome, hash: await findHashInLogs().catch(() => undefined) }

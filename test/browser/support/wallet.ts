@@ -30,6 +30,8 @@ export type TestWallet = {
   batches: number
   /** The account is this Safe, and the user one of its owners. */
   safe?: TestSafe
+  /** A relayer that sends the account's calls, and the status that the wallet reports for them. */
+  relayer?: { readonly send: (call: Transaction) => Promise<string>; readonly getStatus: () => unknown }
   /** Returns the error that its node gives instead of an answer. */
   nodeError?: (method: string, params: readonly unknown[]) => RpcError | undefined
   /** A locked wallet shares no account. */
@@ -148,12 +150,14 @@ export async function installWallet(
         return { result: true }
       case 'eth_sendTransaction':
         if (++wallet.transactionRequests > wallet.declinesAfter) return { error: DECLINED }
+        if (wallet.relayer !== undefined) return { result: await wallet.relayer.send(params[0] as Transaction) }
         return { result: await (wallet.safe?.propose([params[0] as Transaction]) ?? sign(params[0] as Transaction)) }
       case 'wallet_getCapabilities':
         return { result: { [wallet.chainId]: { atomic: { status: wallet.atomic } } } }
       case 'wallet_sendCalls':
         return sendBatch((params[0] as { readonly calls: readonly Transaction[] }).calls)
       case 'wallet_getCallsStatus':
+        if (wallet.relayer !== undefined) return { result: { status: wallet.relayer.getStatus() } }
         return params[0] === '0x01'
           ? { result: { status: 200 } }
           : { error: { code: 5730, message: 'No matching bundle found' } }

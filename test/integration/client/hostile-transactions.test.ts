@@ -9,7 +9,7 @@ import { findCreations } from '#client/creations.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
 import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { getOverview } from '#client/queries.ts'
-import { waitForOutcome } from '#client/rpc/inclusion.ts'
+import { type Outcome, waitForOutcome } from '#client/rpc/inclusion.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { NodeProvider } from '#client/rpc/provider.ts'
 import { type ServedNetwork, serveNetwork } from '#test/browser/support/network.ts'
@@ -113,12 +113,36 @@ describe('a stranger’s transactions', () => {
     assert.equal(await poll(), 'done')
   })
 
-  it('waitForOutcome believes the wallet that a call has failed, if a stranger’s call shares its transaction', async () => {
+  const walletAnswers: readonly (readonly [answers: readonly (Outcome | 'pending')[], expected: Outcome])[] = [
+    [['failed'], 'failed'],
+    [['replaced'], 'replaced'],
+    [['pending', 'pending', 'failed'], 'failed'],
+    [['pending', 'pending', 'pending', 'done'], 'done'],
+  ]
+  for (const [answers, expected] of walletAnswers) {
+    it(`waitForOutcome believes a wallet that says ${answers.join(', ')}, if a stranger’s call shares its transaction`, async () => {
+      const user = await chain.createUser(ETH)
+      const before = { block: await chain.provider.getBlockNumber(), nonce: 0 }
+      // A relayed upgrade (EIP-7702) uses the account's nonce, which must not pass for a replacement.
+      await user.sendTransaction({ to: user.address })
+      const { hash } = await stranger.sendTransaction(depositWrapped(network, ETH, stranger.address))
+      const remaining = [...answers]
+      const getWalletOutcome = async () => {
+        const answer = remaining.shift() ?? expected
+        return answer === 'pending' ? undefined : answer
+      }
+      const sent = { account: user.address, call: deposit(network, ETH), before, hash, getWalletOutcome }
+      assert.deepEqual([await waitForOutcome(network.provider, sent), remaining], [{ outcome: expected, hash }, []])
+    })
+  }
+
+  it('waitForOutcome goes by the logs of a relayed call’s receipt, if the wallet cannot report on it', async () => {
     const { address: account } = await chain.createUser(ETH)
     const before = { block: await chain.provider.getBlockNumber(), nonce: 0 }
-    const { hash } = await stranger.sendTransaction(depositWrapped(network, ETH, stranger.address))
-    const sent = { account, call: deposit(network, ETH), before, hash, getWalletOutcome: async () => 'failed' as const }
-    assert.equal((await waitForOutcome(network.provider, sent)).outcome, 'failed')
+    const { hash } = await stranger.sendTransaction(depositWrapped(network, ETH, account))
+    const getWalletOutcome = () => Promise.reject(new Error('unknown bundle id'))
+    const sent = { account, call: deposit(network, ETH), before, hash, getWalletOutcome }
+    assert.equal((await waitForOutcome(network.provider, sent)).outcome, 'done')
   })
 
   it('getLastBalanceProof reads a proof with an invalid authorization', async () => {
