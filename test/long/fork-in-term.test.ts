@@ -8,7 +8,7 @@ import { createFullProfile } from '#devnet/scenario/profile.ts'
 import { runScenario } from '../support/processes/scenario.ts'
 
 /** The pools are active some epochs before it, and their first terms end some epochs after it. */
-const GLOAS_EPOCH = 36
+const GLOAS_EPOCH = 42
 
 it('the scenario of npm start passes when Gloas comes in the middle of the first term', {
   timeout: 2_400_000,
@@ -19,6 +19,7 @@ it('the scenario of npm start passes when Gloas comes in the middle of the first
   const outcome = await runScenario({ ...chain, folder, signal: test.signal })
 
   const { activeEpoch, takeoverEpoch } = outcome
+  test.diagnostic(`active in epoch ${activeEpoch}, Gloas in ${GLOAS_EPOCH}, first takeover in ${takeoverEpoch}`)
   assert.ok(
     activeEpoch < GLOAS_EPOCH,
     `expected the pools to be active before the fork, they were in epoch ${activeEpoch}`,
