@@ -46,7 +46,7 @@ export function doctorCommand(): Command {
       'Run it before you register, and whenever something is wrong. It changes nothing, and opens no key. After "install" it needs sudo.',
       'Once a producer is registered, its operator and its signer have to run. It checks that too.',
       'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
-      'A producer is drawn only while it checks in. A running operator also reports what prevents a check-in, and key shares that are in no backup.',
+      'A producer is drawn only while it checks in. A running operator also reports what prevents a check-in, and a missing or failed backup.',
       'It exits with status 1 if something needs attention.',
     ],
     flags: [

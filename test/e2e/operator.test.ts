@@ -264,7 +264,8 @@ it('operator on a real chain', async (t) => {
     }
     const findings = await until(unlessStalled, AbortSignal.timeout(TIMEOUT_MS))
     const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
-    assert.deepEqual([findings.length, wrong], [12, []])
+    // This signer has no backup directory.
+    assert.deepEqual([findings.length, wrong.map(({ what }) => what)], [12, ['backup']], JSON.stringify(wrong))
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 

@@ -207,9 +207,10 @@ export function describeBackupStatus(
   now: number,
 ): { readonly found: string; readonly advice?: string } {
   const found = backedUpAt === 0 ? 'none' : `checked ${formatDuration(now - backedUpAt)} ago`
-  if (sharesWithoutBackup === 0) return { found }
+  if (sharesWithoutBackup === 0 && backedUpAt !== 0) return { found }
   const shares = sharesWithoutBackup === 1 ? '1 share is' : `${sharesWithoutBackup} shares are`
-  return { found, advice: `${shares} in no backup, check the signer’s --backup-dir and its log` }
+  const risk = sharesWithoutBackup === 0 ? 'a lost disk would cost future shares' : `${shares} in no backup`
+  return { found, advice: `${risk}, check the signer’s --backup-dir and its log, and restart it` }
 }
 
 /**

@@ -154,7 +154,7 @@ describe('runDoctor', () => {
     )
   })
 
-  it('reports key shares that are in no backup', async (t) => {
+  it('reports key shares that are in no backup, and a backup that has never worked', async (t) => {
     let backup = {}
     const status = { operator: `0x${'22'.repeat(20)}`, producers: [], notReady: [] }
     const running = new TestServer((_, response) => sendJson(response, { ...status, ...backup }))
@@ -168,7 +168,7 @@ describe('runDoctor', () => {
     assert.match(await check(0, 2), /^none; 2 shares are in no backup, check the signer’s --backup-dir/)
     assert.match(await check(Date.now() - 7_200_000, 1), /^checked .* ago; 1 share is in no backup/)
     assert.match(await check(Date.now() - 60_000, 0), /^checked .* ago; undefined$/)
-    assert.equal(await check(0, 0), 'none; undefined')
+    assert.match(await check(0, 0), /^none; a lost disk would cost future shares, check the signer’s --backup-dir/)
   })
 
   it('reports whether the operator of these keys is running', async (t) => {

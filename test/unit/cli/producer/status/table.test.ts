@@ -324,7 +324,7 @@ it('says when shares are in no backup', () => {
     formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('backup')) ?? ''
   assert.match(
     getLine({ backedUpAt: 0, sharesWithoutBackup: 2 }),
-    /none: 2 shares are in no backup, check the signer’s --backup-dir and its log$/,
+    /none: 2 shares are in no backup, check the signer’s --backup-dir and its log, and restart it$/,
   )
   assert.match(getLine({ backedUpAt: NOW - 7_200_000, sharesWithoutBackup: 0 }), / ago$/)
 })
