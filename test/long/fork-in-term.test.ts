@@ -7,7 +7,10 @@ import { startChain } from '#devnet/chain/start-chain.ts'
 import { createFullProfile } from '#devnet/scenario/profile.ts'
 import { runScenario } from '../support/processes/scenario.ts'
 
-/** The pools are active some epochs before it, and their first terms end some epochs after it. */
+/**
+ * The pools must be active before it, and their first terms must end after it. On an idle machine that was in epochs 28
+ * and 47, and on an overloaded one in 38 and 67.
+ */
 const GLOAS_EPOCH = 42
 
 it('the scenario of npm start passes when Gloas comes in the middle of the first term', {
