@@ -53,8 +53,8 @@ const groups = {
     term: epochs(8),
     /** For a pool's deposit, and for the end of a term. */
     deadline: epochs(),
-    /** Half an attempt at a ceremony. */
-    ceremonyDeadline: epochs(),
+    /** The length of one attempt at a key generation or a rotation. */
+    attemptLength: epochs(2),
     seedDelay: epochs(),
     /** A partial withdrawal stays pending for 256 epochs on mainnet. */
     confirmationWindow: epochs(1, 255),
@@ -140,10 +140,7 @@ const RULES: readonly (readonly [(p: ProtocolParameters) => boolean, string])[] 
     (p) => p.maxProofAge < p.term,
     'maxProofAge must be below term: the balance that ends a term is newer than the one that began it',
   ],
-  [
-    (p) => 2n * p.ceremonyDeadline <= p.deadline,
-    'deadline must be at least twice ceremonyDeadline: a cluster needs one whole attempt',
-  ],
+  [(p) => p.attemptLength <= p.deadline, 'deadline must be at least attemptLength: a cluster needs one whole attempt'],
   [(p) => p.term <= p.unbondingPeriod, 'term must not exceed unbondingPeriod: a bond answers for its last term'],
   [
     (p) => p.checkInValidity <= p.unbondingPeriod,

@@ -68,7 +68,7 @@ contract Clusters is IClusters, Draws {
         MIN_PRODUCERS = parameters.minProducers;
         TERM = parameters.term;
         DEADLINE = parameters.deadline;
-        ATTEMPT_EPOCHS = 2 * uint256(parameters.ceremonyDeadline);
+        ATTEMPT_EPOCHS = parameters.attemptLength;
     }
 
     modifier only(address caller) {

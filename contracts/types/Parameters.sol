@@ -37,7 +37,7 @@ struct Parameters {
     // Epochs of the beacon chain, whose duration shrinks if slots become shorter
     uint32 term;
     uint32 deadline; // from a pool's request to its deposit, and from a rotation's draw to its completion
-    uint32 ceremonyDeadline; // one attempt of a ceremony lasts twice this
+    uint32 attemptLength; // of one attempt at a key generation or a rotation
     uint32 seedDelay;
     uint32 confirmationWindow;
     uint32 maxProofAge; // of the balance that ends a term

@@ -41,7 +41,7 @@ export type DeploymentParameters = {
   readonly cdtEmission: bigint
   readonly term: number
   readonly deadline: number
-  readonly ceremonyDeadline: number
+  readonly attemptLength: number
   readonly seedDelay: number
   readonly confirmationWindow: number
   readonly maxProofAge: number

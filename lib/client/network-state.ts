@@ -70,9 +70,11 @@ export type OpenCeremony = {
  */
 export type Attempt = { readonly number: number; readonly from: Epoch; readonly until: Epoch }
 
-/** Returns the attempt that is running in an epoch. Attempts are numbered from 1, as in `Clusters.getCeremony`. */
-export function getAttemptAt({ since }: Pick<OpenCeremony, 'since'>, epoch: Epoch, ceremonyDeadline: number): Attempt {
-  const length = 2 * ceremonyDeadline
+/**
+ * Returns the attempt that is running in an epoch. Attempts are numbered from 1, as in `Clusters.getCeremony`.
+ * @param length The parameter `attemptLength`, in epochs.
+ */
+export function getAttemptAt({ since }: Pick<OpenCeremony, 'since'>, epoch: Epoch, length: number): Attempt {
   const past = Math.floor(Math.max(0, epoch - since) / length)
   return { number: past + 1, from: (since + past * length) as Epoch, until: (since + (past + 1) * length) as Epoch }
 }

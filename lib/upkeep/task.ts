@@ -24,7 +24,7 @@ import { GOLDEN_RATIO_CONJUGATE } from './state/turns.ts'
 
 /**
  * The grace period after an outage leaves time for this many attempts at a key generation or resharing. Each attempt
- * lasts 2 × `ceremonyDeadline` epochs.
+ * lasts `attemptLength` epochs.
  */
 const GRACE_ATTEMPTS = 3
 
@@ -128,7 +128,7 @@ export function pickIdRange<Id extends number>(
  * be undone, such as expelling a producer or exiting a pool, wait for that.
  */
 export const isGracePeriodOver = ({ stableEpochs, contracts }: TaskContext): boolean =>
-  stableEpochs >= GRACE_ATTEMPTS * 2 * contracts.parameters.ceremonyDeadline
+  stableEpochs >= GRACE_ATTEMPTS * contracts.parameters.attemptLength
 
 /** Returns a context whose calls are sent with `DEADLINE_URGENCY`, so that they do not wait for cheaper gas. */
 export const withDeadlineUrgency = <W extends TaskContext>(context: W): W => ({

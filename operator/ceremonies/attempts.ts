@@ -72,17 +72,14 @@ const SHORT_ATTEMPT_PARTS = { early: 2, complaint: 1 }
 const MIN_LONG_ATTEMPT_SLOTS = 1_024
 
 /**
- * Returns the waits for an attempt, which lasts twice `ceremonyDeadline` epochs.
+ * Returns the waits for an attempt, which lasts `attemptLength` epochs.
  *
  * A dealer must wait long enough to include every member that any honest member counts as early, or its dealing would
  * be refused. The join wait is therefore three times the early wait: one because an honest member may start its timer
  * that much later than the dealer, one for that member's own early wait, and one for messages in transit.
  */
-export function getWaits(
-  { ceremonyDeadline }: Pick<DeploymentParameters, 'ceremonyDeadline'>,
-  slotsPerEpoch: number,
-): Waits {
-  const attemptSlots = 2 * ceremonyDeadline * slotsPerEpoch
+export function getWaits({ attemptLength }: Pick<DeploymentParameters, 'attemptLength'>, slotsPerEpoch: number): Waits {
+  const attemptSlots = attemptLength * slotsPerEpoch
   const { early, complaint } = attemptSlots >= MIN_LONG_ATTEMPT_SLOTS ? LONG_ATTEMPT_PARTS : SHORT_ATTEMPT_PARTS
   const part = attemptSlots / WAIT_PARTS
   return { early: early * part, join: 3 * early * part, complaint: complaint * part }

@@ -34,7 +34,7 @@ const getAttemptKey = ({ poolId, drawId, attempt }: Pick<AttemptId, 'poolId' | '
 export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void {
   const { chain, clock, contracts, network, log, observer, restoredIn } = ports
   const { spec } = ports.beacon
-  const { ceremonyDeadline } = contracts.parameters
+  const { attemptLength } = contracts.parameters
   /** The attempts that are running, or that wait for a retry after an error. */
   const busy = new Set<string>()
   const sessions = new Map<PoolId, OpenSession>()
@@ -43,7 +43,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   const isOver = (attempt: AttemptId): boolean => {
     const pool = chain.view().finalized.pools.get(attempt.poolId)
     // The view drops a pool in which this node has neither a seat nor a share any more.
-    return pool === undefined || isAttemptOver({ pool, epoch: getFinalEpoch() }, attempt, ceremonyDeadline)
+    return pool === undefined || isAttemptOver({ pool, epoch: getFinalEpoch() }, attempt, attemptLength)
   }
   const getPoolAtHead = (poolId: PoolId): Pool | undefined => chain.view().head.pools.get(poolId)
   const hasResult = ({ poolId, drawId }: AttemptId): boolean =>
@@ -136,7 +136,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
 function findCeremony({ self, contracts, chain }: CeremonyPorts, final: FinalPool): Ceremony | undefined {
   const { pool } = final
   const { ceremony } = pool
-  const attempt = getFinalizedAttempt(final, contracts.parameters.ceremonyDeadline)
+  const attempt = getFinalizedAttempt(final, contracts.parameters.attemptLength)
   if (ceremony === undefined || attempt === undefined) return undefined
   const context = getCeremonyContext(
     pool,

@@ -64,7 +64,7 @@ describe('rotations under simulation', () => {
   it('keep the shares and pledges of a result from the last epoch of its attempt until it is finalized or reorged for good', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(3, 4, 5, 6)]
     // The first attempt ends with epoch 10. Two more begin by the clock while nothing becomes final.
-    const periods = { deadline: 40, ceremonyDeadline: 4 }
+    const periods = { deadline: 40, attemptLength: 8 }
     const change = { ...QUIET, clusters, periods, sendsFrom: 10, late: { from: 10, to: 28, by: Infinity }, epochs: 50 }
     const canonical = await runRotations({ seed: 2, change })
     assert.deepEqual([canonical.violations, canonical.completed, canonical.durationEpochs], [[], 1, [7]])
@@ -103,7 +103,7 @@ describe('rotations under simulation', () => {
   it('A32 wait a tenth of the deadline for a silent drawn member, and then complete without it', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const faults = new Map([[5 as ProducerId, 'silent' as const]])
-    const periods = { deadline: 200, ceremonyDeadline: 8 }
+    const periods = { deadline: 200, attemptLength: 16 }
     const { violations, completed, failed, durationEpochs } = await runRotations({
       seed: 4,
       change: { ...QUIET, faults, clusters, periods, epochs: 44 },

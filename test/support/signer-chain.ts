@@ -20,7 +20,7 @@ export const DEPLOYMENT: SignerDeployment = {
   slotsPerEpoch: 32,
   genesisForkVersion: '0x00000000',
   genesisValidatorsRoot: `0x${'4b'.repeat(32)}` as Root,
-  ceremonyDeadline: 24,
+  attemptLength: 48,
 }
 
 /** Returns a prepare about the attestation of pool 1 in a slot. */

@@ -26,7 +26,7 @@ const MEANINGS = {
   deadShares: 'Paid in at deployment for shares that nobody owns, against inflation attacks.',
   term: 'How long one cluster holds a pool.',
   deadline: 'Time for a new pool to deposit, and for a rotation to complete.',
-  ceremonyDeadline: 'Half of one attempt at a ceremony.',
+  attemptLength: 'Length of one attempt at a key generation or a rotation.',
   seedDelay: 'From the request of a draw to the epoch of its seed.',
   maxProofAge: 'Oldest proof of a balance that can end a term.',
   confirmationWindow: 'Time to prove that the beacon chain has accepted a withdrawal request.',

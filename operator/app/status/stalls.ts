@@ -13,7 +13,7 @@ import type { CeremonyRecord, Stall, StallCode } from '../status.ts'
 export type StallContext = {
   readonly view: Pick<ChainView, 'finalizedTimestamp'>
   readonly spec: SlotSchedule
-  readonly parameters: Pick<DeploymentParameters, 'term' | 'deadline' | 'ceremonyDeadline'>
+  readonly parameters: Pick<DeploymentParameters, 'term' | 'deadline' | 'attemptLength'>
   /** Unix milliseconds. */
   readonly now: number
   /** The ceremonies of one producer. */
@@ -22,10 +22,10 @@ export type StallContext = {
 
 /**
  * Returns the number of epochs after which a ceremony counts as late: a seventh of the time until its deadline (a day
- * on mainnet), and at least the length of one attempt, which is twice `ceremonyDeadline`.
+ * on mainnet), and at least the length of one attempt.
  */
-const computeGraceEpochs = ({ deadline, ceremonyDeadline }: StallContext['parameters']): number =>
-  Math.max(Math.ceil(deadline / 7), 2 * ceremonyDeadline)
+const computeGraceEpochs = ({ deadline, attemptLength }: StallContext['parameters']): number =>
+  Math.max(Math.ceil(deadline / 7), attemptLength)
 
 /** Returns a message if finality is too far behind for any ceremony to finish. Then no member is to blame. */
 export function describeLateFinality({

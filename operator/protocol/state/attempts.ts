@@ -14,8 +14,8 @@ export type FinalPool = { readonly pool: Pool; readonly epoch: Epoch }
  * A node goes by the finalized epoch instead of the clock. It thus creates new shares only when no reorg can bring back
  * the result of an earlier attempt (docs/decisions/0052-attempts-by-the-clock.md).
  */
-export const getFinalizedAttempt = ({ pool, epoch }: FinalPool, ceremonyDeadline: number): Attempt | undefined =>
-  pool.ceremony && getAttemptAt(pool.ceremony, epoch, ceremonyDeadline)
+export const getFinalizedAttempt = ({ pool, epoch }: FinalPool, attemptLength: number): Attempt | undefined =>
+  pool.ceremony && getAttemptAt(pool.ceremony, epoch, attemptLength)
 
 /**
  * Returns whether the finalized chain shows that an attempt has ended. The clock alone cannot tell: a block that is not
@@ -24,10 +24,10 @@ export const getFinalizedAttempt = ({ pool, epoch }: FinalPool, ceremonyDeadline
 export function isAttemptOver(
   final: FinalPool,
   { drawId, attempt }: Pick<AttemptId, 'drawId' | 'attempt'>,
-  ceremonyDeadline: number,
+  attemptLength: number,
 ): boolean {
   if (isCeremonyOver(final.pool, drawId)) return true
-  return final.pool.ceremony?.drawId === drawId && (getFinalizedAttempt(final, ceremonyDeadline)?.number ?? 0) > attempt
+  return final.pool.ceremony?.drawId === drawId && (getFinalizedAttempt(final, attemptLength)?.number ?? 0) > attempt
 }
 
 /** Returns the drawn cluster, followed in a rotation by the current cluster. The position + 1 is the member index. */

@@ -140,7 +140,7 @@ export function createCeremonies(sources: Sources) {
       for (const name of states.listAttempts()) {
         const pool = finalized?.pools.get(name.poolId)
         if (finalized === undefined || pool === undefined || guardsShare(name, chainState)) continue
-        if (!isAttemptOver({ pool, epoch: getFinalizedEpoch(chainState) }, name, deployment.ceremonyDeadline)) continue
+        if (!isAttemptOver({ pool, epoch: getFinalizedEpoch(chainState) }, name, deployment.attemptLength)) continue
         seats.forget(name)
         await states.erase(name)
       }

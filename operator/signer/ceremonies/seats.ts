@@ -40,7 +40,7 @@ export function createSeats(sources: {
     const pool = state?.finalized?.pools.get(poolId)
     if (state?.finalized === undefined || pool?.ceremony?.drawId !== drawId) return undefined
     const { deployment } = state
-    const final = getFinalizedAttempt({ pool, epoch: getFinalizedEpoch(state) }, deployment.ceremonyDeadline)
+    const final = getFinalizedAttempt({ pool, epoch: getFinalizedEpoch(state) }, deployment.attemptLength)
     if (chainId !== deployment.chainId || contract !== deployment.addresses.ceremonies || final?.number !== attempt)
       return undefined
     // Refuse an attempt that began before a restore from backup. The signer may already have dealt or signed a result

@@ -198,7 +198,7 @@ export const DEPLOYMENT_WORDS = {
     cdtEmission: 37,
     term: 38,
     deadline: 39,
-    ceremonyDeadline: 40,
+    attemptLength: 40,
     seedDelay: 41,
     confirmationWindow: 42,
     maxProofAge: 43,

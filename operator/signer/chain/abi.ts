@@ -145,7 +145,7 @@ export const decodeDeployment = (chainId: unknown, result: unknown): SignerDeplo
       slotsPerEpoch: reader.number(chain.slotsPerEpoch),
       genesisForkVersion: reader.hex(chain.genesisForkVersion, 4),
       genesisValidatorsRoot: toRoot(reader.hex(chain.genesisValidatorsRoot)),
-      ceremonyDeadline: reader.number(parameters.ceremonyDeadline),
+      attemptLength: reader.number(parameters.attemptLength),
     }
   })
 

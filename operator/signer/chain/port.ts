@@ -16,7 +16,7 @@ export type SignerDeployment = {
   readonly genesisForkVersion: Hex
   readonly genesisValidatorsRoot: Root
   /** In epochs. Each attempt at a key generation or rotation lasts twice as long. */
-  readonly ceremonyDeadline: number
+  readonly attemptLength: number
 }
 
 export type ContractName = keyof typeof DEPLOYMENT_WORDS.addresses

@@ -29,7 +29,7 @@ const DEALER = 19
 const rotating = shared({ rules: NO_QUEUE }, async (net) => {
   await net.launch({ pools: 2 })
   await drawNextCluster(net, POOL_ID)
-  await net.wait({ epochs: 2 * (ATTEMPT - 1) * Number(net.parameters.ceremonyDeadline) })
+  await net.wait({ epochs: (ATTEMPT - 1) * Number(net.parameters.attemptLength) })
 })
 
 async function drawNextCluster(net: Network, poolId: number) {

@@ -16,7 +16,7 @@ const ACTS = 220
 const PERIODS = {
   term: 12n,
   deadline: 16n,
-  ceremonyDeadline: 2n,
+  attemptLength: 4n,
   activationDelay: 3n,
   checkInValidity: 20n,
   unbondingPeriod: 9n,

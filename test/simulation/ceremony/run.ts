@@ -36,10 +36,9 @@ const SIZE = mainnet.numbers.clusterSize
 /** An attempt, and the wait for finality, have as many slots as on mainnet. */
 const SLOTS_PER_EPOCH = 32
 const EPOCH_MS = SLOTS_PER_EPOCH * SLOT_MS
-const CEREMONY_DEADLINE = mainnet.epochs.ceremonyDeadline
-const ATTEMPT_EPOCHS = 2 * CEREMONY_DEADLINE
+const ATTEMPT_EPOCHS = mainnet.epochs.attemptLength
 /** Members wait for one fewer after each attempt. */
-const PERIODS = { ceremonyDeadline: CEREMONY_DEADLINE, deadline: 10 * ATTEMPT_EPOCHS }
+const PERIODS = { attemptLength: ATTEMPT_EPOCHS, deadline: 10 * ATTEMPT_EPOCHS }
 const WAITS = getWaits(PERIODS, SLOTS_PER_EPOCH)
 /** Epochs after the start of an attempt in which it is final that it has begun. */
 const FINALITY_EPOCHS = 2

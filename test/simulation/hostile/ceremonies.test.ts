@@ -55,7 +55,7 @@ const POOL = 1 as PoolId
 const OTHER_POOL = 2 as PoolId
 const CURRENT = [1, 2, 3, ATTACKER_ID] as ProducerId[]
 const NEXT = [5, 1, 2, ATTACKER_ID] as ProducerId[]
-const ATTEMPT_EPOCHS = 2 * DEPLOYMENT.ceremonyDeadline
+const ATTEMPT_EPOCHS = DEPLOYMENT.attemptLength
 const DRAWN_IN = 100 as Epoch
 
 const KEYGEN: AttemptId = {

@@ -86,7 +86,7 @@ export function checkDisks(invariants: RotationInvariants, { nodes, chain, plan,
       )
       if (
         !guards &&
-        isAttemptOver({ pool, epoch: chain.finalizedEpoch as Epoch }, rotation, plan.periods.ceremonyDeadline)
+        isAttemptOver({ pool, epoch: chain.finalizedEpoch as Epoch }, rotation, plan.periods.attemptLength)
       )
         invariants.addViolation(
           'erasure',

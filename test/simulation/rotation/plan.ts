@@ -81,7 +81,7 @@ export function drawRotationPlan(random: Random, change: Partial<RotationPlan> =
     epochs: 44,
     clusters,
     faults,
-    periods: { deadline: 40, ceremonyDeadline: random.pick([3, 4, 8]) },
+    periods: { deadline: 40, attemptLength: random.pick([6, 8, 16]) },
     networkConditions: random.chance(0.3) ? STORM : CALM,
     longestAbsence: 6,
     crashes: random.chance(0.6) ? random.pick([0.01, 0.03, 0.08]) : 0,
@@ -107,7 +107,7 @@ export const QUIET = {
   stuck: 0,
   unsignedEpochs: 0,
   script: () => {},
-  periods: { deadline: 40, ceremonyDeadline: 8 },
+  periods: { deadline: 40, attemptLength: 16 },
   late: { ...NEVER, by: 0 },
 } as const satisfies Partial<RotationPlan>
 
@@ -142,7 +142,7 @@ export function createMainnetPlan(seed: number, trial: Trial): Partial<RotationP
   }
   // The draw is in epoch 3, and final two epochs later.
   const from = random.int(6, 8)
-  const toEnd = 3 * 2 * mainnet.epochs.ceremonyDeadline
+  const toEnd = 3 * mainnet.epochs.attemptLength
   if (trial === 'outage') return { ...plan, outage: { from, to: from + week }, epochs: from + week + toEnd }
   if (trial === 'no finality')
     return { ...plan, late: { from, to: from + 3 * week, by: Infinity }, epochs: from + 3 * week + toEnd }

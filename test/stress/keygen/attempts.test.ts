@@ -6,7 +6,7 @@ import { assertCompleted } from './support/oracle.ts'
 import { createSimulation, type Simulation } from './support/simulation.ts'
 
 /** Attempts of 8 epochs. Three of four members are enough from epoch 20 on. */
-const periods = { deadline: 200, ceremonyDeadline: 4 }
+const periods = { deadline: 200, attemptLength: 8 }
 
 const advanceToEpoch = (sim: Simulation, epoch: number): Promise<void> =>
   sim.pass(GENESIS_MS + epoch * EPOCH_MS - sim.scheduler.now)
@@ -60,7 +60,7 @@ describe('attempts at a key generation', () => {
   })
 
   it('publish no key while a member that has joined proves no share, until fewer members are required', async (test) => {
-    const sim = await createSimulation(test, { size: 4, periods: { ...periods, ceremonyDeadline: 20 } })
+    const sim = await createSimulation(test, { size: 4, periods: { ...periods, attemptLength: 40 } })
     const [, absentee = assert.fail()] = sim.members
     absentee.onStage = (stage) => stage === 'result' && absentee.kill()
     sim.chain.draw(0)

@@ -27,7 +27,7 @@ import { ProcessExits } from '#devnet/scenario/watch/process-exits.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 
 /** A busy machine needs longer to make a key. */
-const CEREMONY_EPOCHS = 40n
+const ATTEMPT_EPOCHS = 80n
 /** Longer than any test. So the first clusters keep their pools, and nobody drops out of draws. */
 const LONG_EPOCHS = 10_000n
 /** Producers of each operator. */
@@ -175,7 +175,7 @@ export class RunningCluster {
       deadline: LONG_EPOCHS,
       checkInValidity: LONG_EPOCHS,
       unbondingPeriod: LONG_EPOCHS,
-      ceremonyDeadline: CEREMONY_EPOCHS,
+      attemptLength: ATTEMPT_EPOCHS,
       ...choices,
     }
     const { addresses } = await deployNetwork({

@@ -64,7 +64,7 @@ describe('parameters', () => {
       ['basisPoints', 'commission', 900, /maxUpkeep/],
       ['wei', 'poolPenalty', '5000000000000000000', /^poolPenalty/],
       ['epochs', 'term', 225, /maxProofAge/],
-      ['epochs', 'deadline', 47, /ceremonyDeadline/],
+      ['epochs', 'deadline', 47, /attemptLength/],
       ['epochs', 'term', 17_326, /unbondingPeriod/],
       ['genesisEpochs', 'checkInValidity', 17_326, /unbondingPeriod/],
       ['genesisEpochs', 'unpaidAfter', 10, /minRequestAge/],

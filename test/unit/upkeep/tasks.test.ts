@@ -153,7 +153,7 @@ describe('windDownTask', () => {
     fixture.due.set('poolWithdrawals.exitAll', () => undefined)
     // The operator comes back after an outage. Balance proofs get the grace period first.
     fixture.epoch = (1_000 + RULES.windDownAfter) as Epoch
-    await fixture.follow(fixture.epoch + 6 * RULES.ceremonyDeadline)
+    await fixture.follow(fixture.epoch + 3 * RULES.attemptLength)
     assert.deepEqual(fixture.labels(), [])
     fixture.epoch = (fixture.epoch + 1) as Epoch
     await fixture.blocks(3)

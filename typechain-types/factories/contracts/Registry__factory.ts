@@ -228,7 +228,7 @@ import type { NonPayableOverrides } from "../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "ceremonyDeadline",
+            "name": "attemptLength",
             "type": "uint32"
           },
           {
@@ -593,7 +593,7 @@ import type { NonPayableOverrides } from "../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "ceremonyDeadline",
+            "name": "attemptLength",
             "type": "uint32"
           },
           {

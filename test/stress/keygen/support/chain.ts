@@ -50,9 +50,9 @@ export const FIRST_ATTEMPT = {
   attempt: 1,
 } as const
 
-export type Periods = Pick<DeploymentParameters, 'deadline' | 'ceremonyDeadline'>
+export type Periods = Pick<DeploymentParameters, 'deadline' | 'attemptLength'>
 /** One long attempt. Members that start at `HALF_TIME_MS` go on as soon as t of them are there. */
-export const ONE_ATTEMPT: Periods = { deadline: 64, ceremonyDeadline: 32 }
+export const ONE_ATTEMPT: Periods = { deadline: 64, attemptLength: 64 }
 export const HALF_TIME_MS = GENESIS_MS + (ONE_ATTEMPT.deadline / 2) * EPOCH_MS
 
 /** `ICeremonies.Result`. */
@@ -230,7 +230,7 @@ export class CeremonyChain {
       secondsPerSlot: SLOT_MS / 1000,
       slotsPerEpoch: this.spec.slotsPerEpoch,
     }
-    const { ceremonyDeadline } = this.#options.periods
+    const { attemptLength } = this.#options.periods
     const createBlock = (number: number, time: number, state: NetworkState | undefined): SignerBlock => {
       const hash = `0x${number}` as Root
       if (state !== undefined) states.set(hash, state)
@@ -242,7 +242,7 @@ export class CeremonyChain {
       }
     }
     return {
-      getDeployment: async () => ({ ...DEPLOYMENT, ...times, chainId: 7n, addresses: ADDRESSES, ceremonyDeadline }),
+      getDeployment: async () => ({ ...DEPLOYMENT, ...times, chainId: 7n, addresses: ADDRESSES, attemptLength }),
       getBlocks: async () => {
         const view = this.#views.get(self)
         const number = 2 * (view?.headBlock ?? 0)
@@ -329,7 +329,7 @@ export class CeremonyChain {
           .map((word) => word.slice(2))
           .join('')}`,
       )
-    if (result.attempt !== getAttemptAt(ceremony, this.epoch, this.#options.periods.ceremonyDeadline).number)
+    if (result.attempt !== getAttemptAt(ceremony, this.epoch, this.#options.periods.attemptLength).number)
       return 'WrongAttempt'
     const publicShares = (result.publicShares.slice(2).match(/.{96}/g) ?? []).map((share) => toPublicKey(`0x${share}`))
     if (publicShares.length !== members.length) return 'PublicSharesLength'

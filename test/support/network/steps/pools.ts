@@ -111,7 +111,7 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     const { drawId, members, dealers } = await clusters.getCeremony(poolId)
     const { latestDrawEpoch } = await clusters.cluster(poolId)
     const epoch = BigInt(Math.floor((beacon.slot + 1) / beacon.rules.preset.slotsPerEpoch))
-    const attempt = (epoch - latestDrawEpoch) / (2n * deployment.parameters.ceremonyDeadline) + 1n
+    const attempt = (epoch - latestDrawEpoch) / deployment.parameters.attemptLength + 1n
     const {
       members: signers = listIndices(members.length),
       dealers: signingDealers = listIndices(dealers.length),

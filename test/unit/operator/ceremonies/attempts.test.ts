@@ -9,7 +9,7 @@ import { getRequiredMemberCount, getSpan, getWaits } from '#operator/ceremonies/
 import { isAttemptOver } from '#operator/protocol/state/attempts.ts'
 import { mockPool } from '#test/support/network-state.ts'
 
-const { deadline, ceremonyDeadline } = mainnet.epochs
+const { deadline, attemptLength } = mainnet.epochs
 const epoch = (value: number): Epoch => value as Epoch
 const ceremony = { drawId: 7, isRotation: true, members: [], since: epoch(1_000) }
 
@@ -44,18 +44,18 @@ describe('getWaits', () => {
   })
 
   it('keeps the join wait at three early waits, and all waits within half an attempt of any length', () => {
-    for (let epochs = 1; epochs <= 100; epochs++) {
-      const { early, join, complaint } = getWaits({ ceremonyDeadline: epochs }, 32)
+    for (let epochs = 2; epochs <= 200; epochs++) {
+      const { early, join, complaint } = getWaits({ attemptLength: epochs }, 32)
       assert.equal(join, 3 * early)
-      assert.ok(early + join + complaint <= epochs * 32)
+      assert.ok(early + join + complaint <= (epochs * 32) / 2)
     }
   })
 })
 
 describe('isAttemptOver', () => {
   const isOver = (changes: Partial<Pool>, final: number, attempt = 1): boolean =>
-    isAttemptOver({ pool: mockPool(changes), epoch: epoch(final) }, { drawId: 7, attempt }, ceremonyDeadline)
-  const end = 1_000 + 2 * ceremonyDeadline
+    isAttemptOver({ pool: mockPool(changes), epoch: epoch(final) }, { drawId: 7, attempt }, attemptLength)
+  const end = 1_000 + attemptLength
 
   it('is true if a finalized block of a later attempt shows no result', () => {
     const open = { clusterStage: 'ceremony', ceremony } as const

@@ -63,7 +63,7 @@ describe('the signer draws fresh randomness', () => {
 
       const points: string[] = []
       for (const attempt of [1, 2]) {
-        chain.show({ finalized: [pool], finalizedEpoch: (attempt - 1) * 2 * DEPLOYMENT.ceremonyDeadline })
+        chain.show({ finalized: [pool], finalizedEpoch: (attempt - 1) * DEPLOYMENT.attemptLength })
         const attemptId = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId: 1, attempt }
         const { joinKey } = await member.ceremony.join(attemptId)
         const { commitments } = await member.ceremony.deal(

@@ -244,7 +244,7 @@
           },
           {
             "internalType": "uint32",
-            "name": "ceremonyDeadline",
+            "name": "attemptLength",
             "type": "uint32"
           },
           {

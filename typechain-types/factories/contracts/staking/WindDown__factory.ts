@@ -228,7 +228,7 @@ import type { NonPayableOverrides } from "../../../common.ts"
           },
           {
             "internalType": "uint32",
-            "name": "ceremonyDeadline",
+            "name": "attemptLength",
             "type": "uint32"
           },
           {

@@ -13,7 +13,7 @@ import type { ChainView } from '#upkeep/ports/chain.ts'
 
 const DAY = 225
 const spec = { genesisTimeMs: 1_606_824_023_000, slotsPerEpoch: 32, slotDurationMs: 12_000 }
-const parameters = { term: 56 * DAY, deadline: 7 * DAY, ceremonyDeadline: 24 }
+const parameters = { term: 56 * DAY, deadline: 7 * DAY, attemptLength: 48 }
 const TERM_END = parameters.term
 const DRAWN = (TERM_END + 3) as Epoch
 const ids = (...numbers: number[]) => numbers as ProducerId[]

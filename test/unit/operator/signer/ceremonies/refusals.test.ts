@@ -22,7 +22,7 @@ import { filledRoot } from '../support.ts'
 const THRESHOLD = 11
 const CURRENT = Array.from({ length: 16 }, (_, index) => (index + 1) as ProducerId)
 const NEXT = CURRENT.map((id) => (id + 16) as ProducerId)
-const ATTEMPT_EPOCHS = 2 * DEPLOYMENT.ceremonyDeadline
+const ATTEMPT_EPOCHS = DEPLOYMENT.attemptLength
 const ADDRESS = `0x${'ab'.repeat(20)}` as Address
 const ENDORSEMENT = '0x01' as BlsSignature
 

@@ -104,7 +104,7 @@ describe('createJsonRpcChain', () => {
     assert.deepEqual(await chain.getDeployment(), {
       chainId: 1n,
       ...expected,
-      ceremonyDeadline: parameters.ceremonyDeadline,
+      attemptLength: parameters.attemptLength,
     })
     const { head } = await chain.getBlocks()
     assert.equal(head.slot, Math.floor((10_020 - genesisTime) / secondsPerSlot))
