@@ -5,22 +5,23 @@ import {PoolId} from "../types/Ids.sol";
 import {BalancesProof, PendingWithdrawalProof, PoolProof, StateProof, ValidatorProof} from "../types/Proofs.sol";
 
 /// @title Takes ETH out of pools when open withdrawal requests need it
-/// @notice Requests go to the beacon chain through EIP-7002, so they need no cooperation from operators. The beacon
-///         chain silently ignores invalid requests, so each has to be confirmed by a proof, or it can be repeated.
+/// @notice A "request" is always a staker's, in the withdrawal queue. What this contract sends to get ETH for requests
+///         is a "beacon withdrawal": a partial withdrawal or an exit by EIP-7002, which needs no operator. The beacon
+///         chain silently ignores an invalid one, so each has to be confirmed by a proof, or it can be repeated.
 interface IPoolWithdrawals {
-    /// @notice A pool's latest EIP-7002 request.
-    struct BeaconRequest {
-        uint48 amount; // gwei requested or confirmed. For an exit, the proven balance. 0 once the pool is closed
-        uint40 epoch; // the epoch of the request
-        uint40 until; // the confirmed withdrawable epoch, or 0 while the request is unconfirmed
+    /// @notice A pool's latest beacon withdrawal.
+    struct BeaconWithdrawal {
+        uint48 amount; // gwei asked for or confirmed. For an exit, the proven balance. 0 once the pool is closed
+        uint40 epoch; // the epoch in which it was sent
+        uint40 dueEpoch; // the confirmed withdrawable epoch, or 0 while it is unconfirmed
         uint40 partialUntil; // the epoch by which all partial withdrawals are assumed paid, or 0 if there was none
-        bool isExit; // permanent: after an exit request, a pool never gets a partial one again
+        bool isExit; // permanent: a pool that was asked to exit never makes a partial withdrawal again
     }
 
-    /// @notice An EIP-7002 request for `amount` (wei) was sent. The beacon chain may still ignore it.
+    /// @notice A beacon withdrawal of `amount` (wei) was sent. The beacon chain may still ignore it.
     event BeaconWithdrawalRequested(PoolId indexed poolId, uint256 amount, bool isExit);
-    /// @notice The beacon chain has accepted a request. `amount` (wei) becomes withdrawable in `epoch`.
-    event WithdrawalConfirmed(PoolId indexed poolId, uint256 amount, uint256 epoch);
+    /// @notice The beacon chain has accepted a withdrawal. `amount` (wei) becomes withdrawable in `epoch`.
+    event BeaconWithdrawalConfirmed(PoolId indexed poolId, uint256 amount, uint256 epoch);
 
     /// @notice The staking pool's ETH and the pending withdrawals from pools already cover all open requests.
     error NoShortfall(int256 free, uint256 pendingEther);
@@ -33,19 +34,19 @@ interface IPoolWithdrawals {
     /// @notice A proof is about another validator index than the pool's.
     error WrongValidator(uint256 expected, uint256 actual);
     /// @notice The pool has no unconfirmed partial withdrawal, or the proven state or the entry's withdrawable epoch
-    ///         is not later than the epoch of the request.
+    ///         is not later than the epoch in which the withdrawal was sent.
     error NothingToConfirm(PoolId poolId);
     /// @notice The pool is not retired, and has not missed the deadline of a rotation.
     error NotOverdue(PoolId poolId);
-    /// @notice The pool has no validator index, is too young to exit, is already exiting or has a pending request, or
-    ///         the proven state is too old to reflect its last request.
+    /// @notice The pool has no validator index, is too young to exit, is already exiting or has a pending withdrawal,
+    ///         or the proven state is too old to reflect its last withdrawal.
     error CannotExit(PoolId poolId);
     /// @notice The function is only available after the wind-down.
     error NotWoundDown();
     /// @notice The function is restricted to other contracts of the protocol.
     error Unauthorized(address caller);
 
-    /// @notice Requests the ETH that open withdrawal requests lack from the oldest pools. Send the EIP-7002 fee for
+    /// @notice Asks the oldest pools for the ETH that stakers' open requests lack. Send the EIP-7002 fee for
     ///         each pool. The excess is refunded.
     /// @dev Caller: Anybody. Reverts: `WoundDown`, `NoShortfall`, `NoWithdrawablePool`, `WrongValidator`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof. The shortfall rounds up to a gwei. A partial withdrawal
@@ -75,17 +76,17 @@ interface IPoolWithdrawals {
         StateProof calldata state,
         PendingWithdrawalProof calldata withdrawal
     ) external;
-    /// @notice Requests the exit of a pool that is retired, or whose rotation is still incomplete `deadline` after its
+    /// @notice Asks for the exit of a pool that is retired, or whose rotation is still incomplete `deadline` after its
     ///         draw. Send the EIP-7002 fee. The excess is refunded.
     /// @dev The overdue term pays nothing, and a balance loss is penalized. Nobody is penalized for the deadline
-    ///      itself. Call it again if the beacon chain drops the request.
+    ///      itself. Call it again if the beacon chain drops the exit.
     /// @dev Caller: Anybody. Reverts: `CannotExit`, `NotOverdue`, `WrongValidator`, `StateTooOld`, `FeeTooLow`,
     ///      `RefundRefused`, or an invalid or expired proof.
     /// @param poolId The id of the pool.
     /// @param proof The validator's record and balance. For an overdue pool, at most `maxProofAge` old.
     function exitPool(PoolId poolId, PoolProof calldata proof) external payable;
-    /// @notice After the wind-down, requests the exit of pools without any proof. It can be repeated. Send the EIP-7002
-    ///         fee for each pool. The excess is refunded.
+    /// @notice After the wind-down, asks for the exit of pools without any proof. It can be repeated. Send the
+    ///         EIP-7002 fee for each pool. The excess is refunded.
     /// @dev Caller: Anybody. Reverts: `NotWoundDown`, `NotDeposited`, `FeeTooLow`, `RefundRefused`.
     /// @param poolIds The ids of the pools to exit.
     function exitAll(PoolId[] calldata poolIds) external payable;
@@ -94,7 +95,7 @@ interface IPoolWithdrawals {
     ///         `withdrawFromPools` does this too, so a separate call is only needed for a large backlog.
     /// @dev Caller: Anybody.
     function skipEnded() external;
-    /// @notice Records a reported exit, which confirms the pool's exit request if there is one.
+    /// @notice Records a reported exit, which confirms the exit if this contract has asked for it.
     /// @dev Caller: `Pools`.
     /// @param poolId The id of the pool.
     /// @param withdrawableEpoch The validator's proven `withdrawable_epoch`.
@@ -102,19 +103,19 @@ interface IPoolWithdrawals {
     /// @return wasRequested Whether this contract has asked the validator to exit.
     function recordExit(PoolId poolId, uint64 withdrawableEpoch, bool isClosed) external returns (bool wasRequested);
 
-    /// @notice Returns the pools in the stage `Indexed` that have no pending request, in ascending order of ids.
+    /// @notice Returns the pools in the stage `Indexed` that have no pending withdrawal, in ascending order of ids.
     /// @param limit The maximum number of pools to return.
     function candidates(uint256 limit) external view returns (PoolId[] memory);
-    /// @notice Returns the ETH (wei) that was requested from pools and still counts as pending.
+    /// @notice Returns the ETH (wei) that pools were asked for, and that still counts as pending.
     function pendingEther() external view returns (uint256);
     /// @notice Returns whether the beacon chain has confirmed a withdrawal or an exit that is not due yet, or was due
     ///         less than `sweepTime` ago. That proves that withdrawals work, however long the exit queue is.
     function hasConfirmedWithdrawal() external view returns (bool);
 
-    /// @notice Returns a pool's latest EIP-7002 request, or zeros if it has none.
+    /// @notice Returns a pool's latest beacon withdrawal, or zeros if it has none.
     /// @param poolId The id of the pool.
-    function lastRequest(PoolId poolId) external view returns (BeaconRequest memory);
-    /// @notice Returns whether a requested partial withdrawal may have left the pool in or after `epoch`.
+    function lastBeaconWithdrawal(PoolId poolId) external view returns (BeaconWithdrawal memory);
+    /// @notice Returns whether a partial withdrawal may have left the pool in or after `epoch`.
     /// @param poolId The id of the pool.
     /// @param epoch The first epoch of the period in question.
     function mayHaveWithdrawn(PoolId poolId, uint256 epoch) external view returns (bool);

@@ -14,8 +14,8 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice Accompanies every `Transfer` event, with the exact number of shares.
     event SharesTransferred(address indexed from, address indexed to, uint256 shares);
     /// @notice A balance proof has booked `profit` (wei, negative for a loss) since the previous one. `fee` is in wei.
-    ///         `totals` (the total assets), `reserve` and `totalShares` are the values afterwards.
-    event ProfitBooked(int256 profit, uint256 fee, uint256 totals, uint256 reserve, uint256 totalShares);
+    ///         `totalAssets`, `reserve` and `totalShares` are the values afterwards.
+    event ProfitBooked(int256 profit, uint256 fee, uint256 totalAssets, uint256 reserve, uint256 totalShares);
 
     /// @notice The function is restricted to other contracts of the protocol.
     error Unauthorized(address caller);
@@ -29,7 +29,7 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @notice The correlated penalties of slashed pools are still to come, and may exceed the bonds.
     error SlashingPauseActive();
     /// @notice The share price is below a millionth of its initial value, so no shares are minted.
-    error SharesWorthless(uint256 totals, uint256 totalShares);
+    error SharesWorthless(uint256 totalAssets, uint256 totalShares);
     /// @notice The free ETH (wei) is below `minPoolSize`.
     error NotEnoughFreeEther(uint256 minimum, int256 actual);
     /// @notice The account has `actual` shares, and needs `minimum`.
@@ -197,11 +197,12 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @param signature The key's signature of the deposit, compressed: 96 bytes.
     /// @param amount The ETH (wei) that was allocated to the pool, a multiple of 1 gwei.
     function depositToBeacon(bytes calldata publicKey, bytes calldata signature, uint256 amount) external;
-    /// @notice Submits an EIP-7002 request, which must come from this address. The sent ETH is its fee.
-    /// @dev Caller: `PoolWithdrawals`. Reverts: `WithdrawalRequestFailed`.
+    /// @notice Asks the beacon chain for a validator's ETH (EIP-7002), which only this address can do. The sent ETH is
+    ///         the fee of that call.
+    /// @dev Caller: `PoolWithdrawals`. Reverts: `BeaconWithdrawalFailed`.
     /// @param publicKey The validator's key, compressed: 48 bytes.
     /// @param amount The amount to withdraw (gwei), or 0 for a full exit.
-    function requestWithdrawal(bytes calldata publicKey, uint64 amount) external payable;
+    function sendBeaconWithdrawal(bytes calldata publicKey, uint64 amount) external payable;
 
     // Wind-down
 

@@ -24,7 +24,7 @@ export async function getTermGrowth(
   if (pool.stage !== 'indexed') return 'withdrawal'
   const [baseline, request] = await Promise.all([
     read('payroll', 'getBaseline', pool.id),
-    read('poolWithdrawals', 'lastRequest', pool.id),
+    read('poolWithdrawals', 'lastBeaconWithdrawal', pool.id),
   ])
   if (proof.time < getEpochStartTime(anchor, Number(baseline.epoch))) return 'unproven'
   // As in `PoolWithdrawals.mayHaveWithdrawn`. An exit can be paid out before anybody reports it.

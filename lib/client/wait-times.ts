@@ -49,13 +49,13 @@ async function estimateEtherPeriod(
   const lastRequests = await Promise.all(
     pools
       .filter(({ stage }) => stage === 'indexed' || stage === 'exiting' || stage === 'stopped')
-      .map(({ id }) => view.read('poolWithdrawals', 'lastRequest', id)),
+      .map(({ id }) => view.read('poolWithdrawals', 'lastBeaconWithdrawal', id)),
   )
-  // `until` is the epoch in which a pool's last withdrawal from the beacon chain is due. It is 0 until a proof has
+  // `dueEpoch` is the epoch in which a pool's last withdrawal from the beacon chain is due. It is 0 until a proof has
   // confirmed that withdrawal, so the filter drops unconfirmed ones as well as past ones.
   const withdrawals = lastRequests
-    .map(({ until, amount, isExit }) => ({
-      time: getEpochStartTime(anchor, until),
+    .map(({ dueEpoch, amount, isExit }) => ({
+      time: getEpochStartTime(anchor, dueEpoch),
       amount: amount * WEI_PER_GWEI,
       isExit,
     }))

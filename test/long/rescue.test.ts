@@ -184,7 +184,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       'what the request does not need stays wrapped',
     )
     assert.equal(POOL_STAGES[Number((await pools.pool(POOL)).stage)], 'indexed')
-    assert.equal((await poolWithdrawals.lastRequest(POOL)).isExit, false)
+    assert.equal((await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit, false)
   })
 
   it('gets all the rest, and the validator exits for it', async () => {
@@ -197,7 +197,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     }
     assert.ok(Number(paid) > MIN_PART * Number(parseEther('37')), paid)
     assert.ok(steps.some(({ call }) => call === 'accounting.proveBalances'))
-    assert.equal((await poolWithdrawals.lastRequest(POOL)).isExit, true)
+    assert.equal((await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit, true)
     const left = await stake('balance', '--json').end
     assert.equal((JSON.parse(left.stdout) as { readonly balance: string }).balance, '0')
   })

@@ -165,8 +165,8 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const { stakingPool, poolWithdrawals } = network
     const requested = await ask((await stakingPool.cashPosition()).balance + parseEther('32'))
     const { amount, isExit } = await eventually('the request to the beacon chain', async () => {
-      const request = await poolWithdrawals.lastRequest(FIRST)
-      return request.until > 0n && request
+      const request = await poolWithdrawals.lastBeaconWithdrawal(FIRST)
+      return request.dueEpoch > 0n && request
     })
     assert.ok(!isExit && amount * GWEI > parseEther('31.9') && amount * GWEI <= parseEther('32'), `${amount} gwei`)
     const paid = await claim(1)

@@ -7,7 +7,7 @@ import { createRebuild } from './rebuild.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
 
 const REASONS = 'test/contracts/surviving-mutants.json'
-const HOLD_ETH = '/(staking|tokens|producers)/|/(Pools|PoolWithdrawals|Shares|WithdrawalRequests)\\.sol'
+const HOLD_ETH = '/(staking|tokens|producers)/|/(Pools|PoolWithdrawals|Shares|BeaconWithdrawals)\\.sol'
 
 const program = new ToolCommand('mutate')
   .description(

@@ -12,7 +12,7 @@ import {
   canWithdrawFrom,
   confirmWithdrawals,
   finalize,
-  findPendingPoolRequests,
+  findPendingWithdrawals,
   readUnallocatedEther,
   readWithdrawalRequest,
   withdraw,
@@ -147,13 +147,13 @@ async function reportBlockingPools(
   const byId = new Map(staked.map((stakedPool) => [stakedPool.pool.id, stakedPool]))
   const emptied: StakedPool[] = []
   let shortfall = -free - (await read(context, 'poolWithdrawals', 'pendingEther'))
-  for (const { pool, request } of await findPendingPoolRequests(context)) {
+  for (const { pool, request } of await findPendingWithdrawals(context)) {
     const stakedPool = byId.get(pool.id)
     if (stakedPool === undefined) continue
     if (computePoolStatus(stakedPool.validator, context.epoch).stage === 'closed') {
       emptied.push(stakedPool)
       shortfall += request.amount * WEI_PER_GWEI
-    } else if (request.isExit && request.until === 0n) await report(context, stakedPool)
+    } else if (request.isExit && request.dueEpoch === 0n) await report(context, stakedPool)
   }
   const withdrawable = staked.filter(({ validator }) => canWithdrawFrom(validator, context))
   if (shortfall <= 0n || withdrawable.length === 0) return

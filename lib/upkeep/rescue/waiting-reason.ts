@@ -7,7 +7,7 @@ import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'
 import { filterLivePools, type StakedPool, withValidators } from '../tasks/pools.ts'
 import { predictPauseEnd } from '../tasks/slashing-pause.ts'
 import { readUnpaidDeadline } from '../tasks/wind-down.ts'
-import { canWithdrawFrom, findPendingPoolRequests } from '../tasks/withdrawals.ts'
+import { canWithdrawFrom, findPendingWithdrawals } from '../tasks/withdrawals.ts'
 
 type WaitState = {
   /** Wei that are left when the requests in question are paid. Negative if ETH is lacking. */
@@ -39,9 +39,9 @@ export async function describeWait(
 }
 
 async function describePendingEther(context: PoolTaskContext, pendingEther: bigint): Promise<string> {
-  // `until` is the epoch in which a pool's withdrawal is due, or 0 while no proof has confirmed the withdrawal.
-  const epochs = (await findPendingPoolRequests(context)).flatMap(({ request }) =>
-    request.until > 0n ? [Number(request.until)] : [],
+  // `dueEpoch` is the epoch in which a pool's withdrawal is due, or 0 while no proof has confirmed the withdrawal.
+  const epochs = (await findPendingWithdrawals(context)).flatMap(({ request }) =>
+    request.dueEpoch > 0n ? [Number(request.dueEpoch)] : [],
   )
   const sum = formatEth(pendingEther)
   if (epochs.length === 0) return `waiting for the next epoch: it shows whether the beacon chain gives ${sum}`

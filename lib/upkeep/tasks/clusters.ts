@@ -17,7 +17,7 @@ import {
   type TaskContext,
 } from '../task.ts'
 import { filterLivePools, withValidators } from './pools.ts'
-import { canWithdrawFrom, isRequestPending, readLastPoolRequest } from './withdrawals.ts'
+import { canWithdrawFrom, isWithdrawalPending, readLastBeaconWithdrawal } from './withdrawals.ts'
 
 /** `Clusters.oldestRequest` while no draw is open. */
 const NO_OPEN_DRAW = 2n ** 256n - 1n
@@ -115,7 +115,10 @@ export async function exitPools(context: PoolTaskContext): Promise<void> {
   if (due.length === 0 || (await isWoundDown(context))) return
   for (const { pool, validator } of await withValidators(context, due)) {
     if (context.hasSent?.()) return
-    if (!canWithdrawFrom(validator, context) || isRequestPending(await readLastPoolRequest(context, pool.id), context))
+    if (
+      !canWithdrawFrom(validator, context) ||
+      isWithdrawalPending(await readLastBeaconWithdrawal(context, pool.id), context)
+    )
       continue
     await sendProven(
       context,

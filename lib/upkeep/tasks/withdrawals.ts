@@ -89,39 +89,42 @@ export async function withdraw(context: TaskContext, free: bigint): Promise<void
 }
 
 /**
- * A withdrawal request that the contracts sent to the beacon chain for a pool, in `epoch`. `amount` is in gwei. `until`
+ * A withdrawal request that the contracts sent to the beacon chain for a pool, in `epoch`. `amount` is in gwei. `dueEpoch`
  * is the epoch in which the ETH is due, or 0 until a proof has confirmed that the beacon chain accepted the request.
  */
-type PoolRequest = CallResult<'poolWithdrawals', 'lastRequest'>
+type BeaconWithdrawal = CallResult<'poolWithdrawals', 'lastBeaconWithdrawal'>
 
 /** Reads the last withdrawal request that was sent to the beacon chain for a pool. */
-export const readLastPoolRequest = (context: ReadContext, id: PoolId): Promise<PoolRequest> =>
-  read(context, 'poolWithdrawals', 'lastRequest', id)
+export const readLastBeaconWithdrawal = (context: ReadContext, id: PoolId): Promise<BeaconWithdrawal> =>
+  read(context, 'poolWithdrawals', 'lastBeaconWithdrawal', id)
 
 /**
  * Returns whether the contract still expects the ETH of a pool's request. An unconfirmed request expires after
- * `confirmationWindow` epochs, and a confirmed one a short grace period after `until`. An exit gets `sweepTime`,
+ * `confirmationWindow` epochs, and a confirmed one a short grace period after `dueEpoch`. An exit gets `sweepTime`,
  * because its ETH arrives only when the withdrawal sweep reaches the validator.
  */
-export function isRequestPending({ amount, epoch, until, isExit }: PoolRequest, context: TaskContext): boolean {
+export function isWithdrawalPending(
+  { amount, epoch, dueEpoch, isExit }: BeaconWithdrawal,
+  context: TaskContext,
+): boolean {
   const { confirmationWindow, sweepTime } = context.contracts.parameters
   const grace = isExit ? sweepTime : Math.ceil(confirmationWindow / PARTIAL_GRACE_DIVISOR)
-  const last = until === 0n ? Number(epoch) + confirmationWindow : Number(until) + grace
+  const last = dueEpoch === 0n ? Number(epoch) + confirmationWindow : Number(dueEpoch) + grace
   return amount > 0n && context.epoch <= last
 }
 
 /** Returns the pools whose ETH is on its way, each with its request. */
-export async function findPendingPoolRequests(
+export async function findPendingWithdrawals(
   context: PoolTaskContext,
-): Promise<readonly { readonly pool: LivePool; readonly request: PoolRequest }[]> {
+): Promise<readonly { readonly pool: LivePool; readonly request: BeaconWithdrawal }[]> {
   const found = []
   let pendingEther = await read(context, 'poolWithdrawals', 'pendingEther')
   // Withdrawals go through the pools by id, so this loop usually ends early.
   for (const pool of filterLivePools(context)) {
     if (pendingEther <= 0n) break
     if (pool.stage === 'deposited') continue
-    const request = await readLastPoolRequest(context, pool.id)
-    if (!isRequestPending(request, context)) continue
+    const request = await readLastBeaconWithdrawal(context, pool.id)
+    if (!isWithdrawalPending(request, context)) continue
     pendingEther -= request.amount * WEI_PER_GWEI
     found.push({ pool, request })
   }
@@ -133,10 +136,10 @@ export async function findPendingPoolRequests(
  * amount is requested again. An exit is confirmed by `report` instead.
  */
 export async function confirmWithdrawals(context: PoolTaskContext): Promise<void> {
-  for (const { pool, request } of await findPendingPoolRequests(context)) {
+  for (const { pool, request } of await findPendingWithdrawals(context)) {
     const { id, validatorIndex: validator } = pool
     // The contract requires a state from a later epoch than the request.
-    if (request.isExit || request.until !== 0n || context.epoch <= request.epoch || validator === undefined) continue
+    if (request.isExit || request.dueEpoch !== 0n || context.epoch <= request.epoch || validator === undefined) continue
     await sendProven(context, `confirmWithdrawal/${id}/${context.epoch}`, {
       kind: 'confirmWithdrawal',
       pool: { id, validator },

@@ -14,7 +14,7 @@ async function delayWithdrawal(epochs: number) {
   await net.request(200n * ETH)
   await net.withdrawFromPools()
   await net.confirmWithdrawal(1)
-  const due = Number((await net.poolWithdrawals.lastRequest(1)).until)
+  const due = Number((await net.poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch)
   await net.toEpoch(due - 1)
   const ahead = Array.from({ length: epochs * PARTIALS_PER_EPOCH }, () => ({
     publicKey: '0x',

@@ -31,22 +31,22 @@ describe('Withdrawals from pools', () => {
     assert.deepEqual(await requestFromPools(net), [[1n, 448n * ETH, false]])
     assert.deepEqual([...(await poolWithdrawals.candidates(8))], [2n, 3n])
     // Until it is confirmed, the ETH is taken to leave within a term.
-    const { epoch, partialUntil } = await poolWithdrawals.lastRequest(1)
+    const { epoch, partialUntil } = await poolWithdrawals.lastBeaconWithdrawal(1)
     assert.equal(partialUntil, epoch + parameters.term)
-    const confirmed = await getEvents(net.confirmWithdrawal(1), poolWithdrawals, 'WithdrawalConfirmed')
-    const until = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
-    assert.deepEqual(confirmed.flat(), [1n, 448n * ETH, until])
+    const confirmed = await getEvents(net.confirmWithdrawal(1), poolWithdrawals, 'BeaconWithdrawalConfirmed')
+    const dueEpoch = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
+    assert.deepEqual(confirmed.flat(), [1n, 448n * ETH, dueEpoch])
     assert.deepEqual(
-      [(await poolWithdrawals.lastRequest(1)).until, await poolWithdrawals.pendingEther()],
-      [until, 448n * ETH],
+      [(await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch, await poolWithdrawals.pendingEther()],
+      [dueEpoch, 448n * ETH],
     )
     const mayHaveWithdrawn = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
-    const last = until + parameters.sweepTime
+    const last = dueEpoch + parameters.sweepTime
     assert.deepEqual(
       [await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)],
       [true, false, false],
     )
-    await net.toEpoch(until + GRACE_EPOCHS + 1n)
+    await net.toEpoch(dueEpoch + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     assert.deepEqual(
       [(await net.withdrawalQueue.request(requestId)).isPaid, await poolWithdrawals.pendingEther()],
@@ -148,8 +148,8 @@ describe('Withdrawals from pools', () => {
     await assertReverts(poolWithdrawals.withdrawFromPools(...stale), 'NoWithdrawablePool')
     await createShortfall(net, 530n * ETH)
     assert.deepEqual(await requestFromPools(net), [[2n, 50n * ETH, false]])
-    const { until, partialUntil } = await poolWithdrawals.lastRequest(1)
-    assert.deepEqual([until, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
+    const { dueEpoch, partialUntil } = await poolWithdrawals.lastBeaconWithdrawal(1)
+    assert.deepEqual([dueEpoch, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
     assert.equal(await poolWithdrawals.pendingEther(), 530n * ETH)
   })
 
@@ -230,7 +230,7 @@ describe('Withdrawals from pools', () => {
     await net.ethereum.mine()
     beacon.change({ preset })
     assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n)
-    const last = (await poolWithdrawals.lastRequest(1)).epoch + parameters.confirmationWindow
+    const last = (await poolWithdrawals.lastBeaconWithdrawal(1)).epoch + parameters.confirmationWindow
     await net.toEpoch(last)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall')
     await net.toEpoch(last + 1n)
@@ -251,7 +251,7 @@ describe('Withdrawals from pools', () => {
     // The second code tells a fee of 0, and refuses every request.
     for (const code of ['0x', '0x36156008575f5ffd5b60205ff3']) {
       await net.networkHelpers.setCode(systemContracts.withdrawalRequests.address, code)
-      await assertReverts(net.withdrawFromPools(), 'WithdrawalRequestFailed')
+      await assertReverts(net.withdrawFromPools(), 'BeaconWithdrawalFailed')
     }
     assert.equal(await net.poolWithdrawals.pendingEther(), 0n)
   })
@@ -297,12 +297,12 @@ describe('Withdrawals from pools', () => {
     await createShortfall(net, 448n * ETH)
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
-    const { until } = await net.poolWithdrawals.lastRequest(1)
+    const { dueEpoch } = await net.poolWithdrawals.lastBeaconWithdrawal(1)
     // The state of this very epoch may still have the ETH.
-    await net.toEpoch(until)
+    await net.toEpoch(dueEpoch)
     const old = await net.buildWithdrawArgs(0)
     const { state } = await net.ethereum.stateAt()
-    await net.toEpoch(until + GRACE_EPOCHS + 1n)
+    await net.toEpoch(dueEpoch + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     await createShortfall(net, 10n * ETH)
     const { index } = await net.getValidator(1)
@@ -326,7 +326,7 @@ describe('Withdrawals from pools', () => {
     await net.report(1)
     await createShortfall(net, 60n * ETH)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall')
-    await net.toEpoch((await net.poolWithdrawals.lastRequest(1)).until + net.parameters.sweepTime + 1n)
+    await net.toEpoch((await net.poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch + net.parameters.sweepTime + 1n)
     assert.equal((await requestFromPools(net))[0]?.[0], 2n)
   })
 
@@ -415,7 +415,7 @@ describe('A pool whose term has not ended in time', () => {
       await net.wait({ epochs: 1 })
       await net.request(amount)
       const sent = await net.withdrawFromPools()
-      assert.equal((await net.poolWithdrawals.lastRequest(1)).isExit, true)
+      assert.equal((await net.poolWithdrawals.lastBeaconWithdrawal(1)).isExit, true)
       assert.equal((await getEvents(sent, net.payroll, 'PayReturned')).length, 1)
       assert.equal((await getEvents(sent, net.producers, 'BondPenalized')).length, Number(net.parameters.clusterSize))
     })

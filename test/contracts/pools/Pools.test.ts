@@ -229,7 +229,7 @@ describe('A report of a pool', () => {
     assert.deepEqual(await readPenalties(net), [])
     assert.equal(await net.payroll.earningEther(), 960n * ETH)
     const { poolWithdrawals } = net
-    assert.equal((await poolWithdrawals.queryFilter(poolWithdrawals.filters.WithdrawalConfirmed())).length, 1)
+    assert.equal((await poolWithdrawals.queryFilter(poolWithdrawals.filters.BeaconWithdrawalConfirmed())).length, 1)
   })
 
   it('A25 penalizes nobody for a requested exit that is paid out in its first withdrawable epoch', async () => {

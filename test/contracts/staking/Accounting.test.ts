@@ -63,7 +63,7 @@ describe('Accounting', () => {
     await net.request(100n * ETH)
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
-    await net.ethereum.mine(Number((await net.poolWithdrawals.lastRequest(1)).until) * 32 - 1)
+    await net.ethereum.mine(Number((await net.poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch) * 32 - 1)
     await net.ethereum.missPayload()
     assertNear(BigInt((await net.getValidator(1)).balance) * GWEI, 380n * ETH, ETH)
     await assertReverts(net.proveBalances(), 'PayloadMissing')

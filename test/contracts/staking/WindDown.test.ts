@@ -138,7 +138,7 @@ describe('The end of the network', () => {
     await restore()
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
-    const end = (await poolWithdrawals.lastRequest(1)).until + net.parameters.sweepTime
+    const end = (await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch + net.parameters.sweepTime
     await net.toEpoch(end - 1n)
     assert.equal(await windDown.declarableFrom(), await byProof())
     await net.toEpoch(end)

@@ -4,7 +4,7 @@ pragma solidity 0.8.37;
 import {BeaconRoots} from "../../../contracts/libraries/BeaconRoots.sol";
 import {DepositData} from "../../../contracts/libraries/DepositData.sol";
 import {Ssz} from "../../../contracts/libraries/Ssz.sol";
-import {WithdrawalRequests} from "../../../contracts/libraries/WithdrawalRequests.sol";
+import {BeaconWithdrawals} from "../../../contracts/libraries/BeaconWithdrawals.sol";
 import {PoolId} from "../../../contracts/types/Ids.sol";
 import {BalancesProof, BeaconHeader, StateProof, Validator, ValidatorProof} from "../../../contracts/types/Proofs.sol";
 import {Network} from "./Network.sol";
@@ -115,7 +115,7 @@ abstract contract Beacon is Network {
     /// @dev Empties the queue of EIP-7002. Each request has a source, a key and an amount.
     function _takeRequests() internal {
         vm.prank(SYSTEM);
-        (, bytes memory requests) = WithdrawalRequests.SYSTEM_CONTRACT.call("");
+        (, bytes memory requests) = BeaconWithdrawals.SYSTEM_CONTRACT.call("");
         for (uint256 start = 0; start < requests.length; start += 76) {
             (bytes32 head, bytes32 tail) = (_word(requests, start + 20), _word(requests, start + 52));
             bytes32 keyRoot = DepositData.pubkeyRoot(bytes.concat(head, bytes16(tail)));

@@ -87,7 +87,7 @@ describe('Tasks with proofs', () => {
       'stakingPool.freeEther': -50n * ETHER,
       'poolWithdrawals.pendingEther': 10n * ETHER,
       'poolWithdrawals.candidates': [2n, 1n],
-      'poolWithdrawals.lastRequest': { amount: 0n, epoch: 0n, until: 0n, isExit: false },
+      'poolWithdrawals.lastBeaconWithdrawal': { amount: 0n, epoch: 0n, dueEpoch: 0n, isExit: false },
     })
     fixture.due.set('poolWithdrawals.withdrawFromPools', () => undefined)
     fixture.validators = [createValidator(1, { activationEpoch: 900 }), createValidator(2, { exitEpoch: 990 })]
@@ -110,12 +110,12 @@ describe('Tasks with proofs', () => {
     const createRequest = (id: number) => ({
       amount: id === 1 || id === 4 ? 0n : 32n * GWEI,
       epoch: 1_001n,
-      until: id === 2 ? 1_050n : 0n,
+      dueEpoch: id === 2 ? 1_050n : 0n,
       isExit: false,
     })
     begin(
       [1, 2, 3, 4].map((id) => createPool(id)),
-      { 'poolWithdrawals.pendingEther': 64n * ETHER, 'poolWithdrawals.lastRequest': createRequest },
+      { 'poolWithdrawals.pendingEther': 64n * ETHER, 'poolWithdrawals.lastBeaconWithdrawal': createRequest },
     )
     fixture.due.set('poolWithdrawals.confirmWithdrawal', () => undefined)
     await fixture.blocks(1)

@@ -46,23 +46,23 @@ import type { TypedContractEvent, TypedDeferredTopicFilter, TypedEventLog, Typed
 
 export declare namespace IPoolWithdrawals {
       
-    export type BeaconRequestStruct = {amount: BigNumberish, epoch: BigNumberish, until: BigNumberish, partialUntil: BigNumberish, isExit: boolean}
+    export type BeaconWithdrawalStruct = {amount: BigNumberish, epoch: BigNumberish, dueEpoch: BigNumberish, partialUntil: BigNumberish, isExit: boolean}
 
-    export type BeaconRequestStructOutput = [amount: bigint, epoch: bigint, until: bigint, partialUntil: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, until: bigint, partialUntil: bigint, isExit: boolean }
+    export type BeaconWithdrawalStructOutput = [amount: bigint, epoch: bigint, dueEpoch: bigint, partialUntil: bigint, isExit: boolean] & {amount: bigint, epoch: bigint, dueEpoch: bigint, partialUntil: bigint, isExit: boolean }
   
     }
 
   export interface IPoolWithdrawalsInterface extends Interface {
-    getFunction(nameOrSignature: "candidates" | "confirmWithdrawal" | "exitAll" | "exitPool" | "hasConfirmedWithdrawal" | "lastRequest" | "mayHaveWithdrawn" | "pendingEther" | "recordExit" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
+    getFunction(nameOrSignature: "candidates" | "confirmWithdrawal" | "exitAll" | "exitPool" | "hasConfirmedWithdrawal" | "lastBeaconWithdrawal" | "mayHaveWithdrawn" | "pendingEther" | "recordExit" | "skipEnded" | "withdrawFromPools"): FunctionFragment;
 
-    getEvent(nameOrSignatureOrTopic: "BeaconWithdrawalRequested" | "WithdrawalConfirmed"): EventFragment;
+    getEvent(nameOrSignatureOrTopic: "BeaconWithdrawalConfirmed" | "BeaconWithdrawalRequested"): EventFragment;
 
     encodeFunctionData(functionFragment: 'candidates', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'confirmWithdrawal', values: [BigNumberish, BigNumberish, StateProofStruct, PendingWithdrawalProofStruct]): string;
 encodeFunctionData(functionFragment: 'exitAll', values: [BigNumberish[]]): string;
 encodeFunctionData(functionFragment: 'exitPool', values: [BigNumberish, PoolProofStruct]): string;
 encodeFunctionData(functionFragment: 'hasConfirmedWithdrawal', values?: undefined): string;
-encodeFunctionData(functionFragment: 'lastRequest', values: [BigNumberish]): string;
+encodeFunctionData(functionFragment: 'lastBeaconWithdrawal', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'mayHaveWithdrawn', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pendingEther', values?: undefined): string;
 encodeFunctionData(functionFragment: 'recordExit', values: [BigNumberish, BigNumberish, boolean]): string;
@@ -74,7 +74,7 @@ decodeFunctionResult(functionFragment: 'confirmWithdrawal', data: BytesLike): Re
 decodeFunctionResult(functionFragment: 'exitAll', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'exitPool', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'hasConfirmedWithdrawal', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'lastRequest', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'lastBeaconWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'mayHaveWithdrawn', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'pendingEther', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'recordExit', data: BytesLike): Result;
@@ -83,10 +83,10 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
   }
 
   
-    export namespace BeaconWithdrawalRequestedEvent {
-      export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, isExit: boolean];
-      export type OutputTuple = [poolId: bigint, amount: bigint, isExit: boolean];
-      export interface OutputObject {poolId: bigint, amount: bigint, isExit: boolean };
+    export namespace BeaconWithdrawalConfirmedEvent {
+      export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, epoch: BigNumberish];
+      export type OutputTuple = [poolId: bigint, amount: bigint, epoch: bigint];
+      export interface OutputObject {poolId: bigint, amount: bigint, epoch: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -95,10 +95,10 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
 
   
 
-    export namespace WithdrawalConfirmedEvent {
-      export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, epoch: BigNumberish];
-      export type OutputTuple = [poolId: bigint, amount: bigint, epoch: bigint];
-      export interface OutputObject {poolId: bigint, amount: bigint, epoch: bigint };
+    export namespace BeaconWithdrawalRequestedEvent {
+      export type InputTuple = [poolId: BigNumberish, amount: BigNumberish, isExit: boolean];
+      export type OutputTuple = [poolId: bigint, amount: bigint, isExit: boolean];
+      export interface OutputObject {poolId: bigint, amount: bigint, isExit: boolean };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -181,9 +181,9 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
     
 
     
-    lastRequest: TypedContractMethod<
+    lastBeaconWithdrawal: TypedContractMethod<
       [poolId: BigNumberish, ],
-      [IPoolWithdrawals.BeaconRequestStructOutput],
+      [IPoolWithdrawals.BeaconWithdrawalStructOutput],
       'view'
     >
     
@@ -256,9 +256,9 @@ getFunction(nameOrSignature: 'hasConfirmedWithdrawal'): TypedContractMethod<
       [boolean],
       'view'
     >;
-getFunction(nameOrSignature: 'lastRequest'): TypedContractMethod<
+getFunction(nameOrSignature: 'lastBeaconWithdrawal'): TypedContractMethod<
       [poolId: BigNumberish, ],
-      [IPoolWithdrawals.BeaconRequestStructOutput],
+      [IPoolWithdrawals.BeaconWithdrawalStructOutput],
       'view'
     >;
 getFunction(nameOrSignature: 'mayHaveWithdrawn'): TypedContractMethod<
@@ -287,17 +287,17 @@ getFunction(nameOrSignature: 'withdrawFromPools'): TypedContractMethod<
       'payable'
     >;
 
-    getEvent(key: 'BeaconWithdrawalRequested'): TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
-getEvent(key: 'WithdrawalConfirmed'): TypedContractEvent<WithdrawalConfirmedEvent.InputTuple, WithdrawalConfirmedEvent.OutputTuple, WithdrawalConfirmedEvent.OutputObject>;
+    getEvent(key: 'BeaconWithdrawalConfirmed'): TypedContractEvent<BeaconWithdrawalConfirmedEvent.InputTuple, BeaconWithdrawalConfirmedEvent.OutputTuple, BeaconWithdrawalConfirmedEvent.OutputObject>;
+getEvent(key: 'BeaconWithdrawalRequested'): TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
 
     filters: {
       
-      'BeaconWithdrawalRequested(uint32,uint256,bool)': TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
-      BeaconWithdrawalRequested: TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
+      'BeaconWithdrawalConfirmed(uint32,uint256,uint256)': TypedContractEvent<BeaconWithdrawalConfirmedEvent.InputTuple, BeaconWithdrawalConfirmedEvent.OutputTuple, BeaconWithdrawalConfirmedEvent.OutputObject>;
+      BeaconWithdrawalConfirmed: TypedContractEvent<BeaconWithdrawalConfirmedEvent.InputTuple, BeaconWithdrawalConfirmedEvent.OutputTuple, BeaconWithdrawalConfirmedEvent.OutputObject>;
     
 
-      'WithdrawalConfirmed(uint32,uint256,uint256)': TypedContractEvent<WithdrawalConfirmedEvent.InputTuple, WithdrawalConfirmedEvent.OutputTuple, WithdrawalConfirmedEvent.OutputObject>;
-      WithdrawalConfirmed: TypedContractEvent<WithdrawalConfirmedEvent.InputTuple, WithdrawalConfirmedEvent.OutputTuple, WithdrawalConfirmedEvent.OutputObject>;
+      'BeaconWithdrawalRequested(uint32,uint256,bool)': TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
+      BeaconWithdrawalRequested: TypedContractEvent<BeaconWithdrawalRequestedEvent.InputTuple, BeaconWithdrawalRequestedEvent.OutputTuple, BeaconWithdrawalRequestedEvent.OutputObject>;
     
     };
   }

@@ -18,7 +18,7 @@ export declare namespace IStakingPool {
     }
 
   export interface IStakingPoolInterface extends Interface {
-    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allocate" | "allocatedEther" | "allowance" | "approve" | "balanceOf" | "beginWindDown" | "bookProfit" | "burnToReserve" | "cashPosition" | "deallocate" | "deposit" | "depositBond" | "depositFor" | "depositToBeacon" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isSlashingPaused" | "isWoundDown" | "lastProofAt" | "lastRequestId" | "maxDeposit" | "minPoolSize" | "nonces" | "openRequest" | "payRequests" | "permit" | "requestWithdrawal" | "reserve" | "returnRequest" | "sharesOf" | "surrender" | "sweep" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
+    getFunction(nameOrSignature: "DOMAIN_SEPARATOR" | "allocate" | "allocatedEther" | "allowance" | "approve" | "balanceOf" | "beginWindDown" | "bookProfit" | "burnToReserve" | "cashPosition" | "deallocate" | "deposit" | "depositBond" | "depositFor" | "depositToBeacon" | "freeEther" | "getPooledEthByShares" | "getSharesByPooledEth" | "isSlashingPaused" | "isWoundDown" | "lastProofAt" | "lastRequestId" | "maxDeposit" | "minPoolSize" | "nonces" | "openRequest" | "payRequests" | "permit" | "reserve" | "returnRequest" | "sendBeaconWithdrawal" | "sharesOf" | "surrender" | "sweep" | "totalShares" | "totalSupply" | "transfer" | "transferFrom" | "transferShares" | "transferSharesFrom" | "withdrawalCredentials"): FunctionFragment;
 
     getEvent(nameOrSignatureOrTopic: "Approval" | "Deposited" | "ProfitBooked" | "SharesTransferred" | "Transfer"): EventFragment;
 
@@ -50,9 +50,9 @@ encodeFunctionData(functionFragment: 'nonces', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'openRequest', values: [AddressLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'payRequests', values: [IStakingPool.PendingRequestStruct[]]): string;
 encodeFunctionData(functionFragment: 'permit', values: [AddressLike, AddressLike, BigNumberish, BigNumberish, BigNumberish, BytesLike, BytesLike]): string;
-encodeFunctionData(functionFragment: 'requestWithdrawal', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'reserve', values?: undefined): string;
 encodeFunctionData(functionFragment: 'returnRequest', values: [AddressLike, IStakingPool.PendingRequestStruct]): string;
+encodeFunctionData(functionFragment: 'sendBeaconWithdrawal', values: [BytesLike, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'sharesOf', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'surrender', values: [AddressLike]): string;
 encodeFunctionData(functionFragment: 'sweep', values?: undefined): string;
@@ -92,9 +92,9 @@ decodeFunctionResult(functionFragment: 'nonces', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'openRequest', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'payRequests', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'permit', data: BytesLike): Result;
-decodeFunctionResult(functionFragment: 'requestWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'reserve', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'returnRequest', data: BytesLike): Result;
+decodeFunctionResult(functionFragment: 'sendBeaconWithdrawal', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sharesOf', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'surrender', data: BytesLike): Result;
 decodeFunctionResult(functionFragment: 'sweep', data: BytesLike): Result;
@@ -133,9 +133,9 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
   
 
     export namespace ProfitBookedEvent {
-      export type InputTuple = [profit: BigNumberish, fee: BigNumberish, totals: BigNumberish, reserve: BigNumberish, totalShares: BigNumberish];
-      export type OutputTuple = [profit: bigint, fee: bigint, totals: bigint, reserve: bigint, totalShares: bigint];
-      export interface OutputObject {profit: bigint, fee: bigint, totals: bigint, reserve: bigint, totalShares: bigint };
+      export type InputTuple = [profit: BigNumberish, fee: BigNumberish, totalAssets: BigNumberish, reserve: BigNumberish, totalShares: BigNumberish];
+      export type OutputTuple = [profit: bigint, fee: bigint, totalAssets: bigint, reserve: bigint, totalShares: bigint];
+      export interface OutputObject {profit: bigint, fee: bigint, totalAssets: bigint, reserve: bigint, totalShares: bigint };
       export type Event = TypedContractEvent<InputTuple, OutputTuple, OutputObject>
       export type Filter = TypedDeferredTopicFilter<Event>
       export type Log = TypedEventLog<Event>
@@ -426,14 +426,6 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
     
 
     
-    requestWithdrawal: TypedContractMethod<
-      [publicKey: BytesLike, amount: BigNumberish, ],
-      [void],
-      'payable'
-    >
-    
-
-    
     reserve: TypedContractMethod<
       [],
       [bigint],
@@ -446,6 +438,14 @@ decodeFunctionResult(functionFragment: 'withdrawalCredentials', data: BytesLike)
       [owner: AddressLike, pending: IStakingPool.PendingRequestStruct, ],
       [void],
       'nonpayable'
+    >
+    
+
+    
+    sendBeaconWithdrawal: TypedContractMethod<
+      [publicKey: BytesLike, amount: BigNumberish, ],
+      [void],
+      'payable'
     >
     
 
@@ -672,11 +672,6 @@ getFunction(nameOrSignature: 'permit'): TypedContractMethod<
       [void],
       'nonpayable'
     >;
-getFunction(nameOrSignature: 'requestWithdrawal'): TypedContractMethod<
-      [publicKey: BytesLike, amount: BigNumberish, ],
-      [void],
-      'payable'
-    >;
 getFunction(nameOrSignature: 'reserve'): TypedContractMethod<
       [],
       [bigint],
@@ -686,6 +681,11 @@ getFunction(nameOrSignature: 'returnRequest'): TypedContractMethod<
       [owner: AddressLike, pending: IStakingPool.PendingRequestStruct, ],
       [void],
       'nonpayable'
+    >;
+getFunction(nameOrSignature: 'sendBeaconWithdrawal'): TypedContractMethod<
+      [publicKey: BytesLike, amount: BigNumberish, ],
+      [void],
+      'payable'
     >;
 getFunction(nameOrSignature: 'sharesOf'): TypedContractMethod<
       [account: AddressLike, ],

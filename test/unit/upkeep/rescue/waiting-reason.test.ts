@@ -9,13 +9,18 @@ import { createPool, createValidator, ETHER, RULES } from '../support.ts'
 const EPOCH = 1_000
 
 /** `until` is the epoch in which the ETH comes that the pool was asked for. */
-type Scenario = { readonly until?: number; readonly validator?: Partial<ValidatorInfo> }
+type Scenario = { readonly dueEpoch?: number; readonly validator?: Partial<ValidatorInfo> }
 
 /** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */
-function createContext({ until, validator }: Scenario): PoolTaskContext {
+function createContext({ dueEpoch, validator }: Scenario): PoolTaskContext {
   const answers: Readonly<Record<string, unknown>> = {
-    pendingEther: until === undefined ? 0n : 40n * ETHER,
-    lastRequest: { amount: 40n * 10n ** 9n, epoch: BigInt(EPOCH), until: BigInt(until ?? 0), isExit: false },
+    pendingEther: dueEpoch === undefined ? 0n : 40n * ETHER,
+    lastBeaconWithdrawal: {
+      amount: 40n * 10n ** 9n,
+      epoch: BigInt(EPOCH),
+      dueEpoch: BigInt(dueEpoch ?? 0),
+      isExit: false,
+    },
     waitingSince: 86_400n,
     lastPausedAt: 0n,
   }
@@ -41,15 +46,15 @@ describe('describeWait, for a request that lacks 40 ETH, names', () => {
   const cases: readonly (readonly [name: string, Scenario, RegExp])[] = [
     [
       'ETH that is promised',
-      { until: EPOCH + 256 },
+      { dueEpoch: EPOCH + 256 },
       /^waiting for 40 ETH from the beacon chain: in about 1 day, on 1970-01-06 13:58 UTC$/,
     ],
     [
       'the confirmation of a pool’s withdrawal',
-      { until: 0 },
+      { dueEpoch: 0 },
       /^waiting for the next epoch: it shows whether the beacon chain gives 40 ETH$/,
     ],
-    ['the withdrawal sweep', { until: EPOCH }, /any block now; .* can take days$/],
+    ['the withdrawal sweep', { dueEpoch: EPOCH }, /any block now; .* can take days$/],
     [
       'a young pool',
       { validator: { activationEpoch: EPOCH - 246 } },

@@ -136,12 +136,12 @@
       },
       {
         "indexed": false,
-        "internalType": "bool",
-        "name": "isExit",
-        "type": "bool"
+        "internalType": "uint256",
+        "name": "epoch",
+        "type": "uint256"
       }
     ],
-    "name": "BeaconWithdrawalRequested",
+    "name": "BeaconWithdrawalConfirmed",
     "type": "event"
   },
   {
@@ -161,12 +161,12 @@
       },
       {
         "indexed": false,
-        "internalType": "uint256",
-        "name": "epoch",
-        "type": "uint256"
+        "internalType": "bool",
+        "name": "isExit",
+        "type": "bool"
       }
     ],
-    "name": "WithdrawalConfirmed",
+    "name": "BeaconWithdrawalRequested",
     "type": "event"
   },
   {
@@ -473,7 +473,7 @@
         "type": "uint32"
       }
     ],
-    "name": "lastRequest",
+    "name": "lastBeaconWithdrawal",
     "outputs": [
       {
         "components": [
@@ -489,7 +489,7 @@
           },
           {
             "internalType": "uint40",
-            "name": "until",
+            "name": "dueEpoch",
             "type": "uint40"
           },
           {
@@ -503,7 +503,7 @@
             "type": "bool"
           }
         ],
-        "internalType": "struct IPoolWithdrawals.BeaconRequest",
+        "internalType": "struct IPoolWithdrawals.BeaconWithdrawal",
         "name": "",
         "type": "tuple"
       }

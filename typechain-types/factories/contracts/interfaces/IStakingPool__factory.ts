@@ -100,7 +100,7 @@
     "inputs": [
       {
         "internalType": "uint256",
-        "name": "totals",
+        "name": "totalAssets",
         "type": "uint256"
       },
       {
@@ -223,7 +223,7 @@
       {
         "indexed": false,
         "internalType": "uint256",
-        "name": "totals",
+        "name": "totalAssets",
         "type": "uint256"
       },
       {
@@ -850,24 +850,6 @@
     "type": "function"
   },
   {
-    "inputs": [
-      {
-        "internalType": "bytes",
-        "name": "publicKey",
-        "type": "bytes"
-      },
-      {
-        "internalType": "uint64",
-        "name": "amount",
-        "type": "uint64"
-      }
-    ],
-    "name": "requestWithdrawal",
-    "outputs": [],
-    "stateMutability": "payable",
-    "type": "function"
-  },
-  {
     "inputs": [],
     "name": "reserve",
     "outputs": [
@@ -908,6 +890,24 @@
     "name": "returnRequest",
     "outputs": [],
     "stateMutability": "nonpayable",
+    "type": "function"
+  },
+  {
+    "inputs": [
+      {
+        "internalType": "bytes",
+        "name": "publicKey",
+        "type": "bytes"
+      },
+      {
+        "internalType": "uint64",
+        "name": "amount",
+        "type": "uint64"
+      }
+    ],
+    "name": "sendBeaconWithdrawal",
+    "outputs": [],
+    "stateMutability": "payable",
     "type": "function"
   },
   {
