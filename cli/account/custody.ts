@@ -4,6 +4,7 @@ import { EPOCHS_PER_DAY } from '#client/economics/network.ts'
 import { getData } from '#ethereum/beacon/api/rest.ts'
 
 const TIMEOUT_MS = 5_000
+export const UNKNOWN_CUSTODY = 'does not report its data columns'
 
 /** Describes how much blob data a beacon node will keep for a number of producers, once the network is full. */
 export function describeExpectedCustody(
@@ -24,7 +25,5 @@ export async function describePresentCustody(url: string, signal: AbortSignal): 
     () => undefined,
   )
   const count: unknown = Object(identity).metadata?.custody_group_count
-  return typeof count !== 'object' && /^\d{1,3}$/.test(String(count))
-    ? `keeps ${count} data columns`
-    : 'does not report its data columns'
+  return typeof count !== 'object' && /^\d{1,3}$/.test(String(count)) ? `keeps ${count} data columns` : UNKNOWN_CUSTODY
 }

@@ -16,15 +16,17 @@ import {
   testChain,
 } from '../support/flags.ts'
 import { print } from '../support/print.ts'
-import type { DoctorOptions, Finding } from './doctor/checks.ts'
+import type { DoctorOptions, Line } from './doctor/checks.ts'
 
 type Flags = Omit<DoctorOptions, 'rpcUrls' | 'beaconUrls'> & NodeFlags & TestChainFlag & { readonly json?: true }
+
+const MARKS = { ok: 'ok', 'not proven': '??', problem: '!!' } as const
 
 /** Verifies the deployment through the first execution client that responds. Never rejects. */
 async function checkDeployment({
   rpcUrls: urls,
   ...request
-}: Pick<DoctorOptions, 'rpcUrls' | 'registry'> & TestChainFlag): Promise<Finding> {
+}: Pick<DoctorOptions, 'rpcUrls' | 'registry'> & TestChainFlag): Promise<Line> {
   const { assertDeploymentTrusted } = await import('../support/trust.ts')
   const what = 'deployment'
   for (const rpcUrl of urls) {
@@ -47,7 +49,7 @@ export function doctorCommand(): Command {
       'Once a producer is registered, its operator and its signer have to run. It checks that too.',
       'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
       'A producer is drawn only while it checks in. A running operator also reports what prevents a check-in, and a missing or failed backup.',
-      'It exits with status 1 if something needs attention.',
+      'It prints "ok" for what it has seen work, "??" for what it could not prove, and "!!" for a problem. With a problem it exits with status 1.',
     ],
     flags: [
       dataDir(),
@@ -65,16 +67,17 @@ export function doctorCommand(): Command {
       '  --registry 0x… --address /ip4/203.0.113.7/tcp/8640',
     ],
   }).action(async ({ rpcUrl, beaconUrl, ...flags }: Flags) => {
-    const { runDoctor } = await import('./doctor/checks.ts')
+    const { getVerdict, runDoctor } = await import('./doctor/checks.ts')
     const checkup = { ...flags, rpcUrls: rpcUrl, beaconUrls: beaconUrl }
-    const findings = (await Promise.all([runDoctor(checkup), checkDeployment(checkup)])).flat()
-    const rows = findings.map(({ what, found, advice }) => [
-      advice === undefined ? 'ok' : '!!',
+    const lines = (await Promise.all([runDoctor(checkup), checkDeployment(checkup)])).flat()
+    const results = lines.map((line) => ({ ...line, verdict: getVerdict(line) }))
+    const rows = results.map(({ what, verdict, found, advice }) => [
+      MARKS[verdict],
       what,
-      `${found}${advice ? `: ${advice}` : ''}`,
+      `${verdict === 'not proven' ? 'not proven: ' : ''}${found}${advice ? `: ${advice}` : ''}`,
     ])
-    print({ json: flags.json === true, text: alignColumns(rows), data: findings })
-    if (findings.some(({ advice }) => advice !== undefined)) process.exitCode = 1
+    print({ json: flags.json === true, text: alignColumns(rows), data: results })
+    if (results.some(({ verdict }) => verdict === 'problem')) process.exitCode = 1
     // Exit once stdout is flushed: a check may have left a connection open.
     process.stdout.write('', () => process.exit())
   })

@@ -84,7 +84,7 @@ export function getProducerFacts(
 /** The headline warns below this. It is not 1, because a home connection misses a few duties. */
 const GOOD_PARTICIPATION = 0.9
 
-function getHeadline({ ready, producers, duties }: OperatorSummary): string {
+function getHeadline({ ready, findings, producers, duties }: OperatorSummary): string {
   const cannotCheckIn = producers.some(
     ({ checkInObstacle }) => checkInObstacle === 'PENALTIES' || checkInObstacle === 'NOT_REACHED',
   )
@@ -97,7 +97,8 @@ function getHeadline({ ready, producers, duties }: OperatorSummary): string {
   const isAbsent = producers.some(({ participation }) =>
     participation === null ? missed > done : participation < GOOD_PARTICIPATION,
   )
-  return isAbsent ? 'Ready, but it misses duties' : 'All is well'
+  if (isAbsent) return 'Ready, but it misses duties'
+  return findings.some(({ isUnproven }) => !isUnproven) ? 'Ready, with warnings' : 'All is well'
 }
 
 type Tile = readonly [name: string, value: string, note: string]

@@ -27,8 +27,11 @@ export function getFetchErrorMessage(thrown: unknown): string {
   // that.
   return reason === 'bad port'
     ? 'HTTP is not spoken at this port (it is blocked by the Fetch standard): use another'
-    : reason + getProxyHint()
+    : reason + (/certificate/i.test(reason) ? CERTIFICATE_HINT : getProxyHint())
 }
+
+const CERTIFICATE_HINT =
+  ' (to trust a private certificate, set NODE_EXTRA_CA_CERTS to its file, for the operator and for the signer)'
 
 /** Node ignores the proxy variables by default. So do we, or requests to a node in the LAN would go to the proxy. */
 function getProxyHint(): string {

@@ -1,3 +1,5 @@
+import type { TaskReporter } from './tasks.ts'
+
 export type LogData = Readonly<Record<string, unknown>>
 
 /** Writes structured log lines. */
@@ -7,6 +9,8 @@ export type Log = {
   warn(message: string, data?: LogData): void
   error(message: string, data?: LogData): void
   child(bindings: LogData): Log
+  /** Where recurring work reports its runs. Only the log of a service has one. Use it through `runTask`. */
+  readonly tasks?: TaskReporter
 }
 
 /** Discards everything. For commands that print their own progress. */

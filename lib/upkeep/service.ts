@@ -1,5 +1,5 @@
 import { getErrorMessage } from '#common/errors.ts'
-import { isHeldBack } from '#ethereum/background.ts'
+import { isHeldBack, trackTask } from '#ethereum/background.ts'
 import { Backoff } from './backoff.ts'
 import { performUpkeep, type Turn } from './pipeline.ts'
 import type { ChainView } from './ports/chain.ts'
@@ -21,11 +21,15 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   /** The last error message of each task, so that a repeating error is logged only once. */
   const failures = new Map<string, string>()
 
+  // Other operators take their turns, so no seat depends on this one's upkeep.
+  const track = (id: string, work: () => Promise<unknown>): Promise<unknown> =>
+    trackTask({ log: ports.log, name: `the upkeep task ${id}`, isOptional: true, mayWait: true, signal }, work)
+
   async function run(task: Task, context: TaskContext): Promise<void> {
     if (running.has(task.id)) return
     running.add(task.id)
     try {
-      await task.run(context)
+      await track(task.id, () => task.run(context))
       failures.delete(task.id)
     } catch (error) {
       fail(task.id, error)
@@ -42,7 +46,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   }
 
   const onHead = (view: ChainView): void => {
-    performUpkeep(ports, { view, backoff, snapshots, stability, turns, run }, signal).then(
+    track('listTasks', () => performUpkeep(ports, { view, backoff, snapshots, stability, turns, run }, signal)).then(
       () => failures.delete('listTasks'),
       (error: unknown) => fail('listTasks', error),
     )

@@ -2,12 +2,14 @@
 // signer's process could read the keys.
 
 import type { Log, LogData } from '#common/log.ts'
+import { TaskMonitor } from '#common/tasks.ts'
 import { escapeControls } from '#common/text.ts'
 import { LOG_LEVELS, type LogFormat, type LogLevel } from './config.ts'
 import { rewriteHints } from './layout.ts'
 
 /** The root log of a process, with the functions that only its lifecycle may call. */
 export type ProcessLog = Log & {
+  readonly tasks: TaskMonitor
   /** Writes the last line: why the process ends. */
   fatal(message: string, data?: LogData): void
   /** Resolves when all lines are written, or after `FLUSH_TIMEOUT_MS`. Never rejects. */
@@ -35,6 +37,7 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
   const formatEntry = format === 'text' ? formatText : formatJson
   let minLevel = level
   let dropped = 0
+  const tasks = new TaskMonitor(() => performance.now())
 
   const write = (entry: Entry): void => {
     if (stdout.writableLength > MAX_PENDING_BYTES) {
@@ -63,9 +66,17 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
     warn: createWriter('warn', bindings),
     error: createWriter('error', bindings),
     child: (more) => createChild({ ...bindings, ...more }),
+    tasks: {
+      // One producer's success must not hide the failure of another.
+      begin: (task) =>
+        tasks.begin(
+          'ownProducer' in bindings ? { ...task, name: `${task.name} for producer ${bindings.ownProducer}` } : task,
+        ),
+    },
   })
   return {
     ...createChild({}),
+    tasks,
     fatal: createWriter('fatal', {}),
     flush: () =>
       new Promise((resolve) => {

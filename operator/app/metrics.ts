@@ -8,6 +8,7 @@ import { DEPOSIT_OUTCOMES, type DepositOutcome } from '../deposit/pipeline.ts'
 import { DROP_REASONS, type DutyMetrics, type ProposedBlock } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
 import { DUTY_CODES } from '../duties/types.ts'
+import { FINDINGS } from './health/findings.ts'
 import type { OperatorStatus } from './status.ts'
 
 /**
@@ -228,7 +229,8 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const registers = [registry]
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `openpools_${name}`, help, labelNames, registers })
-  const ready = gauge('ready', '1 when synced, endpoints healthy and the network up')
+  const ready = gauge('ready', '1 when no finding stops readiness')
+  const findings = gauge('findings', 'How many findings of this code the operator has now', ['code'])
   const peers = gauge('peers_connected', 'Nodes of members and witnesses that are connected')
   const relayed = gauge('peers_relayed', 'Nodes of members that are reached through a relay')
   const circuits = gauge('relay_circuits', 'Circuits that this node relays for others')
@@ -316,6 +318,8 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     budget.set(toEth(status.gas?.dailyGasBudget))
     heldBack.set(Math.max(0, ...(status.gas?.heldBack ?? []).map(({ at }) => at)) / 1_000)
     ready.set(status.ready ? 1 : 0)
+    for (const code of Object.keys(FINDINGS))
+      findings.set({ code }, status.findings.filter((finding) => finding.code === code).length)
     peers.set(status.peersConnected)
     known.set(status.peersKnown)
     relayed.set(status.peersRelayed)

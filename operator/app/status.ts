@@ -9,7 +9,6 @@ import type { DepositProgress } from '../deposit/service.ts'
 import type { DutyRecord } from '../duties/tracker.ts'
 import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
-import type { ReadinessIssue } from './status/readiness.ts'
 
 export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' | 'ending'
 
@@ -99,8 +98,6 @@ export interface OperatorStatus extends OperatorSummary {
   /** What the process does or waits for, in words. */
   readonly state: string
   readonly ready: boolean
-  /** Why the operator is not ready. */
-  readonly notReady: readonly ReadinessIssue[]
   /** What the network needs for its first validator, in words, as of up to a minute ago. Null once it has had one. */
   readonly networkWaitsFor: string | null
   /** The producers that this process serves. Empty before it runs. */
@@ -154,4 +151,5 @@ export interface OperatorStatus extends OperatorSummary {
   readonly backedUpAt: Milliseconds
   /** How many shares are not in the backup. A share cannot be derived from the recovery phrase. */
   readonly sharesWithoutBackup: number
+  readonly isBackupOnKeysDisk: boolean
 }

@@ -2,7 +2,7 @@ import type { Pool } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Milliseconds, PoolId, ProducerId } from '#common/ids.ts'
 import { sleep } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, reportTask } from '#ethereum/background.ts'
 import { getEpochStartTime, getFinalizedEpochAt, slotsToMs } from '#ethereum/spec/slots.ts'
 import type { AttemptId } from '../core/ports/ceremony.ts'
 import { decodeCeremonyHeader } from '../protocol/messages/ceremony-codec.ts'
@@ -101,6 +101,7 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
     session.close()
     sessions.delete(context.poolId)
     if (signal.aborted) return
+    reportTask({ log, name: 'taking part in a ceremony' }, hasFailed ? getErrorMessage(failure) : undefined)
     if (!hasResult(context)) {
       const reason = isGivenUp(context) ? 'the pool has expired, or was asked to exit' : progress.describeFailure()
       observer.onEnded(context, { registered: false, reason: hasFailed ? getErrorMessage(failure) : reason })

@@ -1,8 +1,10 @@
 import type { Producer } from '#client/network-state.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
+import type { Finding } from '#client/operator/status.ts'
+import { ChainError } from '#client/rpc/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { SKIPPED, startTask } from '#ethereum/background.ts'
 import { type ChainFollower, type ChainView, type Contracts, DEADLINE_URGENCY } from '#upkeep/ports/chain.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import type { OperatorKey } from '../core/ports/signer.ts'
@@ -31,11 +33,9 @@ export type CheckInPorts = {
   readonly producers: readonly LocalProducer[]
   readonly chain: ChainFollower
   readonly contracts: Pick<Contracts, 'chainId' | 'addresses' | 'chain' | 'parameters' | 'read' | 'send'>
-  readonly readiness: {
-    /** Returns whether this operator could do a producer's part in a ceremony or a duty now. */
-    canWork(producer: ProducerId): boolean
-    /** Returns whether there are other operators, and none is connected. */
-    isIsolated(): boolean
+  readonly health: {
+    /** Returns the findings that keep a producer from checking in. */
+    findObstacles(stopped: 'check-ins', producer: ProducerId): readonly Pick<Finding, 'subject'>[]
   }
   readonly log: Log
 }
@@ -58,15 +58,15 @@ export function startCheckIns(
     if (view.headBlock < nextPollBlock) return
     // No further poll starts until this one has finished.
     nextPollBlock = Number.POSITIVE_INFINITY
-    checkIns
-      .poll(view)
-      .finally(() => {
+    const task = { log: ports.log, name: 'checking in', mayWait: true, signal }
+    startTask(task, () =>
+      checkIns.poll(view).finally(() => {
         // If only a peer connection is missing, poll again at the next block. After a start the first peer usually
         // connects by then.
         const awaitsPeer = [...checkIns.obstacles.values()].includes('NOT_REACHED')
         nextPollBlock = ports.chain.view().headBlock + (awaitsPeer ? 1 : POLL_INTERVAL_BLOCKS)
-      })
-      .catch(logFailure(ports.log, 'checking in', signal))
+      }),
+    )
   })
   signal.addEventListener('abort', stop, { once: true })
   return (producer) => checkIns.obstacles.get(producer)
@@ -94,10 +94,10 @@ class CheckIns {
    * Sends a check-in if one is due.
    * @throws ChainError, or the signer's error.
    */
-  async poll(view: ChainView): Promise<void> {
+  async poll(view: ChainView): Promise<typeof SKIPPED | undefined> {
     const { producers, log } = this.#ports
     const now = view.headTimestamp
-    if (now === undefined) return
+    if (now === undefined) return SKIPPED
     const candidates: Candidate[] = []
     for (const own of producers) {
       const known = view.head.producers.get(own.self)
@@ -116,6 +116,7 @@ class CheckIns {
     // The transaction's urgency rises from 1 when the check-in comes due to `DEADLINE_URGENCY` when eligibility ends.
     if (lateness >= 0)
       await this.#send(mostOverdue, now, Math.round(1 + (DEADLINE_URGENCY - 1) * Math.min(1, lateness)))
+    return candidates.length === 0 ? SKIPPED : undefined
   }
 
   /**
@@ -123,11 +124,11 @@ class CheckIns {
    * checks.
    */
   async #findObstacle({ own, known }: Candidate, now: number): Promise<CheckInObstacle | undefined> {
-    const { contracts, readiness } = this.#ports
+    const { contracts, health } = this.#ports
     if (known.left !== undefined) return 'LEFT'
     if (known.penalties > contracts.parameters.bond / 2n) return 'PENALTIES'
-    if (readiness.isIsolated()) return 'NOT_REACHED'
-    if (!readiness.canWork(own.self)) return 'NOT_READY'
+    const findings = health.findObstacles('check-ins', own.self)
+    if (findings.length > 0) return findings.some(({ subject }) => subject === 'peers') ? 'NOT_REACHED' : 'NOT_READY'
     const eligibleUntil = known.eligible.until
     if (known.checkedIn === undefined || now < eligibleUntil) return undefined
     // The last check-in has expired. The contract refuses a new one while a draw that was requested before the expiry
@@ -162,7 +163,7 @@ class CheckIns {
       this.#signal,
     )
     const producers = candidates.map(({ own }) => own.self)
-    if (outcome.status === 'included') log.info('checked in', { producers, hash: outcome.hash })
-    else log.warn('check-in refused', { producers, error: outcome.error })
+    if (outcome.status !== 'included') throw new ChainError('REFUSED', `the contract refused it: ${outcome.error}`)
+    log.info('checked in', { producers, hash: outcome.hash })
   }
 }

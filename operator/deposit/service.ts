@@ -3,7 +3,7 @@ import type { Pool } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
 import { raceAbort } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, startTask, trackTask } from '#ethereum/background.ts'
 import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import { decodeDepositMessage } from '../protocol/messages/deposit.ts'
 import { hashPublicShares } from '../protocol/messages/public-shares.ts'
@@ -94,9 +94,8 @@ export class DepositService {
     }
     const cancel = clock.at(getSlotStartTime(beacon.spec, Math.max(0, slot + 1)), end)
     signal.addEventListener('abort', end, { once: true })
-    this.#takeTurn(slot, turn.signal, signal).catch(
-      logFailure(log, 'looking for pools that wait for their deposit', signal),
-    )
+    const task = { log, name: 'looking for pools that wait for their deposit', mayWait: true, signal }
+    startTask(task, () => this.#takeTurn(slot, turn.signal, signal))
   }
 
   async #takeTurn(slot: number, turn: AbortSignal, signal: AbortSignal): Promise<void> {
@@ -110,10 +109,13 @@ export class DepositService {
     const poolId = selectPool(ids, slot)
     const waiting = poolId && this.#waiting.get(poolId)
     if (!poolId || !waiting) return
-    const outcome = await this.#tryDeposit(waiting, slot, turn).catch((error: unknown): DepositOutcome => {
-      logFailure(log.child({ poolId }), 'depositing', signal)(error)
-      return 'failed'
-    })
+    const task = { log, name: 'depositing', mayWait: true, signal }
+    const outcome = await trackTask(task, () => this.#tryDeposit(waiting, slot, turn)).catch(
+      (error: unknown): DepositOutcome => {
+        logFailure(log.child({ poolId }), 'depositing', signal)(error)
+        return 'failed'
+      },
+    )
     if (outcome === undefined || signal.aborted) return
     if (WARNED_OUTCOMES.has(outcome) && outcome !== waiting.last)
       log.warn('deposit waits', { poolId, reason: DEPOSIT_OUTCOMES[outcome] })

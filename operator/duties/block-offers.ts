@@ -9,7 +9,7 @@
 import type { MemberIndex, Milliseconds } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { raceAbort } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, trackTask } from '#ethereum/background.ts'
 import type { BeaconNode, ProducedBlock } from '#ethereum/ports/beacon.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { Offer } from '../protocol/messages/block.ts'
@@ -162,12 +162,12 @@ export class BlockOffers {
         notify(proposal)
       }
       isBuilding = true
-      build()
-        .then((block) => checkOwnBlock(block, duty))
-        .then(
-          (ownBlock) => finish({ ownBlock }),
-          (buildFailure: unknown) => finish({ buildFailure }),
-        )
+      // The cluster can choose another member's block, so this member's duty may succeed without one.
+      const task = { log: this.#ports.log, name: 'building a block', isOptional: true, signal }
+      trackTask(task, async () => checkOwnBlock(await build(), duty)).then(
+        (ownBlock) => finish({ ownBlock }),
+        (buildFailure: unknown) => finish({ buildFailure }),
+      )
     }
     for (let round = isLate ? 2 : 1; round <= this.#countRounds(duty); round++) {
       const end = this.#endOfRound(duty, round)

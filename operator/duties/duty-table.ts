@@ -1,6 +1,7 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { reportTask } from '#ethereum/background.ts'
 import type { AttesterDuty, BeaconNode, Duties, HeadEvent, SlotDuty } from '#ethereum/ports/beacon.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { hasProposerLookahead } from '#ethereum/spec/forks.ts'
@@ -192,9 +193,13 @@ export class DutyTable {
       const { duties, dependentRoot } = first.dependentRoot === root ? first : await request().catch(() => first)
       return { duties, validators, root, isDoubtful: dependentRoot !== root }
     }
+    const task = { log: this.#log, name: `fetching ${kind} duties` }
+    // Not every beacon node serves the duties of a past epoch.
+    let isPast = false
     try {
       const head = await this.#beacon.getHeader('head', signal)
       const headEpoch = Math.floor((head?.slot ?? 0) / this.#beacon.spec.slotsPerEpoch)
+      isPast = epoch < headEpoch
       // An epoch's duties follow from the blocks up to the epoch before. A beacon node without
       // these blocks gives wrong duties, without a warning.
       if (head === undefined || headEpoch < epoch - 1) {
@@ -219,9 +224,12 @@ export class DutyTable {
         this.#tables.proposer.set(epoch, isHead ? { ...entry, root: movedTo ?? head.root } : entry)
       }
     } catch (failure) {
-      if (!signal.aborted) this.#log.warn('cannot fetch duties', { kind, epoch, reason: getErrorMessage(failure) })
+      if (signal.aborted) return failure
+      this.#log.warn('cannot fetch duties', { kind, epoch, reason: getErrorMessage(failure) })
+      if (!isPast) reportTask(task, getErrorMessage(failure))
       return failure
     }
+    if (!isPast) reportTask(task)
     return undefined
   }
 

@@ -3,7 +3,7 @@ import type { Clock } from '#common/clock.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Milliseconds, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, startTask } from '#ethereum/background.ts'
 import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
 import type { Network } from '../core/ports/network.ts'
 import type { OperatorKey, ShareSigner } from '../core/ports/signer.ts'
@@ -205,7 +205,8 @@ export class DutyService {
     this.#tickedSlot = slot
     this.#prune(slot)
     this.#startDueDuties(signal)
-    this.#fetchUpcomingDuties(slot, signal).catch(this.#logFailure('fetching upcoming duties', signal))
+    const task = { log: this.#ports.log, name: 'scheduling duties', signal }
+    startTask(task, () => this.#fetchUpcomingDuties(slot, signal))
   }
 
   /**

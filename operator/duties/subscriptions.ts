@@ -1,6 +1,7 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { BlsSignature, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { trackTask } from '#ethereum/background.ts'
 import {
   BeaconError,
   type BeaconNode,
@@ -31,11 +32,15 @@ export async function prepareProposers(
   const recipients = new Map(pools.map(({ validatorIndex, feeRecipient }) => [validatorIndex, feeRecipient]))
   const entries = [...recipients].map(([validatorIndex, feeRecipient]) => ({ validatorIndex, feeRecipient }))
   if (entries.length === 0) return
+  const register = (): Promise<void> =>
+    beacon.prepareProposers(entries, signal).catch((failure: unknown) => {
+      if (!beacon.hasSeparatePayloads(slot) || !lacksRoute(failure)) throw failure
+      log.debug('cannot register the fee recipients', { reason: getErrorMessage(failure) })
+    })
   try {
-    await beacon.prepareProposers(entries, signal)
+    await trackTask({ log, name: 'registering the fee recipients', signal }, register)
   } catch (failure) {
-    const level = beacon.hasSeparatePayloads(slot) && lacksRoute(failure) ? 'debug' : 'warn'
-    if (!signal.aborted) log[level]('cannot register the fee recipients', { reason: getErrorMessage(failure) })
+    if (!signal.aborted) log.warn('cannot register the fee recipients', { reason: getErrorMessage(failure) })
   }
 }
 
@@ -50,9 +55,11 @@ export async function subscribeToAttestationSubnets(
 ): Promise<void> {
   if (duties.length === 0) return
   try {
-    await beacon.subscribeToCommittees(
-      duties.map(({ attester, isAggregator }) => ({ ...attester, isAggregator })),
-      signal,
+    await trackTask({ log, name: 'subscribing to the attestation subnets', signal }, () =>
+      beacon.subscribeToCommittees(
+        duties.map(({ attester, isAggregator }) => ({ ...attester, isAggregator })),
+        signal,
+      ),
     )
   } catch (failure) {
     if (!signal.aborted) log.warn('cannot subscribe to the attestation subnets', { reason: getErrorMessage(failure) })
@@ -66,7 +73,8 @@ export async function subscribeToSyncSubnets(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    for (const period of periods) await beacon.subscribeToSyncCommittee(period, signal)
+    const task = { log, name: 'subscribing to the sync committee subnets', signal }
+    for (const period of periods) await trackTask(task, () => beacon.subscribeToSyncCommittee(period, signal))
   } catch (failure) {
     if (!signal.aborted)
       log.warn('cannot subscribe to the sync committee subnets', { reason: getErrorMessage(failure) })

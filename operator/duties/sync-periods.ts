@@ -1,6 +1,7 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { BeaconNode, SyncPeriod } from '#ethereum/ports/beacon.ts'
 import type { DutyPools, SyncMessageDuty } from './types.ts'
 
@@ -67,7 +68,8 @@ export class SyncPeriods {
     for (const dutyEpoch of epochs) {
       if (this.#findPeriod(dutyEpoch)?.validators === validators) continue
       try {
-        const period = await this.#beacon.getSyncPeriod(dutyEpoch, indices, signal)
+        const task = { log: this.#log, name: 'fetching sync committee duties', signal }
+        const period = await trackTask(task, () => this.#beacon.getSyncPeriod(dutyEpoch, indices, signal))
         const others = this.#periods.filter(({ from, until }) => from !== period.from && until >= epoch)
         this.#periods = [...others, { ...period, validators }]
       } catch (failure) {

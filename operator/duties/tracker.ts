@@ -4,6 +4,7 @@ import { BoundedMap } from '#common/bounded-map.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { PoolId, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { reportTask, type TaskOptions, trackTask } from '#ethereum/background.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { DutyWitness } from '../core/ports/witness.ts'
 import { type BranchBlock, type Inclusion, InclusionReader, isVisible, type VisibleDuty } from './inclusion.ts'
@@ -28,6 +29,22 @@ export type DutyRecord = {
   readonly included?: boolean
 }
 
+/** The reasons that lie in this operator or its nodes. With the others, a duty has waited for other members in vain. */
+const LOCAL_REASONS: ReadonlySet<ReasonCode> = new Set([
+  'LATE',
+  'NO_BEACON_DATA',
+  'SIGNER_REFUSED',
+  'BROADCAST_REFUSED',
+  'INTERNAL',
+])
+/** The duties for which a validator gets no reward. */
+const UNPAID_DUTIES: ReadonlySet<DutyType> = new Set([
+  'selection',
+  'aggregate',
+  'sync-selection',
+  'sync-contribution',
+  'payload-attestation',
+])
 /** Duties that are kept for the status page. */
 const MAX_RECORDS = 512
 /**
@@ -84,6 +101,7 @@ export class DutyTracker {
   completed(duty: Duty, round: number): void {
     this.#record(duty, { state: 'completed', ...(round > 0 && { round }) })
     this.#ports.metrics.completed(duty.type)
+    reportTask(this.#toTask(duty))
     this.#ports.log.info('duty done', { duty: getDutyId(duty), round })
   }
 
@@ -95,6 +113,8 @@ export class DutyTracker {
   missed(duty: Duty, failure: unknown): void {
     const id = getDutyId(duty)
     const pending = this.#awaited.get(id)
+    if (!(failure instanceof DutyError) || LOCAL_REASONS.has(failure.code))
+      reportTask(this.#toTask(duty), getErrorMessage(failure))
     const isRefused = failure instanceof DutyError && failure.code === 'BROADCAST_REFUSED'
     if (duty.type !== 'sync-message' && !((duty.type === 'attestation' || duty.type === 'payload') && isRefused)) {
       this.#markMissed(duty, failure)
@@ -109,6 +129,10 @@ export class DutyTracker {
         reason: getErrorMessage(failure),
       })
     }
+  }
+
+  #toTask({ type }: Duty): TaskOptions {
+    return { log: this.#ports.log, name: `the ${type} duty`, isOptional: UNPAID_DUTIES.has(type) }
   }
 
   #markMissed(duty: Duty, failure: unknown): void {
@@ -129,7 +153,9 @@ export class DutyTracker {
     if (this.#awaited.size === 0) return
     const from = Math.min(...[...this.#awaited.values()].map(({ duty }) => duty.slot))
     try {
-      await this.#judgeBranch(await this.#reader.readBranch(head, from, signal), signal)
+      // The pay depends on it.
+      const task = { log: this.#ports.log, name: 'checking the inclusion of duties', signal }
+      await trackTask(task, async () => this.#judgeBranch(await this.#reader.readBranch(head, from, signal), signal))
     } catch (failure) {
       if (!signal.aborted)
         this.#ports.log.warn('cannot check the inclusion of our duties', { head, reason: getErrorMessage(failure) })

@@ -1,7 +1,7 @@
 import type { Pool } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, PoolId, ProducerId } from '#common/ids.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, reportTask, startTask } from '#ethereum/background.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { getEpochAt } from '#ethereum/spec/slots.ts'
 import type { ChainView } from '#upkeep/ports/chain.ts'
@@ -83,13 +83,17 @@ class PayService implements TermEvidence {
     const epoch = this.#getCurrentEpoch()
     const { pools } = view.head
     for (const poolId of this.#termEnds.keys()) if (!pools.has(poolId)) this.#termEnds.delete(poolId)
+    let failure: string | undefined
+    const task = { log: this.#ports.log, name: 'agreeing on participation' }
     for (const pool of pools.values()) {
       try {
         this.#advance(pool, view)
       } catch (error) {
-        logFailure(this.#ports.log, 'agreeing on participation', this.#signal)(error)
+        failure = getErrorMessage(error)
+        logFailure(task.log, task.name, this.#signal)(error)
       }
     }
+    reportTask(task, failure)
     this.#run('reading the pay of last terms', () => this.#payouts.readLastTerms(view, epoch))
     if (epoch === this.#lastEpoch) return
     this.#lastEpoch = epoch
@@ -115,8 +119,10 @@ class PayService implements TermEvidence {
       termEnd.onBlock()
       const { signed } = termEnd
       if (signed !== undefined && this.#payouts.isWaiting(pool))
-        this.#run(`ending the last term of pool ${pool.id}`, () =>
-          this.#payouts.endLastTerm(pool, signed, view, this.#getCurrentEpoch()),
+        this.#run(
+          'ending the last term of a pool',
+          () => this.#payouts.endLastTerm(pool, signed, view, this.#getCurrentEpoch()),
+          pool.id,
         )
       return
     }
@@ -148,12 +154,12 @@ class PayService implements TermEvidence {
   }
 
   /** Starts a named background task, unless it is still running from an earlier block. */
-  #run(name: string, work: () => Promise<void>): void {
-    if (this.#running.has(name)) return
-    this.#running.add(name)
-    work()
-      .finally(() => this.#running.delete(name))
-      .catch(logFailure(this.#ports.log, name, this.#signal))
+  #run(name: string, work: () => Promise<void>, poolId?: PoolId): void {
+    const key = `${name}/${poolId}`
+    if (this.#running.has(key)) return
+    this.#running.add(key)
+    const task = { log: this.#ports.log, name, isOptional: true, mayWait: true, signal: this.#signal }
+    startTask(task, () => work().finally(() => this.#running.delete(key)))
   }
 
   #getCurrentEpoch(): Epoch {

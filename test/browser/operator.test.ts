@@ -36,7 +36,7 @@ const ceremony = { attempt: 1, waitingFor: [], blocker: null, members: [4, 2, 1,
 const STATUS = partialMock<OperatorStatus>({
   state: 'running',
   ready: true,
-  notReady: [],
+  findings: [],
   producers: [producer],
   version: '0.1.0 (238da3f3)',
   diskFree: 180 * 2 ** 30,
@@ -88,7 +88,7 @@ const STATUS = partialMock<OperatorStatus>({
 const NOT_READY: OperatorStatus = {
   ...STATUS,
   ready: false,
-  notReady: [{ code: 'HEAD_OLD', reason: 'the beacon node’s head is 11 slots old' }],
+  findings: [partialMock({ message: 'the beacon node’s head is 11 slots old', advice: 'wait' })],
 }
 
 describe('the operator’s status page', {
@@ -192,7 +192,7 @@ describe('the operator’s status page', {
   it('updates by itself, and shows why the operator is not ready', async () => {
     status = NOT_READY
     await waitForText('Needs attention')
-    await waitForText('the beacon node’s head is 11 slots old')
+    await waitForText('the beacon node’s head is 11 slots old: wait')
   })
 
   it('breaks no accessibility rule, and works by keyboard', async () => {

@@ -7,7 +7,7 @@ import { encryptKeystoreJson, HDNodeWallet, parseEther } from 'ethers'
 import type { LeaveOutcome } from '#cli/account/leave.ts'
 import type { UnsentTransaction } from '#cli/account/producer.ts'
 import type { RegistrationResult } from '#cli/account/register.ts'
-import type { Finding } from '#cli/producer/doctor/checks.ts'
+import { getVerdict, type Line } from '#cli/producer/doctor/checks.ts'
 import { openNetwork } from '#client/network.ts'
 import { parsePrintedCalls } from '#client/producers.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
@@ -172,7 +172,11 @@ it('operator on a real chain', async (t) => {
         ready && peersConnected === 1 && peersKnown === 1 && producers[0]?.checkInObstacle !== 'NOT_REACHED',
     )
     const { title, lead, facts } = getOperatorFacts(status)
-    assert.deepEqual([title, lead], ['All is well', `Operator of producer ${status.producers[0]?.producerId}: running`])
+    // This signer has no backup directory.
+    assert.deepEqual(
+      [title, lead],
+      ['Ready, with warnings', `Operator of producer ${status.producers[0]?.producerId}: running`],
+    )
     assert.equal(facts['Other operators'], '1 of 1 connected')
     assert.match(facts['Beacon node'] ?? '', /^local-chain\//)
     assert.match(facts['Execution client'] ?? '', /ethereumjs/i)
@@ -260,25 +264,31 @@ it('operator on a real chain', async (t) => {
     // The doctor is right about a chain that stalls for a moment.
     const unlessStalled = async () => {
       const { stdout } = await openpools(['doctor', '--json', ...flags])
-      return /slots (behind|old)|no new block/.test(stdout) ? undefined : (JSON.parse(stdout) as readonly Finding[])
+      return /slots (behind|old)|no new block/.test(stdout) ? undefined : (JSON.parse(stdout) as readonly Line[])
     }
     const findings = await until(unlessStalled, AbortSignal.timeout(TIMEOUT_MS))
-    const wrong = findings.filter(({ what, advice }) => advice !== undefined && !['disk', 'memory'].includes(what))
+    const wrong = findings.filter((line) => getVerdict(line) === 'problem' && !['disk', 'memory'].includes(line.what))
     // This signer has no backup directory.
-    assert.deepEqual([findings.length, wrong.map(({ what }) => what)], [12, ['backup']], JSON.stringify(wrong))
+    assert.deepEqual(
+      wrong.map(({ what }) => what),
+      ['backup'],
+      JSON.stringify(wrong),
+    )
+    assert.equal(new Set(findings.map(({ what }) => what)).size, 12)
     assert.equal(findings.find(({ what }) => what === 'port')?.found, 'reached by 1 of 1 other operators')
   })
 
   await t.test('dials the port of a producer who has not registered yet', async () => {
     const flags = ['--data-dir', dataDir('stranger'), ...network(), '--beacon-url', beacon.url, '--address', p2p(9)]
-    const findings = JSON.parse((await openpools(['doctor', '--json', ...flags])).stdout) as readonly Finding[]
+    const findings = JSON.parse((await openpools(['doctor', '--json', ...flags])).stdout) as readonly Line[]
     const { found = '', advice } = findings.find(({ what }) => what === 'port') ?? {}
     assert.match(found, /^reached by ([12]) of \1 other operators$/, advice)
-    assert.equal(findings.find(({ what }) => what === 'operator')?.found, 'is not registered yet, so it need not run')
+    assert.partialDeepStrictEqual(findings, [{ what: 'operator', verdict: 'not proven' }])
     assert.deepEqual(
       findings.find(({ what }) => what === 'gas'),
       {
         what: 'gas',
+        verdict: 'ok',
         found: 'the operator key holds 0 ETH. It needs none until you register: see "register --fund-operator"',
       },
     )

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { STANDING_BY } from '#operator/app/status/readiness.ts'
+import { STANDING_BY } from '#operator/app/health/health.ts'
 import { until } from '../support/adapters/wait.ts'
 import { findNpm, getNodeImageSystem, getNpmCache, getRedisImageSystem } from './downloads.ts'
 import { type Guest, HOME } from './guest.ts'

@@ -3,6 +3,7 @@ import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
 import { createProgram } from '#cli/program.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { FINDINGS } from '#operator/app/health/findings.ts'
 import { createMetrics } from '#operator/app/metrics.ts'
 import { renderEconomicsFiles } from '../economics/page.ts'
 import { renderContractsPage } from './contracts.ts'
@@ -19,6 +20,7 @@ export async function generateReference(): Promise<Readonly<Record<string, strin
     'docs/reference/gas.md': renderGasPage(),
     'docs/reference/metrics.md': await renderMetricsPage(),
     'docs/reference/missed-duties.md': renderMissedDutiesPage(),
+    'docs/reference/findings.md': renderFindingsPage(),
     'docs/reference/package.md': renderPackageApiPage(),
     'docs/reference/parameters.md': renderParametersPage(),
     ...renderEconomicsFiles(),
@@ -31,6 +33,22 @@ function renderGasPage(): string {
   const about =
     'What each call costs before Glamsterdam. [How it is measured, and what that upgrade changes](../gas.md).'
   return renderPage(['# Measured gas', `${about} ${GENERATED_NOTICE}`, renderTable(['call', 'gas'], rows)])
+}
+
+function renderFindingsPage(): string {
+  const rows = Object.entries(FINDINGS).map(([code, { meaning, stops, advice }]) => [
+    `\`${code}\``,
+    meaning,
+    stops.join(', ') || 'nothing',
+    advice,
+  ])
+  const about =
+    'What `openpools status`, `openpools doctor` and the status page can report about a running operator. A finding that stops the lease lets a [standby](../larger-setups.md) without one take over.'
+  return renderPage([
+    '# Findings',
+    `${about} ${GENERATED_NOTICE}`,
+    renderTable(['code', 'what it means', 'what it stops', 'what to do'], rows),
+  ])
 }
 
 function renderMissedDutiesPage(): string {

@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { describeExpectedCustody, describePresentCustody } from '#cli/account/custody.ts'
+import { describeExpectedCustody, describePresentCustody, UNKNOWN_CUSTODY } from '#cli/account/custody.ts'
 import { formatEth } from '#client/amounts.ts'
 import { readDeployment } from '#client/deployment.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
@@ -14,14 +14,15 @@ import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { withFailover } from '#ethereum/endpoints/failover.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, runCheck } from '#operator/app/checks.ts'
+import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, runCheck } from '#operator/app/health/checks.ts'
+import { readFreeBytes } from '#operator/app/health/disk-space.ts'
+import { LOW_BALANCE } from '#operator/app/health/limits.ts'
 import { createEthCall, readCheckedDeployment } from '#operator/app/node/execution.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
-import { readFreeBytes } from '#operator/app/status/disk-space.ts'
 import type { OperatorStatus, ProducerStatus } from '#operator/app/status.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
 import { createReader } from '#upkeep/contracts.ts'
-import { describeBackupStatus, describePortStatus, LOW_BALANCE, readStatus } from '../status/table.ts'
+import { describeBackupStatus, describePortStatus, readStatus } from '../status/table.ts'
 import { checkPort, sampleNodes } from './port.ts'
 
 export type DoctorOptions = {
@@ -35,10 +36,20 @@ export type DoctorOptions = {
   readonly address?: string
 }
 
-/** One line of the report: its subject, what was found, and what to do about it. Only problems have `advice`. */
-export type Finding = { readonly what: string; readonly found: string; readonly advice?: string }
+/** The result of one check: its subject, what was found, and what to do about it. */
+export type Line = {
+  readonly what: string
+  readonly found: string
+  readonly advice?: string
+  /** The check could not see the subject work, and did not see it fail either. */
+  readonly isUnproven?: true
+}
 
-type Findings = Finding | readonly Finding[]
+/** Returns a line's verdict. It is "ok" only if the check has seen its subject work. */
+export const getVerdict = ({ advice, isUnproven }: Line): 'ok' | 'not proven' | 'problem' =>
+  isUnproven ? 'not proven' : advice === undefined ? 'ok' : 'problem'
+
+type Lines = Line | readonly Line[]
 
 const SLOW_FSYNC_MS = 20
 const MIN_DISK_BYTES = 2 ** 30
@@ -52,19 +63,22 @@ const GIB = 2 ** 30
  * Checks everything that an operator needs, whether or not it is running. Changes nothing. Never rejects: a check that
  * throws becomes a finding.
  */
-export async function runDoctor(options: DoctorOptions): Promise<readonly Finding[]> {
+export async function runDoctor(options: DoctorOptions): Promise<readonly Line[]> {
   const { address, registry } = options
   const own = readOperatorAddress(options.dataDir)
   const probe = await probeOperator(options.url, own)
   const status = probe.isRunning ? probe.status : undefined
   const operator = status?.operator ?? own
   const { reached = null, producers = [] } = status ?? {}
+  // If the running operator has a finding about a subject, that replaces the line for it.
+  const hasFinding = (subject: string): boolean =>
+    status?.findings.some((finding) => finding.subject === subject) ?? false
   const signal = AbortSignal.timeout(60_000)
   const beacons = probeAll('beacon node', options.beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = probeAll('execution client', options.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
   const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) =>
     checkNode(
-      { what, node: { url, spec: await response }, summary: 'synced, gives events and full states' },
+      { what, node: { url, spec: await response, isThorough: true }, summary: 'synced, gives events and full states' },
       BEACON_CHECKS,
       signal,
     )
@@ -76,13 +90,15 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
       signal,
     )
   }
-  const checkOwnPort = async (): Promise<readonly Finding[]> => {
+  const checkOwnPort = async (): Promise<readonly Line[]> => {
     if (reached === null && address)
       return [await checkPortFromOutside(address, connectReader(registry, clients, signal).then(sampleNodes))]
-    const port = status && describePortStatus(status)
-    return port === undefined ? [] : [{ what: 'port', ...port }]
+    if (status === undefined)
+      return [{ what: 'port', found: 'no operator runs', advice: 'give --address to have it dialed', isUnproven: true }]
+    const port = describePortStatus(status)
+    return port === undefined || hasFinding('port') || hasFinding('peers') ? [] : [{ what: 'port', found: port }]
   }
-  const checks: readonly (readonly [what: string, check: () => Findings | Promise<Findings>])[] = [
+  const checks: readonly (readonly [what: string, check: () => Lines | Promise<Lines>])[] = [
     ...beacons.map((node) => [node.what, () => checkBeaconNode(node)] as const),
     ...clients.map((node) => [node.what, () => checkExecutionClient(node)] as const),
     ['network', () => checkNetwork(options.registry, { beacons, clients }, signal)],
@@ -95,7 +111,7 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
           signal,
         ),
     ],
-    ['gas', () => checkGas({ operator, registry }, clients, signal)],
+    ['gas', () => (hasFinding('gas') ? [] : checkGas({ operator, registry }, clients, signal))],
     ['port', checkOwnPort],
     [
       'operator',
@@ -107,15 +123,15 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Findin
     ...producers
       .filter(({ bondUnlocksAt }) => bondUnlocksAt === null)
       .map((producer) => ['check-in', () => describeCheckIn(producer)] as const),
-    ['backup', () => (status === undefined ? [] : { what: 'backup', ...describeBackupStatus(status, Date.now()) })],
+    ['backup', () => (hasFinding('backup') ? [] : describeBackup(status))],
     ['disk', () => checkDisk(options.dataDir)],
     ['memory', checkMemory],
   ]
-  const toFailedFinding =
+  const toFailedLine =
     (what: string) =>
-    (error: unknown): Finding => ({ what, found: 'cannot be checked', advice: getErrorMessage(error) })
+    (error: unknown): Line => ({ what, found: 'cannot be checked', advice: getErrorMessage(error) })
   return (
-    await Promise.all(checks.map(([what, check]) => Promise.resolve().then(check).catch(toFailedFinding(what))))
+    await Promise.all(checks.map(([what, check]) => Promise.resolve().then(check).catch(toFailedLine(what))))
   ).flat()
 }
 
@@ -143,11 +159,11 @@ async function checkNode<Node>(
   { what, node, summary }: { readonly what: string; readonly node: Node; readonly summary: string },
   checks: readonly Check<Node>[],
   signal: AbortSignal,
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = []
+): Promise<readonly Line[]> {
+  const findings: Line[] = []
   for (const result of await Promise.all(checks.map((check) => runCheck(check, node, signal)))) {
-    if (result.status === 'passed' && result.warning !== undefined) findings.push({ what, ...result.warning })
-    if (result.status === 'failed') findings.push({ what, ...result.fault })
+    if (result.status === 'unproven') findings.push({ what, found: result.reason, isUnproven: true })
+    if (result.status === 'failed') findings.push({ what, found: result.fault.found, advice: result.fault.advice })
     if (result.status === 'unreachable') findings.push({ what, found: 'cannot be checked', advice: result.reason })
   }
   return findings.length > 0 ? findings : [{ what, found: summary }]
@@ -156,7 +172,7 @@ async function checkNode<Node>(
 type Nodes = { readonly beacons: readonly Probe<ChainSpec>[]; readonly clients: readonly Probe<ChainRpc>[] }
 
 /** Checks that all reachable nodes are on the deployment's chain. */
-async function checkNetwork(registry: Address, { beacons, clients }: Nodes, signal: AbortSignal): Promise<Finding> {
+async function checkNetwork(registry: Address, { beacons, clients }: Nodes, signal: AbortSignal): Promise<Line> {
   const what = 'network'
   const listResponses = async <T>(nodes: readonly Probe<T>[]): Promise<readonly T[]> =>
     (await Promise.allSettled(nodes.map(({ response }) => response))).flatMap((result) =>
@@ -177,15 +193,16 @@ async function checkCustody(
   { registry, producers }: { readonly registry: Address; readonly producers: number },
   { beacons, clients }: Nodes,
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<Line> {
   const present = await Promise.all(
     beacons.map(async ({ what, url }) => `the ${what} ${await describePresentCustody(url, signal)}`),
   )
   const deployment = await getFirstResponse(clients)
     .then((rpc) => readDeployment(createEthCall(rpc, signal), registry))
     .catch(() => undefined)
+  const isReported = present.every((text) => !text.endsWith(UNKNOWN_CUSTODY))
   const expected = deployment === undefined ? '' : `. ${describeExpectedCustody(deployment.parameters, producers)}`
-  return { what: 'custody', found: present.join(', ') + expected }
+  return { what: 'custody', found: present.join(', ') + expected, ...(!isReported && { isUnproven: true }) }
 }
 
 /** Returns 1 for a user who may not read the data directory. */
@@ -209,7 +226,7 @@ function readOperatorAddress(dataDir: string): Address | undefined {
   }
 }
 
-async function checkGas(account: Account, clients: Nodes['clients'], signal: AbortSignal): Promise<Finding> {
+async function checkGas(account: Account, clients: Nodes['clients'], signal: AbortSignal): Promise<Line> {
   const { operator: operatorAddress } = account
   const rpc = await getFirstResponse(clients)
   if (operatorAddress === undefined) {
@@ -228,12 +245,16 @@ async function checkGas(account: Account, clients: Nodes['clients'], signal: Abo
  * Reports a producer's last check-in: the on-chain statement that its operator is running. Only producers with a recent
  * one are drawn into clusters.
  */
-function describeCheckIn({ producerId, checkedInAt, checkInObstacle }: ProducerStatus): Finding {
+function describeCheckIn({ producerId, checkedInAt, checkInObstacle }: ProducerStatus): Line {
   const last = checkedInAt === null ? 'has never checked in' : `checked in at ${formatTime(checkedInAt)}`
   const finding = { what: 'check-in', found: `producer ${producerId} ${last}. It is drawn only while it checks in` }
   if (checkInObstacle !== null) return { ...finding, advice: CHECK_IN_OBSTACLES[checkInObstacle] }
   return checkedInAt === null
-    ? { ...finding, advice: 'the operator does it within minutes, if it has ETH and fees are not too high' }
+    ? {
+        ...finding,
+        advice: 'the operator does it within minutes, if it has ETH and fees are not too high',
+        isUnproven: true,
+      }
     : finding
 }
 
@@ -253,10 +274,22 @@ async function probeOperator(url: string, own: Address | undefined): Promise<Ope
   }
 }
 
-function describeReadiness(status: OperatorStatus): readonly Finding[] {
-  const faults = status.notReady.map(({ reason }) => ({ what: 'operator', found: 'is not ready', advice: reason }))
-  return faults.length === 0 ? [{ what: 'operator', found: 'runs with its signer, and is ready' }] : faults
+function describeReadiness({ ready, findings }: OperatorStatus): readonly Line[] {
+  const lines = findings.map(
+    ({ subject, message, advice, stops, isUnproven }): Line => ({
+      what: subject,
+      found: `${stops.includes('readiness') ? 'not ready: ' : ''}${message}`,
+      advice,
+      ...(isUnproven && { isUnproven }),
+    }),
+  )
+  return ready ? [{ what: 'operator', found: 'runs with its signer, and is ready' }, ...lines] : lines
 }
+
+const describeBackup = (status: OperatorStatus | undefined): Line =>
+  status === undefined
+    ? { what: 'backup', found: 'only a running signer makes it', isUnproven: true }
+    : { what: 'backup', found: describeBackupStatus(status, Date.now()) }
 
 /**
  * Returns the finding for an operator that does not respond, which is a problem only once it is registered. The cause
@@ -267,9 +300,13 @@ async function describeAbsence(
   account: Account,
   clients: Nodes['clients'],
   signal: AbortSignal,
-): Promise<Finding> {
+): Promise<Line> {
   if (await isUnregistered(account, clients, signal))
-    return { what: 'operator', found: 'is not registered yet, so it need not run' }
+    return {
+      what: 'operator',
+      found: 'is not registered yet, so it need not run. Check again when it does',
+      isUnproven: true,
+    }
   return { what: 'operator', found: 'does not run, or its signer does not', advice: reason }
 }
 
@@ -288,7 +325,7 @@ async function isUnregistered(
 }
 
 /** Asks registered nodes to dial the address. If they cannot be read, other findings say why. */
-async function checkPortFromOutside(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Finding> {
+async function checkPortFromOutside(address: string, nodes: Promise<readonly Multiaddr[]>): Promise<Line> {
   return { what: 'port', ...(await checkPort(address, await nodes.catch(() => []))) }
 }
 
@@ -301,7 +338,7 @@ async function connectReader(
   return createReader({ rpc, deployment: await readDeployment(createEthCall(rpc, signal), registry) })
 }
 
-function checkDisk(dataDir: string): Finding {
+function checkDisk(dataDir: string): Line {
   let dir = dataDir
   while (!existsSync(dir)) dir = dirname(dir)
   const free = readFreeBytes(dir)
@@ -332,7 +369,7 @@ function measureFsyncMs(file: string): number {
   }
 }
 
-function checkMemory(): Finding {
+function checkMemory(): Line {
   const free = process.availableMemory()
   const finding = { what: 'memory', found: `${(free / GIB).toFixed(1)} GiB available` }
   return free < MIN_MEMORY_BYTES

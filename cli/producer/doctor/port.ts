@@ -9,11 +9,11 @@ import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import { hasEndpoint, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { DIAL_MS, requestDial } from '#operator/adapters/p2p/port-check.ts'
 import { DialFilter, isLoopback } from '#operator/adapters/p2p/reachability.ts'
+import { describeReachability, LOOPBACK_ADVICE } from '#operator/app/health/limits.ts'
 import { createEthCall } from '#operator/app/node/execution.ts'
 import { createReader } from '#upkeep/contracts.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
 import { readLastIds, readNetwork } from '#upkeep/views.ts'
-import { describeReachability, LOOPBACK_ADVICE } from '../status/table.ts'
 
 /** More producers are sampled than nodes are needed, because many have no open port. */
 const SAMPLED_PRODUCERS = 100
@@ -51,7 +51,7 @@ export async function sampleNodesByUrl(url: string, registry: Address): Promise<
 export async function checkPort(
   address: string,
   nodes: readonly Multiaddr[],
-): Promise<ReturnType<typeof describeReachability>> {
+): Promise<ReturnType<typeof describeReachability> & { readonly isUnproven?: true }> {
   const endpoint = multiaddr(address)
   const [, , host = '', , port] = address.split('/')
   const ips = await new DialFilter().resolveIps(endpoint)
@@ -87,7 +87,11 @@ export async function checkPort(
       ? ''
       : '. A program here has that port: if it is not this operator, choose another port'
     if (await isPortOpen(host, Number(port)))
-      return { found: `${host} answers at ${port}, dialed from here alone${portInUseNote}`, ...retryAdvice }
+      return {
+        found: `${host} answers at ${port}, dialed from here alone${portInUseNote}`,
+        isUnproven: true,
+        ...retryAdvice,
+      }
     if (isLoopback(endpoint)) return { found: `${host} does not answer at ${port}`, advice: LOOPBACK_ADVICE }
     const advice = `open port ${port} for TCP in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
     return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }

@@ -1,4 +1,4 @@
-import { RUNNING, STANDING_BY } from '#operator/app/status/readiness.ts'
+import { RUNNING, STANDING_BY } from '#operator/app/health/health.ts'
 import { InstallError, type Machine, runStep, toPlainText } from './machine.ts'
 
 const POLL_MS = 1_000

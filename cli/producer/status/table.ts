@@ -1,12 +1,13 @@
 import { formatEth, formatExactEth, formatGwei } from '#client/amounts.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import type { Finding } from '#client/operator/status.ts'
 import { redactUrl, toFetchTarget } from '#client/rpc/url.ts'
 import { getFetchErrorMessage } from '#common/errors.ts'
 import { alignColumns, escapeControls, formatDuration, formatTime } from '#common/text.ts'
 import { AppError } from '#operator/app/errors.ts'
+import { describeReachability } from '#operator/app/health/limits.ts'
 import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '#operator/app/status.ts'
-import type { DialBackCount } from '#operator/core/ports/network.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import { formatCeremonyTable } from './ceremony-table.ts'
 
@@ -46,7 +47,13 @@ export async function readStatus(endpoint: string): Promise<OperatorStatus> {
     .text()
     .then((text) => JSON.parse(text, escapeText))
     .catch(() => undefined)
-  if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) return body as OperatorStatus
+  if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) {
+    if ('findings' in body) return body as OperatorStatus
+    throw new AppError(
+      'NO_ANSWER',
+      `${expected}, one of an older release answers: restart it, so that it runs this one`,
+    )
+  }
   throw new AppError('NO_ANSWER', `${expected}, something else answers (HTTP ${response.status})`)
 }
 
@@ -74,18 +81,6 @@ function formatSection(title: string, head: readonly string[], rows: readonly (r
   return formatLines(title, rows.length === 0 ? [] : alignColumns([head, ...rows]))
 }
 
-/** A gas balance below this many wei counts as low. At high fees, a few transactions use it up. */
-export const LOW_BALANCE = 5n * 10n ** 16n
-
-/**
- * Formats the gas balance, with a warning if it is low. Without ETH an operator still does its duties, but its
- * transactions fail.
- */
-function formatBalance({ balance, operator }: Pick<OperatorStatus, 'balance' | 'operator'>): string {
-  if (balance === null) return '–'
-  return `${formatEth(BigInt(balance))}${BigInt(balance) < LOW_BALANCE ? `: low, send some to ${operator}` : ''}`
-}
-
 /** Returns the rows for gas spending, and for the calls that wait for lower fees. */
 function formatGasRows(gas: OperatorStatus['gas'], now: number): readonly (readonly [string, string])[] {
   if (!gas) return []
@@ -99,40 +94,13 @@ function formatGasRows(gas: OperatorStatus['gas'], now: number): readonly (reado
   ]
 }
 
-export const LOOPBACK_ADVICE =
-  'the address is of this machine alone: check that --listen names the same, and that no other program has the port'
-
-/** Describes how many peers could dial this operator's port, with advice if most could not. */
-export function describeReachability({ by, of, isLoopback }: DialBackCount): {
-  readonly found: string
-  readonly advice?: string
-} {
-  const found = `reached by ${by} of ${of} other operators`
-  return 2 * by < of
-    ? {
-        found,
-        advice: isLoopback
-          ? LOOPBACK_ADVICE
-          : 'open it in the firewall, forward it in the router, and check the address',
-      }
-    : { found }
-}
-
 /** Describes a running operator's port. Undefined before it has read the chain. */
-export function describePortStatus({
-  hasAddress,
-  reached = null,
-  notReady,
-}: OperatorStatus): ReturnType<typeof describeReachability> | undefined {
-  if (reached !== null && hasAddress !== false) return describeReachability(reached)
-  if (hasAddress === true) return { found: 'no other operator has dialed it yet' }
+export function describePortStatus({ hasAddress, reached = null, findings }: OperatorStatus): string | undefined {
+  if (reached !== null && hasAddress !== false) return describeReachability(reached).found
+  if (hasAddress === true) return 'no other operator has dialed it yet'
   if (hasAddress !== false) return undefined
-  const isRelayed = notReady.every(({ code }) => code !== 'NO_RELAY' && code !== 'STARTING')
-  return {
-    found: isRelayed
-      ? 'none needed: other operators relay for this one'
-      : 'none, and no operator relays for this one yet',
-  }
+  const isRelayed = findings.every(({ code, subject }) => subject !== 'peers' && code !== 'STARTING')
+  return isRelayed ? 'none needed: other operators relay for this one' : 'none, and no operator relays for this one yet'
 }
 
 function formatPeers({ peersConnected, peersKnown, peersRelayed, circuits }: OperatorStatus): string {
@@ -142,23 +110,13 @@ function formatPeers({ peersConnected, peersKnown, peersRelayed, circuits }: Ope
 
 const STATES = { unknown: 'no answer', down: 'down', behind: 'behind', otherChain: 'on another chain' } as const
 
-/** Formats an endpoint's state. Includes the reason unless the readiness rows already show it. */
-function formatEndpoint({ state, since, reason, version }: ServerStatus, isExplained: boolean): string {
-  if (state === 'up') return version ? `up, ${version}` : 'up'
-  const line = `${STATES[state]} since ${new Date(since).toISOString()}`
-  return state === 'unknown' || isExplained ? line : `${line}: ${reason}`
-}
-
-/** Returns a line for each server of a kind. Names them if there are several. */
-function formatEndpointRows(
-  kind: string,
-  servers: readonly ServerStatus[],
-  isExplained: boolean,
-): (readonly [string, string])[] {
+/** Returns a line for each server of a kind. Names them if there are several. A finding says why one is not up. */
+function formatEndpointRows(kind: string, servers: readonly ServerStatus[]): (readonly [string, string])[] {
   if (servers.length === 0) return [[kind, '–']]
-  return servers.map((server, index) => {
-    const text = formatEndpoint(server, isExplained)
-    return [index === 0 ? kind : '', servers.length === 1 ? text : `${server.name} ${text}`]
+  return servers.map(({ name, state, since, version }, index) => {
+    const text =
+      state === 'up' ? `up${version ? `, ${version}` : ''}` : `${STATES[state]} since ${new Date(since).toISOString()}`
+    return [index === 0 ? kind : '', servers.length === 1 ? text : `${name} ${text}`]
   })
 }
 
@@ -181,37 +139,22 @@ function formatMissedLegend({
 
 const formatInclusion = ({ included }: DutyRecord): string => (included === undefined ? '–' : included ? 'yes' : 'no')
 
-/** Returns a line for each pool whose ceremony is late. The operator is ready all the same, and does its duties. */
-function formatStallRows(pools: readonly PoolStatus[]): readonly (readonly [string, string])[] {
-  const notes = pools.flatMap(({ poolId, phase, stall, rotationDeadlineAt }) => {
-    if (stall === null) return []
-    const ceremony = phase === 'key generation' ? phase : 'rotation'
-    const end =
-      rotationDeadlineAt === null
-        ? ''
-        : `. From ${formatTime(rotationDeadlineAt)} on the pool is made to exit, and its term is not paid`
-    return [`the ${ceremony} of pool ${poolId} is stalled: ${stall.reason}${end}`]
-  })
-  return [...new Set(notes)].map((note) => ['warning', note] as const)
+/** Returns a line for each finding. Those that stop readiness come first, below the state that they explain. */
+function formatFindingRows({ findings }: OperatorStatus): readonly (readonly [string, string])[] {
+  const getLabel = ({ stops, isUnproven }: Finding): string =>
+    stops.includes('readiness') ? '' : isUnproven ? 'not proven' : 'warning'
+  return (
+    findings
+      // During the start, the state says why the operator is not ready.
+      .filter(({ code }) => code !== 'STARTING')
+      .map((finding) => [getLabel(finding), `${finding.message}: ${finding.advice}`] as const)
+      .sort(([a], [b]) => Number(a !== '') - Number(b !== ''))
+  )
 }
 
-function formatUpdateRows(fork: OperatorStatus['unknownFork']): readonly (readonly [string, string])[] {
-  if (fork === null) return []
-  const day = new Date(fork.at).toISOString().slice(0, 10)
-  return [['update', `install a newer release before ${day}: this one does not know the fork ${fork.name}`]]
-}
-
-/** Describes the signer's backup. It has advice if a lost disk would cost key shares. `now` is in ms since 1970. */
-export function describeBackupStatus(
-  { backedUpAt, sharesWithoutBackup }: OperatorStatus,
-  now: number,
-): { readonly found: string; readonly advice?: string } {
-  const found = backedUpAt === 0 ? 'none' : `checked ${formatDuration(now - backedUpAt)} ago`
-  if (sharesWithoutBackup === 0 && backedUpAt !== 0) return { found }
-  const shares = sharesWithoutBackup === 1 ? '1 share is' : `${sharesWithoutBackup} shares are`
-  const risk = sharesWithoutBackup === 0 ? 'a lost disk would cost future shares' : `${shares} in no backup`
-  return { found, advice: `${risk}, check the signer’s --backup-dir and its log, and restart it` }
-}
+/** Describes the signer's backup. `now` is in milliseconds since 1970. */
+export const describeBackupStatus = ({ backedUpAt }: OperatorStatus, now: number): string =>
+  backedUpAt === 0 ? 'none' : `checked ${formatDuration(now - backedUpAt)} ago`
 
 /**
  * Describes whether a producer can be drawn into new clusters, which requires a recent check-in (an on-chain statement
@@ -245,21 +188,17 @@ function formatTermEnd({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): s
 /** Formats a status for the terminal. */
 export function formatStatusTable(status: OperatorStatus, now = Date.now()): readonly string[] {
   const { duties, lastProofAt } = status
-  const issueCodes = new Set(status.notReady.map(({ code }) => code))
   const summaryRows: (readonly [string, string])[] = [
     ['state', `${status.state}, ${status.ready ? 'ready' : 'not ready'}`],
-    // During the start, the state says why the operator is not ready.
-    ...status.notReady.flatMap(({ code, reason }) => (code === 'STARTING' ? [] : [['', reason] as const])),
+    ...formatFindingRows(status),
     ...(status.networkWaitsFor ? [['network', `no validator yet: ${status.networkWaitsFor}`] as const] : []),
-    ...formatStallRows(status.pools),
-    ...formatUpdateRows(status.unknownFork),
-    ['for gas', formatBalance(status)],
+    ['for gas', status.balance === null ? '–' : formatEth(BigInt(status.balance))],
     ...formatGasRows(status.gas, now),
-    ['backup', Object.values(describeBackupStatus(status, now)).join(': ')],
+    ['backup', describeBackupStatus(status, now)],
     ['peers', formatPeers(status)],
-    ['port', Object.values(describePortStatus(status) ?? ['–']).join(': ')],
-    ...formatEndpointRows('beacon node', status.endpoints.beacon, issueCodes.has('BEACON_NODE')),
-    ...formatEndpointRows('execution', status.endpoints.execution, issueCodes.has('EXECUTION_CLIENT')),
+    ['port', describePortStatus(status) ?? '–'],
+    ...formatEndpointRows('beacon node', status.endpoints.beacon),
+    ...formatEndpointRows('execution', status.endpoints.execution),
     ['head', `slot ${orDash(status.head.slot)}, block ${orDash(status.head.block)}`],
     ['finalized', `epoch ${orDash(status.finalized.epoch)}, block ${orDash(status.finalized.block)}`],
     ['consensus', formatDurations(status.consensusMs)],

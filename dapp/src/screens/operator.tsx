@@ -174,11 +174,11 @@ function OperatorScreen() {
       </p>
       {summary !== undefined && (
         <>
-          {summary.notReady.length > 0 && (
-            <ul class="card error">
-              {summary.notReady.map(({ code, reason }) => (
-                <li key={code} class="why">
-                  {reason}
+          {summary.findings.length > 0 && (
+            <ul class={summary.ready ? 'card' : 'card error'}>
+              {summary.findings.map(({ message, advice, isUnproven }) => (
+                <li key={message} class="why">
+                  {`${isUnproven ? 'not proven: ' : ''}${message}: ${advice}`}
                 </li>
               ))}
             </ul>

@@ -92,9 +92,28 @@ type MissedDuty = {
   readonly detail?: string
 }
 
+/** What a finding can stop. A process whose lease is stopped hands its work to a standby without such a finding. */
+export type Stopped = 'readiness' | 'check-ins' | 'lease'
+
+/** Something that is wrong with an operator, or that it has not seen work. docs/reference/findings.md lists the codes. */
+export type Finding = {
+  readonly code: string
+  /** The part of the setup, such as "backup". */
+  readonly subject: string
+  readonly message: string
+  readonly advice: string
+  readonly stops: readonly Stopped[]
+  /** Whether nothing is known to be broken. */
+  readonly isUnproven: boolean
+  /** Null if it concerns all producers of the operator. */
+  readonly producerId: number | null
+}
+
 export type OperatorSummary = {
   readonly state: string
   readonly ready: boolean
+  readonly findings: readonly Finding[]
+  /** The findings that stop readiness. `reason` has their message and advice. */
   readonly notReady: readonly { readonly code: string; readonly reason: string }[]
   readonly producers: readonly ProducerSummary[]
   readonly version: string

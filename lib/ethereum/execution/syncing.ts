@@ -1,4 +1,5 @@
 import type { JsonRpcProvider } from 'ethers'
+import { formatDuration } from '#common/text.ts'
 import { isPublicChain } from '../spec/public-chains.ts'
 
 /** How many slots or blocks a syncing node may be behind and still be healthy. */
@@ -7,10 +8,18 @@ const MAX_HEAD_AGE_SECONDS = 600
 
 /** Returns whether an answer to `eth_syncing` shows a client at the head of the chain. */
 export function isSynced(syncing: unknown): boolean {
-  const { currentBlock, highestBlock } = Object(syncing) as Record<string, unknown>
+  const { currentBlock, highestBlock, stages } = Object(syncing) as Record<string, unknown>
+  // Reth lists its stages only while it syncs, and gives its current block as the highest.
+  if (Array.isArray(stages)) return false
   // Some clients also report syncing while they only index old transactions.
   const isAtHead = Number(currentBlock) > 0 && Number(highestBlock) - Number(currentBlock) <= MAX_SYNC_DISTANCE
   return syncing === false || isAtHead
+}
+
+/** Describes a head that is too old for a synced client. `timestamp` is in seconds since 1970. */
+export function describeOldHead(timestamp: number): string | undefined {
+  const ageMs = Date.now() - timestamp * 1_000
+  return ageMs > MAX_HEAD_AGE_SECONDS * 1_000 ? `has a head that is ${formatDuration(ageMs)} old` : undefined
 }
 
 /** Warns the user of a command on stderr if the client is behind. Never rejects: hosted nodes may lack the method. */
@@ -26,5 +35,5 @@ export async function warnIfSyncing(provider: JsonRpcProvider): Promise<void> {
 async function hasOldHead(provider: JsonRpcProvider): Promise<boolean> {
   if (!isPublicChain((await provider.getNetwork()).chainId)) return false
   const head = await provider.getBlock('latest')
-  return head !== null && Date.now() / 1_000 - head.timestamp > MAX_HEAD_AGE_SECONDS
+  return head !== null && describeOldHead(head.timestamp) !== undefined
 }

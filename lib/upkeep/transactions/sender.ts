@@ -8,7 +8,7 @@ import type { Log } from '#common/log.ts'
 import { toAddress, toRoot } from '#common/parse.ts'
 import type { Store } from '#common/store.ts'
 import { hasElapsed, raceAbort } from '#common/time.ts'
-import { isHeldBack, logFailure } from '#ethereum/background.ts'
+import { isHeldBack, logFailure, reportTask, trackTask } from '#ethereum/background.ts'
 import type { BlockRef } from '#ethereum/execution/blocks.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import type { TransactionSigner } from '#ethereum/ports/transaction-signer.ts'
@@ -36,6 +36,8 @@ const MAX_NONCE_ATTEMPTS = 5
  * nonce.
  */
 const MAX_RECEIPT_POLLS = 10
+
+const INCLUSION_TASK = 'getting a transaction into a block'
 
 /** A transaction, with the gas of later calls without which it would be wasted. */
 type SendRequest = TransactionRequest & { readonly followUp?: FollowUp }
@@ -190,11 +192,13 @@ export class TransactionSender {
   async #dispatch(request: SendRequest, signal?: AbortSignal): Promise<PendingTransaction> {
     const { rpc } = this.#options
     const head = await this.#getHead(signal)
-    const [estimated, accountNonce, fees] = await Promise.all([
-      rpc.request('eth_estimateGas', [this.#toRpcCall(request)], signal),
-      this.#getAccountNonce(signal),
-      suggestFees(rpc, head, signal),
-    ])
+    const [estimated, accountNonce, fees] = await this.#track('preparing a transaction', () =>
+      Promise.all([
+        rpc.request('eth_estimateGas', [this.#toRpcCall(request)], signal),
+        this.#getAccountNonce(signal),
+        suggestFees(rpc, head, signal),
+      ]),
+    )
     const estimate = parseQuantity('eth_estimateGas', estimated)
     return this.#submit(
       request,
@@ -324,7 +328,16 @@ export class TransactionSender {
     return { ...transaction, maxFeePerGas, maxPriorityFeePerGas, raw, hashes: [...hashes, hash], sentAt: Date.now() }
   }
 
-  async #broadcast({ raw }: PendingTransaction, signal?: AbortSignal): Promise<void> {
+  /** Callers of `send` may wait for a long time, so the steps that can fail meanwhile are tasks of their own. */
+  #track<T>(name: string, work: () => Promise<T>): Promise<T> {
+    return trackTask({ log: this.#options.log, name, signal: this.#closed }, work)
+  }
+
+  #broadcast(transaction: PendingTransaction, signal?: AbortSignal): Promise<void> {
+    return this.#track('sending a transaction', () => this.#sendRaw(transaction, signal))
+  }
+
+  async #sendRaw({ raw }: PendingTransaction, signal?: AbortSignal): Promise<void> {
     try {
       await this.#options.rpc.request('eth_sendRawTransaction', [raw], signal)
     } catch (error) {
@@ -344,15 +357,15 @@ export class TransactionSender {
     const watch: ReceiptWatch<TransactionOutcome | 'replaced'> = {
       pollMs,
       maxReceiptPolls: MAX_RECEIPT_POLLS,
-      receipt: () => this.#readOutcome(transaction),
+      receipt: () => this.#track('reading a receipt', () => this.#readOutcome(transaction)),
       isNonceUsed: async () => {
-        accountNonce = await this.#pollNonce()
+        accountNonce = await this.#track('reading the nonce', () => this.#pollNonce())
         return accountNonce > transaction.nonce
       },
       onPending: async () => {
         if (accountNonce < transaction.nonce) await this.#withDispatchLock(() => this.#closeGap())
         if (hasElapsed(transaction.sentAt, Date.now(), bumpAfterMs))
-          transaction = await this.#bumpIfPassedOver(transaction)
+          transaction = await this.#track('raising a fee', () => this.#bumpIfPassedOver(transaction))
       },
       onError: (error) => {
         // This repeats with each poll, so only the first error is a warning.
@@ -364,6 +377,7 @@ export class TransactionSender {
       },
     }
     const outcome = await waitUntilIncluded(watch, this.#closed)
+    reportTask({ log, name: INCLUSION_TASK })
     this.#pending.delete(transaction.nonce)
     return outcome ?? 'replaced'
   }
@@ -383,6 +397,15 @@ export class TransactionSender {
     const { rpc, log } = this.#options
     const { nonce, urgency = 1 } = transaction
     const suggested = await suggestFees(rpc, head)
+    // A transaction that offers less than the market asks merely waits for cheaper gas.
+    if (
+      transaction.maxFeePerGas >= suggested.maxFeePerGas &&
+      transaction.maxPriorityFeePerGas >= suggested.maxPriorityFeePerGas
+    )
+      reportTask(
+        { log, name: INCLUSION_TASK },
+        'blocks leave it out despite its fee, so the execution client may not pass it on',
+      )
     const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined
     const shouldCancel = !isDue || this.#getMaxUrgencyFrom(nonce) > urgency
     // If the call would still succeed (`isDue`), try to raise its fee. Replace it with an empty transfer if it would

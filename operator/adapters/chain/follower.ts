@@ -4,7 +4,7 @@ import { ChainError } from '#client/rpc/errors.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, reportTask, trackTask } from '#ethereum/background.ts'
 import { createReader } from '#upkeep/contracts.ts'
 import type { ChainFollower, ChainView } from '#upkeep/ports/chain.ts'
 import { type FeedOptions, NetworkFeed } from './network-feed.ts'
@@ -67,13 +67,16 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
     const hasMoved = await poll()
     if (!hasMoved && view.headBlock === feed.head.number) return false
     view = toChainView(feed)
+    let failure: string | undefined
     for (const listener of listeners) {
       try {
         listener(view)
       } catch (error) {
-        log.error('chain listener failed', { reason: getErrorMessage(error) })
+        failure = getErrorMessage(error)
+        log.error('chain listener failed', { reason: failure })
       }
     }
+    reportTask({ log, name: 'acting on a new block' }, failure)
     return true
   }
   keepPolling({ ...options, sync }, signal).catch(logFailure(log, 'following the execution client', signal))
@@ -139,7 +142,7 @@ async function keepPolling(
     try {
       // A head event triggers a poll for each block. The timer only covers events that were lost, or that came before
       // the execution client had the block. So it can be slower after a poll that found a new head.
-      const hasMoved = await sync()
+      const hasMoved = await trackTask({ log, name: 'following the execution client', signal }, sync)
       if (isFailing) log.info('following the execution client again')
       isFailing = false
       delayMs = hasMoved ? 2 * pollMs : pollMs

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import PQueue from 'p-queue'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { Job, JobHandler, JobOutcome } from '#operator/core/ports/queue.ts'
 
 const MIN_BACKOFF_MS = 1_000
@@ -32,7 +33,8 @@ export function createJobRunner(
   const limiter = new PQueue({ concurrency })
   const tryOnce = async (job: Job): Promise<JobOutcome | 'failed'> => {
     try {
-      const outcome = await handler(job, signal)
+      const task = { log, name: `the jobs of the queue ${queue}`, isOptional: true, mayWait: true, signal }
+      const outcome = await trackTask(task, () => handler(job, signal))
       if (!outcome.done)
         log.debug('job waits', { queue, id: job.id, reason: outcome.reason, retryInMs: outcome.retryInMs })
       return outcome

@@ -5,6 +5,7 @@ import { Redis } from 'ioredis'
 import { BoundedMap } from '#common/bounded-map.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { Job, JobQueue } from '#operator/core/ports/queue.ts'
 import { reconnectOnError } from '../redis.ts'
 import { createJobRunner, type JobRunner, MAX_COMPLETED_JOBS } from './jobs.ts'
@@ -77,8 +78,10 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     const text = JSON.stringify({ id, data })
     const options = toJobOptions(id)
     try {
-      await queue.add(name, { text, mac: computeMac(name, text) }, options)
-      return (await queue.getJobState(options.jobId)) === 'completed'
+      return await trackTask({ log, name: 'storing jobs in Redis', isOptional: true }, async () => {
+        await queue.add(name, { text, mac: computeMac(name, text) }, options)
+        return (await queue.getJobState(options.jobId)) === 'completed'
+      })
     } catch (error) {
       onError(error)
       return false

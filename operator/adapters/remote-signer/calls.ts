@@ -53,12 +53,17 @@ export const CALLS = {
   },
 } satisfies { readonly [P in Part]: PortCalls<ProducerKeys[P]> } & { readonly records: PortCalls<ProducerKeys> }
 
+/** The name of the call `shares.sync` among the operator's tasks. */
+export const SIGNER_SYNC_TASK = 'the signer’s reading of the chain'
+
 /** The state of the signer's backup of keys and shares. */
 export type BackupStatus = {
   /** When the signer last found the backup complete, or 0. */
   readonly backedUpAt: Milliseconds
   /** How many shares are not in the backup. */
   readonly sharesWithoutBackup: number
+  /** Whether the last copies went to the disk of the keys, as they do if the backup's disk is not mounted. */
+  readonly isBackupOnKeysDisk: boolean
 }
 
 /** The response id that marks a `Greeting`, which answers no request. The ids of requests start at 1. */

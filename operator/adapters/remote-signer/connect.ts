@@ -1,3 +1,6 @@
+import { type Log, silentLog } from '#common/log.ts'
+import type { TaskState } from '#common/tasks.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { ProducerKeys } from '#operator/core/ports/keys.ts'
 import type { NetworkIdentity } from '../chain/network-store.ts'
 import {
@@ -8,6 +11,7 @@ import {
   RemoteSignerError,
   type Request,
   type Response,
+  SIGNER_SYNC_TASK,
 } from './calls.ts'
 import { onLines } from './channel.ts'
 import { decodeLine, encodeLine } from './codec.ts'
@@ -34,6 +38,11 @@ export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
   claim(fence: number, network: NetworkIdentity): Promise<void>
   /** Returns the backup status from the signer's latest greeting. */
   backups(): BackupStatus
+  /**
+   * Returns how the signer's own recurring work is doing.
+   * @throws RemoteSignerError
+   */
+  listTasks(): Promise<readonly TaskState[]>
   /** Resolves when the connection is closed. A child signer has exited by then. */
   close(): Promise<void>
 }
@@ -43,6 +52,8 @@ type Listeners = {
   readonly onLost: (reason: string) => void
   /** Called for each log line of a child signer. */
   readonly onLogLine?: (line: string) => void
+  /** Each kind of call is reported to this log as a task. */
+  readonly log?: Log
 }
 
 /**
@@ -59,8 +70,12 @@ export async function connectSigner(signer: SignerEndpoint | ChildSigner, listen
       seed,
       lost,
       close: connection.close,
-      producers: producers.map((producer) => ({ ...createRemoteKeys(connection, producer), number: producer.number })),
+      producers: producers.map((producer) => ({
+        ...createRemoteKeys(connection, producer, listeners.log ?? silentLog),
+        number: producer.number,
+      })),
       claim: (fence, network) => connection.call({ call: 'claim', args: [fence, network] }) as Promise<void>,
+      listTasks: () => connection.call({ call: 'listTasks', args: [] }) as Promise<readonly TaskState[]>,
       backups: () => connection.greeting()?.backups ?? backups,
     }
   } catch (error) {
@@ -196,12 +211,20 @@ function parseResponse(line: string): Omit<Response, 'id'> {
 function createRemoteKeys(
   connection: SignerConnection,
   { number: producer, operator, signingKey, restoredIn }: Greeting['producers'][number],
+  log: Log,
 ): ProducerKeys {
+  const perform = (call: string, args: readonly unknown[]): Promise<unknown> => {
+    // The operator key signs many kinds of messages, and the signer may fail at only one of them.
+    const kind = call === 'operatorKey.sign' ? ` (${Object(args[0]).kind})` : ''
+    const work = call === 'shares.sync' ? SIGNER_SYNC_TASK : `the call ${call}${kind} to the signer`
+    const name = `${work}${producer === 1 ? '' : ` for its keys number ${producer}`}`
+    return trackTask({ log, name }, () => connection.call({ producer, call, args }))
+  }
   type Parts = ProducerKeys & { readonly records: Pick<ProducerKeys, keyof typeof CALLS.records> }
   const createProxy = <Part extends keyof typeof CALLS>(part: Part): Parts[Part] => {
     const calls = Object.keys(CALLS[part]).map((name) => [
       name,
-      (...args: readonly unknown[]) => connection.call({ producer, call: `${part}.${name}`, args }),
+      (...args: readonly unknown[]) => perform(`${part}.${name}`, args),
     ])
     return Object.fromEntries(calls) as Parts[Part]
   }

@@ -1,8 +1,11 @@
 // The signer's side of the connection. It trusts no operator (docs/decisions/0060-signer-process.md).
+
 import type { Duplex } from 'node:stream'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
 import { anything, type Infer, integer, list, record, text } from '#common/schema.ts'
+import type { TaskState } from '#common/tasks.ts'
+import { type TaskOptions, trackTask } from '#ethereum/background.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import type { LocalKeys } from '#operator/core/ports/keys.ts'
 import { natural, network } from './arguments.ts'
@@ -34,6 +37,8 @@ export type SignerServerOptions = {
   readonly producers: ReadonlyMap<number, LocalKeys>
   readonly lost: readonly string[]
   readonly backups: () => BackupStatus
+  /** Returns how the signer's own recurring work is doing. */
+  readonly listTasks?: () => readonly TaskState[]
   readonly onSharesChanged: () => void
   readonly log: Log
   /**
@@ -55,6 +60,7 @@ export function serveKeys({
   producers,
   lost,
   backups,
+  listTasks = () => [],
   onSharesChanged,
   log,
   admit,
@@ -108,6 +114,8 @@ export function serveKeys({
   }
   const perform = (socket: Duplex, { producer, call, args }: Request): unknown => {
     if (producer === undefined && call === 'claim') return claim(socket, args)
+    // It needs no lease, so that a standby knows the state of its signer too.
+    if (producer === undefined && call === 'listTasks') return listTasks()
     const handler = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (handler === undefined)
       throw new RemoteSignerError('BAD_REQUEST', `the signer process knows no call ${call}: run one release everywhere`)
@@ -182,6 +190,10 @@ export function toFailure(error: unknown): Failure {
   if (error instanceof OpenPoolsError) return { code: error.code, message: error.message }
   return { code: 'CALL_FAILED', message: describeFileError(error) ?? 'the signer has failed: its log has the reason' }
 }
+
+/** Like `trackTask`, for the signer's own work. Operators can read its failures, so those go through `toFailure`. */
+export const trackSignerTask = (task: TaskOptions, work: () => Promise<unknown>): Promise<unknown> =>
+  trackTask({ ...task, describeError: (error) => toFailure(error).message }, work)
 
 function parseRequest(line: string): Request | undefined {
   try {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, trackTask } from '#ethereum/background.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
 
 const POLL_INTERVAL_MS = 60_000
@@ -28,7 +28,7 @@ export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: A
   const poll = async (): Promise<void> => {
     while (!signal.aborted) {
       try {
-        latest = await read()
+        latest = await trackTask({ log, name: `reading ${what}`, isOptional: true, signal }, read)
       } catch (error) {
         if (!signal.aborted) log.warn(`cannot read ${what}`, { reason: getErrorMessage(error) })
       }

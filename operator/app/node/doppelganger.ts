@@ -7,7 +7,7 @@ import type { Clock } from '#common/clock.ts'
 import type { Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { sleep } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { runTask } from '#ethereum/background.ts'
 import { listOwnAddresses } from '#operator/adapters/p2p/address-book.ts'
 import type { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
 import type { P2pNetwork } from '#operator/adapters/p2p/network.ts'
@@ -138,6 +138,6 @@ export async function watchDoppelgangers(
   }
   for (;;) {
     await sleep(clock, HEARTBEAT_MS, signal)
-    await sendHeartbeat().catch(logFailure(log, 'looking for doppelgangers', signal))
+    await runTask({ log, name: 'looking for doppelgangers', signal }, sendHeartbeat)
   }
 }

@@ -1,4 +1,6 @@
 import type { Root } from '#common/ids.ts'
+import { type Log, silentLog } from '#common/log.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { GetFinalizedPayload } from '#ethereum/execution/finality.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { BeaconHub } from './beacon-hub.ts'
@@ -9,6 +11,7 @@ import type { BeaconHub } from './beacon-hub.ts'
  */
 export function createFinalPayload(
   beacon: Pick<BeaconHub, 'latest' | 'getFinality' | 'getPayloadHash'>,
+  log: Log = silentLog,
 ): GetFinalizedPayload {
   let known: { readonly block: Root; readonly payload: Root } | undefined
 
@@ -26,7 +29,8 @@ export function createFinalPayload(
   }
 
   return async (signal) => {
-    await refresh(signal).catch((error: unknown) => {
+    const task = { log, name: 'reading the finalized beacon block', signal }
+    await trackTask(task, () => refresh(signal)).catch((error: unknown) => {
       if (known === undefined) throw error
     })
     return known?.payload

@@ -54,7 +54,7 @@ async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecy
     const { level, time: _, msg, ...data } = JSON.parse(line) as Record<string, unknown>
     signerLog[LOG_LEVELS.find((known) => known === level) ?? 'error'](String(msg), data)
   }
-  const { close, claim, ...signer } = await connectSigner({ args, env }, { onLost: lifecycle.fail, onLogLine })
+  const { close, claim, ...signer } = await connectSigner({ args, env }, { onLost: lifecycle.fail, onLogLine, log })
   lifecycle.onStop('signer process', close)
   return { ...signer, takeOver: ({ network }) => claim(0, network) }
 }

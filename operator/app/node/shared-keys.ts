@@ -6,7 +6,7 @@ import { RemoteSignerError } from '#operator/adapters/remote-signer/calls.ts'
 import { connectSigner, type RemoteSigner } from '#operator/adapters/remote-signer/connect.ts'
 import { readAccessKey } from '#operator/signer/keys/access-key.ts'
 import type { RemoteSignerConfig } from '../config.ts'
-import { STANDING_BY } from '../status/readiness.ts'
+import { STANDING_BY } from '../health/health.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 type Host = {
@@ -23,7 +23,7 @@ type TakeoverOptions = ProcessHealth & {
   readonly enter: (state: string) => void
 }
 
-export type SharedKeys = Pick<RemoteSigner, 'producers' | 'seed' | 'lost' | 'backups'> & {
+export type SharedKeys = Pick<RemoteSigner, 'producers' | 'seed' | 'lost' | 'backups' | 'listTasks'> & {
   /** Resolves once this process is the active one, which the signer serves. */
   takeOver(work: TakeoverOptions): Promise<void>
 }
@@ -56,7 +56,7 @@ async function connect(
   const accessKey = readAccessKey(accessKeyFile)
   for (;;) {
     try {
-      return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.fail })
+      return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.fail, log })
     } catch (error) {
       if (!(error instanceof RemoteSignerError) || error.code !== 'UNREACHABLE') throw error
       log.warn('waiting for the signer process', { reason: error.message })
@@ -75,7 +75,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
   const { redisUrl: url } = config
   const remote = await connect(config, host)
   lifecycle.onStop('connection to the signer process', () => remote.close())
-  const { producers, seed, lost, backups } = remote
+  const { producers, seed, lost, backups, listTasks } = remote
   let hasLoggedStandby = false
   const standBy = (enter: TakeoverOptions['enter']): void => {
     if (!hasLoggedStandby) log.info(STANDING_BY)
@@ -102,7 +102,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
       await sleep(RETRY_MS, undefined, { signal: lifecycle.signal })
     }
   }
-  if (url === undefined) return { producers, seed, lost, backups, takeOver: takeOverIfFree }
+  if (url === undefined) return { producers, seed, lost, backups, listTasks, takeOver: takeOverIfFree }
   // Only an operator with Redis loads its client.
   const { openLease } = await import('#operator/adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.fail('another process has taken over')
@@ -123,5 +123,5 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
         : enter(`waiting for Redis (check --redis-url, with its password): ${denial.reason}`)
     await claim(await lease.take({ ...health, onWait }, lifecycle.signal), network)
   }
-  return { producers, seed, lost, backups, takeOver }
+  return { producers, seed, lost, backups, listTasks, takeOver }
 }

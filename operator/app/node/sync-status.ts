@@ -3,27 +3,22 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { sleep } from '#common/time.ts'
+import { trackTask } from '#ethereum/background.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { getSlotAt, slotsToMs } from '#ethereum/spec/slots.ts'
 import type { SigningRecords } from '#operator/core/ports/keys.ts'
-import { SLOT_DURATION_HINT } from '../checks.ts'
 import { AppError } from '../errors.ts'
+import { compareHeadWithClock } from '../health/checks.ts'
 
 /** The current slot, and the source and target epochs of an attestation made now. */
 export type ChainTime = { readonly slot: Slot; readonly sourceEpoch: Epoch; readonly targetEpoch: Epoch }
 
 /**
- * How many epochs the local clock may be ahead of the beacon node's head. Beyond that, either the clock is wrong, the
- * node is not synced, or the chain has halted, and only a new block can tell which.
+ * How many epochs the clock and the beacon node's head may differ beyond what a ready operator allows.
  * The current time may become the signer's low watermark, up to which it refuses to sign. A watermark is never lowered,
- * so this limit bounds how long a wrong clock can stop the keys from signing.
+ * so this limit bounds how long a wrong clock or a false head can stop the keys from signing.
  */
-const MAX_EPOCHS_AHEAD = 2
-/**
- * How many epochs the local clock may be behind the beacon node's head. Beyond that, either the clock is wrong or the
- * node lies. Neither time is then used, because it could become the low watermark.
- */
-const MAX_EPOCHS_BEHIND = 1
+const TOLERANCE_EPOCHS = 1
 /** Records that were written this recently on this machine are trusted after a restart. */
 export const RESTART_WINDOW_MS = 60_000
 const POLL_INTERVAL_MS = 5_000
@@ -39,14 +34,9 @@ export async function readChainTime(beacon: Chain, now: number, signal?: AbortSi
   const { slotsPerEpoch } = spec
   const head = (await beacon.getHeader('head', signal))?.slot ?? 0
   const clockSlot = getSlotAt(spec, now)
-  if (clockSlot > head + MAX_EPOCHS_AHEAD * slotsPerEpoch) {
-    const message = `the beacon node's head is ${clockSlot - head} slots old: set this clock if it is ahead, or wait until the node is synced and has a new block`
-    throw new AppError('SYNCING', message, { head, byClock: clockSlot })
-  }
-  if (head > Math.max(0, clockSlot) + MAX_EPOCHS_BEHIND * slotsPerEpoch) {
-    const message = `the beacon node's head is ${head - clockSlot} slots ahead of this clock: set the clock, or check the node. ${SLOT_DURATION_HINT}`
-    throw new AppError('SYNCING', message, { head, byClock: clockSlot })
-  }
+  const fault = compareHeadWithClock({ spec, head, now }, TOLERANCE_EPOCHS)
+  if (fault !== undefined)
+    throw new AppError('SYNCING', `the beacon node ${fault.found}: ${fault.advice}`, { head, byClock: clockSlot })
   const slot = Math.max(0, clockSlot, head) as Slot
   const targetEpoch = Math.floor(slot / slotsPerEpoch) as Epoch
   const { justified } = await beacon.getFinality(signal)
@@ -114,8 +104,10 @@ export async function resumeAfterClockJumps(options: ResumeOptions, signal: Abor
   for (;;) {
     await sleep(clock, POLL_INTERVAL_MS, signal)
     try {
-      const haveJumped = await Promise.all(signers.map((signer) => signer.hasClockJumped()))
-      if (haveJumped.includes(true)) await resume(options, signal)
+      await trackTask({ log, name: 'watching the clock', signal }, async () => {
+        const haveJumped = await Promise.all(signers.map((signer) => signer.hasClockJumped()))
+        if (haveJumped.includes(true)) await resume(options, signal)
+      })
     } catch (error) {
       log.warn('if the clock has jumped, no duty is signed until the beacon node tells the present', {
         reason: getErrorMessage(error),

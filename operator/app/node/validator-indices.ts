@@ -3,7 +3,7 @@ import type { Clock } from '#common/clock.ts'
 import type { ProducerId, PublicKey, ValidatorIndex } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { sleep } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, trackTask } from '#ethereum/background.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { slotsToMs } from '#ethereum/spec/slots.ts'
 import type { ChainFollower } from '#upkeep/ports/chain.ts'
@@ -46,16 +46,17 @@ export function watchValidatorIndices(
       indices = new Map([...indices, [publicKey, index]])
     }
   }
+  const task = { log, name: 'looking for validators in the entry queue', signal }
   const watch = async (): Promise<void> => {
     for (;;) {
       let slots = beacon.spec.slotsPerEpoch
-      await poll().catch((error: unknown) => {
+      await trackTask(task, poll).catch((error: unknown) => {
         slots = 1
-        logFailure(log, 'looking for validators in the entry queue', signal)(error)
+        logFailure(log, task.name, signal)(error)
       })
       await sleep(clock, slotsToMs({ clock, beacon }, slots), signal)
     }
   }
-  watch().catch(logFailure(log, 'looking for validators in the entry queue', signal))
+  watch().catch(logFailure(log, task.name, signal))
   return () => indices
 }

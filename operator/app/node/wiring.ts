@@ -4,7 +4,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { NetworkState } from '#client/network-state.ts'
 import { parseQuantity } from '#client/rpc/quantity.ts'
 import type { Slot } from '#common/ids.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, trackTask } from '#ethereum/background.ts'
 import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
 import { isPublicChain } from '#ethereum/spec/public-chains.ts'
 import { slotsToMs } from '#ethereum/spec/slots.ts'
@@ -22,16 +22,16 @@ import { createReader } from '#upkeep/contracts.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import { readPaid } from '../account/paid.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '../account/registered-address.ts'
-import { SYNC_CHECK } from '../checks.ts'
 import type { OperatorConfig } from '../config.ts'
+import { Health, RUNNING } from '../health/health.ts'
+import { watchNodes } from '../health/node-checks.ts'
+import { watchSignerTasks } from '../health/signer-tasks.ts'
 import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
 import { createMetrics } from '../metrics.ts'
 import { createStatusBoard } from '../status/board.ts'
 import { createDutyStatistics } from '../status/duty-statistics.ts'
 import { createLaunchReader } from '../status/launch.ts'
-import { watchNodes } from '../status/node-checks.ts'
-import { Readiness, RUNNING } from '../status/readiness.ts'
 import { getVersion } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
 import { createCrowdingWarner } from './crowding.ts'
@@ -73,7 +73,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const { signal, onStop } = lifecycle
 
   // The keys come first. Opening them locks their directories, so a second start fails before it does anything.
-  const { keys, lost, seed, backups, takeOver } = await openKeys({ config, lifecycle, log })
+  const { keys, lost, seed, backups, listTasks, takeOver } = await openKeys({ config, lifecycle, log })
   // One process can serve several producers. The first one's account pays the gas for all of them, and its store holds
   // the data that they have in common.
   const [first] = keys
@@ -82,10 +82,12 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // The status server starts next, so that it can report what the operator is waiting for.
   const statistics = createDutyStatistics()
   const metrics = createMetrics()
-  const readiness = new Readiness({ clock, dataDir: config.dataDir, lost }, signal)
+  const signerTasks = watchSignerTasks({ listTasks, clock, log }, signal)
+  const tasks = () => [...log.tasks.list(), ...signerTasks()]
+  const health = new Health({ clock, dataDir: config.dataDir, operator, lost, backups, tasks }, signal)
   const version = getVersion()
   const sources = { operator, version, clock, dataDir: config.dataDir, backups, statistics, producers: [] }
-  const board = createStatusBoard(sources, { readiness })
+  const board = createStatusBoard(sources, { health })
   const { registry, rpcUrls, beaconUrls } = config
   const http = await startHttp({ host: config.httpHost, port: config.httpPort, status: board.read, metrics, page })
   onStop('http', () => http.close())
@@ -102,7 +104,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const spec = await waitFor({ what: 'the beacon node', board, log }, () => loadFirstSpec(beaconUrls, signal), signal)
   assertTwoUsers(config, spec.depositChainId)
   const faults = watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal)
-  const getSyncFault = (index: number) => faults.beacon[SYNC_CHECK]?.[index]?.found
+  const getSyncFault = (index: number) => faults.beacon(index).find(({ weight }) => weight === 'unsynced')?.found
   const beacon = createBeaconHub(
     { node: await openBeaconNodes({ urls: beaconUrls, spec, log, getSyncFault }), log },
     signal,
@@ -110,7 +112,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
   board.add({ beacon, versions, unknownFork: watchForks({ urls: beaconUrls, spec, log }, signal) })
   board.add({ faults })
-  // This is no rule of health, which `takeOver` gets from `readiness`. Until the clock and the head roughly agree,
+  // This is no rule of health, which `takeOver` gets from `health`. Until the clock and the head roughly agree,
   // `resume` cannot run and nothing can be signed, so this process must not compete for the work at all.
   const chainTimeStep = { what: 'a synced beacon node', board, log }
   await waitFor(chainTimeStep, () => readChainTime(beacon, clock.now(), signal), signal)
@@ -132,7 +134,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   board.add({ execution: rpc, balance })
   const subscribeToHeads = (listener: () => void): void =>
     beacon.follow({ onHead: listener, onFinalized: listener }, signal)
-  const finalPayload = createFinalPayload(beacon)
+  const finalPayload = createFinalPayload(beacon, log)
   const listHeldShares = () => keys.flatMap(({ signer }) => signer.shares.pools())
   const own = {
     operators: keys.map((key) => key.operator),
@@ -186,8 +188,8 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // Stand by here while another process of this operator is active.
   await takeOver({
     network: networkIdentity,
-    canWork: () => readiness.hasBeaconNode(),
-    isHealthy: () => readiness.isHealthy(),
+    canWork: () => health.hasBeaconNode(),
+    isHealthy: () => health.findObstacles('lease').length === 0,
     enter: board.enter,
   })
   // A copy of the data directory may be running elsewhere, with its own slashing protection records.
@@ -274,7 +276,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     statistics,
     metrics,
     lifecycle,
-    readiness,
+    health,
   }
   board.add({
     parameters: deployment.parameters,
@@ -294,12 +296,13 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const register = (): Promise<void> => {
     const epoch = time.getEpoch(Math.max(0, time.now()) as Slot)
     const registration = { chainId: payer.contracts.chainId, chain, producers, seed, address: config.address, epoch }
-    return updatePeerAddresses({ ...registration, sendAs: payer.sendAs, log }, signal)
+    const task = { log, name: 'registering the address', mayWait: true, signal }
+    return trackTask(task, () => updatePeerAddresses({ ...registration, sendAs: payer.sendAs, log }, signal))
   }
   retryUntilRegistered({ chain, clock }, register, logFailure(log, 'registering the address', signal))
 
   board.enter(RUNNING)
-  readiness.report(log)
+  health.report(log)
   log.info('operator runs', {
     producers: ownProducerIds,
     operator,

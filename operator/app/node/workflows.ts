@@ -24,12 +24,12 @@ import { startUpkeep } from '#upkeep/service.ts'
 import { readBond } from '../account/bond.ts'
 import { pollEachMinute, readEarnings } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
+import type { Health } from '../health/health.ts'
 import { combineDutyMetrics, type NodeMetrics } from '../metrics.ts'
 import { watchAttesting } from '../status/attesting.ts'
 import type { ProducerSources } from '../status/board.ts'
 import { createCeremonyStatistics } from '../status/ceremony-statistics.ts'
 import type { DutyStatistics } from '../status/duty-statistics.ts'
-import type { Readiness } from '../status/readiness.ts'
 import { logStalls } from '../status/stalls.ts'
 import type { BeaconHub } from './beacon-hub.ts'
 import { createDutyPools } from './duty-pools.ts'
@@ -60,7 +60,7 @@ export type NodeResources = {
   readonly statistics: DutyStatistics
   readonly metrics: NodeMetrics
   readonly lifecycle: Lifecycle
-  readonly readiness: Pick<Readiness, 'canWork' | 'isIsolated'>
+  readonly health: Pick<Health, 'findObstacles'>
 }
 
 /**
@@ -73,7 +73,7 @@ export function startWorkflows(
   resources: NodeResources,
   producers: readonly OwnProducer[],
 ): readonly ProducerSources[] {
-  const { log, config, beacon, chain, clock, payer, metrics, lifecycle, readiness } = resources
+  const { log, config, beacon, chain, clock, payer, metrics, lifecycle, health } = resources
   const { signal } = lifecycle
   const proofs = createProofs({
     beacon,
@@ -94,7 +94,7 @@ export function startWorkflows(
   }
   startUpkeep({ ...upkeep, ownProducerIds: producers.map(({ self }) => self), payer: payer.address }, signal)
   const checkInProducers = producers.map(({ self, signer: { operatorKey } }) => ({ self, operatorKey }))
-  const getCheckInObstacle = startCheckIns({ producers: checkInProducers, chain, contracts, readiness, log }, signal)
+  const getCheckInObstacle = startCheckIns({ producers: checkInProducers, chain, contracts, health, log }, signal)
   return producerSources.map((sources) => ({ ...sources, checkInObstacle: () => getCheckInObstacle(sources.self) }))
 }
 

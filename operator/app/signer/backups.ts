@@ -4,6 +4,7 @@ import type { Milliseconds } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
+import { trackSignerTask } from '#operator/adapters/remote-signer/serve.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { backUp, type KeyFiles, readKeyFiles, readShareFiles, type ShareFiles } from '#operator/signer/backup.ts'
 import { getShareName } from '#operator/signer/keys/share-store.ts'
@@ -55,7 +56,8 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
     for (const [number, { shares }] of producers) {
       const heldShares = shares.pools()
       try {
-        await copy(number, heldShares, to)
+        const task = { log, name: `the backup of the keys number ${number}`, isOptional: true }
+        await trackSignerTask(task, () => copy(number, heldShares, to))
         copied.set(number, new Set(heldShares))
       } catch (error) {
         isComplete = false
@@ -68,12 +70,12 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
       }
     }
     if (!isComplete) return
-    backedUpAt = Date.now() as Milliseconds
     // If the backup's disk is not mounted, the copies succeed into the directory below the mount point.
     const [source, target] = await Promise.all([stat(dataDir), stat(to)])
     if (source.dev === target.dev && !isOnKeysDisk)
       log.warn('the backup is on the disk of the keys: mount its disk, or check --backup-dir', { to })
     isOnKeysDisk = source.dev === target.dev
+    backedUpAt = Date.now() as Milliseconds
   }
 
   const copyWhileDue = async (to: string): Promise<void> => {
@@ -100,7 +102,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
     const missing = [...producers].flatMap(([number, { shares }]) =>
       shares.pools().filter((share) => !copied.get(number)?.has(share)),
     )
-    return { backedUpAt, sharesWithoutBackup: missing.length }
+    return { backedUpAt, sharesWithoutBackup: missing.length, isBackupOnKeysDisk: isOnKeysDisk }
   }
 
   update()

@@ -1,5 +1,7 @@
 import { ChainError } from '#client/rpc/errors.ts'
+import { type Log, silentLog } from '#common/log.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
+import { trackSignerTask } from '#operator/adapters/remote-signer/serve.ts'
 import { createJsonRpcChain } from '#operator/signer/chain/json-rpc-chain.ts'
 import type { SignerChain } from '#operator/signer/chain/port.ts'
 import { ProtectionLostError } from '#operator/signer/errors.ts'
@@ -20,7 +22,7 @@ import type { SignerSettings } from './settings.ts'
 /** The interval at which the signer reads the chain, even if no operator asks it to. */
 const SYNC_INTERVAL_MS = 120_000
 
-type Options = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 'registry'>
+type Options = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 'registry'> & { readonly log?: Log }
 
 /**
  * Opens and locks the keys of all producers in a data directory. A producer whose slashing protection records are lost
@@ -29,7 +31,7 @@ type Options = Pick<SignerSettings, 'dataDir' | 'passwordFile' | 'rpcUrls' | 're
  * @throws KeyFileError, ChainError OTHER_CHAIN, or ProtectionLostError if no producer is left.
  */
 export async function openSigners(
-  { dataDir, passwordFile, rpcUrls, registry }: Options,
+  { dataDir, passwordFile, rpcUrls, registry, log = silentLog }: Options,
   onStop: Lifecycle['onStop'],
   onBound: () => void,
 ) {
@@ -74,8 +76,13 @@ export async function openSigners(
     try {
       const signer = await openSigner({ dataDir: dir, password, chain, isOwn })
       signer.chainTracker.onSync(({ deployment }) => bindIfConfirmed(dir, getDeploymentNetwork(deployment)))
-      // Errors are ignored here: the operator's own requests fail in the same way, and it logs them.
-      const syncTimer = setInterval(() => void signer.shares.sync().catch(() => undefined), SYNC_INTERVAL_MS).unref()
+      const task = {
+        log,
+        name: `the periodic reading of the chain for the keys number ${getProducerNumber(dataDir, dir)}`,
+      }
+      // Errors are not logged here: the operator's own requests fail in the same way, and it logs them.
+      const sync = () => trackSignerTask(task, () => signer.shares.sync())
+      const syncTimer = setInterval(() => void sync().catch(() => undefined), SYNC_INTERVAL_MS).unref()
       onStop('signer', () => {
         clearInterval(syncTimer)
         signer.close()

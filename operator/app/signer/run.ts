@@ -1,7 +1,6 @@
 import { Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
-import type { Log } from '#common/log.ts'
 import { GREETING_ID } from '#operator/adapters/remote-signer/calls.ts'
 import { PARENT_CHANNEL } from '#operator/adapters/remote-signer/channel.ts'
 import { encodeLine } from '#operator/adapters/remote-signer/codec.ts'
@@ -9,7 +8,7 @@ import { serveKeys, toFailure } from '#operator/adapters/remote-signer/serve.ts'
 import { getSqliteErrorCode, SQLITE_FULL } from '#operator/core/sqlite-errors.ts'
 import { ProtectionLostError } from '#operator/signer/errors.ts'
 import { openAccessKey } from '#operator/signer/keys/access-key.ts'
-import { createLog } from '../log.ts'
+import { createLog, type ProcessLog } from '../log.ts'
 import { type Lifecycle, runService, startLifecycle } from '../node/lifecycle.ts'
 import { startBackups } from './backups.ts'
 import { openSigners } from './open-signers.ts'
@@ -19,8 +18,8 @@ import type { SignerSettings } from './settings.ts'
  * Opens the keys. Returns a function that serves a connection.
  * @throws Like `openSigners`.
  */
-async function createConnectionHandler(settings: SignerSettings, log: Log, lifecycle: Lifecycle) {
-  const opened = await openSigners(settings, lifecycle.onStop, (): void => backups.update())
+async function createConnectionHandler(settings: SignerSettings, log: ProcessLog, lifecycle: Lifecycle) {
+  const opened = await openSigners({ ...settings, log }, lifecycle.onStop, (): void => backups.update())
   const onError = (error: unknown): void => {
     if (error instanceof OpenPoolsError) log.debug('a call is refused', { reason: error.message })
     else log.warn('a call failed', { reason: getErrorMessage(error) })
@@ -30,7 +29,14 @@ async function createConnectionHandler(settings: SignerSettings, log: Log, lifec
   }
   const backups = startBackups({ ...settings, producers: opened.producers, log })
   lifecycle.onStop('backups', backups.stop)
-  return serveKeys({ ...opened, backups: backups.status, onSharesChanged: backups.update, log, onError })
+  return serveKeys({
+    ...opened,
+    backups: backups.status,
+    listTasks: () => log.tasks.list(),
+    onSharesChanged: backups.update,
+    log,
+    onError,
+  })
 }
 
 /**

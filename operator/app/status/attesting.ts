@@ -3,7 +3,7 @@ import type { Clock } from '#common/clock.ts'
 import type { ProducerId, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { sleep } from '#common/time.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logFailure, runTask } from '#ethereum/background.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { SlotClock } from '#operator/duties/time.ts'
@@ -88,14 +88,14 @@ export function watchAttesting(
       held.some(({ poolId, drawId }) => poolId === id && drawId === terms.at(-1)?.drawId),
     )
   }
-  const onError = logFailure(log, 'looking for active validators', signal)
+  const task = { log, name: 'looking for active validators', signal }
   const pollEachEpoch = async (): Promise<void> => {
     for (;;) {
-      await poll().catch(onError)
+      await runTask(task, poll)
       await sleep(clock, time.slotsPerEpoch * time.slotMs, signal)
     }
   }
-  pollEachEpoch().catch(onError)
+  pollEachEpoch().catch(logFailure(log, task.name, signal))
 
   return () => {
     if (activeSeats.length === 0) return { state: 'idle' }

@@ -3,7 +3,7 @@ import { listProducerPools, type Pool } from '#client/network-state.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { NextDuty } from '#client/operator/status.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
-import type { UnknownFork } from '#ethereum/spec/forks.ts'
+import { formatTime } from '#common/text.ts'
 import { getEpochStartTime } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { ShareSigner } from '#operator/core/ports/signer.ts'
@@ -13,14 +13,14 @@ import type { ChainView, GasStatus } from '#upkeep/ports/chain.ts'
 import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
 import type { Paid } from '../account/paid.ts'
+import { readFreeBytes } from '../health/disk-space.ts'
+import type { Health, HealthSources } from '../health/health.ts'
 import type { Versions } from '../node/versions.ts'
 import type { OperatorStatus, PoolPhase, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 import type { Attesting } from './attesting.ts'
 import type { CeremonyStatistics } from './ceremony-statistics.ts'
 import { toCeremonyStatus } from './ceremony-status.ts'
-import { readFreeBytes } from './disk-space.ts'
 import type { DutyStatistics } from './duty-statistics.ts'
-import type { Readiness, ReadinessSources } from './readiness.ts'
 import { describeLateFinality, findStall } from './stalls.ts'
 
 /** The sources of one producer's status. */
@@ -39,7 +39,7 @@ export type ProducerSources = {
 }
 
 /** The sources of the operator's status. The optional ones are added during the start. */
-export type StatusSources = Omit<ReadinessSources, 'producers'> & {
+export type StatusSources = Omit<HealthSources, 'producers'> & {
   readonly operator: Address
   readonly version: string
   /** Returns the backup status from the signer. Only the signer can read the directory of the keys. */
@@ -47,16 +47,15 @@ export type StatusSources = Omit<ReadinessSources, 'producers'> & {
   readonly statistics: DutyStatistics
   readonly producers: readonly ProducerSources[]
   readonly versions?: () => Versions | undefined
-  readonly unknownFork?: () => UnknownFork | undefined
-  /** Returns the wei of the account that pays for gas. */
-  readonly balance?: () => bigint | undefined
   readonly paid?: () => ReadonlyMap<ProducerId, Paid> | undefined
   readonly networkWaitsFor?: () => string | undefined
   readonly gas?: () => GasStatus
   readonly parameters?: DeploymentParameters
 }
 
-export type StatusBoard = Pick<Readiness, 'enter'> & {
+export type StatusBoard = {
+  /** Sets what the process does or waits for, in words. */
+  enter(state: string): void
   add(sources: Partial<StatusSources>): void
   read(): OperatorStatus
 }
@@ -69,26 +68,29 @@ const MAX_MISSED_DUTIES = 10
 const PARTICIPATION_WINDOW = 32
 
 /** Creates the status board, which collects its sources as they start and can report the status at any time. */
-export function createStatusBoard(
-  initial: StatusSources,
-  { readiness }: { readonly readiness: Readiness },
-): StatusBoard {
+export function createStatusBoard(initial: StatusSources, { health }: { readonly health: Health }): StatusBoard {
   let sources = initial
+  health.add({ stalls: () => describeStalls(sources) })
   return {
-    enter: (state) => readiness.enter(state),
+    enter(state) {
+      health.state = state
+    },
     add(more) {
       sources = { ...sources, ...more }
-      readiness.add(more)
+      health.add(more)
     },
-    read: () => buildStatus(sources, readiness),
+    read: () => buildStatus(sources, health),
   }
 }
 
-function buildStatus(sources: StatusSources, readiness: Readiness): OperatorStatus {
+function buildStatus(sources: StatusSources, health: Health): OperatorStatus {
   const { operator, version, dataDir, producers, beacon, chain, network } = sources
   const view = chain?.view()
   const { head, finalized } = beacon?.latest() ?? {}
-  const notReady = readiness.getIssues()
+  const findings = health.list()
+  const notReady = findings
+    .filter(({ stops }) => stops.includes('readiness'))
+    .map(({ code, message, advice }) => ({ code, reason: `${message}: ${advice}` }))
   const lastProofAt = producers.map(({ earnings }) => earnings()?.lastProofAt).find((time) => time !== undefined)
   const peers = network?.status() ?? []
   const { counts, missedBecause, ...durations } = sources.statistics.summary()
@@ -98,10 +100,11 @@ function buildStatus(sources: StatusSources, readiness: Readiness): OperatorStat
   const versions = sources.versions?.()
   const lateFinality = view && beacon && describeLateFinality({ view, spec: beacon.spec, now: sources.clock.now() })
   const listServers = (kind: keyof Versions): readonly ServerStatus[] =>
-    readiness.getHealth(kind).map((health, index) => ({ ...health, version: versions?.[kind][index] ?? null }))
+    health.getEndpoints(kind).map((server, index) => ({ ...server, version: versions?.[kind][index] ?? null }))
   return {
-    state: readiness.state,
+    state: health.state,
     ready: notReady.length === 0,
+    findings,
     notReady,
     networkWaitsFor: sources.networkWaitsFor?.() ?? null,
     producers: producers.map((producer) => buildProducerStatus(producer, view, sources.paid?.()?.get(producer.self))),
@@ -203,6 +206,21 @@ function buildPoolStatuses(
         : null,
     }
   })
+}
+
+function describeStalls(sources: StatusSources): readonly string[] {
+  const pools = sources.producers.flatMap((producer) => buildPoolStatuses(producer, sources))
+  const notes = pools.flatMap(({ poolId, phase, stall, rotationDeadlineAt }) => {
+    if (stall === null) return []
+    const ceremony = phase === 'key generation' ? phase : 'rotation'
+    const end =
+      rotationDeadlineAt === null
+        ? ''
+        : `. From ${formatTime(rotationDeadlineAt)} on the pool is made to exit, and its term is not paid`
+    return [`the ${ceremony} of pool ${poolId} is stalled: ${stall.reason}${end}`]
+  })
+  // Several producers of this operator may sit in one cluster.
+  return [...new Set(notes)]
 }
 
 function getPhase({ stage, clusterStage, groupKey }: Pool): PoolPhase {

@@ -91,7 +91,7 @@ export async function takeOver(options: {
   const host = {
     seed: new Uint8Array(32),
     lost: [],
-    backups: () => ({ backedUpAt: 0 as Milliseconds, sharesWithoutBackup: 0 }),
+    backups: () => ({ backedUpAt: 0 as Milliseconds, sharesWithoutBackup: 0, isBackupOnKeysDisk: false }),
     onSharesChanged: noop,
     log: silentLog,
     admit: noop,

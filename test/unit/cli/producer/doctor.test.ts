@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { type DoctorOptions, runDoctor } from '#cli/producer/doctor/checks.ts'
+import { type DoctorOptions, getVerdict, runDoctor } from '#cli/producer/doctor/checks.ts'
 import { toAddress } from '#common/parse.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { readPublicKeys } from '#operator/signer/open.ts'
@@ -62,8 +62,8 @@ describe('runDoctor', () => {
         /^start the execution client/,
       ],
       [{ head_slot: slotNow(), is_optimistic: true }, /^waits for its execution client$/, /^wait until/],
-      [{ head_slot: slotNow() + 50 }, /this clock is \d+ slots behind$/, /NTP/],
-      [{ head_slot: slotNow() - 50 }, /this clock is \d+ slots ahead$/, /NTP/],
+      [{ head_slot: slotNow() + 50 }, /\d+ slots ahead of this clock$/, /NTP/],
+      [{ head_slot: slotNow() - 50 }, /head that is \d+ slots old$/, /NTP/],
     ]
     for (const [syncing, found, advice] of cases) {
       const finding = (await runChecks(t, syncing)).get('beacon node')
@@ -77,7 +77,7 @@ describe('runDoctor', () => {
     const findings = await runChecks(t, { head_slot: slotNow() })
     assert.deepEqual(
       [...findings.keys()],
-      ['beacon node', 'execution client', 'network', 'custody', 'gas', 'operator', 'disk', 'memory'],
+      ['beacon node', 'execution client', 'network', 'custody', 'gas', 'port', 'operator', 'backup', 'disk', 'memory'],
     )
     for (const what of ['execution client', 'gas'])
       assert.match(findings.get(what)?.advice ?? '', /no execution client answers/)
@@ -101,12 +101,12 @@ describe('runDoctor', () => {
     assert.doesNotMatch(JSON.stringify([...findings]), /secret/)
   })
 
-  it('reports whether the execution client serves logs', async (t) => {
+  it('reports whether the execution client is synced and serves logs', async (t) => {
     const block = {
       number: '0x1',
       hash: `0x${'aa'.repeat(32)}`,
       parentHash: `0x${'00'.repeat(32)}`,
-      timestamp: '0x64',
+      timestamp: `0x${Math.floor(Date.now() / 1_000).toString(16)}`,
       gasLimit: '0x1c9c380',
     }
     const found = async (overrides: object): Promise<string> => {
@@ -122,6 +122,11 @@ describe('runDoctor', () => {
       return `${finding?.found}; ${finding?.advice}`
     }
     assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
+    const dayOld = { ...block, timestamp: `0x${(Number(block.timestamp) - 86_400).toString(16)}` }
+    assert.match(await found({ eth_getLogs: () => [], eth_getBlockByNumber: () => dayOld }), /^has a head that is 24 h/)
+    // Reth gives its current block as the highest.
+    const reth = { currentBlock: '0x9', highestBlock: '0x9', stages: [{ name: 'Headers', block: '0x1c29' }] }
+    assert.match(await found({ eth_getLogs: () => [], eth_syncing: () => reth }), /^is syncing/)
     assert.match(await found({}), /^does not serve logs: .*; let it serve eth_getLogs/)
   })
 
@@ -141,40 +146,55 @@ describe('runDoctor', () => {
     const status = {
       operator: readPublicKeys(dataDir).operatorAddress,
       producers: [{ producerId: 3, checkedInAt: 0, checkInObstacle: 'PENALTIES', bondUnlocksAt: null }],
-      notReady: [{ code: 'NOT_SERVED', reason: 'restart it' }],
+      findings: [{ subject: 'operator', message: 'it is odd', advice: 'restart it', stops: ['readiness'] }],
     }
     const running = new TestServer((_, response) => sendJson(response, status))
     await running.start()
     t.after(() => running.stop())
     const findings = await runChecks(t, { head_slot: slotNow() }, { dataDir, url: running.url })
-    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is not ready', advice: 'restart it' })
+    assert.deepEqual(findings.get('operator'), {
+      what: 'operator',
+      found: 'not ready: it is odd',
+      advice: 'restart it',
+    })
     assert.match(
       Object.values(findings.get('check-in') ?? {}).join(),
       /producer 3 .* drawn only while it checks in,.*add-bond/,
     )
   })
 
-  it('reports key shares that are in no backup, and a backup that has never worked', async (t) => {
-    let backup = {}
-    const status = { operator: `0x${'22'.repeat(20)}`, producers: [], notReady: [] }
-    const running = new TestServer((_, response) => sendJson(response, { ...status, ...backup }))
+  it('says "ok" of the backup and the port only if the running operator has seen them work', async (t) => {
+    let findings: readonly object[] = []
+    const status = {
+      operator: `0x${'22'.repeat(20)}`,
+      producers: [],
+      ready: true,
+      backedUpAt: 1,
+      reached: { by: 1, of: 1 },
+    }
+    const running = new TestServer((_, response) => sendJson(response, { ...status, findings }))
     await running.start()
     t.after(() => running.stop())
-    const check = async (backedUpAt: number, sharesWithoutBackup: number): Promise<string> => {
-      backup = { backedUpAt, sharesWithoutBackup }
-      const finding = (await runChecks(t, { head_slot: slotNow() }, { url: running.url })).get('backup')
-      return `${finding?.found}; ${finding?.advice}`
+    const judge = async (url: string) => {
+      const lines = await runChecks(t, { head_slot: slotNow() }, { url })
+      return ['backup', 'port'].map((what) => getVerdict(lines.get(what) ?? assert.fail(what)))
     }
-    assert.match(await check(0, 2), /^none; 2 shares are in no backup, check the signer’s --backup-dir/)
-    assert.match(await check(Date.now() - 7_200_000, 1), /^checked .* ago; 1 share is in no backup/)
-    assert.match(await check(Date.now() - 60_000, 0), /^checked .* ago; undefined$/)
-    assert.match(await check(0, 0), /^none; a lost disk would cost future shares, check the signer’s --backup-dir/)
+    assert.deepEqual(await judge(running.url), ['ok', 'ok'])
+    assert.deepEqual(await judge(NOWHERE), ['not proven', 'not proven'])
+    const finding = { message: 'it is odd', advice: 'fix it', stops: [] }
+    findings = [
+      { ...finding, subject: 'backup' },
+      { ...finding, subject: 'port', isUnproven: true },
+    ]
+    assert.deepEqual(await judge(running.url), ['problem', 'not proven'])
   })
 
   it('reports whether the operator of these keys is running', async (t) => {
     const { dataDir } = await newSigner(t)
     let operator: string = readPublicKeys(dataDir).operatorAddress
-    const running = new TestServer((_, response) => sendJson(response, { operator, producers: [], notReady: [] }))
+    const running = new TestServer((_, response) =>
+      sendJson(response, { operator, producers: [], ready: true, findings: [] }),
+    )
     await running.start()
     t.after(() => running.stop())
     const found = async (url: string): Promise<string> => {
@@ -189,7 +209,7 @@ describe('runDoctor', () => {
 
   it('works without access to the keys, using the address from the running operator', async (t) => {
     const running = new TestServer((_, response) =>
-      sendJson(response, { operator: `0x${'22'.repeat(20)}`, producers: [], notReady: [] }),
+      sendJson(response, { operator: `0x${'22'.repeat(20)}`, producers: [], ready: true, findings: [] }),
     )
     await running.start()
     t.after(() => running.stop())
@@ -200,7 +220,9 @@ describe('runDoctor', () => {
   it("prefers the running operator's dial-back results to a local dial", async (t) => {
     const { dataDir } = await newSigner(t)
     let status: object = {}
-    const running = new TestServer((_, response) => sendJson(response, { producers: [], notReady: [], ...status }))
+    const running = new TestServer((_, response) =>
+      sendJson(response, { producers: [], ready: true, findings: [], ...status }),
+    )
     await running.start()
     t.after(() => running.stop())
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
@@ -210,17 +232,13 @@ describe('runDoctor', () => {
       return (await runChecks(t, { head_slot: slotNow() }, overrides)).get('port')
     }
     const { operatorAddress } = readPublicKeys(dataDir)
-    const unreached = await found(operatorAddress, { by: 0, of: 3 })
-    assert.match(
-      `${unreached?.found}: ${unreached?.advice}`,
-      /^reached by 0 of 3 other operators: open it in the firewall/,
-    )
     assert.deepEqual(await found(operatorAddress, { by: 3, of: 3 }), {
       what: 'port',
       found: 'reached by 3 of 3 other operators',
     })
     for (const answer of [await found(operatorAddress, null), await found(`0x${'22'.repeat(20)}`, { by: 0, of: 3 })]) {
       assert.match(answer?.found ?? '', /dialed from here alone$/)
+      assert.equal(getVerdict(answer ?? assert.fail()), 'not proven')
     }
   })
 })

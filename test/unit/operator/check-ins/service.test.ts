@@ -88,7 +88,9 @@ function setUp(count: number) {
       read: async () => fixture.oldestRequest,
       send,
     }),
-    readiness: { canWork: () => fixture.isReady, isIsolated: () => fixture.isIsolated },
+    health: {
+      findObstacles: () => (fixture.isIsolated ? [{ subject: 'peers' }] : fixture.isReady ? [] : [{ subject: 'disk' }]),
+    },
     log: recordingLog(),
   }
   const start = () => startCheckIns(ports, new AbortController().signal)

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { toAddress } from '#common/parse.ts'
+import { TaskMonitor } from '#common/tasks.ts'
 import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
 import { startOperator } from '#operator/app/node/wiring.ts'
 import { createPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
@@ -32,6 +33,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
   const log = {
     ...recorded,
     fatal: assert.fail,
+    tasks: new TaskMonitor(Date.now),
     flush: async () => {},
     toggleDebug: () => 'info' as const,
     // Only the execution client could detect that the beacon node is of another chain.

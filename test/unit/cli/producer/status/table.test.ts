@@ -65,12 +65,14 @@ const CEREMONY = {
   faults: [{ member: 4, rule: 'BAD_SHARE', reason: 'a bad share' }],
 }
 
+const FINDING = { code: 'X', subject: 'nodes', message: 'it is down', advice: 'start it', stops: ['readiness'] }
+
 /** A status as it comes over the wire. */
 function createStatus(change: object): OperatorStatus {
   return partialMock<OperatorStatus>({
     state: 'running',
     ready: true,
-    notReady: [],
+    findings: [],
     producers: [PRODUCER],
     operator: `0x${'ab'.repeat(20)}`,
     balance: '500000000000000000',
@@ -113,11 +115,6 @@ describe('formatStatusTable', () => {
     const attestations = { due: 40, done: 39, missed: 1, included: 38, notIncluded: 0 }
     const duties = { ...createStatus({}).duties, attestations, lastMissed: [MISSED] }
     const waiting = { ...POOL, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
-    const stalled = { ...POOL, stall: { code: 'BLOCKED', reason: 'no proof of the balance' }, rotationDeadlineAt: NOW }
-    assert.match(
-      formatStatusTable(createStatus({ pools: [stalled] }), NOW)[1] ?? '',
-      /^warning +the rotation of pool \d+ is stalled: no proof .* made to exit/,
-    )
     const lines = formatStatusTable(createStatus({ consensusMs, pools: [POOL, waiting], duties }), NOW)
     const text = lines.join('\n')
     assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
@@ -151,37 +148,14 @@ describe('formatStatusTable', () => {
     assert.match(formatStatusTable(createStatus({})).join('\n'), /^ceremonies: none$/m)
   })
 
-  it('names the date of a fork that this release does not know', () => {
-    const text = formatStatusTable(
-      createStatus({ unknownFork: { name: 'heze', at: Date.parse('2027-01-31T21:33:43Z') } }),
-    ).join('\n')
-    assert.match(text, /^update +install a newer release before 2027-01-31: this one does not know the fork heze$/m)
-  })
-
-  it('says when the operator has little left for gas, before its transactions fail', () => {
-    const formatGas = (balance: string | null) =>
-      formatStatusTable(createStatus({ balance })).find((line) => line.startsWith('for gas'))
-    assert.match(formatGas('49000000000000000') ?? '', /^for gas +0\.049 ETH: low, send some to 0x(ab){20}$/)
-    assert.match(formatGas('0') ?? '', /^for gas +0 ETH: low/)
-    assert.match(formatGas(null) ?? '', /^for gas +–$/)
-  })
-
-  it('says what to do when most others do not reach the port', () => {
-    const getPort = (reached: object | null) =>
-      formatStatusTable(createStatus({ reached })).find((line) => line.startsWith('port'))
-    assert.doesNotMatch(getPort({ by: 0, of: 3, isLoopback: true }) ?? '', /firewall|router/)
-    assert.match(getPort({ by: 1, of: 3 }) ?? '', /^port +reached by 1 of 3 other operators: open it in the firewall/)
-    assert.match(getPort({ by: 2, of: 3 }) ?? '', /^port +reached by 2 of 3 other operators$/)
-  })
-
   it('claims no relay that it does not have, and says if nobody has tried its port', () => {
     const getPort = (status: object) =>
       formatStatusTable(createStatus({ reached: null, ...status })).find((line) => line.startsWith('port')) ?? ''
     assert.match(getPort({ hasAddress: null }), /^port +–$/)
     assert.match(getPort({ hasAddress: true }), /no other operator has dialed it yet$/)
-    assert.match(getPort({ hasAddress: false, notReady: [] }), /other operators relay for this one$/)
+    assert.match(getPort({ hasAddress: false }), /other operators relay for this one$/)
     assert.match(
-      getPort({ hasAddress: false, notReady: [{ code: 'NO_RELAY', reason: '' }] }),
+      getPort({ hasAddress: false, findings: [{ ...FINDING, subject: 'peers' }] }),
       /no operator relays for this one yet$/,
     )
   })
@@ -212,13 +186,16 @@ describe('formatStatusTable', () => {
       beacon: [{ state: 'down', since: Date.UTC(2026, 0, 2), reason: 'connect ECONNREFUSED' }],
       execution: [{ state: 'otherChain', since: 0, reason: 'it is of chain 1' }],
     }
-    const notReady = [{ code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' }]
-    const status = createStatus({ ready: false, notReady, endpoints, producers: [], head: { slot: null, block: null } })
+    const findings = [{ ...FINDING, stops: [] }, { ...FINDING, stops: [], isUnproven: true }, FINDING]
+    const status = createStatus({ ready: false, findings, endpoints, producers: [], head: { slot: null, block: null } })
     const text = formatStatusTable(status).join('\n')
-    assert.match(text, /^state +running, not ready\n +the beacon node is down: connect ECONNREFUSED$/m)
+    assert.match(
+      text,
+      /^state +running, not ready\n +it is down: start it\nwarning +it is down.*\nnot proven +it is down/m,
+    )
     assert.match(text, /^producers: none$/m)
     assert.match(text, /^beacon node +down since 2026-01-02T00:00:00\.000Z$/m)
-    assert.match(text, /^execution +on another chain since .*: it is of chain 1$/m)
+    assert.match(text, /^execution +on another chain since 1970/m)
     assert.match(text, /^head +slot –, block –$/m)
     assert.match(text, /^pools: none$/m)
   })
@@ -231,15 +208,15 @@ describe('formatStatusTable', () => {
     const text = formatStatusTable(createStatus({ endpoints: { beacon, execution: [] } })).join('\n')
     assert.match(
       text,
-      /^beacon node +http:\/\/one:5052 behind since 2026-01-02T00:00:00\.000Z: its head is 9 slots older\n +http:\/\/two:5052 up, Lodestar\/v1\.46\.0$/m,
+      /^beacon node +http:\/\/one:5052 behind since 2026-01-02T00:00:00\.000Z\n +http:\/\/two:5052 up, Lodestar\/v1\.46\.0$/m,
     )
   })
 
   it('says once what an operator waits for, and shows no date in 1970', () => {
     const state = 'waiting for the beacon node: connect ECONNREFUSED 127.0.0.1:5052'
     const endpoints = { beacon: [], execution: [] }
-    const notReady = [{ code: 'STARTING', reason: `the operator is ${state}` }]
-    const text = formatStatusTable(createStatus({ state, ready: false, notReady, endpoints })).join('\n')
+    const findings = [{ ...FINDING, code: 'STARTING', message: `the operator is ${state}` }]
+    const text = formatStatusTable(createStatus({ state, ready: false, findings, endpoints })).join('\n')
     assert.equal(text.match(/ECONNREFUSED/g)?.length, 1)
     assert.match(text, /^beacon node +–$/m)
     assert.doesNotMatch(text, /1970/)
@@ -275,7 +252,7 @@ describe('readStatus', () => {
     const attack = '\u001b[2J\u009b2J\u001b]0;title\u0007\r\n\u202e'
     const node = { name: 'one', state: 'down', since: 0, reason: 'refused' }
     const full = createStatus({
-      notReady: [{ code: 'NO_RELAY', reason: 'no relay' }],
+      findings: [FINDING],
       networkWaitsFor: 'producers',
       unknownFork: { name: 'heze', at: NOW },
       gas: { spent: '1', dailyGasBudget: '2', maxGasPrice: '3', heldBack: [{ label: 'draw', at: 0, reason: 'dear' }] },
@@ -317,16 +294,6 @@ describe('readStatus', () => {
       })
     }
   })
-})
-
-it('says when shares are in no backup', () => {
-  const getLine = (change: object) =>
-    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('backup')) ?? ''
-  assert.match(
-    getLine({ backedUpAt: 0, sharesWithoutBackup: 2 }),
-    /none: 2 shares are in no backup, check the signer’s --backup-dir and its log, and restart it$/,
-  )
-  assert.match(getLine({ backedUpAt: NOW - 7_200_000, sharesWithoutBackup: 0 }), / ago$/)
 })
 
 it('formatStatusTable says what the network waits for, and nothing of it once there is a validator', () => {

@@ -50,7 +50,7 @@ describe('readChainTime and resume', () => {
     }
     await assert.rejects(resumeAt(1_000 * SLOT_MS + 7_200_000), {
       code: 'SYNCING',
-      message: /set this clock if it is ahead/,
+      message: /set this clock \(NTP\) if it is ahead/,
     })
     await resumeAt(1_000 * SLOT_MS)
     assert.deepEqual(resumed, [1_000])

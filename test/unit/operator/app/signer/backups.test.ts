@@ -28,6 +28,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   await until('the first copy', () => backups.status().backedUpAt > 0)
   await until('the warning', () => lines.length > 0)
   assert.match(lines[0]?.message ?? '', /^the backup is on the disk of the keys/)
+  assert.equal(backups.status().isBackupOnKeysDisk, true)
 
   rmSync(backupDir, { recursive: true })
   writeFileSync(backupDir, 'no folder')

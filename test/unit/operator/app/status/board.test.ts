@@ -6,11 +6,11 @@ import { toPoolId, toProducerId } from '#common/parse.ts'
 import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { computeBondShortfall, readBond } from '#operator/app/account/bond.ts'
 import { readEarnings } from '#operator/app/account/earnings.ts'
+import type { Health } from '#operator/app/health/health.ts'
 import { createMetrics } from '#operator/app/metrics.ts'
 import { createStatusBoard, type StatusSources } from '#operator/app/status/board.ts'
 import { createCeremonyStatistics } from '#operator/app/status/ceremony-statistics.ts'
 import { createDutyStatistics } from '#operator/app/status/duty-statistics.ts'
-import type { Readiness } from '#operator/app/status/readiness.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { type CheckInPorts, startCheckIns } from '#operator/check-ins/service.ts'
 import type { OperatorMessage } from '#operator/core/ports/operator-messages.ts'
@@ -83,13 +83,13 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       beacon: { spec: getSlotSchedule(deployment), latest: () => ({}) },
       versions: () => ({ beacon: ['Lodestar/v1.46.0', null], execution: [] }),
     })
-    const readiness = partialMock<Readiness>({
-      getIssues: () => [],
+    const health = partialMock<Health>({
+      list: () => [],
       state: 'running',
-      getHealth: () => [{ state: 'up' }, { state: 'down' }],
+      getEndpoints: () => [{ state: 'up' }, { state: 'down' }],
       add() {},
     })
-    return createStatusBoard(sources, { readiness }).read()
+    return createStatusBoard(sources, { health }).read()
   }
   const gauge = async (name: string): Promise<number> => {
     const line = (await createMetrics().expose(read()))
@@ -158,7 +158,7 @@ test("createStatusBoard reports a producer's pools, dates, bond and pay", async 
       }))
       const ports = partialMock<CheckInPorts>({
         producers,
-        readiness: { canWork: () => true, isIsolated: () => false },
+        health: { findObstacles: () => [] },
         log: recordingLog(),
         chain: {
           view,

@@ -54,6 +54,7 @@ describe('duty statistics and metrics', () => {
     metrics.upkeepSent('count')
     const text = await metrics.expose(
       partialMock({
+        findings: [{ code: 'NO_BACKUP' }],
         ready: true,
         peersConnected: 3,
         peersKnown: 6,

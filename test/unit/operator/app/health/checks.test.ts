@@ -2,14 +2,15 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { runDoctor } from '#cli/producer/doctor/checks.ts'
 import { toAddress } from '#common/parse.ts'
+import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { systemClock as clock } from '#operator/adapters/clock.ts'
-import { watchNodes } from '#operator/app/status/node-checks.ts'
-import { Readiness, STANDING_BY } from '#operator/app/status/readiness.ts'
+import { Health, STANDING_BY } from '#operator/app/health/health.ts'
+import { watchNodes } from '#operator/app/health/node-checks.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { MAINNET_GENESIS, MAINNET_SPEC } from '#test/support/chain/spec-server.ts'
-import { createTempDir } from '../signer/support.ts'
+import { createTempDir } from '../../signer/support.ts'
 import '#test/support/steady-time.ts'
 import type { EndpointState } from '#ethereum/ports/health.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -58,20 +59,25 @@ function createOperator(
   const stop = new AbortController()
   const log = recordingLog()
   t.after(() => stop.abort())
-  const readiness = new Readiness({ clock, dataDir: createTempDir(t) }, stop.signal)
-  readiness.add({
+  const health = new Health({ clock, dataDir: createTempDir(t) }, stop.signal)
+  health.add({
     beacon: partialMock({
       spec,
       follow() {},
-      latest: () => ({}),
+      latest: () => ({ head: { slot: getSlotAt(spec, Date.now()) } }),
       health: () => beaconUrls.map((name, at) => ({ name, state: states[at] })),
     }),
     faults: watchNodes({ beaconUrls, rpcUrls: [], registry, spec, log }, stop.signal),
   })
-  readiness.enter(STANDING_BY)
+  health.state = STANDING_BY
   return {
     log,
-    reasons: () => readiness.getIssues().flatMap(({ code, reason }) => (code === 'NODE_CHECK' ? [reason] : [])),
+    reasons: () => health.findObstacles('readiness').map(({ message, advice }) => `${message}: ${advice}`),
+    warnings: () =>
+      health
+        .list()
+        .filter(({ stops }) => stops.length === 0)
+        .map(({ message }) => message),
   }
 }
 
@@ -98,24 +104,23 @@ describe('doctor and a running operator', { concurrency: true }, () => {
     })
   }
 
-  it('are satisfied by one node that passes, and the log names the failing one', async (t) => {
+  it('are satisfied by one node that passes, and a warning names the failing one', async (t) => {
     const states: EndpointState[] = ['up', 'up']
-    const { reasons, log } = createOperator(
+    const { reasons, warnings, log } = createOperator(
       t,
       [(await startNode(t, 'optimistic')).url, (await startNode(t, 'none')).url],
       states,
     )
     await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')))
     assert.deepEqual(reasons(), [])
+    assert.match(warnings().join(), /^the beacon node http:\S+ waits for its execution client$/)
     states[1] = 'down'
     assert.match(reasons().join(), FAULTS.optimistic)
   })
 })
 
-it('watchNodes warns of a working node that says el_offline, and records no fault', async (t) => {
-  const { url } = await startNode(t, 'el_offline')
-  const log = recordingLog()
-  const { beacon } = watchNodes({ beaconUrls: [url], rpcUrls: [], registry, spec, log }, t.signal)
-  await until('a warning', () => log.lines.some((line) => line.startsWith('a node reports a problem')))
-  assert.deepEqual(beacon[0], [undefined])
+it('an operator warns of a working node that says el_offline, and stays ready', async (t) => {
+  const { reasons, warnings } = createOperator(t, [(await startNode(t, 'el_offline')).url])
+  await until('a warning', () => warnings().some((message) => message.endsWith('execution client as offline')))
+  assert.deepEqual(reasons(), [])
 })

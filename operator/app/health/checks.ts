@@ -1,5 +1,6 @@
 // The checks of an operator's beacon nodes and execution clients. `openpools doctor` runs them once. A running operator
 // repeats them, and is ready only while they pass.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ChainError } from '#client/rpc/errors.ts'
 import type { JsonRpc } from '#client/rpc/json-rpc.ts'
@@ -8,20 +9,31 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Address } from '#common/ids.ts'
 import { isHead, readEvents } from '#ethereum/beacon/api/event-stream.ts'
 import { buildUrl, getData, toHttpError, toUnreachableError } from '#ethereum/beacon/api/rest.ts'
-import { isSynced, MAX_SYNC_DISTANCE } from '#ethereum/execution/syncing.ts'
+import { readBlock } from '#ethereum/execution/rpc.ts'
+import { describeOldHead, isSynced, MAX_SYNC_DISTANCE } from '#ethereum/execution/syncing.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { getSlotAt, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 
 /** What is wrong with a node, and what to do about it. */
-export type Fault = { readonly found: string; readonly advice: string }
+export type Fault = {
+  /** An `unsynced` node can do no duty. One that is `lacking` does not serve all that is needed. */
+  readonly weight: 'unsynced' | 'lacking' | 'minor'
+  readonly found: string
+  readonly advice: string
+}
 
 export type CheckResult =
-  | { readonly status: 'passed'; readonly warning?: Fault }
+  | { readonly status: 'passed' }
   | { readonly status: 'failed'; readonly fault: Fault }
-  | { readonly status: 'unreachable'; readonly reason: string }
+  | { readonly status: 'unreachable' | 'unproven'; readonly reason: string }
 
 const PASSED: CheckResult = { status: 'passed' }
-const toFailed = (found: string, advice: string): CheckResult => ({ status: 'failed', fault: { found, advice } })
+const toFailed = (found: string, advice: string, weight: Fault['weight'] = 'lacking'): CheckResult => ({
+  status: 'failed',
+  fault: { weight, found, advice },
+})
+const toUnsynced = (found: string, advice = 'wait until it is synced'): CheckResult =>
+  toFailed(found, advice, 'unsynced')
 
 export type Check<Node> = {
   /** Slots until a node that has passed is checked again. */
@@ -41,17 +53,15 @@ export function runCheck<Node>({ run }: Check<Node>, node: Node, signal: AbortSi
 }
 
 /** Advice for when the clock is right, and a node's slot still differs from the local one. */
-export const SLOT_DURATION_HINT =
-  'If the time is right, slots may have a new length: update the beacon node and this operator'
+const SLOT_DURATION_HINT = 'If the time is right, slots may have a new length: update the beacon node and this operator'
 
 export type CheckedBeaconNode = {
   readonly url: string
   readonly spec: SlotSchedule
+  /** Whether to download a whole state, which is hundreds of megabytes. Only `doctor` does. */
+  readonly isThorough?: boolean
 }
 export type CheckedClient = { readonly rpc: Pick<JsonRpc, 'request'>; readonly registry: Address }
-
-/** In both lists, the position of the check whether a node is synced. It is the one that duties depend on. */
-export const SYNC_CHECK = 0
 
 export const BEACON_CHECKS: readonly Check<CheckedBeaconNode>[] = [
   { intervalSlots: 1, run: checkSync },
@@ -68,15 +78,50 @@ export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
 
 const REQUEST_TIMEOUT_MS = 5_000
 const STATE_TIMEOUT_MS = 50_000
-/** How many slots `checkEvents` waits for a new head. Without one, the check is inconclusive and passes. */
+/** How many slots `checkEvents` waits for a new head. Without one, the check is inconclusive. */
 const HEAD_WAIT_SLOTS = 3
 /** The shortest grace period for a head event. */
 const MIN_EVENT_GRACE_MS = 2_000
-const OFFLINE_WARNING: Fault = {
-  found: 'follows the chain, but reports its execution client as offline',
-  advice: 'check the connection between the two: without it the node builds no blocks',
+/** Milliseconds by which a block may come before its slot (MAXIMUM_GOSSIP_CLOCK_DISPARITY). */
+const CLOCK_DISPARITY_MS = 500
+/** The shortest delay of a head that counts as late, in milliseconds. */
+const LATE_MS = 12_000
+
+/** Returns the age from which a head counts as old: an epoch, and at least eight slots. */
+export const getMaxHeadAgeSlots = ({ slotsPerEpoch }: SlotSchedule): number => Math.max(8, slotsPerEpoch)
+
+type HeadAndClock = {
+  readonly spec: SlotSchedule
+  /** The slot of a beacon node's head. */
+  readonly head: number
+  /** Unix milliseconds. */
+  readonly now: number
+  /** The least delay with which its last heads have arrived, if that is known. */
+  readonly delayMs?: number
 }
-const WAIT_FOR_SYNC = 'wait until it is synced'
+
+/**
+ * The one rule for "is the node behind, or is the clock wrong". From one machine the two look alike, and so does a
+ * chain that has stalled, so the advice names all that is possible.
+ * @param toleranceEpochs is allowed on top, in both directions
+ */
+export function compareHeadWithClock(
+  { spec, head, now, delayMs = 0 }: HeadAndClock,
+  toleranceEpochs = 0,
+): Omit<Fault, 'weight'> | undefined {
+  const tolerance = toleranceEpochs * spec.slotsPerEpoch
+  const age = getSlotAt(spec, now) - head
+  const lead = head - Math.max(0, getSlotAt(spec, now + CLOCK_DISPARITY_MS))
+  if (lead > tolerance)
+    return {
+      found: `has a head that is ${lead === 1 ? '1 slot' : `${lead} slots`} ahead of this clock`,
+      advice: `set the clock (NTP). ${SLOT_DURATION_HINT}`,
+    }
+  const advice = `check that it is synced, has peers and is not overloaded, and set this clock (NTP) if it is ahead. ${SLOT_DURATION_HINT}`
+  if (age > getMaxHeadAgeSlots(spec) + tolerance) return { found: `has a head that is ${age} slots old`, advice }
+  const isLate = delayMs > Math.max(getSlotDurationMs(spec, now), LATE_MS)
+  return isLate ? { found: `reports each head ${Math.round(delayMs / 1_000)} s late`, advice } : undefined
+}
 
 async function readSyncStatus(url: string, signal: AbortSignal) {
   const response = Object(
@@ -86,32 +131,18 @@ async function readSyncStatus(url: string, signal: AbortSignal) {
 }
 
 async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
-  const slotNow = (): number => Math.max(0, getSlotAt(spec, Date.now()))
-  const slotAtRequest = slotNow()
   const { response, head, distance } = await readSyncStatus(url, signal)
   // Some nodes say `el_offline` after one slow answer, and work on. It counts only if the head confirms it.
   const isOffline = response.el_offline === true
   if (isOffline && (distance > MAX_SYNC_DISTANCE || response.is_optimistic === true))
-    return toFailed('has no execution client', 'start the execution client that it uses')
-  if (distance > (response.is_syncing === true ? MAX_SYNC_DISTANCE : spec.slotsPerEpoch))
-    return toFailed(`is ${distance} slots behind`, WAIT_FOR_SYNC)
-  if (response.is_optimistic === true) return toFailed('waits for its execution client', 'wait until that is synced')
-  // `head + distance` is the current slot by the node's clock. It is compared with the local slot before the request
-  // in one direction and after it in the other, so that latency never counts as clock skew.
-  const clockAhead = slotAtRequest - head - distance
-  const clockBehind = head + distance - slotNow()
-  // One slot of difference is tolerated. But some nodes report a sync distance of 0 whenever they are not syncing, even
-  // after empty slots. Their `head + distance` then lags, so the local clock may be a whole epoch ahead of it.
-  const isSkewed = clockAhead > (distance === 0 ? spec.slotsPerEpoch : 1) || clockBehind > 1
-  if (!isSkewed) return isOffline ? { status: 'passed', warning: OFFLINE_WARNING } : PASSED
-  const skew = clockAhead > 1 ? `${clockAhead} slots ahead` : `${clockBehind} slots behind`
-  const found = `disagrees about the time: this clock is ${skew}`
-  const clockAdvice = `set the clock of both machines, and keep them right with NTP. ${SLOT_DURATION_HINT}`
-  // With a distance of 0, the node does not reveal its own clock. Its head may simply be old.
-  if (clockAhead > 1 && distance === 0) {
-    return toFailed(found, `check whether the node is overloaded or has no peers. Otherwise ${clockAdvice}`)
-  }
-  return toFailed(found, clockAdvice)
+    return toUnsynced('has no execution client', 'start the execution client that it uses')
+  if (response.is_syncing === true && distance > MAX_SYNC_DISTANCE) return toUnsynced(`is ${distance} slots behind`)
+  if (response.is_optimistic === true) return toUnsynced('waits for its execution client', 'wait until that is synced')
+  const fault = compareHeadWithClock({ spec, head, now: Date.now() })
+  if (fault !== undefined) return toUnsynced(fault.found, fault.advice)
+  if (!isOffline) return PASSED
+  const advice = 'check the connection between the two: without it the node builds no blocks'
+  return toFailed('follows the chain, but reports its execution client as offline', advice, 'minor')
 }
 
 /** Checks that a head event arrives in time. A proxy that buffers responses delays it. */
@@ -155,16 +186,16 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
       await wait(graceMs)
       return toFailed('has a new head, but its events are held back', advice)
     }
-    return PASSED
+    return { status: 'unproven', reason: 'no new head has come, so its events were not seen' }
   }
   return Promise.race([eventArrived, watchHeadByPolling()]).finally(() => done.abort())
 }
 
 /**
  * Checks that the node serves full beacon states. The operator builds Merkle proofs of validator balances from them,
- * which the contracts need for the token price and for the producers' pay. The body is not downloaded.
+ * which the contracts need for the token price and for the producers' pay.
  */
-async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
+async function checkStates({ url, isThorough }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
   const path = '/eth/v2/debug/beacon/states/head'
   const response = await fetch(buildUrl(url, path), {
     headers: { accept: 'application/octet-stream' },
@@ -174,7 +205,8 @@ async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Pro
     throw toUnreachableError(path, error)
   })
   if (response.ok) {
-    await response.body?.cancel()
+    // A proxy may pass the headers, and then cut a large body off.
+    await (isThorough ? response.body?.pipeTo(new WritableStream()) : response.body?.cancel())
     return PASSED
   }
   const found = `does not serve full states: ${toHttpError({ path, response, detail: await readText(response) }).message}`
@@ -182,7 +214,12 @@ async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Pro
 }
 
 async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {
-  return isSynced(await rpc.request('eth_syncing', [], signal)) ? PASSED : toFailed('is syncing', WAIT_FOR_SYNC)
+  if (!isSynced(await rpc.request('eth_syncing', [], signal))) return toUnsynced('is syncing')
+  // A client whose beacon node has died does not say that it is syncing.
+  const age = describeOldHead((await readBlock(rpc, 'latest', signal))?.timestamp ?? 0)
+  return age === undefined
+    ? PASSED
+    : toUnsynced(age, 'wait until it is synced, and check its beacon node and this clock')
 }
 
 /** Checks that the client serves logs. Only those of the latest block are requested: the operator needs no old ones. */

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { it, type TestContext } from 'node:test'
 import { runDoctor } from '#cli/producer/doctor/checks.ts'
 import { toAddress } from '#common/parse.ts'
-import { readFreeBytes } from '#operator/app/status/disk-space.ts'
+import { readFreeBytes } from '#operator/app/health/disk-space.ts'
 import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 function reportFromStatfs(t: TestContext, stats: object): void {

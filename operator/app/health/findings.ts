@@ -1,0 +1,463 @@
+// The one table of what can be wrong with an operator. `status`, `doctor`, /ready, the metrics and the status page only
+// display it, and check-ins and the lease only ask it (docs/decisions/0104-one-model-of-health.md).
+import { formatEth } from '#client/amounts.ts'
+import { needsOperator, type Producer } from '#client/network-state.ts'
+import type { Finding, Stopped } from '#client/operator/status.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import type { ProducerId } from '#common/ids.ts'
+import type { TaskState } from '#common/tasks.ts'
+import { formatDuration, formatTime } from '#common/text.ts'
+import type { EndpointHealth } from '#ethereum/ports/health.ts'
+import type { UnknownFork } from '#ethereum/spec/forks.ts'
+import { getEpochAt, getEpochStartTime, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { hasEndpoint, hasPeerId, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { type BackupStatus, SIGNER_SYNC_TASK } from '#operator/adapters/remote-signer/calls.ts'
+import type { DialBackCount } from '#operator/core/ports/network.ts'
+import type { ChainView } from '#upkeep/ports/chain.ts'
+import { type Attesting, MAX_SILENT_EPOCHS } from '../status/attesting.ts'
+import { describeLateFinality } from '../status/stalls.ts'
+import { compareHeadWithClock, type Fault, getMaxHeadAgeSlots } from './checks.ts'
+import { describeReachability, LOW_BALANCE } from './limits.ts'
+
+/** A beacon node or an execution client, with the checks that it fails. */
+type NodeFacts = EndpointHealth & { readonly faults: readonly Fault[] }
+
+/** What an operator knows about itself at one moment. A part is undefined until the start has got that far. */
+export type Facts = {
+  /** Unix milliseconds. */
+  readonly now: number
+  /** What the process waits for. Undefined once it runs or stands by. */
+  readonly starting: string | undefined
+  readonly diskFailure: unknown
+  /** Why producers of the data directory are left out. */
+  readonly lost: readonly string[]
+  readonly ownProducerIds: readonly ProducerId[] | undefined
+  readonly nodes: Readonly<Record<'beacon' | 'execution', readonly NodeFacts[]>>
+  readonly spec: SlotSchedule | undefined
+  /** The newest head, and the least delay with which the last heads have arrived. */
+  readonly head: { readonly slot: number; readonly delayMs: number } | undefined
+  readonly view: ChainView | undefined
+  readonly lastBlockAgoMs: number
+  /** The signer's low watermark: the last target epoch that it treats as signed. */
+  readonly assumedSignedEpoch: number | undefined
+  readonly peerId: string | undefined
+  /** Set while no other operator can reach this one. */
+  readonly isolation: { readonly ms: number; readonly needsRelay: boolean; readonly hasIpv4: boolean } | undefined
+  /** How many peers could dial the registered port. Null before the first try, and undefined without a port. */
+  readonly reached: DialBackCount | null | undefined
+  readonly producers: readonly (Attesting & { readonly self: ProducerId })[]
+  /** The tasks of the operator and of its signer. */
+  readonly tasks: readonly TaskState[]
+  readonly backups: BackupStatus | undefined
+  readonly gas: { readonly account: string; readonly balance: bigint } | undefined
+  readonly unknownFork: UnknownFork | undefined
+  /** A sentence for each ceremony that is late. */
+  readonly stalls: readonly string[]
+}
+
+/** One case of a row. It may have better advice than the row, and concern only one producer. */
+type Case =
+  | string
+  | { readonly message: string; readonly advice?: string | undefined; readonly producerId?: ProducerId }
+
+type Row = Pick<Finding, 'subject' | 'stops' | 'advice'> & {
+  readonly meaning: string
+  /** Nothing is known to be broken, but the operator has not seen this part work. */
+  readonly isUnproven?: true
+  readonly find: (facts: Facts) => readonly Case[] | Case | undefined | false
+}
+
+const NOTHING: readonly Stopped[] = []
+const READINESS: readonly Stopped[] = ['readiness']
+/** Only for causes that are known to be local. Otherwise other members could keep a producer from being drawn. */
+const CHECK_INS: readonly Stopped[] = ['readiness', 'check-ins']
+/** Only for causes that a standby need not share. It has the same signer, and a flood would follow it. */
+const LEASE: readonly Stopped[] = ['readiness', 'check-ins', 'lease']
+
+/** A task becomes a finding when it has failed or hung for this many epochs. */
+const TASK_EPOCHS = 3
+/** For this long it is normal to have no relay or peer, for example after a start or a change of address. */
+const CONNECT_MS = 30_000
+const MAX_LISTED = 3
+const DISK_FULL_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
+const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution client' } as const
+const KINDS = ['beacon', 'execution'] as const
+const SEE_LOG = 'fix that cause. The logs of the operator and of its signer have the details'
+
+export const FINDINGS = {
+  STARTING: {
+    subject: 'operator',
+    stops: CHECK_INS,
+    meaning: 'The operator has not finished its start.',
+    advice: 'wait, or fix what it waits for',
+    find: ({ starting }) => starting !== undefined && `the operator is ${starting}`,
+  },
+  DISK_FULL: {
+    subject: 'disk',
+    stops: LEASE,
+    meaning: 'The disk of the data directory is full.',
+    advice: 'free some space. The operator signs nothing that it cannot record, and resumes by itself',
+    find: ({ diskFailure }) => isDiskFull(diskFailure) && 'the disk is full',
+  },
+  DISK: {
+    subject: 'disk',
+    stops: LEASE,
+    meaning: 'The data directory cannot be written.',
+    advice: 'repair the disk, or mount it writable',
+    find: ({ diskFailure: error }) =>
+      error !== undefined && !isDiskFull(error) && `cannot write to the data directory: ${getErrorMessage(error)}`,
+  },
+  RECORDS_LOST: {
+    subject: 'operator',
+    stops: READINESS,
+    meaning: 'One of several producers is left out, because its slashing protection records are lost.',
+    advice: 'the other producers go on until you do that',
+    find: ({ lost }) => lost,
+  },
+  NOT_SERVED: {
+    subject: 'operator',
+    stops: READINESS,
+    meaning: 'A producer was registered for this operator after its start.',
+    advice: 'restart the operator',
+    find: ({ view, peerId, lost, ownProducerIds }) =>
+      peerId !== undefined &&
+      lost.length === 0 &&
+      listOthers({ view, ownProducerIds })
+        .filter((producer) => hasPeerId(producer, peerId))
+        .map(({ id }) => `producer ${id} is registered for this node, but not served`),
+  },
+  NOT_REGISTERED: {
+    subject: 'operator',
+    stops: CHECK_INS,
+    meaning: 'A producer has registered another peer id. The operator registers its own after a start.',
+    advice: 'if that lasts, check its gas and restart it',
+    find: (facts) =>
+      listServed(facts)
+        .filter(({ peerAddress }) => facts.peerId !== undefined && !peerAddress.includes(facts.peerId))
+        .map(({ id }) => `producer ${id} has registered another peer id, so no member accepts this operator`),
+  },
+  PRODUCER_LEFT: {
+    subject: 'operator',
+    stops: CHECK_INS,
+    meaning: 'No producer needs this operator any more.',
+    advice: 'this operator can be stopped',
+    find: (facts) =>
+      facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
+      listServed(facts).length === 0 &&
+      'the producer has withdrawn its bond and has no seat',
+  },
+  BEACON_NODE: {
+    subject: 'beacon node',
+    stops: LEASE,
+    meaning: 'No beacon node answers for this chain.',
+    advice: 'start it, or check --beacon-url',
+    find: (facts) => findNodeFaults(facts, 'beacon').down,
+  },
+  EXECUTION_CLIENT: {
+    subject: 'execution client',
+    stops: LEASE,
+    meaning: 'No execution client answers for this chain.',
+    advice: 'start it, or check --rpc-url',
+    find: (facts) => findNodeFaults(facts, 'execution').down,
+  },
+  NOT_SYNCED: {
+    subject: 'nodes',
+    stops: LEASE,
+    meaning: 'No beacon node, or no execution client, is at the head of the chain, or this clock is wrong.',
+    advice: 'wait until it is synced',
+    find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).unsynced).concat(findLateHead(facts)),
+  },
+  NO_NEW_BLOCK: {
+    subject: 'execution client',
+    stops: LEASE,
+    meaning: 'The operator has read no new block for an epoch.',
+    advice: 'check that it is synced, and the operator’s log',
+    find: ({ spec, view, now, lastBlockAgoMs }) =>
+      spec !== undefined &&
+      view !== undefined &&
+      lastBlockAgoMs > getMaxHeadAgeSlots(spec) * getSlotDurationMs(spec, now) &&
+      'the execution client shows no new block',
+  },
+  NODE_CHECK: {
+    subject: 'nodes',
+    stops: CHECK_INS,
+    meaning: 'No synced node serves all that the operator needs: events, states and logs.',
+    advice: 'change that node’s settings, or use another',
+    find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).lacking),
+  },
+  NODE_FAULT: {
+    subject: 'nodes',
+    stops: NOTHING,
+    meaning: 'A node is down, differs from the others or fails a check, but the operator has one that works.',
+    advice: 'check that node, so that it can take over',
+    find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).minor),
+  },
+  SIGNED_AHEAD: {
+    subject: 'signer',
+    stops: CHECK_INS,
+    meaning: 'The signer treats a future epoch as signed.',
+    advice: 'set the clock if it is behind. If it was ahead at a start or a restore, wait',
+    // A watermark in the next epoch is normal after a reboot.
+    find: ({ spec, now, assumedSignedEpoch: epoch = -1 }) =>
+      spec !== undefined &&
+      epoch > Math.max(0, getEpochAt(spec, now)) + 1 &&
+      `the signer cannot attest before epoch ${epoch + 1}, at ${formatTime(getEpochStartTime(spec, epoch + 1))}`,
+  },
+  SIGNER_REFUSES: {
+    subject: 'signer',
+    stops: CHECK_INS,
+    meaning: 'The signer has refused a producer’s attestations for three epochs, although the chain finalizes.',
+    advice: 'check the signer’s disk, its execution client and its log',
+    find: (facts) => findStalled(facts).filter(({ isLocal }) => isLocal),
+  },
+  NOT_ATTESTING: {
+    subject: 'duties',
+    stops: READINESS,
+    meaning: 'No producer of this operator has contributed to an attestation for three epochs.',
+    advice: 'see the missed duties in "openpools status"',
+    // While one producer attests, the operator works, and the fault is in the other one's cluster.
+    find: (facts) =>
+      facts.producers.every(({ state }) => state !== 'attesting') &&
+      findStalled(facts).filter(({ isLocal }) => !isLocal),
+  },
+  SEEKING_RELAY: {
+    subject: 'peers',
+    stops: CHECK_INS,
+    isUnproven: true,
+    meaning: 'An operator without an open port has had no relay for less than 30 seconds.',
+    advice: 'wait a moment',
+    find: ({ isolation }) =>
+      isolation?.needsRelay && isolation.ms < CONNECT_MS && 'the operator is looking for a relay',
+  },
+  SEEKING_PEERS: {
+    subject: 'peers',
+    stops: ['check-ins'],
+    isUnproven: true,
+    meaning: 'An operator with an open port has had no connection for less than 30 seconds.',
+    advice: 'wait a moment',
+    find: ({ isolation }) =>
+      isolation?.needsRelay === false && isolation.ms < CONNECT_MS && 'the operator is looking for peers',
+  },
+  NO_RELAY: {
+    subject: 'peers',
+    stops: CHECK_INS,
+    meaning: 'No operator with an open port relays for this one, which has none.',
+    advice: 'if this machine reaches the internet by IPv4, tell those producers, or open a port and give --address',
+    find: (facts) => facts.isolation?.needsRelay && describeIsolation(facts, 'no member can reach this operator'),
+  },
+  NO_PEERS: {
+    subject: 'peers',
+    stops: CHECK_INS,
+    meaning: 'The network has other operators, and none is connected.',
+    advice: 'check the firewall, and that this machine reaches the internet by IPv4',
+    find: (facts) =>
+      facts.isolation?.needsRelay === false && describeIsolation(facts, 'no other operator is connected'),
+  },
+  TASK_FAILS: {
+    subject: 'operator',
+    stops: READINESS,
+    meaning: 'Work that duties, check-ins or ceremonies need has failed or hung for three epochs.',
+    advice: SEE_LOG,
+    find: (facts) => findTasks(facts, 'needed'),
+  },
+  OPTIONAL_TASK_FAILS: {
+    subject: 'operator',
+    stops: NOTHING,
+    meaning: 'Other work, such as the upkeep or the backup, has failed or hung for three epochs.',
+    advice: SEE_LOG,
+    find: (facts) => findTasks(facts, 'optional'),
+  },
+  TASK_UNPROVEN: {
+    subject: 'operator',
+    stops: NOTHING,
+    isUnproven: true,
+    meaning: 'The last run of a task has failed, but only recently, or the task has not been due since.',
+    advice: 'its next success clears this',
+    find: (facts) => findTasks(facts, 'unproven'),
+  },
+  NO_FINALITY: {
+    subject: 'nodes',
+    stops: NOTHING,
+    meaning: 'The finalized block has been too old for a ceremony to finish, for three epochs.',
+    advice: 'compare with a block explorer, and check your nodes if the chain does finalize',
+    // Finality is often late for a moment.
+    find: ({ view, spec, now }) =>
+      view &&
+      spec &&
+      describeLateFinality({ view, spec, now: now - TASK_EPOCHS * getEpochMs(spec, now) }) &&
+      describeLateFinality({ view, spec, now }),
+  },
+  CEREMONY_STALLED: {
+    subject: 'duties',
+    stops: NOTHING,
+    meaning: 'A key generation or a rotation is late.',
+    advice: 'keep the operator running, as the clusters try again by themselves',
+    find: ({ stalls }) => stalls,
+  },
+  PORT_CLOSED: {
+    subject: 'port',
+    stops: NOTHING,
+    meaning: 'Most of the operators that have dialed the registered port have not reached it.',
+    advice: 'open it in the firewall',
+    find: ({ reached }) => {
+      const { found, advice } = reached ? describeReachability(reached) : {}
+      return advice !== undefined && { message: `the port is ${found}`, advice }
+    },
+  },
+  PORT_UNPROVEN: {
+    subject: 'port',
+    stops: NOTHING,
+    isUnproven: true,
+    meaning: 'No other operator has dialed the registered port yet.',
+    advice: 'if that lasts, open it in the firewall and forward it in the router',
+    find: ({ reached }) => reached === null && 'no other operator has dialed the port yet',
+  },
+  NO_BACKUP: {
+    subject: 'backup',
+    stops: NOTHING,
+    meaning: 'The signer has no complete backup. Key shares cannot be derived from the recovery phrase.',
+    advice: 'check the signer’s --backup-dir and its log, and restart it',
+    find: ({ backups }) => {
+      const missing = backups?.sharesWithoutBackup ?? 0
+      if (missing > 0) return `${missing === 1 ? '1 share is' : `${missing} shares are`} in no backup`
+      return backups?.backedUpAt === 0 && 'there is no backup, so a lost disk would cost future shares'
+    },
+  },
+  BACKUP_ON_KEYS_DISK: {
+    subject: 'backup',
+    stops: NOTHING,
+    meaning: 'The backup and the keys would be lost together.',
+    advice: 'mount the backup’s disk, or check the signer’s --backup-dir. The signer looks again every ten minutes',
+    find: ({ backups }) => backups?.isBackupOnKeysDisk && 'the backup is on the disk of the keys',
+  },
+  LOW_BALANCE: {
+    subject: 'gas',
+    stops: NOTHING,
+    meaning: 'The account that pays for gas is nearly empty.',
+    advice: 'send it some ETH',
+    find: ({ gas }) => gas && gas.balance < LOW_BALANCE && `${gas.account} has only ${formatEth(gas.balance)} for gas`,
+  },
+  UNKNOWN_FORK: {
+    subject: 'operator',
+    stops: NOTHING,
+    meaning: 'A beacon node schedules a fork that this release does not know.',
+    advice: 'install a newer release before that day',
+    find: ({ unknownFork: fork }) =>
+      fork && `this release does not know the fork ${fork.name} of ${new Date(fork.at).toISOString().slice(0, 10)}`,
+  },
+} as const satisfies Readonly<Record<string, Row>>
+
+export type FindingCode = keyof typeof FINDINGS
+
+/** Returns everything that is wrong or unproven, in the order of the table. */
+export function listFindings(facts: Facts): readonly Finding[] {
+  return Object.entries<Row>(FINDINGS).flatMap(([code, { find, subject, stops, advice, isUnproven = false }]) =>
+    [find(facts) || []].flat().map((found) => {
+      const { message, ...more } = typeof found === 'string' ? { message: found } : found
+      const producerId = more.producerId ?? null
+      return { code, subject, message, advice: more.advice ?? advice, stops, isUnproven, producerId }
+    }),
+  )
+}
+
+const getEpochMs = (spec: SlotSchedule, now: number): number => spec.slotsPerEpoch * getSlotDurationMs(spec, now)
+
+const isDiskFull = (failure: unknown): boolean => DISK_FULL_CODES.has(Object(failure).code)
+
+export const isUsable = ({ state }: EndpointHealth): boolean => state === 'up' || state === 'behind'
+
+type Producers = Pick<Facts, 'view' | 'ownProducerIds'>
+
+/** Returns the producers with a bond that the operator follows, but does not serve. */
+export const listOthers = ({ view, ownProducerIds = [] }: Producers): readonly Producer[] =>
+  [...(view?.head.producers.values() ?? [])].filter(
+    ({ id, isBondWithdrawn }) => !isBondWithdrawn && !ownProducerIds.includes(id),
+  )
+
+/** Returns the operator's own producers that still need it. */
+const listServed = ({ view, ownProducerIds = [] }: Producers): readonly Producer[] =>
+  ownProducerIds.flatMap((id) => {
+    const producer = view?.head.producers.get(id)
+    return view && producer && needsOperator(view.head, producer) ? producer : []
+  })
+
+/**
+ * Sorts the faults of the nodes of one kind by their weight. A fault is `minor` if another node can do the work, which
+ * has to be one and the same node for all checks.
+ */
+function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
+  const nodes = facts.nodes[kind]
+  const usable = nodes.filter(isUsable)
+  const hasNo = (weight: Fault['weight']) => (node: NodeFacts) => node.faults.every((fault) => fault.weight !== weight)
+  const synced = usable.filter(hasNo('unsynced'))
+  const isLacking = !(synced.length > 0 ? synced : usable).some(hasNo('lacking'))
+  const isSevere = { down: usable.length === 0, unsynced: synced.length === 0, lacking: isLacking, minor: false }
+  const sorted: Record<keyof typeof isSevere, Case[]> = { down: [], unsynced: [], lacking: [], minor: [] }
+  for (const node of nodes) {
+    const label = nodes.length === 1 ? NODE_LABELS[kind] : `${NODE_LABELS[kind]} ${node.name}`
+    const state = node.state === 'otherChain' ? 'on another chain' : node.state === 'behind' ? 'behind' : 'down'
+    if (node.state !== 'up') sorted[isSevere.down ? 'down' : 'minor'].push(`${label} is ${state}: ${node.reason}`)
+    for (const { weight, found, advice } of isUsable(node) ? node.faults : [])
+      sorted[isSevere[weight] ? weight : 'minor'].push({ message: `${label} ${found}`, advice })
+  }
+  return sorted
+}
+
+/** Judges the heads that have arrived as events, unless what the beacon nodes say of themselves is bad already. */
+function findLateHead(facts: Facts): readonly Case[] {
+  const { spec, head, now } = facts
+  if (spec === undefined || findNodeFaults(facts, 'beacon').unsynced.length > 0) return []
+  if (head === undefined) return ['the beacon node has not reported its head yet']
+  const fault = compareHeadWithClock({ spec, head: head.slot, now, delayMs: head.delayMs })
+  return fault === undefined ? [] : [{ message: `the beacon node ${fault.found}`, advice: fault.advice }]
+}
+
+/** Without finality a signer refuses by design, once its share is pledged to a rotation. */
+function findStalled({ producers, view, spec, now }: Facts) {
+  const isFinalizing = !(view && spec && describeLateFinality({ view, spec, now }))
+  return producers
+    .filter((producer) => producer.state === 'stalled')
+    .map(({ self, reason, isSignerRefusing }) => ({
+      message: `producer ${self} has contributed to no attestation for ${MAX_SILENT_EPOCHS} epochs: ${reason}`,
+      producerId: self,
+      isLocal: isSignerRefusing && isFinalizing,
+    }))
+}
+
+function describeIsolation(facts: Facts, problem: string): Case | undefined {
+  const { isolation } = facts
+  if (isolation === undefined || isolation.ms < CONNECT_MS) return undefined
+  if (!isolation.hasIpv4)
+    return {
+      message: `${problem}, and this machine has no IPv4 address`,
+      advice: 'connect it by IPv4, which operators need',
+    }
+  const silent = listOthers(facts).flatMap((producer) =>
+    tryParsePeerAddress(producer)
+      .filter(hasEndpoint)
+      .map(({ address }) => `producer ${producer.id} at ${String(address).split('/p2p/')[0]}`),
+  )
+  if (silent.length === 0) return `${problem}, and no other producer that it knows has an open port`
+  return `${problem}, and there is no answer from ${silent.slice(0, MAX_LISTED).join(', ')}${silent.length > MAX_LISTED ? ' and others' : ''}`
+}
+
+/**
+ * A task is broken if a run hangs, or if it has failed for `TASK_EPOCHS` and is still being tried. One that has failed
+ * only for a moment, or that is no longer due, stays unproven until it succeeds. The signer's reading of the chain is
+ * broken from its first failure if it has never worked, because then nothing else can.
+ */
+function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 'unproven'): readonly Case[] {
+  if (spec === undefined) return []
+  const epochMs = getEpochMs(spec, now)
+  const limitMs = TASK_EPOCHS * epochMs
+  return tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
+    const weight = isOptional ? 'optional' : 'needed'
+    if (runningMs >= limitMs) return wanted === weight ? `${name} hangs, for ${formatDuration(runningMs)} now` : []
+    if (failure === null) return []
+    const { reason, firstAgoMs, lastAgoMs } = failure
+    const isLasting = firstAgoMs >= limitMs && firstAgoMs - lastAgoMs >= epochMs && lastAgoMs < limitMs
+    if (isLasting || (name.startsWith(SIGNER_SYNC_TASK) && !hasSucceeded))
+      return wanted === weight ? `${name} has failed for ${formatDuration(firstAgoMs)}: ${reason}` : []
+    return wanted === 'unproven' ? `${name} failed ${formatDuration(lastAgoMs)} ago: ${reason}` : []
+  })
+}

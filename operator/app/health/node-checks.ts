@@ -1,0 +1,57 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { JsonRpc } from '#client/rpc/json-rpc.ts'
+import { redactUrl } from '#client/rpc/url.ts'
+import type { Address } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logFailure } from '#ethereum/background.ts'
+import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
+import { BEACON_CHECKS, type Check, type CheckedBeaconNode, EXECUTION_CHECKS, type Fault, runCheck } from './checks.ts'
+
+/** Returns the checks that the node at an index has failed when they last ran. */
+export type NodeFaults = Readonly<Record<'beacon' | 'execution', (index: number) => readonly Fault[]>>
+
+type Nodes = {
+  readonly beaconUrls: readonly string[]
+  readonly rpcUrls: readonly string[]
+  readonly registry: Address
+  readonly spec: CheckedBeaconNode['spec']
+  readonly log: Log
+}
+
+/** A node that has not passed a check is checked again after at most this many slots. */
+const RETRY_SLOTS = 8
+
+/** Repeats all checks of all nodes until the signal aborts, and logs each change. */
+export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, signal: AbortSignal): NodeFaults {
+  const watch = <Node>(check: Check<Node>, node: Node, url: string): (() => Fault | undefined) => {
+    let fault: Fault | undefined
+    const repeat = async (): Promise<void> => {
+      while (!signal.aborted) {
+        const result = await runCheck(check, node, signal)
+        // An unreachable node keeps its last result. The endpoint's health reports that it is down.
+        if (result.status === 'failed') {
+          const { found, advice } = result.fault
+          if (fault === undefined) log.warn('a node fails a check', { node: redactUrl(url), found, advice })
+          fault = result.fault
+        } else if (result.status === 'passed') {
+          if (fault !== undefined) log.info('a node passes a check again', { node: redactUrl(url) })
+          fault = undefined
+        }
+        const slots = Math.min(
+          check.intervalSlots,
+          result.status === 'passed' ? Infinity : (check.retrySlots ?? RETRY_SLOTS),
+        )
+        await sleep(slots * getSlotDurationMs(spec, Date.now()), undefined, { signal, ref: false })
+      }
+    }
+    repeat().catch(logFailure(log, 'checking a node', signal))
+    return () => fault
+  }
+  const beacon = beaconUrls.map((url) => BEACON_CHECKS.map((check) => watch(check, { url, spec }, url)))
+  const execution = rpcUrls.map((url) =>
+    EXECUTION_CHECKS.map((check) => watch(check, { rpc: new JsonRpc(url), registry }, url)),
+  )
+  const select = (nodes: typeof beacon) => (index: number) =>
+    nodes[index]?.flatMap((getFault) => getFault() ?? []) ?? []
+  return { beacon: select(beacon), execution: select(execution) }
+}

@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { ChainError } from '#client/rpc/errors.ts'
+import { silentLog } from '#common/log.ts'
+import { toAddress } from '#common/parse.ts'
+import { type TaskInfo, TaskMonitor } from '#common/tasks.ts'
+import { runTask, SKIPPED } from '#ethereum/background.ts'
+import { createPeerAddress, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
+import { SIGNER_SYNC_TASK } from '#operator/adapters/remote-signer/calls.ts'
+import { type Facts, FINDINGS, type FindingCode, listFindings } from '#operator/app/health/findings.ts'
+import { getPeerSeed } from '#test/support/adapters/peers.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
+
+const SLOT_MS = 12_000
+const EPOCH_MS = 32 * SLOT_MS
+const NOW = 100 * EPOCH_MS + 2_000
+
+async function register(id: number, node: number) {
+  const operator = toAddress(`0x${String(id).repeat(40)}`)
+  const peerAddress = await createPeerAddress({
+    address: `/ip4/203.0.113.${node}/tcp/8640`,
+    seed: getPeerSeed(node),
+    operator,
+  })
+  return { id, operator, isBondWithdrawn: false, peerAddress }
+}
+const [own, other, added] = await Promise.all([register(1, 1), register(2, 2), register(3, 1)])
+const viewOf = (producers: readonly (typeof own)[], finalizedEpoch = 98) => ({
+  head: { producers: new Map(producers.map((producer) => [producer.id, producer])), pools: new Map() },
+  finalizedTimestamp: (finalizedEpoch * EPOCH_MS) / 1_000,
+})
+const up = { name: 'http://one', state: 'up', reason: 'it answers', faults: [] } as const
+const down = { ...up, state: 'down', reason: 'ECONNREFUSED' } as const
+const failing = (weight: 'unsynced' | 'lacking') => ({ ...up, faults: [{ weight, found: 'is odd', advice: 'fix it' }] })
+const withClients = (...execution: DeepPartial<Facts['nodes']['execution']>) => ({ nodes: { beacon: [up], execution } })
+const stalled = { self: 1, state: 'stalled', reason: 'why', isSignerRefusing: false } as const
+const hanging = { name: 'work', isOptional: false, hasSucceeded: true, runningMs: 3 * EPOCH_MS, failure: null }
+const backups = { backedUpAt: 1, sharesWithoutBackup: 0, isBackupOnKeysDisk: false }
+const isolation = { ms: 30_000, needsRelay: true, hasIpv4: true }
+
+/** Returns the findings of an operator that runs well, but for a change. */
+const find = (change: DeepPartial<Facts> = {}) =>
+  listFindings(
+    partialMock<Facts>({
+      now: NOW,
+      lost: [],
+      ownProducerIds: [1],
+      nodes: { beacon: [up], execution: [up] },
+      spec: { genesisTimeMs: 0, slotDurationMs: SLOT_MS, slotsPerEpoch: 32 },
+      head: { slot: 3_200, delayMs: 2_000 },
+      view: viewOf([own, other]),
+      lastBlockAgoMs: 0,
+      assumedSignedEpoch: 101,
+      peerId: tryParsePeerAddress(own)[0]?.peerId,
+      reached: { by: 2, of: 3 },
+      producers: [{ self: 1, state: 'attesting' }],
+      tasks: [],
+      backups,
+      gas: { account: own.operator, balance: 10n ** 18n },
+      stalls: [],
+      ...change,
+    }),
+  )
+const findCodes = (change: DeepPartial<Facts>) => find(change).map(({ code }) => code)
+
+/** What causes each finding, and whether other members or the chain at large can bring that about. */
+const CASES: Readonly<
+  Record<FindingCode, readonly [change: DeepPartial<Facts>, message: RegExp, byOthers?: 'others']>
+> = {
+  STARTING: [{ starting: 'waiting for Redis' }, /is waiting for Redis/],
+  DISK_FULL: [{ diskFailure: { code: 'ENOSPC' } }, /disk is full/],
+  DISK: [{ diskFailure: new Error('EROFS') }, /cannot write .*EROFS/],
+  RECORDS_LOST: [{ lost: ['run "openpools restore"'] }, /restore/],
+  NOT_SERVED: [{ view: viewOf([own, added, { ...other, peerAddress: added.peerAddress }]) }, /^producer 3 /],
+  NOT_REGISTERED: [{ view: viewOf([{ ...own, peerAddress: other.peerAddress }]) }, /another peer id/],
+  PRODUCER_LEFT: [{ view: viewOf([{ ...own, isBondWithdrawn: true }]) }, /withdrawn its bond/],
+  BEACON_NODE: [{ nodes: { beacon: [down], execution: [up] } }, /^the beacon node is down: ECONNREFUSED$/],
+  EXECUTION_CLIENT: [withClients({ ...down, state: 'otherChain' }), /is on another chain/],
+  NOT_SYNCED: [withClients(failing('unsynced')), /^the execution client is odd$/],
+  NO_NEW_BLOCK: [{ lastBlockAgoMs: EPOCH_MS + 1 }, /no new block/],
+  NODE_CHECK: [withClients(failing('lacking')), /^the execution client is odd$/],
+  NODE_FAULT: [withClients({ ...down, name: 'http://two' }, up), /^the execution client http:\/\/two is down/],
+  SIGNED_AHEAD: [{ assumedSignedEpoch: 102 }, /cannot attest before epoch 103, at .*1970/],
+  SIGNER_REFUSES: [{ producers: [{ ...stalled, isSignerRefusing: true }] }, /^producer 1 .*: why$/],
+  NOT_ATTESTING: [{ producers: [stalled] }, /^producer 1 .*: why$/, 'others'],
+  SEEKING_RELAY: [{ isolation: { ...isolation, ms: 0 } }, /looking for a relay/],
+  SEEKING_PEERS: [{ isolation: { ...isolation, ms: 0, needsRelay: false } }, /looking for peers/],
+  NO_RELAY: [{ isolation }, /no answer from producer 2 at \/ip4\/203\.0\.113\.2\/tcp\/8640$/],
+  NO_PEERS: [{ isolation: { ...isolation, needsRelay: false, hasIpv4: false } }, /has no IPv4 address/],
+  TASK_FAILS: [{ tasks: [hanging] }, /^work hangs/, 'others'],
+  OPTIONAL_TASK_FAILS: [{ tasks: [{ ...hanging, isOptional: true }] }, /^work hangs/, 'others'],
+  TASK_UNPROVEN: [
+    { tasks: [{ ...hanging, runningMs: 0, failure: { reason: 'why', firstAgoMs: 0, lastAgoMs: 0 } }] },
+    /why$/,
+    'others',
+  ],
+  NO_FINALITY: [{ view: viewOf([own, other], 50) }, /does not finalize/, 'others'],
+  CEREMONY_STALLED: [{ stalls: ['pool 1 is late'] }, /is late/, 'others'],
+  PORT_CLOSED: [{ reached: { by: 1, of: 3 } }, /reached by 1 of 3/, 'others'],
+  PORT_UNPROVEN: [{ reached: null }, /has dialed/, 'others'],
+  NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /^2 shares are in no backup/],
+  BACKUP_ON_KEYS_DISK: [{ backups: { ...backups, isBackupOnKeysDisk: true } }, /disk of the keys/],
+  LOW_BALANCE: [{ gas: { account: '0xab', balance: 0n } }, /^0xab has only 0 ETH/, 'others'],
+  UNKNOWN_FORK: [{ unknownFork: { name: 'heze', at: 0 } }, /fork heze of 1970-01-01/, 'others'],
+}
+
+describe('listFindings', () => {
+  it('finds nothing in an operator that runs well', () => assert.deepEqual(find(), []))
+
+  for (const [code, [change, message, byOthers]] of Object.entries(CASES)) {
+    it(`finds ${code} alone, given its cause`, () => {
+      const [finding, ...rest] = find(change)
+      assert.deepEqual([finding?.code, rest], [code, []])
+      assert.match(finding?.message ?? '', message)
+      if (byOthers)
+        assert.deepEqual(
+          finding?.stops.filter((stopped) => stopped !== 'readiness'),
+          [],
+        )
+    })
+  }
+
+  it('keeps the lease of a holder that reaches no peer', () => {
+    const rows = Object.values(FINDINGS).filter(({ subject }) => subject === 'peers')
+    assert.deepEqual([rows.length, rows.filter(({ stops }) => stops.some((stopped) => stopped === 'lease'))], [4, []])
+  })
+
+  it('lets a producer check in whose signer refuses while the chain does not finalize', () => {
+    const change = { ...CASES.SIGNER_REFUSES[0], ...CASES.NO_FINALITY[0] }
+    assert.deepEqual(findCodes(change), ['NOT_ATTESTING', 'NO_FINALITY'])
+  })
+
+  it('blames the cluster of a silent producer if another one attests, unless the signer refuses', () => {
+    const attesting = { self: 2, state: 'attesting' } as const
+    assert.deepEqual(findCodes({ producers: [stalled, attesting] }), [])
+    assert.deepEqual(findCodes({ producers: [{ ...stalled, isSignerRefusing: true }, attesting] }), ['SIGNER_REFUSES'])
+  })
+
+  it('is satisfied only by one and the same node that passes all checks', () => {
+    assert.deepEqual(findCodes(withClients(failing('unsynced'), failing('lacking'))), ['NODE_CHECK', 'NODE_FAULT'])
+    assert.deepEqual(findCodes(withClients(failing('unsynced'), up)), ['NODE_FAULT'])
+  })
+})
+
+describe('a task, on a fake clock', () => {
+  const fail = () => Promise.reject(new Error('nobody has foreseen this'))
+  const forever = () => new Promise(() => {})
+
+  /** Runs one step in each epoch. Returns the codes of the findings after each. */
+  async function play(
+    steps: readonly ((() => unknown) | 'rests')[],
+    task: Partial<TaskInfo> = {},
+    signal?: AbortSignal,
+  ) {
+    let now = 0
+    const tasks = new TaskMonitor(() => now)
+    const codes: string[] = []
+    for (const step of steps) {
+      if (step !== 'rests') void runTask({ name: 'work', ...task, log: { ...silentLog, tasks }, signal }, step)
+      await new Promise(setImmediate)
+      codes.push(findCodes({ tasks: tasks.list() }).join().replace('TASK_', '') || '-')
+      now += EPOCH_MS
+    }
+    return codes.join(' ')
+  }
+  const succeed = () => {}
+
+  it('stops readiness after failing for three epochs, until it succeeds', async () => {
+    assert.equal(await play([succeed, fail, fail, fail, fail, succeed]), '- UNPROVEN UNPROVEN UNPROVEN FAILS -')
+  })
+
+  it('starts counting again after each success', async () => {
+    assert.doesNotMatch(await play([fail, fail, succeed, fail, fail, succeed]), /FAILS/)
+  })
+
+  it('stops readiness after hanging for three epochs, even if later runs succeed', async () => {
+    assert.equal(await play([forever, 'rests', succeed, succeed]), '- - - FAILS')
+  })
+
+  it('only warns if no seat needs it', async () => {
+    assert.match(await play([fail, fail, fail, fail], { isOptional: true }), / OPTIONAL_FAILS$/)
+  })
+
+  it('does not hang while it waits for others, or for cheaper gas', async () => {
+    assert.equal(await play([forever, 'rests', 'rests', 'rests'], { mayWait: true }), '- - - -')
+    const holdBack = () => Promise.reject(new ChainError('HELD_BACK', 'too dear'))
+    assert.equal(await play([holdBack, holdBack, holdBack, holdBack]), '- - - -')
+  })
+
+  it('keeps its finding when runs are skipped, and is unproven once it is no longer tried', async () => {
+    const skip = () => SKIPPED
+    assert.match(await play([fail, fail, fail, skip, skip, skip, skip]), /FAILS FAILS UNPROVEN UNPROVEN$/)
+  })
+
+  it('does not stop readiness for one failure that is never tried again', async () => {
+    assert.doesNotMatch(await play([fail, 'rests', 'rests', 'rests', 'rests']), /FAILS|-/)
+  })
+
+  it('does not fail by being stopped', async () => {
+    assert.equal(await play([fail], {}, AbortSignal.abort()), '-')
+  })
+
+  it('stops readiness at once if the signer has never read the chain', async () => {
+    assert.equal(await play([fail, succeed, fail], { name: SIGNER_SYNC_TASK }), 'FAILS - UNPROVEN')
+  })
+})
