@@ -1,7 +1,7 @@
 import { formatEther, parseEther } from 'ethers'
 import { formatEth } from '#client/amounts.ts'
 import type { TestNetwork } from '#sdk/testing.ts'
-import { APR_PERCENT, readOverview, SECONDS_PER_DAY, skipTime } from './network.ts'
+import { APR_PERCENT, type DevNetwork, readOverview, SECONDS_PER_DAY, skipTime } from './network.ts'
 
 export const COMMAND_HELP: readonly string[] = [
   'gain <eth>    validators gain this much; it reaches the price as time passes',
@@ -17,7 +17,7 @@ const COMMAND = /^(?:rebond|(gain|lose|skip)\s+(\d{1,4}(?:\.\d{1,9})?))$/
  * commands if `line` is none of them.
  * @throws TestingError BAD_ARGUMENT if a loss exceeds the validators' balances.
  */
-export async function runCommand(network: TestNetwork, line: string): Promise<string> {
+export async function runCommand(network: DevNetwork, line: string): Promise<string> {
   const match = COMMAND.exec(line.trim())
   if (match === null) return ['expected one of:', ...COMMAND_HELP, 'numbers are below 10,000'].join('\n  ')
 

@@ -23,7 +23,7 @@ function parsePort(text: string): number {
 const program = new Command('npm run dev --')
   .showHelpAfterError('See npm run dev -- --help.')
   .description(
-    'Starts Hardhat’s node with the Open Pools contracts, some days of history and the web page. The validators are ' +
+    'Starts Hardhat’s node with the Open Pools contracts, two months of history and the web page. The validators are ' +
       'simulated: for real operators on a real beacon chain, use npm start. If a port is busy, it takes a free one.',
   )
   .option('--port <port>', 'port of the JSON-RPC server; 0 for any free one', parsePort, DEFAULT_PORTS.rpc)
@@ -34,17 +34,19 @@ rejectFlagsConsumedByNpm(program, 'dev')
 const flags = program.parse().opts<{ readonly port: number; readonly pagePort: number }>()
 
 console.log(`Deploying the contracts on Hardhat’s node, with ${HISTORY_DAYS} days of history …`)
-const network = await startDevNetwork(await choosePort(flags.port))
+const files = createPageLoader()
+// A failed build is tried again at the first request, which then shows the error.
+const [network] = await Promise.all([startDevNetwork(await choosePort(flags.port)), files().catch(() => undefined)])
 const { rpcUrl } = network
 const { registry } = network.addresses
-const pageSource = { files: createPageLoader(), registry: registry, rpcUrls: [rpcUrl] }
+const pageSource = { files, registry, rpcUrls: [rpcUrl] }
 const page = await servePage(pageSource, await choosePort(flags.pagePort))
 
 console.log(`
   web page      ${page.url}
   JSON-RPC      ${rpcUrl} (chain ${network.chainId})
   registry      ${registry}
-  test account  ${TEST_ACCOUNT} (about 40 bETH and 9,960 ETH)
+  test account  ${TEST_ACCOUNT} (about 40 bETH, 9,960 ETH and some CDT)
   its key       ${TEST_KEY}
 
 The contracts are real, and the validators are simulated: no beacon chain and no operator runs here (npm start has both).

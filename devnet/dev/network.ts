@@ -7,16 +7,20 @@ import { getOverview } from '#client/queries.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { readParameters } from '#deploy/parameters.ts'
 import { BINDINGS } from '#deploy/plan.ts'
+import { type Fork, openFork } from '#sdk/testing/fork.ts'
 import { TestNode } from '#sdk/testing/node.ts'
 import { deployTestNetwork, type TestNetwork } from '#sdk/testing.ts'
 import { LOCALHOST } from '../ports.ts'
+import { giveEarnedCdt, runProducers } from './producers.ts'
 
 export const SECONDS_PER_DAY = 86_400
 const SECONDS_PER_YEAR = 365n * BigInt(SECONDS_PER_DAY)
 const SECONDS_PER_EPOCH = 384
 
-/** More than a week, so that the web page can show the APR of the last 7 days. */
-export const HISTORY_DAYS = 8
+/** The days after the first term. They are more than a week, so that the web page can show the APR of the last 7 days. */
+const RECENT_DAYS = 8
+const TERM_SECONDS = Number(readParameters('mainnet').term) * SECONDS_PER_EPOCH
+export const HISTORY_DAYS = Math.round(TERM_SECONDS / SECONDS_PER_DAY) + RECENT_DAYS
 
 const POOLS = 4
 
@@ -28,7 +32,7 @@ export const APR_PERCENT = 3n
 /** Each step of `skipTime` costs two balance proofs, so a long skip takes steps of more than a day. */
 const MAX_SKIP_STEPS = 10
 
-export type DevNetwork = TestNetwork & { readonly rpcUrl: string; close(): Promise<void> }
+export type DevNetwork = TestNetwork & { readonly rpcUrl: string; readonly fork: Fork; close(): Promise<void> }
 
 /**
  * Starts Hardhat's node, and deploys the contracts with mainnet's parameters and several active pools. The chain begins in
@@ -59,25 +63,37 @@ export async function startDevNetwork(port: number): Promise<DevNetwork> {
   await server.listen()
   try {
     const rpcUrl = `http://${LOCALHOST}:${port}`
-    const network = await deployTestNetwork(await provider, { pools: POOLS })
-    await createAccountHistory(network, await TestNode.connect(await provider))
+    const deployed = await deployTestNetwork(await provider, { pools: POOLS })
+    const fork = await openFork(await TestNode.connect(await provider), deployed.addresses.registry)
+    const network = { ...deployed, rpcUrl, fork, close: () => server.close() }
+    await runFirstTerm(network)
+    await createAccountHistory(network)
     await skipTime(network, now - (await readOverview(network)).time)
-    return { ...network, rpcUrl, close: () => server.close() }
+    return network
   } catch (error) {
     await server.close()
     throw error
   }
 }
 
+/** Passes the first term in one step, because only the recent days need a balance proof each. */
+async function runFirstTerm(network: DevNetwork): Promise<void> {
+  const [producerId = 1n] = await (await getLatestView(network)).read('clusters', 'getMembers', 1)
+  await earn(network, TERM_SECONDS)
+  await runProducers(network.fork)
+  await giveEarnedCdt(network.fork, Number(producerId), TEST_ACCOUNT)
+}
+
 /**
  * Lets the test account stake twice, and withdraw once, in five days. Its rewards then exceed the exit fee of a first
  * try, and it has no open request that a script's `claim` would find.
  */
-async function createAccountHistory(network: TestNetwork, node: TestNode): Promise<void> {
+async function createAccountHistory(network: DevNetwork): Promise<void> {
+  const { node } = network.fork
   await node.send(deposit(network, parseEther('32')), TEST_ACCOUNT)
-  await skipTime(network, 3 * SECONDS_PER_DAY)
+  await earnDaily(network, 3 * SECONDS_PER_DAY)
   await node.send(deposit(network, parseEther('10')), TEST_ACCOUNT)
-  await skipTime(network, 2 * SECONDS_PER_DAY)
+  await earnDaily(network, 2 * SECONDS_PER_DAY)
   await node.send(requestWithdrawal(network, parseEther('2')), TEST_ACCOUNT)
   await network.payRequests()
   const { lastRequestId } = await readOverview(network)
@@ -86,19 +102,30 @@ async function createAccountHistory(network: TestNetwork, node: TestNode): Promi
 
 export const readOverview = async (network: TestNetwork) => getOverview(network, await getLatestView(network))
 
-/** Advances the chain's time. Meanwhile the validators earn `APR_PERCENT`, and their balances are proven. */
-export async function skipTime(network: TestNetwork, seconds: number): Promise<void> {
+async function earn(network: TestNetwork, seconds: number): Promise<void> {
+  const { totalAssets } = await readOverview(network)
+  await network.gain((totalAssets * APR_PERCENT * BigInt(seconds)) / (100n * SECONDS_PER_YEAR))
+  await network.passTime(seconds)
+}
+
+async function earnDaily(network: TestNetwork, seconds: number): Promise<void> {
   const stepSeconds = Math.max(SECONDS_PER_DAY, Math.ceil(seconds / MAX_SKIP_STEPS))
-  for (let remaining = seconds; remaining > 0; remaining -= stepSeconds) {
-    const step = Math.min(remaining, stepSeconds)
-    const { totalAssets } = await readOverview(network)
-    await network.gain((totalAssets * APR_PERCENT * BigInt(step)) / (100n * SECONDS_PER_YEAR))
-    await network.passTime(step)
-  }
+  for (let remaining = seconds; remaining > 0; remaining -= stepSeconds)
+    await earn(network, Math.min(remaining, stepSeconds))
 }
 
 /**
- * Does what operators do on a real network: pays the open withdrawal requests, and proves the balances once a day.
+ * Advances the chain's time. Meanwhile the validators earn `APR_PERCENT`, and their balances are proven. In the end the
+ * producers check in, and terms that are over are paid.
+ */
+export async function skipTime(network: DevNetwork, seconds: number): Promise<void> {
+  await earnDaily(network, seconds)
+  await runProducers(network.fork)
+}
+
+/**
+ * Does what operators do on a real network: pays the open withdrawal requests, and once a day proves the balances and
+ * checks in.
  * If neither is due it mines an empty block, so that the chain's time keeps running.
  * @returns a log message, if there was work to do
  */
@@ -111,6 +138,7 @@ export async function runUpkeep(network: DevNetwork): Promise<string | undefined
   }
   if (time - lastProofAt >= SECONDS_PER_DAY) {
     await network.passTime(1)
+    await runProducers(network.fork)
     return 'proved the balances of all pools'
   }
   await new JsonRpc(network.rpcUrl).request('evm_mine', [])

@@ -2,6 +2,7 @@ import { computeAddress, concat, id, keccak256, SigningKey, TypedDataEncoder, Ze
 import { MAINNET } from '../../deploy/known-chains.ts'
 import mainnet from '../../deploy/parameters/mainnet.json' with { type: 'json' }
 import { BINDINGS, type NetworkPlan, planCreations, predictAddresses } from '../../deploy/plan.ts'
+import { listAllIds } from '../../lib/client/pool-lifecycle.ts'
 import systemContracts from '../../lib/ethereum/execution/system-contracts.json' with { type: 'json' }
 import { proveBalances } from './balance-proofs.ts'
 import { FINALIZED_EPOCH_GINDEX, getRandaoMixGindex, toChunk } from './beacon-state.ts'
@@ -60,12 +61,19 @@ async function deploy(node: TestNode): Promise<string> {
   return addresses.registry
 }
 
+const getOperatorKey = (producerId: bigint) => new SigningKey(id(`operator ${producerId}`))
+
+/** Signs a digest with the operator key of a producer that `launch` has registered. */
+export function signAsOperator(producerId: bigint, digest: string) {
+  const { r, yParityAndS } = getOperatorKey(producerId).sign(digest)
+  return { r, vs: yParityAndS }
+}
+
 async function registerProducers(fork: Fork): Promise<void> {
   const { node, addresses, parameters } = fork
   const producers = BINDINGS.producers.connect(addresses.producers, node.provider)
-  const operatorKeys: SigningKey[] = []
   for (let secret = 1n; secret <= parameters.minProducers; secret++) {
-    const operatorKey = new SigningKey(id(`operator ${secret}`))
+    const operatorKey = getOperatorKey(secret)
     const operator = computeAddress(operatorKey)
     const key = derivePublicKey(secret).point
     const claim = { owner: HELPER_ACCOUNT, operator, signingKey: concat(Object.values(key)) }
@@ -84,15 +92,30 @@ async function registerProducers(fork: Fork): Promise<void> {
       '',
     ] as const
     await node.send(producers.register.populateTransaction(...registration, { value: parameters.bond }))
-    operatorKeys.push(operatorKey)
   }
+  await checkIn(fork)
+}
+
+/** Checks in all producers that `launch` has registered. */
+export async function checkIn(fork: Fork): Promise<void> {
+  const { node, addresses, parameters } = fork
+  const producers = BINDINGS.producers.connect(addresses.producers, node.provider)
   const { timestamp } = await node.getHead()
   const digest = hashTypedData(fork, addresses.producers, 'CheckIn(uint256 timestamp)', { timestamp })
-  const signatures = operatorKeys.map((key) => key.sign(digest)).map(({ r, yParityAndS }) => ({ r, vs: yParityAndS }))
+  const signatures = listAllIds(parameters.minProducers).map((producerId) => signAsOperator(BigInt(producerId), digest))
   await node.send(producers.checkIn.populateTransaction(timestamp, signatures))
 }
 
-async function drawCluster({ node, network, addresses, chain, parameters, clock, publishState }: Fork): Promise<void> {
+/** Lets the time pass until the seed of the next draw is final, and makes that draw. */
+export async function drawCluster({
+  node,
+  network,
+  addresses,
+  chain,
+  parameters,
+  clock,
+  publishState,
+}: Fork): Promise<void> {
   const clusters = BINDINGS.clusters.connect(addresses.clusters, node.provider)
   const epoch = await clusters.getSeedEpoch(await clusters.nextDrawId())
   await node.mineAfter(Number(epoch + 1n - (await clock.epoch())) * network.secondsPerEpoch)
@@ -106,12 +129,13 @@ async function drawCluster({ node, network, addresses, chain, parameters, clock,
   await node.send(clusters.draw.populateTransaction({ timestamp, state, randao, finality }, parameters.minProducers))
 }
 
-async function generateKey(fork: Fork, poolId: number): Promise<void> {
+/** Returns the result of a pool's running ceremony, signed by all its members and dealers. */
+export async function signCeremonyResult(fork: Fork, poolId: number) {
   const { node, addresses } = fork
-  const { drawId, attempt, members } = await BINDINGS.clusters
+  const { drawId, attempt, members, dealers } = await BINDINGS.clusters
     .connect(addresses.clusters, node.provider)
     .getCeremony(poolId)
-  const { point, compressed } = derivePublicKey(GROUP_SECRET)
+  const { compressed } = derivePublicKey(GROUP_SECRET)
   // Each member has the whole secret as its share.
   const publicShares = concat([...members].map(() => compressed))
   const transcriptRoot = ZeroHash
@@ -125,25 +149,30 @@ async function generateKey(fork: Fork, poolId: number): Promise<void> {
     publicSharesHash: keccak256(publicShares),
     transcriptRoot,
   }
-  const secret = members.reduce((sum, member) => sum + member, 0n)
+  const secret = [...members, ...dealers].reduce((sum, member) => sum + member, 0n)
   const signature = sign(secret, hashTypedData(fork, addresses.ceremonies, type, outcome))
-  const result = {
+  return {
     attempt,
     publicShares,
     transcriptRoot,
     members: 2n ** BigInt(members.length) - 1n,
-    dealers: 0n,
+    dealers: 2n ** BigInt(dealers.length) - 1n,
     signature,
   }
+}
+
+async function generateKey(fork: Fork, poolId: number): Promise<void> {
+  const { node, addresses } = fork
+  const result = await signCeremonyResult(fork, poolId)
   await node.send(
     BINDINGS.ceremonies
       .connect(addresses.ceremonies, node.provider)
-      .completeDkg.populateTransaction(poolId, point, result),
+      .completeDkg.populateTransaction(poolId, derivePublicKey(GROUP_SECRET).point, result),
   )
 }
 
 /** Returns the EIP-712 digest of a message for one of the contracts. */
-function hashTypedData(
+export function hashTypedData(
   { network: { chainId } }: Fork,
   verifyingContract: string,
   type: string,

@@ -7,7 +7,8 @@ import { computeAddress, parseEther } from 'ethers'
 import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
 import { TEST_KEY } from '#client/local-chain.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
-import { getPools, listAllIds } from '#client/pool-lifecycle.ts'
+import { getPools, getProducers, listAllIds } from '#client/pool-lifecycle.ts'
+import { getPoolTerms } from '#client/producers.ts'
 import { getOverview } from '#client/queries.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { NodeProvider } from '#client/rpc/provider.ts'
@@ -68,6 +69,32 @@ describe('npm run dev', () => {
     const movements = await getMovements(network, view, computeAddress(TEST_KEY))
     const gains = computeGains(await getPriceHistory(view), movements, overview)
     assert.ok(gains.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n) > parseEther('0.01'))
+  })
+
+  async function readChain() {
+    const network = await openNetwork(
+      new NodeProvider(new JsonRpc(variables.OPENPOOLS_RPC_URL ?? ''), 31_337),
+      variables.OPENPOOLS_REGISTRY,
+    )
+    const view = await getLatestView(network)
+    return { network, view, overview: await getOverview(network, view) }
+  }
+
+  it('starts with a paid term of each pool, and with CDT in the test account', async () => {
+    const { network, view, overview } = await readChain()
+    for (const poolId of listAllIds(await view.read('pools', 'lastPoolId'))) {
+      const [term] = await getPoolTerms(network, view, overview, poolId)
+      assert.ok(term?.members.every(({ participation, ether }) => participation > 0.9 && ether > 0n))
+    }
+    assert.ok((await view.read('cdt', 'balanceOf', computeAddress(TEST_KEY))) > parseEther('1'))
+  })
+
+  it('has producers that checked in within the last hour, also after "skip 7"', async () => {
+    for (const command of ['gain 0', 'skip 7']) {
+      await readPriceAfter(command)
+      const { view, overview } = await readChain()
+      for (const { checkedIn = 0 } of await getProducers(view, overview)) assert.ok(overview.time - checkedIn < 3_600)
+    }
   })
 
   it('lets the CLI stake, withdraw and claim with only the exported variables, and pays the request by itself', async () => {
