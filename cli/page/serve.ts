@@ -1,5 +1,3 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import type { Address } from '#common/ids.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
@@ -8,6 +6,7 @@ import { describeListenFailure } from '#operator/core/listen-failure.ts'
 import { connectTrusted, UNVERIFIED_WARNING } from '../staker/connection.ts'
 import type { TestChainFlag } from '../support/flags.ts'
 import { createPageLoader } from './loader.ts'
+import { checkPublicRpcUrl, writePage } from './write.ts'
 
 type Flags = TestChainFlag & {
   readonly rpcUrl: string
@@ -15,11 +14,14 @@ type Flags = TestChainFlag & {
   readonly registry?: Address
   readonly port: number
   readonly write?: string
+  readonly publicRpcUrl?: string
 }
 
 /** Serves the page, or writes it into a directory. */
 export async function page(flags: Flags): Promise<void> {
-  const { rpcUrl, beaconUrl, port, write } = flags
+  const { rpcUrl, beaconUrl, port, write, publicRpcUrl } = flags
+  if (publicRpcUrl !== undefined && write === undefined)
+    throw new InvalidArgumentError('--public-rpc-url is only for a hosted page: add --write, or leave it out')
   const {
     network: { chainId, addresses, provider },
     isVerified,
@@ -30,13 +32,12 @@ export async function page(flags: Flags): Promise<void> {
   provider.destroy()
   const files = createPageLoader()
   if (write !== undefined) {
-    const network = { name: 'network.json', content: JSON.stringify({ chainId: Number(chainId), registry, ...mode }) }
-    for (const { name, content } of [...(await files()), network]) {
-      const path = join(write, name)
-      mkdirSync(dirname(path), { recursive: true })
-      writeFileSync(path, content)
-    }
-    return console.log(`The page is in ${write}: put this directory on any web host.`)
+    if (publicRpcUrl !== undefined) await checkPublicRpcUrl(publicRpcUrl, rpcUrl, chainId)
+    writePage(write, await files(), { chainId: Number(chainId), registry, publicRpcUrl, ...mode })
+    console.log(`The page is in ${write}: put this directory on any web host.`)
+    if (publicRpcUrl === undefined)
+      console.log('Visitors see no figures until they connect a wallet. To change that, add --public-rpc-url.')
+    return
   }
   const prover = beaconUrl && {
     buildProofCall: createProofCallBuilder(

@@ -117,10 +117,11 @@ export const createStakerCommands = (): readonly Command[] => [
       flags.testChain(),
       flags.beaconUrl().makeOptionMandatory(false),
       new Option('--port <port>', 'TCP port on 127.0.0.1').argParser(flags.parsePort).default(DEFAULT_PAGE_PORT),
+      new Option('--write <dir>', 'write the page into a directory instead, for any web host').argParser(parsePath),
       new Option(
-        '--write <dir>',
-        'write the page into a directory instead, for any web host: then the wallet is its only connection',
-      ).argParser(parsePath),
+        '--public-rpc-url <url>',
+        'with --write: a node that the page reads from until a wallet connects; this URL is published',
+      ).argParser(flags.parseUrl),
     ],
     description: [
       'Serves the web page for stakers on this machine. With --beacon-url the page can also prove the pools’ balances.',

@@ -2,41 +2,41 @@ import { signal } from '@preact/signals'
 import { isLocalChain } from '#client/local-chain.ts'
 import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import { ClaimNotice } from './components/claim-notice.tsx'
+import { ConnectFirst } from './components/connect-first.tsx'
 import { ErrorBoundary } from './components/error-boundary.tsx'
+import { Hero } from './components/hero.tsx'
 import { LaunchNotice } from './components/launch-notice.tsx'
 import { lazyScreen, type Screen } from './components/lazy-screen.tsx'
 import { DocumentLink } from './components/links.tsx'
+import { TransactionList } from './components/transaction-list.tsx'
 import { WalletButton } from './components/wallet-button.tsx'
 import { GUIDES, type GuideName } from './documents.ts'
 import { getChainName, shortenAddress } from './format.ts'
+import { SCREEN_TITLES, type ScreenName } from './screen-titles.ts'
 import { Stake } from './screens/stake.tsx'
 import { WindDown } from './screens/wind-down.tsx'
 import { Withdraw } from './screens/withdraw.tsx'
 import { Wrap } from './screens/wrap.tsx'
-import { isLeaveOnly, isWrongChain, needsWallet, pageChainId, store } from './state.ts'
+import { isLeaveOnly, needsWallet, pageChainId, store } from './state.ts'
 import { connection } from './wallet.ts'
 
 /** A screen with only a form is narrow. One with columns, tables or charts is wide. */
-type ScreenEntry = readonly [title: string, content: Screen, width: 'narrow' | 'wide']
+type Layout = readonly [content: Screen, width: 'narrow' | 'wide']
+type ScreenEntry = readonly [title: string, ...Layout]
 
-const SCREENS = {
-  stake: ['Stake', Stake, 'wide'],
-  wrap: ['Wrap', Wrap, 'wide'],
-  withdraw: ['Withdraw', Withdraw, 'narrow'],
-  rewards: ['Rewards', lazyScreen(async () => (await import('./screens/rewards.tsx')).Rewards), 'wide'],
-  reserves: ['Reserves', lazyScreen(async () => (await import('./screens/reserves.tsx')).ReservesScreen), 'wide'],
-  network: ['Network', lazyScreen(async () => (await import('./screens/network.tsx')).NetworkScreen), 'wide'],
-  contracts: ['Contracts', lazyScreen(async () => (await import('./screens/contracts.tsx')).ContractsScreen), 'wide'],
-  pools: ['Pool', lazyScreen(async () => (await import('./screens/pool.tsx')).PoolScreen), 'wide'],
-  producers: [
-    'Producer',
-    lazyScreen(async () => (await import('./screens/any-producer.tsx')).AnyProducerScreen),
-    'wide',
-  ],
-  producer: ['Run validators', lazyScreen(async () => (await import('./screens/producer.tsx')).ProducerScreen), 'wide'],
-  cdt: ['CDT', lazyScreen(async () => (await import('./screens/cdt.tsx')).Cdt), 'narrow'],
-} as const satisfies Record<string, ScreenEntry>
-type ScreenName = keyof typeof SCREENS
+const SCREENS: Readonly<Record<ScreenName, Layout>> = {
+  stake: [Stake, 'wide'],
+  wrap: [Wrap, 'wide'],
+  withdraw: [Withdraw, 'narrow'],
+  rewards: [lazyScreen(async () => (await import('./screens/rewards.tsx')).Rewards), 'wide'],
+  reserves: [lazyScreen(async () => (await import('./screens/reserves.tsx')).ReservesScreen), 'wide'],
+  network: [lazyScreen(async () => (await import('./screens/network.tsx')).NetworkScreen), 'wide'],
+  contracts: [lazyScreen(async () => (await import('./screens/contracts.tsx')).ContractsScreen), 'wide'],
+  pools: [lazyScreen(async () => (await import('./screens/pool.tsx')).PoolScreen), 'wide'],
+  producers: [lazyScreen(async () => (await import('./screens/any-producer.tsx')).AnyProducerScreen), 'wide'],
+  producer: [lazyScreen(async () => (await import('./screens/producer.tsx')).ProducerScreen), 'wide'],
+  cdt: [lazyScreen(async () => (await import('./screens/cdt.tsx')).Cdt), 'narrow'],
+}
 
 const WIND_DOWN: ScreenEntry = ['Wind-down', WindDown, 'narrow']
 
@@ -46,7 +46,7 @@ const FOOTER_LINKS: readonly ScreenName[] = ['producer', 'contracts', 'wrap', 'c
 /** After a wind-down, `WIND_DOWN` replaces these screens. */
 const STAKER_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'rewards', 'reserves']
 /** Screens that are of use before the page can read the chain. */
-const OFFLINE_SCREENS: readonly ScreenName[] = ['wrap', 'withdraw', 'producer']
+const OFFLINE_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'withdraw', 'producer']
 
 /** Screens that send ETH or approve tokens. */
 const PAYING_SCREENS: readonly ScreenName[] = ['stake', 'wrap', 'producer', 'cdt']
@@ -65,18 +65,29 @@ addEventListener('hashchange', () => {
   scrollTo(0, 0)
 })
 
+const NEEDS_WALLET = 'This page needs a wallet to read the chain.'
+
+/** Stands in for a screen that has nothing to show until the page can read the chain. */
+function NeedsWallet() {
+  return (
+    <>
+      <Hero title={SCREEN_TITLES[route.value.name]} />
+      <ConnectFirst>{NEEDS_WALLET} Connecting one sends nothing and costs nothing.</ConnectFirst>
+    </>
+  )
+}
+
 function selectScreen(name: ScreenName): ScreenEntry {
   if (store.overview.value?.isWoundDown === true && STAKER_SCREENS.includes(name)) return WIND_DOWN
-  if (!isOffered(name) || (isLeaveOnly.value && needsWallet.value)) return SCREENS.withdraw
-  // The button of the Stake screen connects a wallet, and switches its chain.
-  if (needsWallet.value && (isWrongChain.value || !OFFLINE_SCREENS.includes(name))) return SCREENS.stake
-  return SCREENS[name]
+  if (!isOffered(name)) return [SCREEN_TITLES.withdraw, ...SCREENS.withdraw]
+  if (needsWallet.value && !OFFLINE_SCREENS.includes(name)) return [SCREEN_TITLES[name], NeedsWallet, 'narrow']
+  return [SCREEN_TITLES[name], ...SCREENS[name]]
 }
 
 function ScreenLinks({ names }: { readonly names: readonly ScreenName[] }) {
   return names.filter(isOffered).map((name) => (
     <a key={name} href={`#${name}`} aria-current={name === route.value.name ? 'page' : undefined}>
-      {SCREENS[name][0]}
+      {SCREEN_TITLES[name]}
     </a>
   ))
 }
@@ -144,6 +155,8 @@ export function App() {
     <>
       <Header />
       <main class={width}>
+        <TransactionList />
+        {needsWallet.value && Content !== NeedsWallet && <p class="note needs-wallet">{NEEDS_WALLET}</p>}
         <p class="page-error" role="status">
           {store.error.value}
         </p>

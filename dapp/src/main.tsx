@@ -1,6 +1,8 @@
 import { render } from 'preact'
 import { App } from './app.tsx'
+import { followTransactions } from './follow.ts'
 import { startPolling } from './state.ts'
+import { protectTextNodes } from './text-nodes.ts'
 import { connectOnly } from './wallet.ts'
 
 async function mount(page: HTMLElement): Promise<void> {
@@ -17,8 +19,10 @@ async function mount(page: HTMLElement): Promise<void> {
     page.replaceChildren()
   }
   render(<App />, page)
+  followTransactions()
   await startPolling()
 }
 
+protectTextNodes()
 const page = document.getElementById('page')
 if (page !== null) void mount(page)

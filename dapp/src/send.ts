@@ -1,26 +1,31 @@
 import type { Call } from '#client/actions.ts'
 import { type Network, openNetwork } from '#client/network.ts'
 import { computeGasLimit } from '#client/rpc/gas-limit.ts'
-import { type Outcome, type SentCall, type StateBeforeSend, waitForOutcome } from '#client/rpc/inclusion.ts'
-import { isLeaveOnly, pageChainId, refresh, store } from './state.ts'
+import { isLeaveOnly, pageChainId } from './state.ts'
+import {
+  beginTransaction,
+  findTransaction,
+  isOpen,
+  type Sent,
+  sendingIds,
+  type Transaction,
+  toFailed,
+  transactions,
+  updateTransaction,
+} from './transactions.ts'
 import {
   type Connection,
   canBatch,
   connection,
   getWalletNode,
-  readBatchOutcome,
   readChainId,
   sendBatch,
   sendTransaction,
 } from './wallet.ts'
-import { describeError } from './wallet-errors.ts'
+import { describeError, isRefusedUnsigned } from './wallet-errors.ts'
 
 const DEPLOYMENT_MISMATCH =
   'Your wallet’s node and this page’s node report different contracts, so one of them is wrong. Nothing was sent.'
-const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
-  failed: 'The transaction was included, but it failed. Only the network fee was paid.',
-  replaced: 'This transaction was cancelled, or replaced by another. Check your wallet before you try again.',
-}
 /** The code of an EOA that delegates to a contract (EIP-7702) begins with this. */
 const DELEGATION_PREFIX = '0xef0100'
 
@@ -54,95 +59,128 @@ export async function assertSameDeployment(wallet: Connection, network: Network)
   verifiedNetworks.set(provider, network)
 }
 
-/** What a button is doing. */
-export type Step = 'proving' | 'signing' | 'sent'
-
 /** A fixed list of calls, or calls that are each built after the previous one is included. */
 export type Calls = readonly Call[] | AsyncIterable<Call>
 
-type Progress = {
-  readonly onStep: (step: Step) => void
-  /** Called with the hash of each included transaction. */
-  readonly onIncluded: (hash: string) => void
-  /** Ends the wait for a block. */
-  readonly signal: AbortSignal
+/** An action that this tab is sending. */
+type Sending = { readonly id: string; readonly wallet: Connection; readonly network: Network }
+
+/** Simulates a call, so that a revert is reported before the wallet prompts. Returns the chain's present state. */
+async function prepare({ wallet, network }: Sending, call: Call) {
+  const { provider } = network
+  if (isLeaveOnly.value && call.value > 0n) throw new Error('This deployment is not verified. Nothing was sent.')
+  // `eth_call` returns the revert reason, whereas some clients' `eth_estimateGas` succeeds for a call that reverts.
+  await provider.call({ ...call, from: wallet.account })
+  await assertSameDeployment(wallet, network)
+  const [head, nonce] = await Promise.all([
+    provider.getBlock('latest'),
+    provider.getTransactionCount(wallet.account, 'pending'),
+  ])
+  if (head === null) throw new Error('The node has no latest block. Nothing was sent.')
+  return { block: head.number, nonce, blockGasLimit: head.gasLimit }
 }
 
+/** Whether the action goes on: it has no result yet, and the user has not dismissed it. */
+function isActive(id: string): boolean {
+  const transaction = findTransaction(id)
+  return transaction !== undefined && isOpen(transaction)
+}
+
+function fail(id: string, error: unknown): void {
+  const transaction = findTransaction(id)
+  if (transaction !== undefined && isOpen(transaction))
+    updateTransaction(id, toFailed(transaction, describeError(error)))
+}
+
+/** The names under which a wallet has sent a call. Undefined if it refuses batches. */
+type WalletAnswer = Pick<Sent, 'hash' | 'batchId'> | undefined
+
 /**
- * Sends calls, as one batch if the wallet can, waits for their inclusion, and refreshes the page's state. Each call is
- * simulated first, so a revert is reported before the wallet prompts.
+ * Records a call, asks the wallet for it, and resolves when the call is no longer open. `followTransactions` closes it
+ * when the chain has decided, even if the wallet never answers.
  */
-export async function send(calls: Calls, wallet: Connection, { onStep, onIncluded, signal }: Progress): Promise<void> {
-  const network = store.network.value
-  if (network === undefined) return
-  const { provider } = network
-  const { account } = wallet
+async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAnswer>): Promise<void> {
+  if (!isActive(id)) return
+  updateTransaction(id, { stage: 'confirming', sent })
+  const isAwaited = () => findTransaction(id)?.sent === sent
+  askWallet().then(
+    (answer) => {
+      if (!isAwaited()) return
+      if (answer === undefined) updateTransaction(id, { stage: 'preparing', sent: undefined })
+      else updateTransaction(id, { stage: 'pending', sent: { ...sent, ...answer } })
+    },
+    (error: unknown) => {
+      if (!isAwaited()) return
+      if (isRefusedUnsigned(error)) fail(id, error)
+      else updateTransaction(id, { stage: 'unknown', error: describeError(error) })
+    },
+  )
+  let unsubscribe = () => {}
+  await new Promise<void>((resolve) => {
+    unsubscribe = transactions.subscribe(() => {
+      if (findTransaction(id)?.sent === undefined) resolve()
+    })
+  })
+  unsubscribe()
+}
 
-  /** Simulates a call, and records the block and nonce from which to look for its inclusion. */
-  const prepare = async (call: Call): Promise<StateBeforeSend & { readonly gasLimit: bigint }> => {
-    if (isLeaveOnly.value && call.value > 0n) throw new Error('This deployment is not verified. Nothing was sent.')
-    // `eth_call` returns the revert reason, whereas some clients' `eth_estimateGas` succeeds for a call that reverts.
-    await provider.call({ ...call, from: account })
-    await assertSameDeployment(wallet, network)
-    const [head, nonce] = await Promise.all([
-      provider.getBlock('latest'),
-      provider.getTransactionCount(account, 'pending'),
-    ])
-    if (head === null) throw new Error('The node has no latest block. Nothing was sent.')
-    onStep('signing')
-    return { block: head.number, nonce, gasLimit: head.gasLimit }
-  }
-  const waitForInclusion = async (sent: Omit<SentCall, 'account'>): Promise<void> => {
-    onStep('sent')
-    const { outcome, hash } = await waitForOutcome(provider, { ...sent, account }, signal)
-    if (hash !== undefined) onIncluded(hash)
-    if (outcome !== 'done') throw new Error(FAILURE_MESSAGES[outcome])
-  }
+const toStoredCall = ({ to, data, value }: Call) => ({ to, data, value: String(value) })
 
-  const isStepwise = Symbol.asyncIterator in calls
-  onStep(isStepwise ? 'proving' : 'signing')
-  const [code, hasBatches] = await Promise.all([provider.getCode(account), canBatch(wallet)])
+async function sendCalls(sending: Sending, calls: Calls): Promise<void> {
+  const { id, wallet } = sending
+  const { provider } = sending.network
+  const [code, hasBatches] = await Promise.all([provider.getCode(wallet.account), canBatch(wallet)])
+  const list = Symbol.asyncIterator in calls ? [] : calls
 
   // A batch becomes one transaction, and a long one could exceed the gas cap. So only a pair is batched: an approval or
   // an unwrap, and the call to another contract that needs it.
-  const [first, second, ...more] = isStepwise ? [] : calls
+  const [first, second, ...more] = list
   if (hasBatches && first !== undefined && second !== undefined && more.length === 0 && first.to !== second.to) {
-    const before = await prepare(first)
-    const id = await sendBatch(wallet, [first, second])
-    if (id !== undefined)
-      return waitForInclusion({ call: second, before, getWalletOutcome: () => readBatchOutcome(wallet, id) }).then(
-        refresh,
-      )
+    const { block, nonce } = await prepare(sending, first)
+    await submit(id, { ...toStoredCall(second), block, nonce, isLast: true }, async () => {
+      const batchId = await sendBatch(wallet, [first, second])
+      return batchId === undefined ? undefined : { batchId }
+    })
+    if (!isActive(id)) return
   }
 
-  let sentCount = 0
-  try {
-    for await (const call of calls) {
-      const before = await prepare(call)
-      // A smart account wraps the call in its own, so only its wallet can estimate the gas.
-      const estimate = code === '0x' && !hasBatches ? await provider.estimateGas({ ...call, from: account }) : undefined
-      await assertChain(wallet)
-      const hash = await sendTransaction(
-        wallet,
-        call,
-        estimate && computeGasLimit({ estimate, blockGasLimit: before.gasLimit }),
-      )
+  for await (const call of calls) {
+    const { block, nonce, blockGasLimit } = await prepare(sending, call)
+    // A smart account wraps the call in its own, so only its wallet can estimate the gas.
+    const canEstimate = code === '0x' && !hasBatches
+    const estimate = canEstimate ? await provider.estimateGas({ ...call, from: wallet.account }) : undefined
+    await assertChain(wallet)
+    await submit(id, { ...toStoredCall(call), block, nonce, isLast: call === list.at(-1) }, async () => {
+      const hash = await sendTransaction(wallet, call, estimate && computeGasLimit({ estimate, blockGasLimit }))
       // A Safe returns its own hash, which is in no block, and reports its status as that of a batch. The wallet of a
       // delegated account (EIP-7702) may relay the call too.
-      await waitForInclusion({
-        call,
-        before,
-        hash,
-        ...(code !== '0x' ? { getWalletOutcome: () => readBatchOutcome(wallet, hash) } : {}),
-      })
-      sentCount++
-      if (isStepwise) onStep('proving')
-    }
-  } catch (error) {
-    if (sentCount === 0) throw error
-    await refresh()
-    const done = sentCount === 1 ? 'The first transaction is done' : `${sentCount} transactions are done`
-    throw new Error(`${done}, but not the next. ${describeError(error).replace(/ Nothing was (sent|changed)\.$/, '')}`)
+      return code === '0x' ? { hash } : { hash, batchId: hash }
+    })
+    if (!isActive(id)) return
   }
-  await refresh()
+  updateTransaction(id, { stage: 'done' })
+}
+
+type Request = Pick<Transaction, 'action' | 'figure' | 'subject'> & {
+  readonly wallet: Connection
+  /** The deployment whose addresses the calls are built from. They are checked against the wallet's node. */
+  readonly network: Network
+  readonly buildCalls: () => Calls | Promise<Calls>
+}
+
+/**
+ * Records an action in `transactions`, and sends its calls, as one batch if the wallet can. Never rejects: a failure
+ * goes into the record.
+ * @returns Whether all calls are done.
+ */
+export async function send({ wallet, network, buildCalls, ...action }: Request): Promise<boolean> {
+  const id = beginTransaction({ ...action, account: wallet.account })
+  sendingIds.add(id)
+  try {
+    await sendCalls({ id, wallet, network }, await buildCalls())
+  } catch (error) {
+    fail(id, error)
+  }
+  sendingIds.delete(id)
+  return findTransaction(id)?.stage === 'done'
 }

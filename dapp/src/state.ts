@@ -9,19 +9,26 @@ import { computeStakeValue, getOverview, getPosition, type Overview, type Positi
 import { explainError } from '#client/refusals.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { NodeProvider } from '#client/rpc/provider.ts'
+import { loadTransactions } from './transactions.ts'
 import { connection, getWalletNode, reconnect } from './wallet.ts'
 
 /** The content of `network.json`, which lies next to `index.html` and names the page's deployment. */
 type Settings = {
   readonly chainId: number
   readonly registry: string
-  /** A JSON-RPC endpoint, relative to the page. Without one, the page reads the chain through the wallet. */
+  /** The JSON-RPC endpoint of the page's own server, relative to the page. All reads go there. */
   readonly rpc?: string
+  /** A public node that the host has named. The page reads from it only until a wallet is on the page's chain. */
+  readonly publicRpcUrl?: string
   /** The JSON-RPC URL with which a wallet can add a local chain. */
   readonly walletRpcUrl?: string
   /** Whether the server has a beacon node, and so can build balance proofs. */
   readonly canProveBalances?: boolean
   readonly isLeaveOnly?: boolean
+}
+
+function getHostRpcUrl({ rpc, publicRpcUrl }: Settings): string | undefined {
+  return rpc === undefined ? publicRpcUrl : new URL(rpc, location.href).href
 }
 
 export type Account = Position & { readonly address: string }
@@ -61,11 +68,35 @@ export const isWrongChain = computed(() => {
   return wallet !== undefined && pageChainId.value !== undefined && wallet.chainId !== pageChainId.value
 })
 
-/** Whether the page cannot read the chain yet: it has no RPC endpoint, and no wallet on the right chain. */
-export const needsWallet = computed(() => {
+const hostProvider = computed(() => {
   const settings = store.settings.value
-  return settings !== undefined && settings.rpc === undefined && (connection.value === undefined || isWrongChain.value)
+  const url = settings && getHostRpcUrl(settings)
+  return settings && url !== undefined ? new NodeProvider(new JsonRpc(url), settings.chainId) : undefined
 })
+
+/** What the page reads the chain with: its own server, or else a wallet on the right chain, or else the public node. */
+const provider = computed((): AbstractProvider | undefined => {
+  const settings = store.settings.value
+  const wallet = connection.value
+  const readsWallet =
+    settings !== undefined && settings.rpc === undefined && wallet !== undefined && !isWrongChain.value
+  return readsWallet ? getWalletNode(wallet) : hostProvider.value
+})
+
+/** Whether the page cannot read the chain yet: its host has named no node, and no wallet is on the right chain. */
+export const needsWallet = computed(() => store.settings.value !== undefined && provider.value === undefined)
+
+// Nothing that a public node has said may end up in a transaction, so the page forgets it when a wallet takes over.
+provider.subscribe(() =>
+  batch(() => {
+    store.network.value = undefined
+    store.overview.value = undefined
+    store.view.value = undefined
+    store.history.value = []
+    store.account.value = undefined
+    store.error.value = undefined
+  }),
+)
 
 /** `performance.now()` when `store.overview` was last set. */
 let refreshedAt = 0
@@ -92,13 +123,15 @@ const readAccount = async (network: Network, view: BlockView, address: string): 
 /** Updates `store` from the latest block. Never rejects: a failure goes to `store.error`. */
 export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
+  let source: AbstractProvider | undefined
   try {
-    const network = await openPageNetwork()
-    store.network.value = network
-    if (network === undefined) {
-      store.error.value = undefined
-      return
-    }
+    const { registry } = await loadSettings()
+    source = provider.value
+    if (source === undefined) return
+    const opened = store.network.value ?? (await openNetwork(source, registry))
+    if (source !== provider.value) return
+    store.network.value ??= opened
+    const network = store.network.value
     const view = await getLatestView(network)
     const address = connection.value?.account
     const [overview, account] = await Promise.all([
@@ -108,8 +141,8 @@ export async function refresh(): Promise<void> {
     // The price history only grows with a balance proof.
     const hasNewProof = overview.lastProvenSnapshotId !== store.overview.value?.lastProvenSnapshotId
     const history = hasNewProof ? await getPriceHistory(view) : store.history.value
-    // During the awaits, the user may have switched accounts, or a later refresh may have finished.
-    if (connection.value?.account !== address || refreshId < lastAppliedRefresh) return
+    // During the awaits, the user may have switched wallets or accounts, or a later refresh may have finished.
+    if (source !== provider.value || connection.value?.account !== address || refreshId < lastAppliedRefresh) return
     lastAppliedRefresh = refreshId
     batch(() => {
       updateGrowth(store.overview.value, overview)
@@ -121,7 +154,7 @@ export async function refresh(): Promise<void> {
     })
     store.error.value = undefined
   } catch (error) {
-    store.error.value = explainError(error)
+    if (source === provider.value) store.error.value = explainError(error)
   }
 }
 
@@ -131,64 +164,54 @@ type ChainRead<T> = (network: Network, view: BlockView, overview: Overview) => P
  * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs never overlap:
  * strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
  * @param minInterval Minimum seconds of chain time between two runs, for expensive reads.
- * @returns Undefined until the first run has finished.
+ * @returns Undefined until the first run on the present node has finished.
  */
 export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefined {
-  const result = useSignal<T | undefined>(undefined)
+  const result = useSignal<{ readonly network: Network; readonly value: T } | undefined>(undefined)
   const reruns = useSignal(0)
-  const runs = useRef({ isRunning: false, isOutdated: false, notBefore: 0 }).current
+  const runs = useRef({ isRunning: false, isOutdated: false, notBefore: 0, network: store.network.value }).current
   useSignalEffect(() => {
     const network = store.network.value
     const view = store.view.value
     const overview = store.overview.value
     const rerunCount = reruns.value
     if (network === undefined || view === undefined || overview === undefined) return
-    if (minInterval > 0 && overview.time < runs.notBefore) return
+    if (minInterval > 0 && network === runs.network && overview.time < runs.notBefore) return
     runs.isOutdated = runs.isRunning
     if (runs.isRunning) return
     runs.isRunning = true
+    runs.network = network
     runs.notBefore = overview.time + minInterval
     read(network, view, overview)
       .then((value) => {
-        result.value = value
+        result.value = { network, value }
       })
       .catch((error: unknown) => {
         runs.notBefore = 0
-        store.error.value = explainError(error)
+        if (network === store.network.value) store.error.value = explainError(error)
       })
       .finally(() => {
         runs.isRunning = false
         if (runs.isOutdated) reruns.value = rerunCount + 1
       })
   })
-  return result.value
+  return result.value?.network === store.network.value ? result.value?.value : undefined
 }
 
+/** Fetches the settings at its first call, and then loads what depends on them. */
 async function loadSettings(): Promise<Settings> {
+  if (store.settings.value !== undefined) return store.settings.value
   const response = await fetch('./network.json')
   if (!response.ok) throw new ClientError('NO_ANSWER', {})
   const settings = (await response.json()) as Settings
-  if (settings.rpc !== undefined && isLocalChain(BigInt(settings.chainId))) {
-    const { announceTestAccount } = await import('./test-account.ts')
-    announceTestAccount(new URL(settings.rpc, location.href).href, settings.chainId)
-  }
+  const rpcUrl = getHostRpcUrl(settings)
+  const testAccount = rpcUrl && isLocalChain(BigInt(settings.chainId)) && (await import('./test-account.ts'))
+  // Refreshes overlap, so another one may have been faster.
+  if (store.settings.value !== undefined) return store.settings.value
+  if (testAccount) testAccount.announceTestAccount(rpcUrl, settings.chainId)
+  loadTransactions(settings.chainId, settings.registry)
+  store.settings.value = settings
   return settings
-}
-
-/** Returns the provider to read the chain with: the server's endpoint, or else a wallet that is on the right chain. */
-function selectProvider({ chainId, rpc }: Settings): AbstractProvider | undefined {
-  if (rpc !== undefined) {
-    return store.network.value?.provider ?? new NodeProvider(new JsonRpc(new URL(rpc, location.href).href), chainId)
-  }
-  return isWrongChain.value || connection.value === undefined ? undefined : getWalletNode(connection.value)
-}
-
-/** Returns this page's deployment. Undefined until there is a provider. */
-async function openPageNetwork(): Promise<Network | undefined> {
-  store.settings.value ??= await loadSettings()
-  const provider = selectProvider(store.settings.value)
-  if (provider === undefined || provider === store.network.value?.provider) return store.network.value
-  return openNetwork(provider, store.settings.value.registry)
 }
 
 /** A little less than a slot. */

@@ -50,6 +50,16 @@ export function isUnsupported(error: unknown): boolean {
   return [unsupportedMethod, methodNotSupported, methodNotFound].some((code) => code === getErrorCode(error))
 }
 
+/**
+ * Whether the wallet has refused a request before it signed anything. After any other error a transaction may be on its
+ * way: a wallet can time out or go offline after its node has accepted it.
+ */
+export function isRefusedUnsigned(error: unknown): boolean {
+  const { unauthorized, requestPending, invalidParams } = WALLET_ERROR
+  const isRefused = [unauthorized, requestPending, invalidParams].some((code) => code === getErrorCode(error))
+  return isRefused || isDeclined(error) || isUnsupported(error)
+}
+
 /** Returns a message for the user about any error of a wallet, a node or a contract. */
 export function describeError(error: unknown): string {
   if (isDeclined(error)) return 'You declined in your wallet. Nothing was sent.'

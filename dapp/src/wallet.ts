@@ -7,6 +7,7 @@ import type { Outcome } from '#client/rpc/inclusion.ts'
 import { createWalletTransport, NodeProvider, withTimeout } from '#client/rpc/provider.ts'
 import { sleep } from '#client/rpc/sleep.ts'
 import { getChainName } from './format.ts'
+import { withStorage } from './storage.ts'
 import { getErrorCode, isUnsupported, WALLET_ERROR } from './wallet-errors.ts'
 
 /** The events of EIP-1193 after which the account or the chain may be another. */
@@ -61,15 +62,6 @@ findWallets()
 announcements.subscribe(findWallets)
 // The browsers of some wallet apps set `window.ethereum` only after the page has loaded.
 addEventListener('ethereum#initialized', findWallets)
-
-/** Runs `use` on `localStorage`. Returns null if the browser blocks storage: the user then connects at each visit. */
-function withStorage<T>(use: (storage: Storage) => T): T | null {
-  try {
-    return use(localStorage)
-  } catch {
-    return null
-  }
-}
 
 /** Returns the chain that a wallet is on now. */
 export async function readChainId(provider: Provider): Promise<bigint> {
@@ -214,7 +206,7 @@ export async function sendTransaction(
   const limit = gas === undefined ? {} : { gas: toQuantity(gas) }
   const transaction = { from: account, to, data, value: toQuantity(value), chainId: toQuantity(chainId), ...limit }
   const hash: unknown = await provider.request({ method: 'eth_sendTransaction', params: [transaction] })
-  if (!isHexString(hash, 32)) throw new Error(`${INVALID_RESPONSE} Check there whether it has sent the transaction.`)
+  if (!isHexString(hash, 32)) throw new Error(INVALID_RESPONSE)
   return hash
 }
 

@@ -108,15 +108,21 @@ export async function getPools({ read }: BlockView, poolIds: readonly number[]):
 /** The open pools that each producer serves or has been drawn for, by its id. */
 export type Seats = ReadonlyMap<number, readonly Pool[]>
 
-/** Reads the seats of all producers. The contracts have no index of them, so this reads every open pool. */
-export async function getSeats(view: BlockView): Promise<Seats> {
+/** `poolsFor` reads less of a pool than `pools` does, so more of them fit into one call. */
+const POOLS_PER_SEARCH = 250
+
+/**
+ * Reads the seats of `producerIds` (ascending). The contracts have no index of seats, so the node examines every open
+ * pool.
+ */
+export async function getSeats(view: BlockView, producerIds: readonly number[]): Promise<Seats> {
   const openPoolIds = (await getPackedPools(view)).filter((pool) => !isClosed(pool)).map(({ id }) => id)
+  const search = (poolIds: readonly number[]) => view.read('views', 'poolsFor', producerIds, poolIds)
+  const found = await Promise.all(splitIntoPages(openPoolIds, POOLS_PER_SEARCH).map(search))
   const seats = new Map<number, readonly Pool[]>()
-  // One call at a time. Each is slow, and together they would hold up every other request of the web page.
-  for (const ids of splitIntoPages(openPoolIds, IDS_PER_CALL)) {
-    for (const pool of await getPools(view, ids)) {
-      for (const id of new Set([...pool.members, ...(pool.ceremony?.members ?? [])]))
-        seats.set(id, [...(seats.get(id) ?? []), pool])
+  for (const pool of await getPools(view, found.flat().map(Number))) {
+    for (const id of new Set([...pool.members, ...(pool.ceremony?.members ?? [])])) {
+      if (producerIds.includes(id)) seats.set(id, [...(seats.get(id) ?? []), pool])
     }
   }
   return seats

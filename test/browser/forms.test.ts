@@ -76,7 +76,13 @@ describe('the page', {
       )
       const apr = formatPercent(computeNetRate(history, 7)?.yearly ?? 0)
       await assertOnFirstScreen(tab.page.getByText(`APR${apr}last 7 days, after fees`))
-      for (const text of ['Liquid staking on distributed validators', 'No oracle', 'No owner', 'No allow-list']) {
+      for (const text of [
+        'Liquid staking on distributed validators',
+        /^Earn .*\. Withdrawals can take months/,
+        'No oracle',
+        'No owner',
+        'No allow-list',
+      ]) {
         await assertOnFirstScreen(tab.page.getByText(text))
       }
       await assertOnFirstScreen(tab.button('Connect a wallet'))
@@ -126,6 +132,28 @@ describe('the page', {
     await tab.page.getByRole('link', { name: 'Run validators' }).click()
     await tab.waitForText('Your whole bond')
   })
+
+  for (const [screen, button] of [
+    ['stake', 'Stake 1.5 ETH'],
+    ['wrap', 'Wrap 1.5 bETH'],
+    ['withdraw', 'Request 1.5 ETH'],
+  ] as const) {
+    it(`keeps the amount and the button of #${screen} on a phone’s screen, and then the result`, async () => {
+      const tab = await createTab(3n * ETH, { isPhone: true })
+      await tab.page.setViewportSize(PHONE)
+      await tab.to(screen)
+      await tab.connect()
+      await tab.waitForText('You have')
+      await tab.page.getByLabel('Amount').fill('1.5')
+      await tab.waitForText('Network fee')
+      await assertOnFirstScreen(tab.button(button))
+      const [field, box] = [await tab.page.locator('.field').boundingBox(), await tab.button(button).boundingBox()]
+      assert.ok(field !== null && box !== null && field.y >= 0 && field.y + field.height <= box.y)
+      await tab.button(button).click()
+      await tab.page.locator('footer').scrollIntoViewIfNeeded()
+      await assertOnFirstScreen(tab.page.getByText(/^Done\./))
+    })
+  }
 
   it('shows a request that can be claimed on every screen, until it is claimed', async () => {
     const tab = await createTab(3n * ETH)
@@ -187,7 +215,7 @@ describe('the page', {
     await tab.page.getByLabel('Amount').fill('0.5')
     await tab.waitForText('up to 0.49975 ETH')
     await tab.button('Request 0.5 ETH').click()
-    await tab.waitForText('Done. Your request is on the list below.')
+    await tab.waitForText('Done. Your request is listed under Withdraw.')
     assert.equal(await tab.page.getByText('You receive').count(), 0)
   })
 
@@ -227,7 +255,7 @@ describe('the page', {
     })
 
     it('lead to commands for producers that can be copied, even with no node and no wallet', async () => {
-      const tab = await createTab(0n, { hasServer: false, presence: 'absent' })
+      const tab = await createTab(0n, { hosting: 'wallet', presence: 'absent' })
       await tab.page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
       await tab.to('stake')
       await tab.page.getByRole('navigation', { name: 'Main' }).getByText('Run validators').click()
@@ -290,7 +318,7 @@ describe('the page', {
     })
 
     it('asks for no permit if the page’s node names a false wbETH contract', async () => {
-      const tab = await createTab(3n * ETH)
+      const tab = await createTab(3n * ETH, { hosting: 'server' })
       await misdirect(tab.page, { real: chain.addresses.wrappedBondEther, other: `0x${'ba'.repeat(20)}` })
       await tab.to('wrap')
       await tab.connect()
@@ -368,6 +396,7 @@ describe('the page', {
         tab.wallet.errors.eth_sendTransaction = { message: 'Some reason', ...error }
         await tab.button('Stake 1 ETH').click()
         await tab.waitForText(text)
+        await tab.button('Dismiss').click()
       }
       delete tab.wallet.errors.eth_sendTransaction
       await tab.button('Stake 1 ETH').click()
@@ -375,7 +404,7 @@ describe('the page', {
     })
 
     it('adds a local chain that the wallet does not know (4902), and switches to it', async () => {
-      const tab = await createTab()
+      const tab = await createTab(0n, { hosting: 'server' })
       tab.wallet.chainId = OTHER_CHAIN
       tab.wallet.errors.wallet_switchEthereumChain = { code: 4902, message: 'Unrecognized chain ID' }
       await tab.to('stake')
@@ -386,8 +415,8 @@ describe('the page', {
       assert.deepEqual([added?.chainId, added?.rpcUrls], [toQuantity(chain.chainId), [chain.rpcUrl]])
     })
 
-    it('says what to do by hand if the wallet cannot switch, and the page has no RPC URL to offer', async () => {
-      const tab = await createTab(0n, { hasServer: false })
+    it('says what to do by hand if the wallet cannot switch, and never offers it the public node', async () => {
+      const tab = await createTab()
       tab.wallet.chainId = OTHER_CHAIN
       await tab.to('stake')
       await tab.connect()

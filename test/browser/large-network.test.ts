@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
-import { parseEther, toBeHex } from 'ethers'
+import { after, before, describe, it, type TestContext } from 'node:test'
+import { JsonRpcProvider, parseEther, toBeHex, Wallet } from 'ethers'
 import { network as hardhat } from 'hardhat'
 import { getInterface } from '#client/contracts.ts'
+import type { ScreenName } from '#dapp/src/screen-titles.ts'
 import { deployTestNetwork } from '#sdk/testing.ts'
 import { serveRpc } from '../support/chain/rpc-server.ts'
 import { plantPools, plantProducers } from '../support/network/planted.ts'
 import { randomWallet } from '../support/randomness.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { assertPageReadable } from './support/checks.ts'
-import { openVisit, type Visit } from './support/visit.ts'
+import { REFRESH, ROUTES } from './support/screens.ts'
+import { openVisit, type Tab, type Visit } from './support/visit.ts'
 
 const POOLS = 1_000
 const PRODUCERS = 10_000
@@ -18,7 +20,50 @@ const PAGE_SIZE = 10
 const FIRST_VALIDATOR = 1_500_000
 
 const listIds = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, index) => first + index)
-const getOperator = (producerId: number) => toBeHex(0xabcdef0000 + producerId, 20)
+/** It owns and operates one producer. */
+const OWNER = new Wallet(randomWallet().privateKey)
+const OWNED_PRODUCER = 5_000
+const getOperator = (producerId: number) =>
+  producerId === OWNED_PRODUCER ? OWNER.address : toBeHex(0xabcdef0000 + producerId, 20)
+
+type Cost = readonly [requests: number, kilobytes: number]
+
+/** The most that each screen may ask of the wallet's node when the page loads, and at each refresh after that. */
+const BUDGETS: Readonly<Record<ScreenName, { readonly load: Cost; readonly refresh: Cost }>> = {
+  stake: { load: [35, 25], refresh: [22, 8] },
+  wrap: { load: [35, 25], refresh: [22, 8] },
+  withdraw: { load: [40, 100], refresh: [25, 80] },
+  rewards: { load: [40, 30], refresh: [22, 8] },
+  reserves: { load: [45, 160], refresh: [23, 8] },
+  network: { load: [90, 480], refresh: [27, 100] },
+  contracts: { load: [35, 25], refresh: [22, 8] },
+  pools: { load: [50, 170], refresh: [28, 18] },
+  producers: { load: [55, 200], refresh: [22, 8] },
+  producer: { load: [60, 200], refresh: [30, 16] },
+  cdt: { load: [38, 25], refresh: [24, 8] },
+}
+
+/** Counts the page's requests to the wallet, and their bytes. `takeCost` resolves when the page has stopped asking. */
+const METER = `{
+  const { request } = ethereum
+  let [requests, bytes, open] = [0, 0, 0]
+  ethereum.request = async (question) => {
+    requests++
+    open++
+    const answer = await request(question).finally(() => open--)
+    bytes += JSON.stringify([question, answer]).length
+    return answer
+  }
+  globalThis.takeCost = async () => {
+    // Frames, unlike time, stand still with the page on a busy machine.
+    for (let idleFrames = 0; idleFrames < 20; idleFrames = open === 0 ? idleFrames + 1 : 0) await new Promise(requestAnimationFrame)
+    const cost = [requests, Math.ceil(bytes / 1000)]
+    requests = bytes = 0
+    return cost
+  }
+  // A hidden page does not poll, so the counts do not depend on how long the test takes.
+  Object.defineProperty(document, 'hidden', { value: true, writable: true })
+}`
 
 /** Returns a network with a real balance proof of all its pools. Clusters take the producers in turn. */
 async function startLargeNetwork() {
@@ -41,15 +86,18 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
 }, () => {
   let chain: Awaited<ReturnType<typeof startLargeNetwork>>
   let visit: Visit
+  let provider: JsonRpcProvider
 
   before(async () => {
     chain = await startLargeNetwork()
     const { chainId, addresses, url } = chain
-    visit = await openVisit({ chainId, registry: addresses.registry, rpcUrl: url, user: randomWallet() })
+    provider = new JsonRpcProvider(url, chainId, { staticNetwork: true, cacheTimeout: -1, batchMaxCount: 1 })
+    visit = await openVisit({ chainId, registry: addresses.registry, rpcUrl: url, user: OWNER.connect(provider) })
     await visit.page.close()
   })
   after(async () => {
     await visit?.close()
+    provider?.destroy()
     chain?.close()
   })
 
@@ -62,7 +110,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
     let cost = { requests: 0, pools: 0, producers: 0 }
     tab.page.on('request', (request) => {
-      if (!request.url().endsWith('/rpc')) return
+      if (!request.url().endsWith('/rpc') || request.method() !== 'POST') return
       cost.requests++
       const [{ to, data } = { to: undefined, data: '' }] = request.postDataJSON().params
       if (to?.toLowerCase() !== chain.addresses.views.toLowerCase()) return
@@ -95,8 +143,8 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     const { requests, ...records } = takeCost()
     t.diagnostic(`${requests} requests for the first screen`)
     assert.ok(requests < 90, `${requests} requests`)
-    // Seats are found only in the pools, so each of those is read once.
-    assert.deepEqual(records, { pools: POOLS + PAGE_SIZE, producers: PAGE_SIZE })
+    // The producers of this page have seats in two pools.
+    assert.deepEqual(records, { pools: 2 + PAGE_SIZE, producers: PAGE_SIZE })
     assert.equal(await page.locator('.paged tbody tr').count(), 2 * PAGE_SIZE)
 
     await pools.getByRole('button', { name: 'Next' }).click()
@@ -105,8 +153,8 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     assert.deepEqual(takeCost(), { requests: 1 + 2 * PAGE_SIZE, pools: PAGE_SIZE, producers: 0 })
 
     await producers.getByRole('button', { name: 'Next' }).click()
-    await waitForRow(/^Producer.20 Can be drawn/)
-    assert.deepEqual(takeCost(), { requests: 1, pools: 0, producers: PAGE_SIZE })
+    await waitForRow(/^Producer.20 Can be drawn \d /)
+    assert.deepEqual(takeCost(), { requests: 8, pools: 4, producers: PAGE_SIZE })
     await assertPageReadable(page, 'network')
 
     await pools.getByRole('searchbox').fill('1,501,000')
@@ -115,10 +163,51 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
 
     await producers.getByRole('searchbox').fill(getOperator(6_000))
     await waitForRow(/^Producer.6000 Can be drawn 2 /)
-    assert.ok(takeCost().requests < 10)
+    assert.ok(takeCost().requests < 20)
     await producers.getByRole('searchbox').fill('10000')
     await waitForRow(/^Producer.10000 Can be drawn 1 /)
     assert.equal(await page.locator('.paged tbody tr').count(), 2)
+  })
+
+  async function openWithWallet(t: TestContext) {
+    const tab = await visit.tab({ hosting: 'wallet' })
+    t.after(() => tab.page.close())
+    await tab.page.addInitScript(METER)
+    await tab.to('stake')
+    await tab.connect()
+    return tab
+  }
+  async function measureLoad({ page, to }: Tab, route: string): Promise<Cost> {
+    await to(route)
+    await page.locator('footer code').waitFor()
+    await page.locator('h1').waitFor()
+    await page.getByText(/…$/).first().waitFor({ state: 'detached' })
+    return page.evaluate('takeCost()')
+  }
+  async function measureRefresh({ page }: Tab): Promise<Cost> {
+    await provider.send('evm_mine', [])
+    return page.evaluate(`document.hidden = false; ${REFRESH}; document.hidden = true; takeCost()`)
+  }
+  function assertWithin(t: TestContext, what: string, cost: Cost, budget: Cost): void {
+    const text = `${what}: ${cost[0]} requests, ${cost[1]} kB`
+    t.diagnostic(text)
+    assert.ok(cost[0] > 0 && cost[0] <= budget[0] && cost[1] <= budget[1], text)
+  }
+
+  for (const { name, route } of ROUTES) {
+    it(`loads and refreshes #${route} within its budget, for the owner of a producer`, async (t) => {
+      const tab = await openWithWallet(t)
+      assertWithin(t, 'load', await measureLoad(tab, route), BUDGETS[name].load)
+      if (name === 'producer') await tab.page.getByRole('link', { name: 'Pool 313' }).waitFor()
+      assertWithin(t, 'refresh', await measureRefresh(tab), BUDGETS[name].refresh)
+    })
+  }
+
+  it('keeps the large figures of the first screen whole on a phone', async (t) => {
+    const { page, waitForText } = await open('stake')
+    t.after(() => page.close())
+    await waitForText(/^Loss cover\d{3},\d{3} ETH/)
+    await assertPageReadable(page, 'stake')
   })
 
   it('reads one producer for that producer’s screen', async (t) => {

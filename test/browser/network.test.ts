@@ -10,10 +10,9 @@ import { getOverview } from '#client/queries.ts'
 import { formatAmount, formatDate, formatFixed, shortenAddress } from '#dapp/src/format.ts'
 import { Cdt__factory } from '#typechain/factories/contracts/tokens/Cdt__factory.ts'
 import { WrappedBondEther__factory } from '#typechain/factories/contracts/tokens/WrappedBondEther__factory.ts'
-import { g1, newKey, operatorSignature, proofOfPossession } from '../support/contracts/signatures.ts'
 import { HOSTILE_TEXTS, setRawPeerAddress } from '../support/hostile-text.ts'
 import { randomWallet } from '../support/randomness.ts'
-import { type ActiveNetwork, ETH, startActiveNetwork } from './support/active-network.ts'
+import { type ActiveNetwork, buildRegistration, ETH, printCall, startActiveNetwork } from './support/active-network.ts'
 import { CHROMIUM } from './support/browser.ts'
 import { openVisit, type Visit } from './support/visit.ts'
 
@@ -110,10 +109,11 @@ describe('the page of a network with pools', {
     const row = (name: RegExp) => visit.page.getByRole('row', { name })
     // The second pool has left the entry queue, and the other two have not deposited.
     await row(/^In validators 2 pools 192\.\d{6}$/).waitFor()
-    await row(/^Pool.2 Validating .* 96\.\d{6}$/).waitFor()
     await row(/^The price of 1 wbETH/)
       .getByText(formatFixed(await chain.stakingPool.getPooledEthByShares(ETH)))
       .waitFor()
+    await visit.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()
+    await row(/^Pool.2 Validating .* 96\.\d{4} /).waitFor()
     const link = row(/^Pool.1 /).getByRole('link', { name: '↗' })
     assert.equal(
       await link.getAttribute('href'),
@@ -173,24 +173,7 @@ describe('the page of a network with pools', {
 
   it('takes a producer from registering to leaving', async (t) => {
     await t.test('registers a producer with what the command line prints', async () => {
-      const key = newKey()
-      const { address: operator, privateKey } = randomWallet()
-      const printed = async (owner: string) => {
-        const registration = { owner, operator, key }
-        const args = [
-          owner,
-          operator,
-          operatorSignature(chain.verifier(chain.producers), registration, privateKey),
-          g1(key.toPublicKey()),
-        ] as const
-        const possession = proofOfPossession(chain.verifier(chain.producers), registration)
-        const { to, data } = await chain.producers.register.populateTransaction(
-          ...args,
-          possession,
-          '/ip4/203.0.113.7/tcp/9000/p2p/12D3#proof',
-        )
-        return JSON.stringify({ chainId: String(chain.chainId), to, data, value: String(chain.parameters.bond) })
-      }
+      const printed = async (owner: string) => printCall(chain, await buildRegistration(chain, owner))
       await visit.to('producer')
       await visit.connect()
       const field = visit.page.getByLabel('Paste its output')
@@ -237,7 +220,7 @@ describe('the page of a network with pools', {
       await visit.waitForText('Done. The bond is full again.')
       const [hash] = (await chain.provider.getBlock('latest'))?.transactions ?? []
       assert.equal(
-        await visit.page.getByRole('link', { name: '↗' }).getAttribute('href'),
+        await visit.page.locator('.transaction a').getAttribute('href'),
         `https://hoodi.etherscan.io/tx/${hash}`,
       )
       const { shares, penalties } = await chain.producers.producer(10)

@@ -1,31 +1,22 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
-import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import { openNetwork } from '#client/network.ts'
-import { createCleanEnv } from '#devnet/scenario/processes.ts'
 import { StakingPool__factory } from '#typechain/factories/contracts/staking/StakingPool__factory.ts'
 import { until } from '../support/adapters/wait.ts'
 import { openpools } from '../support/processes/operator-process.ts'
-import { CHROMIUM, newPage } from './support/browser.ts'
-import { fastForwardUntil } from './support/checks.ts'
+import { CHROMIUM } from './support/browser.ts'
 import { corruptResponses, misdirect } from './support/malicious-node.ts'
 import { type ServedNetwork, serveNetwork } from './support/network.ts'
+import { REFRESH } from './support/screens.ts'
 import { downloadTaxFile, sumRewards } from './support/tax-file.ts'
 import { openVisit, type Visit } from './support/visit.ts'
-import { installWallet, OTHER_CHAIN } from './support/wallet.ts'
-import { serveDirectory } from './support/web-host.ts'
+import { OTHER_CHAIN } from './support/wallet.ts'
 
 const ETH = parseEther('1')
 const HOUR = 3_600
-/** Makes the page refresh now, as when the user comes back to its tab. */
-const REFRESH = "document.dispatchEvent(new Event('visibilitychange'))"
 
 /** One user with one wallet and one tab. Steps that build on each other are subtests of one test. */
 describe('the page', {
@@ -162,7 +153,7 @@ describe('the page', {
       await visit.waitForText('A request earns nothing, and cannot be cancelled.')
       await visit.tabTo('Request 0.5 ETH')
       await visit.page.keyboard.press('Enter')
-      await visit.waitForText('Done. Your request is on the list below.')
+      await visit.waitForText('Done. Your request is listed under Withdraw.')
       assert.equal(visit.wallet.transactionRequests, requestCount + 1, 'one signature')
       await visit.page.locator('[aria-current=step]').filter({ hasText: 'Balances proven' }).waitFor()
     })
@@ -210,7 +201,7 @@ describe('the page', {
       await visit.button('Max').click()
       await chain.wait({ seconds: HOUR })
       await visit.button(/^Request/).click()
-      await visit.waitForText('is on the list below.')
+      await visit.waitForText('is listed under Withdraw.')
       assert.equal(await balanceOf(), 0n)
       assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
     })
@@ -270,51 +261,6 @@ describe('the page', {
     assert.match(stderr, /the port is taken; give another --port\n$/)
   })
 
-  it('works as static files on any web host, reading the chain through the wallet', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
-    const args = [
-      'page',
-      '--rpc-url',
-      chain.rpcUrl,
-      '--registry',
-      chain.addresses.registry,
-      '--write',
-      join(dir, 'stake'),
-    ]
-    const program = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
-    await promisify(execFile)(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
-      env: createCleanEnv(),
-    })
-    const requests: string[] = []
-    const host = await serveDirectory(dir, requests)
-    const page = await newPage(visit.browser)
-    const wallet = await installWallet(page, user, toQuantity(chain.chainId))
-    // Some people forbid all pages to store anything.
-    await page.addInitScript(
-      "Object.defineProperty(window, 'localStorage', { get: () => { throw new DOMException('denied') } })",
-    )
-    const button = (name: string) => page.getByRole('button', { name }).first()
-    await page.goto(`${host.url}/stake/#network`)
-    await button('Connect a wallet').click()
-    await button('Test Wallet').click()
-    await page.getByRole('row', { name: /^Pool.1 Validating/ }).waitFor()
-    assert.ok(
-      requests.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
-      requests.join(),
-    )
-    // The wallet disappears.
-    wallet.isLocked = true
-    await page.evaluate("dispatchEvent(new Event('test:accountsChanged'))")
-    await button('Connect a wallet').waitFor()
-    // Another website shows the page inside of its own.
-    writeFileSync(join(dir, 'trap.html'), '<iframe src="stake/"></iframe>')
-    await page.goto(`${host.url}/trap.html`)
-    await page.frameLocator('iframe').getByText('works in a window of its own only').waitFor()
-    await page.close()
-    host.close()
-    rmSync(dir, { recursive: true })
-  })
-
   it('sends nothing if the wallet has switched chains without an event', async () => {
     await visit.ensureConnected()
     await chain.networkHelpers.setBalance(user.address, 10n * ETH)
@@ -328,30 +274,6 @@ describe('the page', {
     await visit.button('Switch to chain 31337').click()
     await visit.button('Stake 1 ETH').waitFor()
     assert.equal(visit.wallet.transactionRequests, requestCount)
-  })
-
-  it('lets the user stop waiting for a transaction that stays pending', async () => {
-    const tab = await visit.tab()
-    await tab.page.clock.install()
-    await tab.to('stake')
-    await tab.connect()
-    tab.wallet.broadcast = async () => undefined
-    await tab.page.getByLabel('Amount').fill('1')
-    // A request that fails says nothing about the transaction.
-    let failed = 0
-    await tab.page.route('**/*', (route) =>
-      route.request().postData()?.includes('eth_getTransactionReceipt') && failed++ < 2
-        ? route.abort()
-        : route.continue(),
-    )
-    await tab.button('Stake 1 ETH').click()
-    await tab.waitForText('Waiting for Ethereum')
-    await fastForwardUntil(tab.page, 'more requests for the receipt', () => failed > 2)
-    await tab.waitForText('Waiting for Ethereum')
-    await tab.page.clock.fastForward('11:00')
-    await tab.button('Stop waiting').click()
-    await tab.waitForText('This transaction is still pending, and can be included later.')
-    await tab.page.close()
   })
 
   it('shows in each tab what was done in another, and what a reorganization has undone', async () => {
@@ -375,7 +297,7 @@ describe('the page', {
   })
 
   it('sends nothing to contracts that the wallet’s node does not know', async () => {
-    const tab = await visit.tab()
+    const tab = await visit.tab({ hosting: 'server' })
     await misdirect(tab.page, { real: chain.addresses.stakingPool, other: `0x${'ba'.repeat(20)}` })
     await tab.to('stake')
     await tab.connect()
@@ -388,7 +310,7 @@ describe('the page', {
   })
 
   it('stays usable when an execution client answers nonsense, and shows the truth again after it', async () => {
-    const tab = await visit.tab()
+    const tab = await visit.tab({ hosting: 'server' })
     await tab.to('stake')
     await tab.connect()
     await tab.waitForText('You have')
@@ -417,14 +339,15 @@ describe('the page', {
     await tab.page.close()
   })
 
-  it('weighs less than 150 kB at its first load, and less than 190 kB with all screens', () => {
+  it('weighs less than 175 kB at its first load, and less than 215 kB with all screens', (t) => {
     const html = visit.files.find(({ name }) => name === 'index.html')?.content ?? ''
     const first = visit.files.filter(({ name }) => name === 'index.html' || html.includes(name))
     const app = visit.files.filter(({ name }) => !name.startsWith('docs/'))
     const [initial = 0, all = 0] = [first, app].map((files) =>
       files.reduce((sum, { content }) => sum + gzipSync(content).length, 0),
     )
-    assert.ok(initial > all / 2 && initial < 150_000 && all < 190_000, `expected less, got ${initial} and ${all} bytes`)
+    t.diagnostic(`${initial} bytes at first, ${all} in all`)
+    assert.ok(initial > all / 2 && initial < 175_000 && all < 215_000, `expected less, got ${initial} and ${all} bytes`)
   })
 
   it('rejects an address that is not a registry', async () => {

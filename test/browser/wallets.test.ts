@@ -56,6 +56,10 @@ describe('the page with real wallets', {
     await tab.page.getByLabel('Amount').fill(amount)
     await tab.button(`Stake ${amount} ETH`).click()
   }
+  const listHostedFiles = () => {
+    const settings = { chainId: Number(chain.chainId), registry: chain.addresses.registry }
+    return [...visit.files, { name: 'network.json', content: JSON.stringify(settings) }]
+  }
   const gain = async (amount: bigint) => {
     await chain.wait({ seconds: 20 * HOUR })
     await chain.earn(amount)
@@ -143,7 +147,7 @@ describe('the page with real wallets', {
       await chain.provider.send('evm_setAutomine', [true])
       await tab.waitForTextFast(isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH is staked`)
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
-      assert.deepEqual(await tab.page.locator('.action code').allTextContents(), isCancelled ? [] : [hash])
+      assert.deepEqual(await tab.page.locator('.transaction code').allTextContents(), isCancelled ? [] : [hash])
     }
   })
 
@@ -182,17 +186,17 @@ describe('the page with real wallets', {
     assert.ok(await tab.button('Waiting for Ethereum').isDisabled())
     const hash = await safe.execute()
     await tab.waitForTextFast('Done. 1 ETH is staked')
-    assert.deepEqual(await tab.page.locator('.action code').allTextContents(), [hash])
+    assert.deepEqual(await tab.page.locator('.transaction code').allTextContents(), [hash])
   })
 
   it('is a Safe App: two owners stake, wrap, withdraw and claim, with one proposal for each', async () => {
-    const tab = await newTab({ presence: 'absent', hasServer: false })
+    const tab = await newTab({ presence: 'absent', hosting: 'wallet' })
     const safe = await createSafe(tab.user)
     const getContent = (wanted: string) => visit.files.find((file) => file.name === wanted)?.content
     const { name, description, iconPath } = JSON.parse(getContent('manifest.json') ?? '')
     assert.ok(name && description && getContent(iconPath))
     await tab.page.clock.install()
-    await openAsSafeApp(tab.page, safe, { files: visit.files, screen: 'stake' })
+    await openAsSafeApp(tab.page, safe, { files: listHostedFiles(), screen: 'stake' })
     const app = tab.page.frameLocator('iframe')
     const submit = async (button: string | RegExp, text: string, owners: () => unknown = safe.execute) => {
       await app.getByRole('button', { name: button }).click()
@@ -230,10 +234,10 @@ describe('the page with real wallets', {
   })
 
   it('does nothing in the frame of a website that only answers like Safe', async () => {
-    const tab = await newTab({ presence: 'absent', hasServer: false })
+    const tab = await newTab({ presence: 'absent', hosting: 'wallet' })
     const loading = tab.page.waitForResponse(/assets\/safe-/)
     await openAsSafeApp(tab.page, await createSafe(tab.user), {
-      files: visit.files,
+      files: listHostedFiles(),
       screen: 'stake',
       origin: 'https://app.safe.global.example',
     })
@@ -328,15 +332,15 @@ describe('the page with real wallets', {
   })
 
   it('leads from a phone’s browser into wallet apps', async () => {
-    const tab = await newTab({ presence: 'absent', isPhone: true, hasServer: false })
+    const tab = await newTab({ presence: 'absent', isPhone: true, hosting: 'wallet' })
     const requests: string[] = []
     tab.page.on('request', (request) => requests.push(new URL(request.url()).origin))
     await tab.to('stake')
     await tab.button('Connect').first().click()
     const getHref = (name: string) => tab.page.getByRole('link', { name }).getAttribute('href')
-    const { host, origin } = new URL(visit.url)
-    assert.equal(await getHref('MetaMask'), `https://link.metamask.io/dapp/${host}/`)
-    assert.equal(new URL(String(await getHref('Coinbase Wallet'))).searchParams.get('cb_url'), `${origin}/`)
+    const { host, origin } = new URL(visit.urls.wallet)
+    assert.equal(await getHref('MetaMask'), `https://link.metamask.io/dapp/${host}/wallet/`)
+    assert.equal(new URL(String(await getHref('Coinbase Wallet'))).searchParams.get('cb_url'), visit.urls.wallet)
     assert.deepEqual([...new Set(requests)], [origin])
   })
 
@@ -358,7 +362,7 @@ describe('the page with real wallets', {
   })
 
   it('starts no second read of an account’s requests while a slow one runs, and catches up after it', async () => {
-    const tab = await newTab()
+    const tab = await newTab({ hosting: 'server' })
     const queue = chain.withdrawalQueue.connect(tab.user)
     await pool(tab.user).deposit({ value: 5n * ETH })
     await queue.requestWithdrawal(ETH)
@@ -410,14 +414,15 @@ describe('the page with real wallets', {
     await tab.page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await tab.page.getByLabel('Amount').fill('2')
     await tab.button('Request 2 ETH').click()
-    await tab.waitForText('Done. Your request is on the list below.')
+    await tab.waitForText('Done. Your request is listed under Withdraw.')
     await tab.page.locator('.request', { hasText: /^1\.99(9|89) ETH/ }).waitFor()
     await tab.waitForText('You have 1.00')
   })
 
-  for (const hasServer of [true, false]) {
+  for (const hosting of ['server', 'wallet'] as const) {
+    const hasServer = hosting === 'server'
     it(`works if ${hasServer ? 'the page’s' : 'the wallet’s'} node fails one call in ten, and gives logs for 5,000 blocks at a time`, async () => {
-      const tab = await newTab({ hasServer })
+      const tab = await newTab({ hosting })
       await chain.provider.send('hardhat_mine', ['0x2000', '0x1'])
       let calls = 0
       let refused = 0
@@ -443,6 +448,7 @@ describe('the page with real wallets', {
       assert.ok(refused > 0)
       await tab.page.getByRole('link', { name: 'Reserves' }).click()
       await tab.waitForText('It adds up, to the wei.')
+      await tab.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()
       await tab.page.getByRole('link', { name: 'Pool 1' }).click()
       await tab.waitForText('A term is paid when it ends.')
       // Now the node fails for good.

@@ -16,7 +16,7 @@ export function Command({ text }: { readonly text: string }) {
   }
   return (
     <div class="command">
-      <pre>
+      <pre translate={false}>
         <code ref={code}>{text}</code>
       </pre>
       <button type="button" aria-live="polite" onClick={() => void copy()}>

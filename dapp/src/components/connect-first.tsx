@@ -1,17 +1,49 @@
+import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { connection } from '../wallet.ts'
+import { getChainName } from '../format.ts'
+import { isWrongChain, needsWallet, pageChainId, store } from '../state.ts'
+import { connection, switchChain } from '../wallet.ts'
+import { describeError } from '../wallet-errors.ts'
 import { chooseWallet } from './wallet-button.tsx'
 
-/** Shows what a connected account will see here, with a button to connect. */
+/** A button that connects a wallet. If a wallet is connected, the button switches it to the page's chain. */
+export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: boolean }) {
+  const failure = useSignal('')
+  const wallet = connection.value
+  const chainId = pageChainId.value
+  const needsSwitch = wallet !== undefined && chainId !== undefined
+  const onClick = (event: Event) => {
+    event.preventDefault()
+    failure.value = ''
+    if (!needsSwitch) return chooseWallet()
+    switchChain(wallet, chainId, store.settings.value?.walletRpcUrl).catch((error: unknown) => {
+      failure.value = describeError(error)
+    })
+  }
+  return (
+    <>
+      {needsSwitch && (
+        <p class="error">
+          Your wallet is on {getChainName(wallet.chainId)}. This page is for {getChainName(chainId)}.
+        </p>
+      )}
+      <button type="submit" class={isSecondary ? undefined : 'main'} onClick={onClick}>
+        {needsSwitch ? `Switch to ${getChainName(chainId)}` : 'Connect a wallet'}
+      </button>
+      <p class="error" role="status">
+        {failure.value}
+      </p>
+    </>
+  )
+}
+
+/** Says what a connected account will see here, with a button to connect. */
 export function ConnectFirst({ children }: { readonly children: ComponentChildren }) {
+  const isReading = connection.value !== undefined && !(needsWallet.value && isWrongChain.value)
   return (
     <section class="card empty">
-      <p>{connection.value === undefined ? children : 'Reading the chain …'}</p>
-      {connection.value === undefined && (
-        <button type="button" class="main" onClick={chooseWallet}>
-          Connect a wallet
-        </button>
-      )}
+      <p>{isReading ? 'Reading the chain …' : children}</p>
+      {!isReading && <ConnectButton />}
     </section>
   )
 }

@@ -50,6 +50,9 @@ function getRateTile(network: Network, overview: Overview): Tile {
     : ['Return', formatPercent(rate.growth), note]
 }
 
+/** Large totals lose their decimal, so that three figures fit side by side on a phone. */
+const formatTotal = (wei: bigint): string => `${formatAmount(wei, wei < 10n ** 21n ? 1 : 0)} ETH`
+
 function Statistics() {
   const network = store.network.value
   const overview = store.overview.value
@@ -64,8 +67,8 @@ function Statistics() {
     <Tiles
       tiles={[
         getRateTile(network, overview),
-        ['Total staked', `${formatAmount(overview.totalAssets, 1)} ETH`, proofLink],
-        ['Loss cover', `${formatAmount(cover, 1)} ETH`, `absorbs losses up to ${coveredPart}`],
+        ['Total staked', formatTotal(overview.totalAssets), proofLink],
+        ['Loss cover', formatTotal(cover), `absorbs losses up to ${coveredPart}`],
       ]}
     />
   )
@@ -82,8 +85,8 @@ function Headline() {
           Liquid staking on <em>distributed validators</em>
         </h1>
         <p>
-          Stake without a validator of your own. Withdrawals can take months, and you can lose some or all of your
-          stake.
+          Earn Ethereum’s staking rewards with a token that you can transfer at any time. Withdrawals can take months,
+          and you can lose some or all of your stake.
         </p>
       </section>
     )

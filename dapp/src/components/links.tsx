@@ -11,11 +11,13 @@ function ExternalLink({ url, children }: { readonly url: string; readonly childr
   )
 }
 
-/** Links to a transaction. Without a known explorer it shows the whole hash, to be copied. */
+/** Links to a transaction. Without a known explorer it shows the start of the hash, and a click selects all of it. */
 export function TransactionLink({ hash }: { readonly hash: string }) {
   const url = getExplorerUrl(pageChainId.value, 'transaction', hash)
   return url === undefined ? (
-    <code class="address">{hash}</code>
+    <code class="hash" title={hash}>
+      {hash}
+    </code>
   ) : (
     <ExternalLink url={url}>{`${hash.slice(0, 10)}…${hash.slice(-6)}`}</ExternalLink>
   )
@@ -44,7 +46,7 @@ export function DocumentLink({ name, anchor, children }: DocumentProps) {
 
 export function ValidatorLink({ index }: { readonly index: number }) {
   const url = getExplorerUrl(pageChainId.value, 'validator', index)
-  return url === undefined ? index : <ExternalLink url={url}>{String(index)}</ExternalLink>
+  return url === undefined ? <span>{index}</span> : <ExternalLink url={url}>{String(index)}</ExternalLink>
 }
 
 export const PoolLink = ({ id }: { readonly id: number }) => <a href={`#pools/${id}`}>Pool&nbsp;{id}</a>

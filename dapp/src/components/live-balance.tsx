@@ -38,7 +38,7 @@ export function LiveBalance() {
     }
   }, [])
   return (
-    <p class="growing">
+    <p class="growing" translate={false}>
       <span ref={large} />
       <span class="faint" ref={small} /> <span class="unit">ETH</span>
     </p>

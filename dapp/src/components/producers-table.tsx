@@ -1,4 +1,4 @@
-import { type BondedProducer, getProducers, getSeats, type Seats } from '#client/pool-lifecycle.ts'
+import { type BondedProducer, getProducers, getSeats } from '#client/pool-lifecycle.ts'
 import {
   type DrawObstacle,
   findDrawObstacle,
@@ -28,8 +28,6 @@ const state = createTableState()
 
 type RowsProps = {
   readonly ids: readonly number[]
-  /** Undefined while they are read. */
-  readonly seats: Seats | undefined
   /** Undefined while they are read, and null if the node has no old logs. */
   readonly terms: ReadonlyMap<number, readonly MemberPay[]> | null | undefined
 }
@@ -47,7 +45,8 @@ function describeProducer(producer: BondedProducer | undefined) {
   }
 }
 
-function ProducerRows({ ids, seats, terms }: RowsProps) {
+function ProducerRows({ ids, terms }: RowsProps) {
+  const seats = useChainRead((_, view) => getSeats(view, ids), READ_INTERVAL)
   const producers = useChainRead((_, view, overview) => getProducers(view, overview, ids))
   return ids.map((id, index) => {
     const { status, checkIn, bond } = describeProducer(producers?.[index])
@@ -92,19 +91,17 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
 
 /** Lists the producers with these ids. It reads only those that it shows. */
 export function ProducersTable({ ids }: { readonly ids: readonly number[] }) {
-  const seats = useChainRead((_, view) => getSeats(view), READ_INTERVAL)
   const terms = useChainRead((...args) => getPayByProducer(...args).catch(() => null), READ_INTERVAL)
-  const seated = seats === undefined ? '' : ` · ${seats.size.toLocaleString('en')} with a seat`
   return (
     <PagedTable
       title="Producers"
-      summary={`${ids.length.toLocaleString('en')} registered${seated}`}
+      summary={`${ids.length.toLocaleString('en')} registered`}
       searchHint="Number or address"
       state={state}
       columns={['Producer', ['Seats', 'last check-in'], 'Last check-in', 'Participation', 'Bond, ETH']}
       wideOnly={['Last check-in', 'Bond, ETH']}
       ids={useSearch(ids)}
-      renderRows={(shown) => <ProducerRows ids={shown} seats={seats} terms={terms} />}
+      renderRows={(shown) => <ProducerRows ids={shown} terms={terms} />}
     >
       <p class="note">
         A producer is a node operator, and a seat is its place in a pool’s cluster. Participation is the average of its

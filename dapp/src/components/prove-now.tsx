@@ -60,11 +60,7 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
       {store.settings.value?.canProveBalances === true ? (
         <>
           <ProofCost />
-          <Action
-            isDisabled={isTooEarly}
-            calls={() => fetchProofCalls(request.id)}
-            onDone={() => 'Done. All balances are proven.'}
-          >
+          <Action name="proveBalances" isDisabled={isTooEarly} calls={() => fetchProofCalls(request.id)}>
             Prove balances
           </Action>
         </>

@@ -1,5 +1,14 @@
+import type { BlockView, Network } from '#client/network.ts'
 import type { Pool, ProducerRecord } from '#client/network-state.ts'
-import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
+import {
+  type DrawObstacle,
+  findDrawObstacle,
+  getPaidTerms,
+  getPenalties,
+  type PaidTerm,
+  type Penalty,
+} from '#client/producers.ts'
+import type { Overview } from '#client/queries.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { formatDate, formatDateTime, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
 import { store } from '../state.ts'
@@ -70,6 +79,15 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
       </tbody>
     </table>
   )
+}
+
+/** Reads a producer's paid terms and penalties. Each is undefined if the node has no old logs, like many wallets' nodes. */
+export async function readProducerHistory(network: Network, view: BlockView, overview: Overview, id: number) {
+  const [terms, penalties] = await Promise.all([
+    getPaidTerms(network, view, overview, id).catch(() => undefined),
+    getPenalties(network, view, overview, id).catch(() => undefined),
+  ])
+  return { terms, penalties }
 }
 
 /** Shows the pay of a producer's last terms. `terms` is undefined if the node has no old logs. */

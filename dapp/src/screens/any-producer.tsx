@@ -1,10 +1,10 @@
 import { getAddress } from 'ethers'
 import { getStanding } from '#client/network-state.ts'
 import { getProducers, getSeats } from '#client/pool-lifecycle.ts'
-import { getClaimablePay, getPaidTerms, getPenalties } from '#client/producers.ts'
+import { getClaimablePay } from '#client/producers.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero, Tiles } from '../components/hero.tsx'
-import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'
+import { DrawStatus, PaidTerms, Penalties, readProducerHistory, Seats } from '../components/terms.tsx'
 import { averageParticipation, formatAmount, formatPercent, parseId, shortenAddress, sumPay } from '../format.ts'
 import { useChainRead } from '../state.ts'
 
@@ -14,7 +14,7 @@ const STANDINGS = {
   gone: 'It has left, and has withdrawn its bond.',
 } as const
 
-/** Seconds between two reads. They are expensive: a producer's seats are found only by reading all pools. */
+/** Seconds between two reads. The node has to examine every open pool for a producer's seats. */
 const READ_INTERVAL = 300
 
 /** Shows one producer to everybody. `subject` is its number. */
@@ -24,19 +24,13 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
     if (id === 0 || id > (await view.read('producers', 'lastProducerId'))) return null
     const [[producer], seats, pay] = await Promise.all([
       getProducers(view, overview, [id]),
-      getSeats(view),
+      getSeats(view, [id]),
       getClaimablePay(view, overview, id),
     ])
     return producer === undefined ? null : { producer, seats: seats.get(id) ?? [], pay }
   }, READ_INTERVAL)
   // Logs are read separately: they take longer, and many wallets' nodes have no old ones.
-  const history = useChainRead(async (network, view, overview) => {
-    const [terms, penalties] = await Promise.all([
-      getPaidTerms(network, view, overview, id).catch(() => undefined),
-      getPenalties(network, view, overview, id).catch(() => undefined),
-    ])
-    return { terms, penalties }
-  }, READ_INTERVAL)
+  const history = useChainRead((...args) => readProducerHistory(...args, id), READ_INTERVAL)
   if (current === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
   if (current === null) return <Hero title="There is no such producer" />
   const { producer, seats, pay } = current

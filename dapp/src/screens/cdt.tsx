@@ -25,9 +25,11 @@ function Position({ position }: { readonly position: CdtPosition }) {
         <Fact name="Earned">{formatAmount(earned, 6)} ETH</Fact>
       </dl>
       <Action
+        name={isLocked ? 'claimCdt' : 'unlockCdt'}
+        figure={formatAmount(amount)}
+        subject={id}
         isDisabled={earned === 0n && isLocked}
         calls={() => [isLocked ? claimCdt(network, id) : unlockCdt(network, id, amount)]}
-        onDone={() => (isLocked ? 'Done. It is in your stake.' : 'Done. Your CDT and what it earned are yours.')}
       >
         {isLocked ? 'Claim what it earned' : 'Unlock, and claim what it earned'}
       </Action>
@@ -76,21 +78,23 @@ export function Cdt() {
               <a href="#producer">Become a producer</a>
             </section>
           )}
-          <form class={balance === 0n ? '' : 'card'}>
-            {balance > 0n && <AmountField label="Amount" unit="CDT" text={text} balance={balance} />}
-            <Action
-              isHidden={balance === 0n}
-              inputError={inputError}
-              isDisabled={!amount}
-              calls={() => (amount === undefined ? [] : lockCdt(network, amount))}
-              onDone={() => {
-                text.value = ''
-                return 'Done. Your CDT earns from now on.'
-              }}
-            >
-              Lock{amount ? ` ${formatAmount(amount)}` : ''} CDT
-            </Action>
-          </form>
+          {balance > 0n && (
+            <form class="card">
+              <AmountField label="Amount" unit="CDT" text={text} balance={balance} />
+              <Action
+                name="lockCdt"
+                figure={formatAmount(amount ?? 0n)}
+                inputError={inputError}
+                isDisabled={!amount}
+                calls={() => (amount === undefined ? [] : lockCdt(network, amount))}
+                onDone={() => {
+                  text.value = ''
+                }}
+              >
+                Lock{amount ? ` ${formatAmount(amount)}` : ''} CDT
+              </Action>
+            </form>
+          )}
           {holdings.positions.length > 0 && (
             <section>
               <h2>Locked</h2>

@@ -2,20 +2,17 @@ import { useSignal } from '@preact/signals'
 import { getAddress } from 'ethers'
 import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
 import { getStanding, type Pool } from '#client/network-state.ts'
-import { type BondedProducer, getProducers, getSeats } from '#client/pool-lifecycle.ts'
+import { type BondedProducer, getSeats } from '#client/pool-lifecycle.ts'
 import {
   computeMissingBond,
   getClaimablePay,
-  getPaidTerms,
-  getPenalties,
   MAX_PASTED_GAS,
-  type PaidTerm,
   type Pay,
-  type Penalty,
   type PrintedCall,
   parsePrintedCalls,
   stripPeerId,
 } from '#client/producers.ts'
+import type { ActionName } from '../actions.ts'
 import { Action } from '../components/action.tsx'
 import { Command } from '../components/command.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
@@ -23,19 +20,16 @@ import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
 import { DocumentLink } from '../components/links.tsx'
 import { ProducerOverview } from '../components/producer-overview.tsx'
-import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'
+import { DrawStatus, PaidTerms, Penalties, readProducerHistory, Seats } from '../components/terms.tsx'
 import { formatAmount, formatDate } from '../format.ts'
+import { getOwnedProducers } from '../owned-producers.ts'
 import { getChainTime, store, useChainRead } from '../state.ts'
 import { connection } from '../wallet.ts'
 
-type OwnedProducer = {
-  readonly producer: BondedProducer
-  readonly seats: readonly Pool[]
-  readonly pay: Pay
-  /** Undefined if the node has no old logs. */
-  readonly penalties: readonly Penalty[] | undefined
-  readonly terms: readonly PaidTerm[] | undefined
-}
+type OwnedProducer = { readonly producer: BondedProducer; readonly pay: Pay }
+
+/** Seconds between two reads of the seats and of the logs. The node has to examine every open pool for the seats. */
+const READ_INTERVAL = 300
 
 const GWEI = 10n ** 9n
 
@@ -47,7 +41,13 @@ function describeBondLock(unlocksAt: number): string | undefined {
 }
 
 /** Shows how to leave, and how to get the bond back. */
-function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'producer' | 'seats'>) {
+function Leaving({
+  producer: { id, left },
+  seats,
+}: {
+  readonly producer: BondedProducer
+  readonly seats: readonly Pool[]
+}) {
   const network = store.network.value
   const isSure = useSignal(false)
   if (network === undefined) return null
@@ -71,10 +71,12 @@ function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'produce
           I want producer {id} to leave for good
         </label>
         <Action
+          name="leave"
+          figure={String(id)}
+          subject={id}
           isSecondary={true}
           isDisabled={!isSure.value}
           calls={() => [leaveNetwork(network, id)]}
-          onDone={() => `Done. Producer ${id} has left.`}
         >
           Leave
         </Action>
@@ -88,9 +90,11 @@ function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'produce
       {seats.length > 0 && <p class="note">Keep its operator running until its terms have ended.</p>}
       {lockMessage !== undefined && <p class="note">{lockMessage}</p>}
       <Action
+        name="withdrawBond"
+        figure={String(id)}
+        subject={id}
         isDisabled={lockMessage !== undefined}
         calls={() => [withdrawBond(network, id)]}
-        onDone={() => 'Done. The bond is in your stake.'}
       >
         Withdraw the bond
       </Action>
@@ -98,7 +102,8 @@ function Leaving({ producer: { id, left }, seats }: Pick<OwnedProducer, 'produce
   )
 }
 
-function MyProducer({ producer, seats, pay, penalties, terms }: OwnedProducer) {
+function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: readonly Pool[] | undefined }) {
+  const history = useChainRead((...args) => readProducerHistory(...args, producer.id), READ_INTERVAL)
   const network = store.network.value
   if (network === undefined) return null
   const { id, bond, peerAddress } = producer
@@ -117,15 +122,17 @@ function MyProducer({ producer, seats, pay, penalties, terms }: OwnedProducer) {
           <Fact name="Pay in CDT">{formatAmount(pay.cdt, 2)}</Fact>
         </dl>
         <Action
+          name="claimPay"
+          figure={String(id)}
+          subject={id}
           isDisabled={!hasPay}
           calls={() => [claimPay(network, id)]}
-          onDone={() => 'Done. The ETH is in your stake, the CDT in your wallet.'}
         >
           {hasPay ? 'Claim the pay' : 'No pay to claim yet'}
         </Action>
         <DrawStatus producer={producer} isOwn={true} />
-        <Seats producer={producer} seats={seats} />
-        <PaidTerms terms={terms} />
+        {seats !== undefined && <Seats producer={producer} seats={seats} />}
+        {history !== undefined && <PaidTerms terms={history.terms} />}
       </section>
       <section class="card">
         <h2 class="row">
@@ -136,16 +143,19 @@ function MyProducer({ producer, seats, pay, penalties, terms }: OwnedProducer) {
             <Fact name="Penalties, not topped up">{formatAmount(producer.penalties)} ETH</Fact>
           </dl>
         )}
-        <Penalties penalties={penalties} />
-        <Action
-          isSecondary={true}
-          isHidden={standing !== 'active' || missing <= GWEI || store.overview.value?.isWoundDown === true}
-          calls={() => [addBond(network, id, missing)]}
-          onDone={() => 'Done. The bond is full again.'}
-        >
-          Top up with {formatAmount(missing)} ETH
-        </Action>
-        <Leaving producer={producer} seats={seats} />
+        <Penalties penalties={history?.penalties} />
+        {standing === 'active' && missing > GWEI && store.overview.value?.isWoundDown !== true && (
+          <Action
+            name="addBond"
+            figure={String(id)}
+            subject={id}
+            isSecondary={true}
+            calls={() => [addBond(network, id, missing)]}
+          >
+            Top up with {formatAmount(missing)} ETH
+          </Action>
+        )}
+        <Leaving producer={producer} seats={seats ?? []} />
         <dl class="facts">
           <Fact name="Operator">
             <code title={operator}>{`${operator.slice(0, 8)}…${operator.slice(-4)}`}</code>
@@ -155,6 +165,20 @@ function MyProducer({ producer, seats, pay, penalties, terms }: OwnedProducer) {
       </section>
     </div>
   )
+}
+
+/** It reads the seats of all these producers at once, so mount it again for other producers. */
+function MyProducers({ owned }: { readonly owned: readonly OwnedProducer[] }) {
+  const ids = owned.map(({ producer }) => producer.id)
+  const seats = useChainRead((_, view) => getSeats(view, ids), READ_INTERVAL)
+  return owned.map((entry) => (
+    <MyProducer key={entry.producer.id} {...entry} seats={seats && (seats.get(entry.producer.id) ?? [])} />
+  ))
+}
+
+function getActionName(printed: readonly PrintedCall[]): ActionName {
+  if (printed.some(({ owner }) => owner !== undefined)) return 'register'
+  return printed.some(({ move }) => move !== undefined) ? 'changeAddress' : 'sendPasted'
 }
 
 const getButtonLabel = ([first, ...more]: readonly PrintedCall[]): string =>
@@ -214,15 +238,12 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
           ),
       )}
       <Action
+        name={getActionName(printed ?? [])}
         inputError={validate()}
         isDisabled={printed === undefined}
         calls={() => printed?.map(({ call }) => call) ?? []}
         onDone={() => {
           text.value = ''
-          if (printed?.some(({ owner }) => owner !== undefined)) return 'Done. Now start the operator: openpools run'
-          return printed?.some(({ move }) => move !== undefined)
-            ? 'Done. If you start the operator with --address, give it the new one from now on.'
-            : 'Done.'
         }}
       >
         {printed === undefined
@@ -257,19 +278,9 @@ export function ProducerScreen() {
   const owned = useChainRead(async (network, view, overview): Promise<readonly OwnedProducer[] | undefined> => {
     const owner = connection.value?.account
     if (owner === undefined) return undefined
-    const producers = await getProducers(view, overview)
-    const active = producers.filter((producer) => producer.owner === owner.toLowerCase() && !producer.isBondWithdrawn)
-    const seats = active.length === 0 ? undefined : await getSeats(view)
+    const producers = await getOwnedProducers(network, view, overview, owner)
     return Promise.all(
-      active.map(async (producer) => {
-        const [pay, penalties, terms] = await Promise.all([
-          getClaimablePay(view, overview, producer.id),
-          // Many wallets' nodes have no old logs.
-          getPenalties(network, view, overview, producer.id).catch(() => undefined),
-          getPaidTerms(network, view, overview, producer.id).catch(() => undefined),
-        ])
-        return { producer, seats: seats?.get(producer.id) ?? [], pay, penalties, terms }
-      }),
+      producers.map(async (producer) => ({ producer, pay: await getClaimablePay(view, overview, producer.id) })),
     )
   })
   const ownsNone = owned?.length === 0
@@ -289,9 +300,9 @@ export function ProducerScreen() {
         <Hero title={owned.length === 1 ? 'Your producer' : 'Your producers'} />
       )}
       {owned === undefined && <ConnectFirst>Connect the wallet that owns your producer, or will.</ConnectFirst>}
-      {owned?.map((entry) => (
-        <MyProducer key={entry.producer.id} {...entry} />
-      ))}
+      {owned !== undefined && !ownsNone && (
+        <MyProducers key={owned.map(({ producer }) => producer.id).join()} owned={owned} />
+      )}
       {ownsNone && isWoundDown && (
         <section class="card empty">This network is wound down, and accepts no new producers.</section>
       )}

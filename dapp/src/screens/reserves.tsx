@@ -1,21 +1,13 @@
-import type { Pool } from '#client/network-state.ts'
-import { getPools } from '#client/pool-lifecycle.ts'
 import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { Hero } from '../components/hero.tsx'
-import { Members, PoolLink, TransactionLink, ValidatorLink } from '../components/links.tsx'
-import { LookUp } from '../components/look-up.tsx'
-import { TableHead } from '../components/table-head.tsx'
-import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE, parseId } from '../format.ts'
+import { TransactionLink } from '../components/links.tsx'
+import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
-import { getStageName } from '../stages.ts'
 import { useChainRead } from '../state.ts'
-import { formatTermEnd } from '../terms.ts'
 
 const TITLE = 'Proof of reserves'
-/** Pools on one page of the table. */
-const PAGE_SIZE = 25
 const UNIT = 10n ** 18n
 
 function Line({ name, note, amount, isSum = false }: { name: string; note?: string; amount: string; isSum?: boolean }) {
@@ -117,6 +109,7 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
         so there is no oracle. This page reads the balances out of the last proof, and adds them up in your browser.
       </p>
       <p class="note">The page trusts its node. Rewards and losses since that proof are not in these figures yet.</p>
+      <a href="#network">See each pool’s proven balance</a>
       {links.length <= MAX_LISTED_TRANSACTIONS ? (
         links
       ) : (
@@ -129,88 +122,14 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
   )
 }
 
-type Row = readonly [counted: ProvenPool, pool: Pool]
-
-function PoolRow({ row: [{ kind, amount }, pool] }: { readonly row: Row }) {
-  return (
-    <tr>
-      <td>
-        <PoolLink id={pool.id} /> <small>{pool.isSlashed ? 'Slashed' : getStageName(pool.stage)}</small>
-      </td>
-      <td>{pool.validatorIndex === undefined ? '–' : <ValidatorLink index={pool.validatorIndex} />}</td>
-      <td class="wide-only">
-        <Members ids={pool.members} />
-      </td>
-      <td class="wide-only">{formatTermEnd(pool)}</td>
-      <td>
-        {amount === undefined ? 'in the sum' : formatFixed(amount)} {kind === 'deposit' && <small>its deposit</small>}
-      </td>
-    </tr>
-  )
-}
-
-function Pools({
-  proof,
-  rows,
-  page,
-}: {
-  readonly proof: BalanceProof
-  readonly rows: readonly Row[]
-  readonly page: number
-}) {
-  const pages = Math.ceil(proof.pools.length / PAGE_SIZE)
-  return (
-    <section class="card">
-      <table>
-        <caption>Every pool in that proof</caption>
-        <TableHead
-          names={['Pool', 'Validator', 'Cluster', 'Term ends', 'Proven, ETH']}
-          wideOnly={['Cluster', 'Term ends']}
-        />
-        <tbody>
-          {rows.map((row) => (
-            <PoolRow key={row[0].id} row={row} />
-          ))}
-        </tbody>
-      </table>
-      <p class="note">
-        Stage, cluster and term are the current ones. Newer pools are under <a href="#network">Network</a>.
-      </p>
-      {pages > 1 && (
-        <>
-          <nav class="row" aria-label="Pages">
-            {page > 1 && <a href={`#reserves/${page - 1}`}>Previous</a>}
-            <span class="note">
-              Page {page} of {pages}
-            </span>
-            {page < pages && <a href={`#reserves/${page + 1}`}>Next</a>}
-          </nav>
-          <LookUp
-            label="Go to a pool"
-            placeholder="Its number"
-            toUrlFragment={(typed) => (parseId(typed) === undefined ? undefined : `#pools/${typed}`)}
-            invalidMessage="Enter the number of a pool, such as 12."
-          />
-        </>
-      )}
-    </section>
-  )
-}
-
-/** Shows the pools of the last balance proof, and adds them up to the share price. `subject` is a page number. */
-export function ReservesScreen({ subject }: { readonly subject: string }) {
+/** Adds the pools of the last balance proof up to the share price. */
+export function ReservesScreen() {
   const report = useChainRead(async (network, view, overview) => {
     const proof = await readLastBalanceProof(network, view, overview).catch(() => NO_LOGS_MESSAGE)
     if (proof === undefined) return 'There is no balance proof yet. Operators submit one every day or two.'
     if (typeof proof === 'string') return proof
-    const page = Math.max(1, Math.min(parseId(subject) ?? 1, Math.ceil(proof.pools.length / PAGE_SIZE)))
-    const pagePools = proof.pools.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)
-    const ids = pagePools.map(({ id }) => id)
-    const [pools, { netDeposits }] = await Promise.all([getPools(view, ids), view.read('stakingPool', 'cashPosition')])
-    const rows = pagePools.flatMap((proven, index): Row[] =>
-      pools[index] === undefined ? [] : [[proven, pools[index]]],
-    )
-    return { proof, overview, page, rows, sums: computeReserves(proof, overview, netDeposits) }
+    const { netDeposits } = await view.read('stakingPool', 'cashPosition')
+    return { proof, overview, sums: computeReserves(proof, overview, netDeposits) }
   })
   if (typeof report !== 'object') return <Hero title={TITLE}>{report ?? 'Reading the chain …'}</Hero>
   const { proof, sums, overview } = report
@@ -232,7 +151,6 @@ export function ReservesScreen({ subject }: { readonly subject: string }) {
           <Explanation proof={proof} />
         </div>
       </div>
-      {proof.pools.length > 0 && <Pools {...report} />}
     </>
   )
 }

@@ -81,12 +81,13 @@ export function Stake() {
         />
       )}
       <Action
+        name="stake"
+        figure={formatAmount(amount ?? 0n)}
         inputError={inputError}
         isDisabled={!amount}
         calls={(wallet) => buildCalls(wallet.account)}
         onDone={() => {
           text.value = ''
-          return `Done. ${formatAmount(amount ?? 0n)} ETH is staked, and shares in all rewards from now on.`
         }}
       >
         Stake{amount ? ` ${formatAmount(amount)} ETH` : ''}

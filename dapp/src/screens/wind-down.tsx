@@ -53,11 +53,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
       {hasOnlyDust && !isEmpty && (
         <p class="note">Only tiny requests are left. Their gas may cost more than they pay.</p>
       )}
-      <Action
-        isDisabled={isEmpty}
-        calls={({ account: owner }) => buildCalls(owner)}
-        onDone={() => 'Done. The ETH is in your account. Come back when more has arrived.'}
-      >
+      <Action name="redeem" isDisabled={isEmpty} calls={({ account: owner }) => buildCalls(owner)}>
         {isEmpty ? 'Nothing to redeem now' : 'Redeem my ETH'}
       </Action>
       <p class="note">The validators exit one after the other. You can redeem again whenever more ETH has arrived.</p>

@@ -97,17 +97,16 @@ function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }
   const selected = dropDust(network, paid)
   const ids = selected.map(({ id }) => id)
   const total = sumClaimable(selected)
+  if (total === 0n) return null
   return (
-    <section class={total > 0n ? 'card ready' : ''}>
-      {total > 0n && (
-        <h2>
-          <span class="number">{formatAmount(total)}</span> ETH are ready for you
-        </h2>
-      )}
+    <section class="card ready">
+      <h2>
+        <span class="number">{formatAmount(total)}</span> ETH are ready for you
+      </h2>
       <Action
-        isHidden={total === 0n}
+        name="claimWithdrawals"
+        figure={formatAmount(total)}
         calls={(wallet) => claimInBatches(network, ids, wallet.account)}
-        onDone={() => `Done. ${formatAmount(total)} ETH are in your account.`}
       >
         Claim {formatAmount(total)} ETH
       </Action>
@@ -128,7 +127,7 @@ function getPreviewRows(network: Network, overview: Overview, amount: bigint): r
   ]
 }
 
-function RequestForm({ waits, isHidden }: { readonly waits: WaitEstimate | undefined; readonly isHidden: boolean }) {
+function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
   const text = useSignal('')
   // The amount that "Max" filled in. The stake keeps growing after that, so this amount means "all of it".
   const maxAmount = useSignal(0n)
@@ -153,11 +152,9 @@ function RequestForm({ waits, isHidden }: { readonly waits: WaitEstimate | undef
   const calls = isValid ? withdraw(network, overview, account, amount === maxAmount.value ? 'all' : amount) : []
 
   return (
-    <form class={isHidden ? '' : 'card'}>
-      {!isHidden && (
-        <AmountField label="Amount" unit="bETH" text={text} balance={account && stakeValue.value} getMax={getMax} />
-      )}
-      {!isHidden && !!account?.wrapped && <p class="note">That includes your wbETH, at its value in bETH.</p>}
+    <form class="card">
+      <AmountField label="Amount" unit="bETH" text={text} balance={account && stakeValue.value} getMax={getMax} />
+      {!!account?.wrapped && <p class="note">That includes your wbETH, at its value in bETH.</p>}
       {isValid && waits !== undefined && (
         <Preview
           rows={getPreviewRows(network, overview, amount)}
@@ -167,13 +164,13 @@ function RequestForm({ waits, isHidden }: { readonly waits: WaitEstimate | undef
       )}
       {calls.length > 1 && <p class="note">This unwraps wbETH first. Your wallet may ask you twice.</p>}
       <Action
-        isHidden={isHidden}
+        name="requestWithdrawal"
+        figure={formatAmount(amount ?? 0n)}
         inputError={inputError}
         isDisabled={!isValid || waits === undefined}
         calls={() => calls}
         onDone={() => {
           text.value = ''
-          return 'Done. Your request is on the list below.'
         }}
       >
         Request {amount ? `${formatAmount(amount)} ETH` : 'withdrawal'}
@@ -200,7 +197,7 @@ export function Withdraw() {
           {!isLeaveOnly.value && <a href="#stake">Stake ETH</a>}
         </section>
       )}
-      <RequestForm waits={waits} isHidden={hasNoStake} />
+      {!hasNoStake && <RequestForm waits={waits} />}
       {openRequests.length > 0 && (
         <section>
           <h2>Your requests</h2>

@@ -61,7 +61,7 @@ export function Wrap() {
   const overview = store.overview.value
   const account = store.account.value
   const isWrapping = direction.value === 'Wrap'
-  const [from, to] = isWrapping ? ['bETH', 'wbETH'] : ['wbETH', 'bETH']
+  const from = isWrapping ? 'bETH' : 'wbETH'
   const balance = overview && account && (isWrapping ? convertToAssets(overview, account.shares) : account.wrapped)
 
   const typed = parseAmount(text.value)
@@ -82,6 +82,8 @@ export function Wrap() {
         />
       )}
       <Action
+        name={isWrapping ? 'wrap' : 'unwrap'}
+        figure={formatAmount(amount ?? 0n)}
         inputError={inputError}
         isDisabled={!amount}
         calls={(wallet) => {
@@ -90,7 +92,6 @@ export function Wrap() {
         }}
         onDone={() => {
           text.value = ''
-          return `Done. ${formatAmount(amount ?? 0n)} ${from} are now ${to}.`
         }}
       >
         {direction.value}

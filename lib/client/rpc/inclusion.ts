@@ -1,6 +1,6 @@
 import { type Provider, type TransactionReceipt, type TransactionResponse, toBeHex } from 'ethers'
 import { ChainError } from './errors.ts'
-import { getLogsPaged } from './logs.ts'
+import { type BlockRange, getLogsPaged } from './logs.ts'
 import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
 
 // Tracks a call that a wallet sends. The hash that the wallet returns may never be mined: "speed up" signs another
@@ -27,7 +27,7 @@ export type SentCall = {
   /** The call, or the last call of a batch. */
   readonly call: Call
   readonly before: StateBeforeSend
-  /** The hash that the wallet has returned, if any. */
+  /** The hash that the wallet has returned. A batch has none, and neither has a call whose answer was lost. */
   readonly hash?: string
   /** Asks the wallet for the outcome. Undefined while the call is pending. Rejects if the wallet cannot tell. */
   readonly getWalletOutcome?: () => Promise<Outcome | undefined>
@@ -71,6 +71,23 @@ async function readMinedOutcome(
 }
 
 /**
+ * Returns the transaction that has used an account's nonce, by a binary search over the blocks.
+ * @throws The node's error if it has pruned the state of these blocks.
+ */
+async function findByNonce(provider: Provider, account: string, nonce: number, blocks: BlockRange) {
+  let { from, to } = blocks
+  while (from < to) {
+    const middle = Math.floor((from + to) / 2)
+    if ((await provider.getTransactionCount(account, middle)) > nonce) to = middle
+    else from = middle + 1
+  }
+  const block = await provider.getBlock(to, true)
+  return block?.prefetchedTransactions.find(
+    (candidate) => isSameHex(candidate.from, account) && candidate.nonce === nonce,
+  )
+}
+
+/**
  * Waits until the call is mined, under whatever hash, or until it can no longer be. That can take days while a Safe
  * collects signatures.
  * @throws Only the signal's reason.
@@ -84,6 +101,7 @@ export async function waitForOutcome(
   const checkedHashes = new Set<string>()
   let readUntil = before.block
   let replacedPolls = 0
+  let uncheckedNonce = before.nonce
   /** The nonce of the transaction, once the node has seen it. */
   let nonce: number | undefined
 
@@ -113,6 +131,17 @@ export async function waitForOutcome(
     return undefined
   }
 
+  /** Finds a call that has left no log, because it failed or is a plain transfer. It checks one nonce at each poll. */
+  const findReceiptByNonce = async (usedNonces: number): Promise<TransactionReceipt | null> => {
+    uncheckedNonce = Math.max(uncheckedNonce, nonce ?? 0)
+    if (uncheckedNonce >= usedNonces) return null
+    const transaction = await findByNonce(provider, account, uncheckedNonce, { from: before.block + 1, to: readUntil })
+    if (transaction !== undefined && containsCall(transaction, sent))
+      return provider.getTransactionReceipt(transaction.hash)
+    uncheckedNonce++
+    return null
+  }
+
   const poll = async (): Promise<InclusionResult | undefined> => {
     const receipt = await pollReceipt()
     if (receipt !== null) {
@@ -124,9 +153,15 @@ export async function waitForOutcome(
     if (walletOutcome === 'done') return { outcome: walletOutcome, hash: await findHashInLogs().catch(() => undefined) }
     const minedHash = await findHashInLogs()
     if (minedHash !== undefined) return { outcome: 'done', hash: minedHash }
-    // Without a hash this is a batch, whose nonce is unknown: an account upgrade (EIP-7702) uses one too.
-    const isNonceUsed =
-      hash !== undefined && (await provider.getTransactionCount(account, readUntil)) > (nonce ?? before.nonce)
+    const usedNonces = await provider.getTransactionCount(account, readUntil)
+    const ownReceipt = await findReceiptByNonce(usedNonces).catch(() => null)
+    if (ownReceipt !== null) {
+      const outcome = await readMinedOutcome(ownReceipt, sent)
+      return outcome && { outcome, hash: ownReceipt.hash }
+    }
+    // Without a hash the call's nonce is unknown. The wallet may still be asking the user, or this is a batch, whose
+    // account upgrade (EIP-7702) uses a nonce too.
+    const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
     replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
     return replacedPolls < POLLS_UNTIL_REPLACED ? undefined : { outcome: 'replaced' }
   }

@@ -25,6 +25,23 @@ const FIND_OVERFLOWS = `[...document.querySelectorAll('.card *')]
   .filter((element) => element.checkVisibility() && element.getBoundingClientRect().right > element.closest('.card').getBoundingClientRect().right)
   .map((element) => element.textContent)`
 
+/** Returns each figure, with its unit, that is spread over two lines. */
+const FIND_BROKEN_FIGURES = `(() => {
+  const broken = []
+  const walker = document.createTreeWalker(document.querySelector('#page') ?? document.head, NodeFilter.SHOW_TEXT)
+  while (walker.nextNode()) {
+    const node = walker.currentNode
+    if (node.parentElement.closest('code, .address')) continue
+    for (const { 0: figure, index } of node.data.matchAll(/\\b\\d[\\d,.]*\\b(\\s(%|\\w*ETH|CDT))?/g)) {
+      const range = new Range()
+      range.setStart(node, index)
+      range.setEnd(node, index + figure.length)
+      if (new Set([...range.getClientRects()].map(({ top }) => top)).size > 1) broken.push(figure)
+    }
+  }
+  return broken
+})()`
+
 /** Colors change only the contrast, and a wide window shows all that a narrow one does. */
 const VARIANTS = [
   { colorScheme: 'light', width: 360, rules: {} },
@@ -112,6 +129,7 @@ export async function assertPageReadable(page: Page, name: string): Promise<void
     const fits = await page.evaluate<boolean>('document.documentElement.scrollWidth <= innerWidth')
     assert.ok(fits, `${variant}: wider than its window`)
     assert.deepEqual(await page.evaluate(FIND_OVERFLOWS), [], `${variant}: wider than its card`)
+    assert.deepEqual(await page.evaluate(FIND_BROKEN_FIGURES), [], `${variant}: figures on two lines`)
     const options = JSON.stringify({ ...rules, resultTypes: ['violations'] })
     const violations = await page.evaluate<string[]>(
       `axe.run(${options}).then((r) => r.violations.map((v) => v.id + " " + v.nodes[0].html))`,

@@ -32,7 +32,7 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await page.getByLabel('Amount').fill('2.5')
   await waitForText('This unwraps wbETH first.')
   await button('Request 2.5 ETH').click()
-  await waitForText('Done. Your request is on the list below.')
+  await waitForText('Done. Your request is listed under Withdraw.')
   const before = (await user.provider?.getBalance(user)) ?? 0n
   await button(/^Claim 2\.49\d+ ETH/).click()
   await waitForText(/^Done\. 2\.49\d+ ETH are in your account\./)

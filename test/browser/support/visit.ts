@@ -1,11 +1,16 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type BaseWallet, toQuantity } from 'ethers'
 import type { FrameLocator } from 'playwright-core'
+import { writePage } from '#cli/page/write.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
 import { servePage } from '#dapp/server/serve.ts'
 import { until } from '#test/support/adapters/wait.ts'
 import { builtPage, newPage, openBrowser } from './browser.ts'
 import { assertKeyboard, assertReadable, waitForTextFast } from './checks.ts'
 import { installWallet, type Presence } from './wallet.ts'
+import { serveDirectory, servePublicNode } from './web-host.ts'
 
 /** The name of what has the focus. */
 const FOCUSED = "document.activeElement.labels?.[0]?.textContent ?? document.activeElement.textContent ?? ''"
@@ -15,20 +20,26 @@ type Options = {
   readonly registry: string
   readonly rpcUrl: string
   readonly user: BaseWallet
-  /** With a beacon node, the server builds balance proofs. */
+  /** With a beacon node, the page's own server builds balance proofs, and tabs open that server by default. */
   readonly beaconUrl?: string
 }
+/**
+ * Where a tab gets the page from.
+ * - `public`: the written page on a static web host, with a public node
+ * - `wallet`: the same without a public node, so the page reads the chain only through a wallet
+ * - `server`: the page's own server
+ */
+export type Hosting = 'public' | 'wallet' | 'server'
 export type TabOptions = {
   readonly user?: BaseWallet
   readonly presence?: Presence
   readonly isPhone?: boolean
-  /** Without a server, the page is a set of static files, and reads the chain through the wallet. */
-  readonly hasServer?: boolean
+  readonly hosting?: Hosting
 }
 export type Tab = Awaited<ReturnType<Visit['tab']>>
 export type Visit = Awaited<ReturnType<typeof openVisit>>
 
-/** Serves the page, and opens it in a browser with one tab and one wallet. */
+/** Hosts the page in each way, and opens it in a browser with one tab and one wallet. */
 export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: Options) {
   const [files, browser] = await Promise.all([builtPage(), openBrowser()])
   const ended = new AbortController()
@@ -42,15 +53,22 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: 
           ),
         }
   const server = await servePage({ files: async () => files, registry, rpcUrls: [rpcUrl], ...prover })
+  const publicNode = await servePublicNode(rpcUrl)
+  const directory = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
+  const settings = { chainId: Number(chainId), registry }
+  writePage(join(directory, 'public'), files, { ...settings, publicRpcUrl: publicNode.url })
+  writePage(join(directory, 'wallet'), files, settings)
+  const host = await serveDirectory(directory)
+  const urls = { public: `${host.url}/public/`, wallet: `${host.url}/wallet/`, server: server.url }
+  const defaultHosting: Hosting = beaconUrl === undefined ? 'public' : 'server'
+  const url = urls[defaultHosting]
 
   /** Opens a tab with a wallet of its own, by default for the same user. */
-  const tab = async ({ user: owner = user, presence, isPhone = false, hasServer = true }: TabOptions = {}) => {
+  const tab = async ({ user: owner = user, presence, isPhone = false, hosting = defaultHosting }: TabOptions = {}) => {
     const page = await newPage(
       browser,
       isPhone ? { isMobile: true, hasTouch: true, viewport: { width: 360, height: 740 } } : {},
     )
-    if (!hasServer)
-      await page.route('**/network.json', (route) => route.fulfill({ json: { chainId: Number(chainId), registry } }))
     const wallet = await installWallet(page, owner, toQuantity(chainId), presence)
     const button = (name: string | RegExp) => page.getByRole('button', { name })
     return {
@@ -68,7 +86,7 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: 
       /** Loads a screen from scratch. */
       to: async (screen: string) => {
         await page.goto('about:blank')
-        await page.goto(`${server.url}#${screen}`)
+        await page.goto(`${urls[hosting]}#${screen}`)
       },
       /** Presses Tab until something with this name has the focus. */
       tabTo: (name: string) =>
@@ -81,32 +99,35 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: 
 
   const first = await tab()
   const { page } = first
-  /** The browser's console messages and errors, and the URLs that it requested from other hosts. */
+  /** The browser's console messages and errors, and the URLs that it requested from hosts other than its own and the public node. */
   const complaints: string[] = []
   page.on('console', (message) => complaints.push(message.text()))
   page.on('pageerror', (error) => complaints.push(error.message))
   page.on('request', (request) => {
-    if (!request.url().startsWith(server.url) && !/^(data|blob):/.test(request.url())) complaints.push(request.url())
+    if (![url, publicNode.url, 'data:', 'blob:'].some((start) => request.url().startsWith(start)))
+      complaints.push(request.url())
   })
-  await page.goto(server.url)
+  await page.goto(url)
 
   return {
     ...first,
-    url: server.url,
+    url,
+    urls,
     files,
     browser,
     complaints,
     tab,
     /** Connects the first tab's wallet, unless the page remembers it already. */
     ensureConnected: async () => {
-      if ((await page.evaluate('localStorage.length')) === 0) await first.connect()
+      if ((await page.evaluate("localStorage.getItem('open-pools:wallet')")) === null) await first.connect()
     },
-    assertKeyboard: (screens: readonly string[]) => assertKeyboard(page, server.url, screens),
-    assertReadable: (screens: readonly string[]) => assertReadable(page, server.url, screens),
+    assertKeyboard: (screens: readonly string[]) => assertKeyboard(page, url, screens),
+    assertReadable: (screens: readonly string[]) => assertReadable(page, url, screens),
     close: async () => {
       ended.abort()
       await browser.close()
-      server.close()
+      for (const each of [server, publicNode, host]) each.close()
+      rmSync(directory, { recursive: true })
     },
   }
 }

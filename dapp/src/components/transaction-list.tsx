@@ -1,0 +1,93 @@
+import { useSignal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
+import { ACTIONS } from '../actions.ts'
+import { shortenAddress } from '../format.ts'
+import { needsWallet } from '../state.ts'
+import { dismiss, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
+import { connection } from '../wallet.ts'
+import { TransactionLink } from './links.tsx'
+
+const STEPS = ['Confirm in wallet', 'Pending', 'Done'] as const
+/** The index into `STEPS` of each stage in which the action is open. */
+const CURRENT_STEP: Readonly<Partial<Record<Stage, number>>> = { preparing: 0, confirming: 0, pending: 1, unknown: 1 }
+
+/** Most transactions are in a block within a minute. */
+const LONG_WAIT_MS = 60_000
+
+/** Returns whether a minute has passed since `time` (milliseconds since 1970). */
+function useIsLate(time: number): boolean {
+  const isLate = useSignal(false)
+  useEffect(() => {
+    const markLate = () => {
+      isLate.value = true
+    }
+    const timer = setTimeout(markLate, time + LONG_WAIT_MS - Date.now())
+    return () => clearTimeout(timer)
+  }, [time])
+  return isLate.value
+}
+
+function getMessage({ action, figure, stage, error, sent }: Transaction, isLate: boolean): string {
+  if (stage === 'done') return `Done. ${ACTIONS[action].done(figure)}`
+  if (stage === 'failed') return error
+  if (stage === 'unknown')
+    return `${error} It may have been sent anyway. Check your wallet, and dismiss this before you send it again.`
+  if (sent !== undefined && needsWallet.value) return 'Connect your wallet on this page’s chain to see the result.'
+  if (!isLate) return ''
+  return stage === 'pending'
+    ? 'It is still pending. Its fee may be low, or your Safe needs more signatures. Do not send it again: it stays valid, even if you dismiss it here.'
+    : 'Your wallet has not answered. If it shows neither a request nor a transaction, dismiss this.'
+}
+
+function TransactionItem({ transaction }: { readonly transaction: Transaction }) {
+  const { id, action, figure, account, stage, sent, startedAt } = transaction
+  const message = getMessage(transaction, useIsLate(startedAt))
+  const currentStep = CURRENT_STEP[stage]
+  // A wallet that reports a status may have returned a hash of its own, which no explorer knows.
+  const pendingHash = sent?.batchId === undefined ? sent?.hash : undefined
+  const hashes = [...transaction.hashes, ...(pendingHash === undefined ? [] : [pendingHash])]
+  return (
+    <li class="transaction" data-stage={stage}>
+      <div class="row">
+        <strong>
+          {ACTIONS[action].title(figure)}
+          {stage === 'failed' && ' failed'}
+          {account !== connection.value?.account && <span class="note"> by {shortenAddress(account)}</span>}
+        </strong>
+        <button type="button" class="quiet" onClick={() => dismiss(id)}>
+          Dismiss
+        </button>
+      </div>
+      {isOpen(transaction) && (
+        <ol class="stages">
+          {STEPS.map((name, index) => (
+            <li
+              key={name}
+              class={index < (currentStep ?? 0) ? 'past' : ''}
+              aria-current={index === currentStep ? 'step' : undefined}
+            >
+              {name}
+            </li>
+          ))}
+        </ol>
+      )}
+      {message !== '' && <p class={stage === 'done' ? 'done' : transaction.error ? 'error' : 'note'}>{message}</p>}
+      {hashes.map((hash) => (
+        <p key={hash} class="note">
+          Transaction <TransactionLink hash={hash} />
+        </p>
+      ))}
+    </li>
+  )
+}
+
+/** Shows the stage of each of the user's actions, on every screen and however far the page is scrolled. */
+export function TransactionList() {
+  return (
+    <ul class="transactions" aria-label="Your transactions" aria-live="polite">
+      {transactions.value.map((transaction) => (
+        <TransactionItem key={transaction.id} transaction={transaction} />
+      ))}
+    </ul>
+  )
+}

@@ -1,0 +1,69 @@
+import { effect } from '@preact/signals'
+import type { Network } from '#client/network.ts'
+import { type InclusionResult, type Outcome, waitForOutcome } from '#client/rpc/inclusion.ts'
+import { refresh, store } from './state.ts'
+import {
+  INTERRUPTED,
+  type Sent,
+  sendingIds,
+  type Transaction,
+  toFailed,
+  transactions,
+  updateTransaction,
+} from './transactions.ts'
+import { type Connection, connection, readBatchOutcome } from './wallet.ts'
+
+const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
+  failed: 'The transaction was included, but it failed. Only the network fee was paid.',
+  replaced: 'This transaction was cancelled, or replaced by another. Check your wallet before you try again.',
+}
+
+/** Returns the record of an action after the chain has decided its open call. */
+function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {
+  const hashes = hash === undefined ? transaction.hashes : [...transaction.hashes, hash]
+  if (outcome !== 'done') return toFailed({ ...transaction, hashes }, FAILURE_MESSAGES[outcome])
+  const next = { ...transaction, hashes, doneCount: transaction.doneCount + 1, sent: undefined, error: '' }
+  if (transaction.sent?.isLast === true) return { ...next, stage: 'done' }
+  return sendingIds.has(transaction.id) ? { ...next, stage: 'preparing' } : toFailed(next, INTERRUPTED)
+}
+
+type Sources = { readonly network: Network; readonly wallet: Connection | undefined }
+
+/** @throws Only the signal's reason. */
+async function follow(transaction: Transaction, sent: Sent, { network, wallet }: Sources, signal: AbortSignal) {
+  const { account } = transaction
+  const { to, data, value, block, nonce, hash, batchId } = sent
+  const canAskWallet = batchId !== undefined && wallet?.account === account
+  const result = await waitForOutcome(
+    network.provider,
+    {
+      account,
+      call: { to, data, value: BigInt(value) },
+      before: { block, nonce },
+      ...(hash === undefined ? {} : { hash }),
+      ...(canAskWallet ? { getWalletOutcome: () => readBatchOutcome(wallet, batchId) } : {}),
+    },
+    signal,
+  )
+  // The new balances have to be on the page before it says "Done".
+  await refresh()
+  signal.throwIfAborted()
+  updateTransaction(transaction.id, applyOutcome(transaction, result))
+}
+
+/**
+ * Follows every call that a wallet was asked to send, until the chain has decided it. That does not depend on the
+ * wallet's answer, which a reload loses, and which some wallets never give.
+ */
+export function followTransactions(): void {
+  effect(() => {
+    const network = store.network.value
+    const wallet = connection.value
+    const outdated = new AbortController()
+    for (const transaction of transactions.value) {
+      if (network === undefined || transaction.sent === undefined) continue
+      follow(transaction, transaction.sent, { network, wallet }, outdated.signal).catch(() => undefined)
+    }
+    return () => outdated.abort()
+  })
+}

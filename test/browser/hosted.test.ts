@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it, type TestContext } from 'node:test'
+import { type BaseWallet, parseEther, toQuantity } from 'ethers'
+import { getInterface } from '#client/contracts.ts'
+import { SCREEN_TITLES } from '#dapp/src/screen-titles.ts'
+import { until } from '../support/adapters/wait.ts'
+import { SMALL } from '../support/network/network.ts'
+import { openpools } from '../support/processes/operator-process.ts'
+import { CHROMIUM, newPage } from './support/browser.ts'
+import { assertPageReadable } from './support/checks.ts'
+import { misdirect } from './support/malicious-node.ts'
+import { type ServedNetwork, serveNetwork } from './support/network.ts'
+import { REFRESH, ROUTES } from './support/screens.ts'
+import { openVisit, type TabOptions, type Visit } from './support/visit.ts'
+import { installWallet, OTHER_CHAIN } from './support/wallet.ts'
+import { serveDirectory, servePublicNode } from './support/web-host.ts'
+
+const ETH = parseEther('1')
+const API_KEY = 'my-secret-key'
+const NEEDS_WALLET = 'This page needs a wallet to read the chain.'
+
+describe('the page on a web host', {
+  skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
+}, () => {
+  let chain: ServedNetwork
+  let visit: Visit
+  let user: BaseWallet
+
+  before(async () => {
+    chain = await serveNetwork({ parameters: SMALL })
+    for (let day = 0; day < 2; day++) await chain.advance({ days: 1 })
+    user = await chain.createUser(100n * ETH)
+    visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
+    await visit.page.close()
+  })
+  after(async () => {
+    await visit?.close()
+    chain?.close()
+  })
+
+  async function openTab(t: TestContext, options: TabOptions = {}) {
+    const tab = await visit.tab(options)
+    t.after(() => tab.page.close())
+    return tab
+  }
+
+  /** Runs `page --write` with a node whose URL has a key, and serves the result under `/stake/`. */
+  async function writeAndHost(t: TestContext, flags: readonly string[]) {
+    const dir = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
+    const requests: string[] = []
+    const host = await serveDirectory(dir, requests)
+    t.after(() => {
+      host.close()
+      rmSync(dir, { recursive: true })
+    })
+    const network = ['--rpc-url', `${chain.rpcUrl}/${API_KEY}`, '--registry', chain.addresses.registry]
+    const { stderr } = await openpools(['page', ...network, '--write', join(dir, 'stake'), ...flags])
+    const written = globSync('**/*.*', { cwd: dir }).map((name) => readFileSync(join(dir, name), 'utf8'))
+    assert.ok(!written.some((content) => content.includes(API_KEY) || content.includes(chain.rpcUrl)))
+    return { dir, requests, url: host.url, stderr }
+  }
+
+  it('shows the APR, the total and the reserves without a wallet, from the node of --public-rpc-url', async (t) => {
+    const node = await servePublicNode(chain.rpcUrl)
+    t.after(node.close)
+    const { url } = await writeAndHost(t, ['--public-rpc-url', node.url])
+    const page = await newPage(visit.browser)
+    t.after(() => page.close())
+    await page.goto(`${url}/stake/`)
+    await page.getByText(/^(APR|Return)\d.*after fees$/).waitFor()
+    await page.getByText(/^Total staked\d/).waitFor()
+    await page.getByRole('link', { name: 'Reserves' }).click()
+    await page.getByText('It adds up, to the wei.').waitFor()
+    // The content security policy allows no other node.
+    const other = JSON.stringify(chain.rpcUrl)
+    assert.equal(
+      await page.evaluate(`fetch(${other}, { method: 'POST', body: '{}', mode: 'no-cors' }).catch(() => 'blocked')`),
+      'blocked',
+    )
+  })
+
+  it('does not publish the URL that the command itself uses, even if it is named as the public one', async (t) => {
+    const { stderr } = await writeAndHost(t, ['--public-rpc-url', `${chain.rpcUrl}/${API_KEY}`])
+    assert.match(stderr, /may contain your API key/)
+  })
+
+  it('reads the chain through the wallet alone, without storage, and not in a stranger’s frame', async (t) => {
+    const { dir, requests, url } = await writeAndHost(t, [])
+    const page = await newPage(visit.browser)
+    t.after(() => page.close())
+    const wallet = await installWallet(page, user, toQuantity(chain.chainId))
+    // Some people forbid all pages to store anything.
+    await page.addInitScript(
+      "Object.defineProperty(window, 'localStorage', { get: () => { throw new DOMException('denied') } })",
+    )
+    const button = (name: string) => page.getByRole('button', { name }).first()
+    await page.goto(`${url}/stake/#network`)
+    await button('Connect a wallet').click()
+    await button('Test Wallet').click()
+    await page.getByRole('row', { name: /^Pool.1 Validating/ }).waitFor()
+    await page.getByRole('link', { name: 'Stake', exact: true }).click()
+    await page.getByLabel('Amount').fill('1')
+    await button('Stake 1 ETH').click()
+    await page.getByText('Done. 1 ETH is staked').waitFor()
+    assert.ok(
+      requests.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
+      requests.join(),
+    )
+    // The wallet disappears.
+    wallet.isLocked = true
+    await page.evaluate("dispatchEvent(new Event('test:accountsChanged'))")
+    await button('Connect a wallet').waitFor()
+    writeFileSync(join(dir, 'trap.html'), '<iframe src="stake/"></iframe>')
+    await page.goto(`${url}/trap.html`)
+    await page.frameLocator('iframe').getByText('works in a window of its own only').waitFor()
+  })
+
+  for (const isConnected of [false, true]) {
+    it(`says on each screen that it needs a wallet, with no public node and ${isConnected ? 'a wallet on another chain' : 'no wallet'}`, async (t) => {
+      const tab = await openTab(t, { hosting: 'wallet' })
+      tab.wallet.chainId = OTHER_CHAIN
+      await tab.to('stake')
+      if (isConnected) await tab.connect()
+      for (const { name, route } of ROUTES) {
+        await tab.to(route)
+        await tab.waitForText(NEEDS_WALLET)
+        await tab.button(isConnected ? 'Switch to' : 'Connect a wallet').waitFor()
+        assert.equal(await tab.page.title(), `${SCREEN_TITLES[name]} · Open Pools`)
+      }
+      await assertPageReadable(tab.page, 'a screen that needs a wallet')
+    })
+  }
+
+  for (const isOnOtherChain of [false, true]) {
+    it(`deposits into the real pool if the public node names a false one, ${isOnOtherChain ? 'after a switch of chains' : 'and asks that node nothing about the account'}`, async (t) => {
+      const staker = await chain.createUser(10n * ETH)
+      const tab = await openTab(t, { user: staker })
+      await misdirect(tab.page, { real: chain.addresses.stakingPool, other: `0x${'ba'.repeat(20)}` })
+      const bodies: string[] = []
+      tab.page.on('request', (request) => bodies.push(request.postData() ?? ''))
+      if (isOnOtherChain) tab.wallet.chainId = OTHER_CHAIN
+      await tab.to('stake')
+      await tab.waitForText('Total staked')
+      await tab.connect()
+      await tab.page.getByLabel('Amount').fill('1')
+      if (isOnOtherChain) await tab.button('Switch to').click()
+      await tab.button('Stake 1 ETH').click()
+      await tab.waitForText('Done. 1 ETH is staked')
+      assert.ok((await chain.stakingPool.balanceOf(staker)) > ETH - 10n)
+      const account = staker.address.slice(2).toLowerCase()
+      if (!isOnOtherChain) assert.ok(!bodies.some((body) => body.toLowerCase().includes(account)))
+    })
+  }
+
+  it('reads all producers only once to find an owner’s, if the wallet’s node has no old logs', async (t) => {
+    const owner = await chain.createUser(ETH)
+    await chain.producers.connect(await chain.as((await chain.producers.producer(2)).owner)).proposeOwner(2, owner)
+    await chain.producers.connect(owner).acceptOwner(2)
+    const tab = await openTab(t, { user: owner })
+    const views = getInterface('views')
+    const counts: number[] = []
+    tab.wallet.nodeError = (method, [call]) => {
+      const { to, data } = Object(call)
+      const parsed = to?.toLowerCase() === chain.addresses.views.toLowerCase() ? views.parseTransaction({ data }) : null
+      if (parsed?.name === 'producers') counts.push(parsed.args[0].length)
+      return method === 'eth_getLogs' ? { code: 4444, message: 'pruned history unavailable' } : undefined
+    }
+    await tab.to('producer')
+    await tab.connect()
+    await tab.page.getByRole('heading', { name: /^Producer 2 / }).waitFor()
+    await tab.page.evaluate(REFRESH)
+    await until('a refresh', () => counts.length > 2)
+    assert.deepEqual(counts.slice(0, 3), [Number(await chain.producers.lastProducerId()), 1, 1])
+  })
+
+  it('works with a wallet while the public node is down', async (t) => {
+    const tab = await openTab(t)
+    await tab.page.route('**/rpc', (route) => route.abort())
+    await tab.to('stake')
+    await tab.waitForText('Ethereum does not answer.')
+    await tab.connect()
+    await tab.waitForText('Total staked')
+    assert.equal(await tab.page.getByText('Ethereum does not answer.').count(), 0)
+  })
+})

@@ -1,0 +1,231 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it, type TestContext } from 'node:test'
+import { keccak256 } from 'ethers'
+import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
+import { until } from '../support/adapters/wait.ts'
+import { ACTION_CASES, type Scene } from './support/action-cases.ts'
+import { type ActiveNetwork, ETH, startActiveNetwork } from './support/active-network.ts'
+import { CHROMIUM } from './support/browser.ts'
+import { assertPageReadable, fastForwardUntil } from './support/checks.ts'
+import { REFRESH, ROUTES } from './support/screens.ts'
+import { assertTranslated, translate } from './support/translation.ts'
+import { openVisit, type Tab, type Visit } from './support/visit.ts'
+import { OTHER_CHAIN } from './support/wallet.ts'
+
+/** Each test has a user and a translated tab of its own, and its changes to the chain are undone. */
+describe('a transaction on the page', {
+  skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
+}, () => {
+  let chain: ActiveNetwork
+  let visit: Visit
+
+  before(async () => {
+    chain = await startActiveNetwork()
+    // Withdrawals need ETH that no pool has taken.
+    await chain.stake(5n * ETH)
+    visit = await openVisit({ ...chain, registry: chain.addresses.registry, user: await chain.createUser(ETH) })
+    await visit.page.close()
+  })
+  after(async () => {
+    await visit?.close()
+    chain?.close()
+  })
+
+  /** Opens the form of an action, and fills it in. */
+  async function prepare(t: TestContext, name: ActionName): Promise<Scene> {
+    const undo = await chain.save()
+    const user = await chain.createUser(10n * ETH)
+    const tab = await visit.tab({ user })
+    t.after(() => tab.page.close().then(undo))
+    const scene = { chain, user, tab }
+    const { arrange, screen, fill } = ACTION_CASES[name]
+    await arrange?.(scene)
+    await translate(tab.page)
+    await tab.page.clock.install()
+    await tab.to(screen)
+    await tab.connect()
+    await fill?.(scene)
+    return scene
+  }
+
+  /**
+   * Clicks an action's button, and keeps the transaction after `earlierCalls` others from the chain.
+   * @param answer Decides when and how the wallet answers the page. By default it returns the hash at once.
+   * @returns The transaction's hash, and a function that has the chain include it.
+   */
+  async function sendAndHold(
+    { tab }: Scene,
+    name: ActionName,
+    { earlierCalls = ACTION_CASES[name].earlierCalls ?? 0, answer = async (): Promise<unknown> => undefined } = {},
+  ) {
+    const { broadcast } = tab.wallet
+    let held: Parameters<typeof broadcast> | undefined
+    tab.wallet.broadcast = (...signed) => {
+      if (tab.wallet.transactionRequests !== earlierCalls + 1) return broadcast(...signed)
+      held = signed
+      return answer()
+    }
+    await tab.button(ACTION_CASES[name].button).dblclick()
+    await fastForwardUntil(tab.page, 'the wallet is asked', () => held !== undefined).catch(async () =>
+      assert.fail(`the page says "${await tab.page.locator('main').textContent()}"`),
+    )
+    const signed = held ?? assert.fail()
+    return { hash: keccak256(signed[0]), include: () => broadcast(...signed) }
+  }
+
+  const waitForStep = ({ page }: Tab, step: string) =>
+    page.locator('.transaction [aria-current=step]', { hasText: step }).waitFor()
+  const open = ({ page }: Tab, route: string) => page.evaluate(`location.hash = '${route}'`)
+  const never = () => new Promise(() => undefined)
+
+  for (const name of ACTION_NAMES) {
+    it(`${name}: stays pending on another screen and after a reload, is sent once, and ends visibly`, async (t) => {
+      const scene = await prepare(t, name)
+      const { tab } = scene
+      const { screen, fill, earlierCalls = 0, result = /^Done\. / } = ACTION_CASES[name]
+      const { hash, include } = await sendAndHold(scene, name)
+      await waitForStep(tab, 'Pending')
+      await assertTranslated(tab.page)
+
+      await open(tab, 'contracts')
+      await tab.waitForText('Is this deployment genuine?')
+      await waitForStep(tab, 'Pending')
+      await tab.to(screen)
+      await waitForStep(tab, 'Pending')
+      await fill?.(scene)
+      assert.ok(await tab.button('Waiting for Ethereum').isDisabled())
+
+      await include()
+      await tab.waitForTextFast(result)
+      assert.equal(await tab.page.locator('.transaction code').last().textContent(), hash)
+      assert.equal(tab.wallet.transactionRequests, earlierCalls + 1)
+      await assertTranslated(tab.page)
+      await tab.button('Dismiss').click()
+      await tab.page.locator('.transaction').waitFor({ state: 'detached' })
+    })
+  }
+
+  // A plain transfer leaves no log, so only its nonce leads to it.
+  for (const name of ['stake', 'sendPasted'] as const) {
+    it(`${name}: is found if the page is reloaded while the wallet asks, and the user confirms later`, async (t) => {
+      const scene = await prepare(t, name)
+      const { include } = await sendAndHold(scene, name, { answer: never })
+      await scene.tab.page.reload()
+      await waitForStep(scene.tab, 'Confirm in wallet')
+      await include()
+      await scene.tab.waitForTextFast(/^Done\. /)
+    })
+  }
+
+  it('fails visibly if it reverts in its block, and the wallet never answers', async (t) => {
+    const scene = await prepare(t, 'stake')
+    const { include } = await sendAndHold(scene, 'stake', { answer: never })
+    await chain.wait({ epochs: chain.parameters.staleAfter + 1n })
+    await include()
+    await scene.tab.waitForTextFast('The transaction was included, but it failed.')
+  })
+
+  it('is not offered again after an error of a wallet that has sent it all the same', async (t) => {
+    const scene = await prepare(t, 'stake')
+    const { include } = await sendAndHold(scene, 'stake', { answer: () => Promise.reject(new Error('Timed out')) })
+    await scene.tab.waitForText('It may have been sent anyway.')
+    assert.ok(await scene.tab.button('Check your wallet').isDisabled())
+    await assertPageReadable(scene.tab.page, 'an unknown result')
+    await include()
+    await scene.tab.waitForTextFast('Done. 1.5 ETH is staked')
+  })
+
+  for (const [what, change, event] of [
+    ['is locked', { isLocked: true }, 'accountsChanged'],
+    ['switches to another chain', { chainId: OTHER_CHAIN }, 'chainChanged'],
+  ] as const) {
+    it(`ends visibly if the wallet ${what} meanwhile`, async (t) => {
+      const scene = await prepare(t, 'stake')
+      const { tab } = scene
+      const { include } = await sendAndHold(scene, 'stake')
+      await waitForStep(tab, 'Pending')
+      Object.assign(tab.wallet, change)
+      await tab.page.evaluate(`dispatchEvent(new Event('test:${event}'))`)
+      await tab.button(/^(Connect a wallet|Switch to)/).waitFor()
+      await include()
+      await tab.waitForTextFast('Done. 1.5 ETH is staked')
+    })
+  }
+
+  it('says that only the approval is done if the page is reloaded before the second call', async (t) => {
+    const scene = await prepare(t, 'lockCdt')
+    const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
+    await scene.tab.page.reload()
+    await include()
+    await scene.tab.waitForTextFast('The first transaction is done, but not the next. The page was left too early')
+  })
+
+  it('is shown on every screen, outlasts failed requests, and stays away once it is dismissed', async (t) => {
+    const scene = await prepare(t, 'stake')
+    const { tab } = scene
+    let failed = 0
+    tab.wallet.nodeError = (method) =>
+      method === 'eth_getTransactionReceipt' && failed++ < 2 ? { code: -32_000, message: 'No.' } : undefined
+    await sendAndHold(scene, 'stake')
+    await fastForwardUntil(tab.page, 'more requests for the receipt', () => failed > 2)
+    for (const { route } of ROUTES) {
+      await open(tab, route)
+      await waitForStep(tab, 'Pending')
+    }
+    await tab.page.clock.fastForward('02:00')
+    await tab.waitForText('It is still pending.')
+    await tab.button('Dismiss').click()
+    // A record that is damaged is ignored.
+    const key = `open-pools:transaction:${chain.chainId}:${chain.addresses.registry.toLowerCase()}:1`
+    await tab.page.evaluate(`localStorage.setItem('${key}', '{"action":"other"}')`)
+    await tab.to('stake')
+    await tab.waitForText('You have')
+    assert.equal(await tab.page.locator('.transaction').count(), 0)
+  })
+
+  it('is known to another tab of the browser, which does not disturb an action of two calls', async (t) => {
+    const scene = await prepare(t, 'lockCdt')
+    const { tab } = scene
+    const opened = tab.page.waitForEvent('popup')
+    await tab.page.evaluate('void open(location.href)')
+    const other = await opened
+    await other.getByText('Lock CDT, earn ETH').waitFor()
+    const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
+    await other.locator('.transaction [aria-current=step]', { hasText: 'Pending' }).waitFor()
+    await include()
+    await tab.waitForTextFast('Done. Your CDT earns')
+    await other.getByText('Done. Your CDT earns').waitFor()
+    await other.getByRole('button', { name: 'Dismiss' }).click()
+    await tab.page.locator('.transaction').waitFor({ state: 'detached' })
+  })
+
+  it('leaves every translated screen with the text of an untranslated one, when the figures change', async (t) => {
+    const { tab, user } = await prepare(t, 'claimPay')
+    const control = await visit.tab({ user })
+    t.after(() => control.page.close())
+    await control.to('stake')
+    await control.connect()
+    await chain.giveCdt(user.address, ETH)
+    /** The last digits of a balance run by each tab's own clock. */
+    const readText = async ({ page }: Tab) =>
+      String(await page.locator('main').textContent()).replace(/(Your stake\d+\.\d\d)\d+/, '$1')
+    const waitForSameText = (route: string) =>
+      until(`the same text on ${route}`, async () => {
+        const [translated, plain] = await Promise.all([readText(tab), readText(control)])
+        return translated === plain && plain !== '' && !plain.includes(' …')
+      })
+    for (const { route } of ROUTES) {
+      for (const each of [tab, control]) await open(each, route)
+      await waitForSameText(route)
+      await chain.stakingPool.connect(user).deposit({ value: ETH / 8n })
+      await chain.wait({ seconds: 600 })
+      await chain.earn(ETH / 100n)
+      const before = await readText(control)
+      for (const each of [tab, control]) await each.page.evaluate(REFRESH)
+      if (route !== 'contracts' && route !== 'cdt')
+        await until(`new figures on ${route}`, async () => (await readText(control)) !== before)
+      await waitForSameText(route)
+      await assertTranslated(tab.page)
+    }
+  })
+})

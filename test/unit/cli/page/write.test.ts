@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { checkPublicRpcUrl } from '#cli/page/write.ts'
+import { serveRpc } from '#test/support/chain/rpc-server.ts'
+
+const OWN_NODE = 'https://node.example/v3/secret?key=other'
+
+describe('checkPublicRpcUrl', () => {
+  for (const [url, problem] of [
+    [OWN_NODE, /API key/],
+    ['https://NODE.example:443/v3/secret/?page=1&key=other', /API key/],
+    ['https://user:password@public.example', /password/],
+    ['https://public.example;script-src', /cannot name/],
+    ['http://public.example', /not https/],
+  ] as const) {
+    it(`refuses ${url}`, () => assert.rejects(checkPublicRpcUrl(url, OWN_NODE, 1n), problem))
+  }
+
+  it('accepts a node of the deployment’s chain, refuses one of another, and warns if it is down', async (t) => {
+    const node = await serveRpc({ provider: { request: async () => '0x7a69' } as never })
+    await checkPublicRpcUrl(node.url, node.url, 31_337n)
+    await assert.rejects(checkPublicRpcUrl(node.url, OWN_NODE, 32_382n), /chain 31337/)
+    node.close()
+    const warn = t.mock.method(console, 'error', () => undefined)
+    await checkPublicRpcUrl(node.url, OWN_NODE, 31_337n)
+    assert.equal(warn.mock.callCount(), 1)
+  })
+})
