@@ -15,7 +15,7 @@ export type InclusionResult = { readonly outcome: Outcome; readonly hash?: strin
 type Call = { readonly to: string; readonly data: string; readonly value: bigint }
 
 /** The chain's state just before the wallet was asked to send. */
-export type StateBeforeSend = {
+type StateBeforeSend = {
   /** The number of the latest block. */
   readonly block: number
   /** The account's next nonce, with its pending transactions. */

@@ -29,7 +29,7 @@ type Options = {
  * - `wallet`: the same without a public node, so the page reads the chain only through a wallet
  * - `server`: the page's own server
  */
-export type Hosting = 'public' | 'wallet' | 'server'
+type Hosting = 'public' | 'wallet' | 'server'
 export type TabOptions = {
   readonly user?: BaseWallet
   readonly presence?: Presence
