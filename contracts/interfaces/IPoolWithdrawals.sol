@@ -11,7 +11,7 @@ import {BalancesProof, PendingWithdrawalProof, PoolProof, StateProof, ValidatorP
 interface IPoolWithdrawals {
     /// @notice A pool's latest beacon withdrawal.
     struct BeaconWithdrawal {
-        uint48 amount; // gwei asked for or confirmed. For an exit, the proven balance. 0 once the pool is closed
+        uint48 amount; // gwei asked for or confirmed. For an exit, the proven balance. 0 once closed or slashed
         uint40 epoch; // the epoch in which it was sent
         uint40 dueEpoch; // the confirmed withdrawable epoch, or 0 while it is unconfirmed
         uint40 partialUntil; // the epoch by which all partial withdrawals are assumed paid, or 0 if there was none
@@ -99,9 +99,14 @@ interface IPoolWithdrawals {
     /// @dev Caller: `Pools`.
     /// @param poolId The id of the pool.
     /// @param withdrawableEpoch The validator's proven `withdrawable_epoch`.
-    /// @param isClosed Whether the pool is closed, so that no more ETH is expected from it.
+    /// @param isEtherExpected False if the pool is closed or slashed. Its withdrawal then no longer counts as pending,
+    ///        so that other pools can be asked for the same ETH.
     /// @return wasRequested Whether this contract has asked the validator to exit.
-    function recordExit(PoolId poolId, uint64 withdrawableEpoch, bool isClosed) external returns (bool wasRequested);
+    function recordExit(
+        PoolId poolId,
+        uint64 withdrawableEpoch,
+        bool isEtherExpected
+    ) external returns (bool wasRequested);
 
     /// @notice Returns the pools in the stage `Indexed` that have no pending withdrawal, in ascending order of ids.
     /// @param limit The maximum number of pools to return.

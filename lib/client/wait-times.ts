@@ -52,14 +52,15 @@ async function estimateEtherPeriod(
       .map(({ id }) => view.read('poolWithdrawals', 'lastBeaconWithdrawal', id)),
   )
   // `dueEpoch` is the epoch in which a pool's last withdrawal from the beacon chain is due. It is 0 until a proof has
-  // confirmed that withdrawal, so the filter drops unconfirmed ones as well as past ones.
+  // confirmed that withdrawal, so the filter drops unconfirmed ones as well as past ones. A slashed pool keeps its
+  // `dueEpoch`, but its amount is 0: the contracts ask another pool instead.
   const withdrawals = lastRequests
     .map(({ dueEpoch, amount, isExit }) => ({
       time: getEpochStartTime(anchor, dueEpoch),
       amount: amount * WEI_PER_GWEI,
       isExit,
     }))
-    .filter((withdrawal) => withdrawal.time > time)
+    .filter((withdrawal) => withdrawal.amount > 0n && withdrawal.time > time)
     .sort((a, b) => a.time - b.time)
   const sum = withdrawals.reduce((total, { amount }) => total + amount, 0n)
   const first = withdrawals[0]

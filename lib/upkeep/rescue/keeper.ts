@@ -135,6 +135,7 @@ function isAllEmpty(context: PoolTaskContext, staked: readonly StakedPool[]): bo
  * The contracts learn a validator's status only when somebody proves it with `Pools.report`. This reports the pools
  * whose outdated status blocks the user's requests, and no others:
  * - A pool whose exit was requested. Without a report the contract lets that request expire, and asks another pool.
+ * - A slashed pool that was asked for ETH. The contract waits for that ETH until it knows of the slashing.
  * - An empty pool. The contract expects ETH from it until it is closed.
  * - An exiting pool at the front of the withdrawal order. It stays a candidate until it is reported.
  * - A withdrawable pool without a validator index. Such a pool is never a candidate.
@@ -152,6 +153,9 @@ async function reportBlockingPools(
     if (stakedPool === undefined) continue
     if (computePoolStatus(stakedPool.validator, context.epoch).stage === 'closed') {
       emptied.push(stakedPool)
+      shortfall += request.amount * WEI_PER_GWEI
+    } else if (stakedPool.validator.slashed) {
+      await report(context, stakedPool)
       shortfall += request.amount * WEI_PER_GWEI
     } else if (request.isExit && request.dueEpoch === 0n) await report(context, stakedPool)
   }

@@ -100,16 +100,8 @@ async function startRescue(account: Account, { amount, shouldRequest, nodes, pro
   const continued =
     createdIds.length > 0 ? open.filter((request) => !isDust(network, request)) : dropDust(network, open)
   const ids = new Set([...continued.map(({ id }) => id), ...createdIds])
-  const keeper = new Keeper()
-  async function round(): Promise<Round> {
-    const context = await getContext()
-    if (await isWoundDown(context)) return redeemAfterWindDown(account, context, progress)
-    return advance(account, context, { ids, keeper, progress }).catch(async (error: unknown) => {
-      // If proofs keep failing for `windDownAfter`, the contract allows a wind-down, which needs none.
-      if (error instanceof ProofsError) await declareWindDown(context)
-      throw error
-    })
-  }
+  const options = { ids, keeper: new Keeper(), progress }
+  const round = async (): Promise<Round> => runRound(account, await getContext(), options)
   return { round, slotMs: getSlotDurationMs(first.beacon.spec, Date.now()) }
 }
 
@@ -143,6 +135,16 @@ type AdvanceOptions = {
   readonly ids: ReadonlySet<bigint>
   readonly keeper: Pick<Keeper, 'advance'>
   readonly progress: Progress
+}
+
+/** Runs one round of a rescue, before or after the wind-down. */
+export async function runRound(account: Account, context: PoolTaskContext, options: AdvanceOptions): Promise<Round> {
+  if (await isWoundDown(context)) return redeemAfterWindDown(account, context, options.progress)
+  return advance(account, context, options).catch(async (error: unknown) => {
+    // If proofs keep failing for `windDownAfter`, the contract allows a wind-down, which needs none.
+    if (error instanceof ProofsError) await declareWindDown(context)
+    throw error
+  })
 }
 
 /**

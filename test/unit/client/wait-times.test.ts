@@ -27,16 +27,16 @@ const BASE = {
 const createOverview = (free: string, overrides: Partial<Overview> = {}) =>
   partialMock<Overview>({ ...BASE, freeEther: parseEther(free), ...overrides })
 
-/** A pool of 100 ETH, and its last withdrawal request. */
-type Entry = { readonly stage?: PoolStage; readonly until?: number; readonly eth?: number; readonly isExit?: true }
+/** A pool of 100 ETH, and its last beacon withdrawal. */
+type Entry = { readonly stage?: PoolStage; readonly dueEpoch?: number; readonly eth?: number; readonly isExit?: true }
 
 /** @param balance ETH in the staking pool */
 function createView(pools: readonly Entry[], balance = '0'): BlockView {
   const read = async (_: string, method: string, id: number) => {
     if (method === 'lastPoolId') return BigInt(pools.length)
     if (method === 'cashPosition') return { balance: parseEther(balance) }
-    const { until = 0, eth = 0, isExit = false } = pools[id - 1] as Entry
-    return { until: BigInt(until), amount: BigInt(eth) * 10n ** 9n, isExit }
+    const { dueEpoch = 0, eth = 0, isExit = false } = pools[id - 1] as Entry
+    return { dueEpoch: BigInt(dueEpoch), amount: BigInt(eth) * 10n ** 9n, isExit }
   }
   const readWords = async () =>
     pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
@@ -64,9 +64,9 @@ describe('the estimated wait of a withdrawal', () => {
   it('follows the confirmed validator withdrawals', async () => {
     const overview = createOverview('-50')
     const pools = [
-      { until: 1_300, eth: 20 },
-      { until: 1_200, eth: 40 },
-      { until: 900, eth: 99 },
+      { dueEpoch: 1_300, eth: 20 },
+      { dueEpoch: 1_200, eth: 40 },
+      { dueEpoch: 900, eth: 99 },
     ]
     const waits = await estimateWaits(network, createView(pools), overview)
     assert.deepEqual(waits.ether, { from: 1_200 * EPOCH, to: 1_300 * EPOCH + 3 * HOUR })
@@ -87,7 +87,7 @@ describe('the estimated wait of a withdrawal', () => {
       from: NOW + 256 * EPOCH,
       to: undefined,
     })
-    for (const withdrawal of [{ until: 1_200, eth: 40 }, { until: 1_200, eth: 60, isExit: true } as const]) {
+    for (const withdrawal of [{ dueEpoch: 1_200, eth: 40 }, { dueEpoch: 1_200, eth: 60, isExit: true } as const]) {
       const waits = await estimateWaits(network, createView([withdrawal]), overview)
       assert.deepEqual(estimateClaimPeriod(network, overview, waits, { stage: 'awaitingProof', requestedAt: 0 }), {
         from: 1_200 * EPOCH,

@@ -206,7 +206,7 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
 
     
     recordExit: TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
       [boolean],
       'nonpayable'
     >
@@ -272,7 +272,7 @@ getFunction(nameOrSignature: 'pendingEther'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'recordExit'): TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
       [boolean],
       'nonpayable'
     >;

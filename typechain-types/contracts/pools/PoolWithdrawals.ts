@@ -221,7 +221,7 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
 
     
     recordExit: TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
       [boolean],
       'nonpayable'
     >
@@ -287,7 +287,7 @@ getFunction(nameOrSignature: 'pendingEther'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'recordExit'): TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
       [boolean],
       'nonpayable'
     >;

@@ -8,7 +8,7 @@ import { createPool, createValidator, ETHER, RULES } from '../support.ts'
 
 const EPOCH = 1_000
 
-/** `until` is the epoch in which the ETH comes that the pool was asked for. */
+/** `dueEpoch` is the epoch in which the ETH comes that the pool was asked for. */
 type Scenario = { readonly dueEpoch?: number; readonly validator?: Partial<ValidatorInfo> }
 
 /** A network on mainnet with one pool, in epoch 1,000. Its genesis was in 1970. */

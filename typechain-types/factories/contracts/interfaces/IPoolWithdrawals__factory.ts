@@ -562,7 +562,7 @@
       },
       {
         "internalType": "bool",
-        "name": "isClosed",
+        "name": "isEtherExpected",
         "type": "bool"
       }
     ],

@@ -1,0 +1,45 @@
+// A staker who uses the shipped client and the shipped rescue, on the simulated Ethereum.
+import assert from 'node:assert/strict'
+import type { AbstractProvider, Signer } from 'ethers'
+import { getLatestView, openNetwork } from '#client/network.ts'
+import { getOverview } from '#client/queries.ts'
+import type { Account } from '#upkeep/rescue/account.ts'
+import { Keeper } from '#upkeep/rescue/keeper.ts'
+import { readOpenRequests } from '#upkeep/rescue/requests.ts'
+import { runRound } from '#upkeep/rescue/rescue.ts'
+import type { Network } from './network.ts'
+import type { Upkeep } from './upkeep.ts'
+
+/** Opens the network as the page and the commands do, and reads it at the latest block. */
+export async function readAsClient(net: Network) {
+  const network = await openNetwork(net.ethers.provider as unknown as AbstractProvider, net.addresses.registry)
+  const view = await getLatestView(network)
+  return { network, view, overview: await getOverview(network, view) }
+}
+
+/** Returns the account through which the commands would send for `signer`. */
+export async function openAccount(net: Network, signer: Signer): Promise<Account> {
+  return {
+    network: (await readAsClient(net)).network,
+    address: await signer.getAddress(),
+    send: async (call) => (await (await signer.sendTransaction(call)).wait()) ?? assert.fail('expected a receipt'),
+  }
+}
+
+/**
+ * Starts `openpools rescue` for the open requests of an account. Returns a function that runs its rounds until one
+ * sends nothing, and tells whether the rescue is over and what it waits for.
+ */
+export async function startRescue(account: Account, upkeep: Upkeep) {
+  const ids = new Set((await readOpenRequests(account)).map(({ id }) => id))
+  const keeper = new Keeper()
+  return async () => {
+    let reason = ''
+    const progress = { onSent: () => {}, onWaiting: (text: string) => (reason = text) }
+    for (;;) {
+      const sentBefore = upkeep.sent.length
+      const { isOver } = await runRound(account, await upkeep.work(), { ids, keeper, progress })
+      if (isOver || upkeep.sent.length === sentBefore) return { isOver, reason }
+    }
+  }
+}
