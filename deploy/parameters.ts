@@ -134,6 +134,10 @@ const RULES: readonly (readonly [(p: ProtocolParameters) => boolean, string])[] 
     (p) => p.minProducers >= p.clusterSize,
     'minProducers must be at least clusterSize: a cluster has to find its members',
   ],
+  [
+    (p) => p.exitFee * p.maxLeverage < 10_000n,
+    'exitFee times maxLeverage must be below 100 %: otherwise a large deposit could prevent a slashing pause',
+  ],
   [(p) => p.maxUpkeep <= p.commission, 'maxUpkeep must not exceed commission, which pays it'],
   [(p) => p.poolPenalty <= p.bond, 'poolPenalty must not exceed bond, which pays it'],
   [

@@ -54,7 +54,7 @@ interface IAccounting {
     error ObsoleteSnapshot(uint256 snapshotId, uint256 lastProvenSnapshotId);
     /// @notice A slashing was reported after the snapshot. Report all other slashings, and take a new snapshot.
     error SnapshotVoided(uint256 snapshotId);
-    /// @notice The slashed pools hold more ETH than the bonds. Call `proveSlashings`, and then repeat this call.
+    /// @notice The slashed pools hold enough ETH for a pause. Call `proveSlashings`, and then repeat this call.
     error SlashingsProofNeeded(uint256 snapshotId);
     /// @notice The range of pools does not include `nextPoolId`, the first unproven one.
     error NothingToProve(uint256 nextPoolId);
@@ -86,8 +86,8 @@ interface IAccounting {
     /// @param proof The proofs for the range's `getProofTargets`, against the snapshot's state.
     function proveBalances(uint256 snapshotId, uint256 first, uint256 pools, Proof calldata proof) external;
     /// @notice Proves how much stake was recently slashed on the whole chain, which determines the penalty that slashed
-    ///         pools can expect. Needed before the last `proveBalances` of a snapshot, but only if the slashed pools
-    ///         that await their correlated penalty hold more ETH than the bonds of producers that have not left.
+    ///         pools can expect. Needed before the last `proveBalances` of a snapshot, but only if the loss of all
+    ///         slashed pools that await their correlated penalty would start the slashing pause.
     /// @dev Caller: Anybody. Reverts: `ObsoleteSnapshot`, `SnapshotVoided`, or an invalid or expired proof.
     /// @param snapshotId The id that `takeSnapshot` returned.
     /// @param state The header and the layout proof of the snapshot's state.

@@ -93,8 +93,8 @@ interface IStakingPool is IERC20, IERC20Permit {
     ///         but at least 64 ETH and at most `maxPoolSize`.
     function minPoolSize() external view returns (uint256);
     /// @notice Returns whether the slashing pause holds: at the last balance proof, the expected correlated penalty of
-    ///         slashed pools exceeded the bonds of producers that have not left. The pause blocks deposits, new pools,
-    ///         payments to requests, and adding or withdrawing bonds.
+    ///         slashed pools exceeded both the bonds of producers that have not left, and the exit fee on all assets.
+    ///         The pause blocks deposits, new pools, payments to requests, and adding or withdrawing bonds.
     function isSlashingPaused() external view returns (bool);
     /// @notice Returns the id of the last withdrawal request. 0 before the first.
     function lastRequestId() external view returns (uint256);
@@ -173,8 +173,9 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @param timestamp The Unix time of the snapshot, in seconds.
     /// @param expectedPenalty The ETH (wei) that slashed pools may still lose to their correlated penalty, with a
     ///        margin.
-    /// @return isPaused Whether `expectedPenalty` exceeds the bonds of producers that have not left, after this loss or
-    ///         gain. The slashing pause then holds until a later balance proof lifts it.
+    /// @return isPaused Whether `expectedPenalty` exceeds both the bonds of producers that have not left and the exit
+    ///         fee on all assets, after this loss or gain. The slashing pause then holds until a later balance proof
+    ///         lifts it.
     function bookProfit(
         int256 profit,
         uint256 proven,

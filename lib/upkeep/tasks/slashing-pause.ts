@@ -1,4 +1,5 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
+import { computeExitFee } from '#client/queries.ts'
 import { toValidatorIndex } from '#common/parse.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
@@ -9,8 +10,8 @@ const WEI_PER_ETHER = 10n ** 18n
 
 /**
  * Predicts the slashing pause, which stops deposits and withdrawals so that nobody leaves at the old price before a
- * mass slashing is penalized. It holds while the correlation penalty that slashed pools can expect exceeds the bonds of
- * the producers that have not left (`Accounting._expectedPenalty`).
+ * mass slashing is penalized. It holds while the correlation penalty that slashed pools can expect
+ * (`Accounting._expectedPenalty`) exceeds `readPauseThreshold`.
  * @returns The epoch in which a balance proof is expected to end the pause. The bonds and the chain's slashed stake
  * change, so it can end earlier or later. Undefined if a balance proof made now would not pause.
  * @throws ProofsError if the prediction needs a beacon state, and none can be opened.
@@ -22,19 +23,29 @@ export async function predictPauseEnd(context: TaskContext): Promise<number | un
   const balances = new Map(
     (await readValidators(context, indices)).map(({ index, balance }) => [index, balance * WEI_PER_GWEI]),
   )
-  const bondShares = await read(context, 'producers', 'activeBondShares')
-  const bonds = await read(context, 'stakingPool', 'getPooledEthByShares', bondShares)
+  const threshold = await readPauseThreshold(context)
   // Add up the pools from the latest penalty to the earliest. The pool at which the expected penalty first exceeds the
-  // bonds keeps the pause on until its own penalty: after that, the bonds cover all that are left.
+  // threshold keeps the pause on until its own penalty: the pools that are left after that stay below the threshold.
   let atRisk = 0n
   let slashedStake: bigint | undefined
   for (const { index, penaltyEpoch } of slashed.toSorted((a, b) => b.penaltyEpoch - a.penaltyEpoch)) {
     atRisk += balances.get(toValidatorIndex(index)) ?? 0n
-    if (atRisk <= bonds) continue
+    if (atRisk <= threshold) continue
     slashedStake ??= await readSlashedStake(context)
-    if ((atRisk * slashedStake) / context.contracts.parameters.totalLossThreshold > bonds) return penaltyEpoch
+    if ((atRisk * slashedStake) / context.contracts.parameters.totalLossThreshold > threshold) return penaltyEpoch
   }
   return undefined
+}
+
+/**
+ * Returns the largest expected penalty (wei) that starts no pause: the bonds of the producers that have not left, or the
+ * exit fee on all assets if that is more (`StakingPool._needsPause`).
+ */
+async function readPauseThreshold(context: TaskContext): Promise<bigint> {
+  const bondShares = await read(context, 'producers', 'activeBondShares')
+  const bonds = await read(context, 'stakingPool', 'getPooledEthByShares', bondShares)
+  const exitFeeOnAll = computeExitFee(context.contracts.parameters, await read(context, 'stakingPool', 'totalSupply'))
+  return bonds > exitFeeOnAll ? bonds : exitFeeOnAll
 }
 
 /**

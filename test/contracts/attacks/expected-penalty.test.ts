@@ -102,21 +102,30 @@ describe('The expected penalty, with mainnet.json', () => {
     assert.equal(await net.accounting.lastPausedAt(), 0n)
   })
 
-  it('pauses from the slashed stake at which it exceeds the bonds, and the upkeep predicts that', async () => {
-    const net = await tenPools()
-    const upkeep = await createUpkeep(net)
-    await slashAndReport(net, [1])
-    await net.proveBalances()
-    const bonds = await net.stakingPool.balanceOf(net.producers)
-    const edge = (net.parameters.totalLossThreshold * bonds) / (480n * ETH)
-    slashStrangers(net, (edge * 995n) / 1_000n)
-    assert.equal(await proveAndReadPause(net), false)
-    await net.wait({ epochs: 11 })
-    assert.ok(!(await upkeep.settle()).includes('takeSnapshot'))
-    slashStrangers(net, edge / 100n)
-    assert.deepEqual(await upkeep.settle(), ['takeSnapshot', 'proveSlashings', 'proveBalances'])
-    assert.equal(await net.stakingPool.isSlashingPaused(), true)
-  })
+  for (const [threshold, hasLeft] of [
+    ['the bonds', false],
+    ['the exit fee on all assets, once all producers have left', true],
+  ] as const) {
+    it(`pauses from the slashed stake at which it exceeds ${threshold}, and the upkeep predicts that`, async () => {
+      const net = await tenPools()
+      const upkeep = await createUpkeep(net)
+      for (const { id, owner } of hasLeft ? net.members : [])
+        await net.producers.connect(await net.as(owner)).leaveNetwork(id)
+      await slashAndReport(net, [1])
+      assert.equal(await proveAndReadPause(net), false)
+      const limit = hasLeft
+        ? ((await net.stakingPool.totalSupply()) * net.parameters.exitFee) / 10_000n
+        : await net.stakingPool.balanceOf(net.producers)
+      const edge = (net.parameters.totalLossThreshold * limit) / (480n * ETH)
+      slashStrangers(net, (edge * 995n) / 1_000n - 480n * ETH)
+      assert.equal(await proveAndReadPause(net), false)
+      await net.wait({ epochs: 11 })
+      assert.ok(!(await upkeep.settle()).includes('takeSnapshot'))
+      slashStrangers(net, edge / 100n)
+      assert.deepEqual(await upkeep.settle(), ['takeSnapshot', 'proveSlashings', 'proveBalances'])
+      assert.equal(await net.stakingPool.isSlashingPaused(), true)
+    })
+  }
 
   it('is at most the pool’s balance, so bonds above that need no vector and no vector pauses them', async () => {
     const net = await tenPools()

@@ -262,14 +262,16 @@ describe('StakingPool', () => {
     })
   }
 
-  it('pauses exactly while more ETH is at risk than the bonds are worth', async () => {
+  it('pauses exactly while the expected penalty exceeds both the bonds and the exit fee on all assets', async () => {
     const { net, pool, book, end } = await load()
     const isPausedBy = (atRisk: bigint, profit = 0n) => book(profit, { atRisk }).then(() => pool.isSlashingPaused())
     assert.deepEqual([await isPausedBy(24n * ETH), await isPausedBy(24n * ETH + 1n)], [false, true])
     assert.equal(await pool.maxDeposit(), 0n)
     for (const call of [() => net.stake(ETH), () => net.register(), () => net.requestPool()])
       await assertReverts(call(), 'SlashingPauseActive')
-    assert.deepEqual([await isPausedBy(0n, -24n * ETH), await isPausedBy(1n, -24n * ETH)], [false, true])
+    // Without any bonds, the floor decides: the exit fee on the staker's 10 ETH and on the dead shares.
+    const floor = ((10n * ETH + GWEI) * 5n) / 10_000n
+    assert.deepEqual([await isPausedBy(floor, -24n * ETH), await isPausedBy(floor + 1n, -24n * ETH)], [false, true])
     await end.beginWindDown()
     assert.equal(await pool.isSlashingPaused(), false)
   })

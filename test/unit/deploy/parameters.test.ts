@@ -76,4 +76,14 @@ describe('parameters', () => {
       assert.match(reasons[0] ?? '', rule)
     }
   })
+
+  it('refuse an exit fee with which deposits could raise the floor of the slashing pause above the bonds', () => {
+    const parse = (maxLeverage: number) => () => {
+      const mainnet = readContent('mainnet')
+      const basisPoints = { ...mainnet.basisPoints, exitFee: 100 }
+      return parseParameters({ ...mainnet, basisPoints, numbers: { ...mainnet.numbers, maxLeverage } }, 'a file')
+    }
+    assert.doesNotThrow(parse(99))
+    assert.throws(parse(100), { code: 'BAD_PARAMETERS', message: /exitFee times maxLeverage/ })
+  })
 })

@@ -19,7 +19,13 @@ const SLOTS_PER_EPOCH = 32
 export const ETHER = 10n ** 18n
 export const SECONDS_PER_EPOCH = 12 * SLOTS_PER_EPOCH
 /** The parameters of mainnet, except that one producer is enough for a pool. */
-export const RULES = { ...MAINNET.epochs, ...MAINNET.genesisEpochs, clusterSize: 1, minProducers: 1 }
+export const RULES = {
+  ...MAINNET.epochs,
+  ...MAINNET.basisPoints,
+  ...MAINNET.genesisEpochs,
+  clusterSize: 1,
+  minProducers: 1,
+}
 
 /** A producer that can be drawn. */
 export const createProducer = (id: number): Producer =>
@@ -82,6 +88,7 @@ const QUIET: Answers = {
   'stakingPool.isSlashingPaused': false,
   'stakingPool.lastProofAt': BigInt(1_000 * SECONDS_PER_EPOCH),
   'stakingPool.withdrawalCredentials': `0x${'02'.repeat(32)}`,
+  'stakingPool.totalSupply': 100n * 10n ** 18n,
   'stakingPool.freeEther': 0n,
   'stakingPool.allocatedEther': 0n,
   'stakingPool.getPooledEthByShares': (shares: bigint) => shares,
