@@ -4,7 +4,7 @@ import { formatEther, MaxUint256 } from 'ethers'
 import { readAmount, runScript } from './connect.ts'
 
 await runScript(async ({ staker, withdrawalQueue }) => {
-  // The contract caps a request at the sender's balance.
+  // To the contract, the largest number means the whole balance.
   const amount = readAmount() ?? MaxUint256
 
   const transaction = await withdrawalQueue.requestWithdrawal(amount)

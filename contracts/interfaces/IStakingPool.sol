@@ -129,9 +129,10 @@ interface IStakingPool is IERC20, IERC20Permit {
 
     /// @notice Moves an owner's shares into a new request. They are burned only when it is paid, and bear losses until
     ///         then.
-    /// @dev Caller: `WithdrawalQueue`. Reverts: `RequestTooSmall`, `WoundDown`. Shares round up, and their value down.
+    /// @dev Caller: `WithdrawalQueue`. Reverts: `ERC20InsufficientBalance`, `RequestTooSmall`, `WoundDown`. Shares
+    ///      round up, and their value down.
     /// @param owner The account whose bETH is withdrawn.
-    /// @param amount The bETH to withdraw (wei). It is capped at the owner's balance.
+    /// @param amount The bETH to withdraw (wei), as in `WithdrawalQueue.requestWithdrawal`.
     /// @return requestId The id of the new request. Ids start at 1 and have no gaps.
     /// @return pending The request's shares and value, which the queue must store.
     function openRequest(

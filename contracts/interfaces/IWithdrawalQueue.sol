@@ -41,15 +41,16 @@ interface IWithdrawalQueue is IERC721 {
 
     /// @notice Requests the withdrawal of the caller's bETH, less `exitFee`. It needs no allowance, and cannot be
     ///         cancelled before the wind-down.
-    /// @dev Caller: Anybody, for its own bETH. Reverts: `RequestTooSmall`, `WoundDown`. Shares round up, and their
-    ///      value down.
-    /// @param amount The bETH to withdraw (wei). It is capped at the caller's balance.
+    /// @dev Caller: Anybody, for its own bETH. Reverts: `ERC20InsufficientBalance`, `RequestTooSmall`, `WoundDown`.
+    ///      Shares round up, and their value down.
+    /// @param amount The bETH to withdraw (wei), or `type(uint256).max` for the whole balance. An amount that exceeds
+    ///        the balance by up to 1 gwei is taken for a rounding error, and withdraws the whole balance too.
     /// @return requestId The id of the new request.
     function requestWithdrawal(uint256 amount) external returns (uint256 requestId);
     /// @notice Makes several requests. Their tokens go to `receiver`, who can claim them.
     /// @dev Caller: Anybody, for its own bETH. Reverts: as `requestWithdrawal`, and for address 0 as receiver. Rounds
     ///      as `requestWithdrawal`.
-    /// @param amounts The bETH to withdraw (wei) in each request.
+    /// @param amounts The bETH to withdraw (wei) in each request. `type(uint256).max` takes all that is left.
     /// @param receiver The account that receives the tokens. `onERC721Received` is not called.
     /// @return requestIds The ids of the new requests.
     function requestWithdrawals(

@@ -1,10 +1,10 @@
 // Each action builds unsigned transactions, and sends nothing. Amounts are in wei.
-import { dataLength } from 'ethers'
+import { dataLength, MaxUint256 } from 'ethers'
 import type { Hex } from '#common/ids.ts'
 import { cutBatch } from './batch.ts'
 import { encodeCall } from './contracts.ts'
 import type { Network } from './network.ts'
-import { computeStakeValue, type Overview, type Position } from './queries.ts'
+import type { Overview, Position } from './queries.ts'
 import { isRefusal } from './rpc/revert.ts'
 import type { ContractName, MethodArgs, MethodName } from './typed-calls.ts'
 
@@ -50,12 +50,13 @@ export function depositWrapped(network: Network, amount: bigint, receiver: strin
 /**
  * Builds the transaction that requests a withdrawal of the sender's bETH. Sends nothing. A request earns no rewards
  * and cannot be cancelled. Once it is paid, `claim` gets its ETH.
- * @param amount Wei of bETH, before the exit fee. More than the balance requests the whole balance.
+ * @param amount Wei of bETH, before the exit fee. More than the balance reverts. `'all'` requests the balance at the
+ * time of inclusion, and so leaves no dust although bETH grows with every block.
  * @example
  * await signer.sendTransaction(requestWithdrawal(network, parseEther('0.5')))
  */
-export function requestWithdrawal(network: Network, amount: bigint): Call {
-  return buildCall(network, 'withdrawalQueue', 'requestWithdrawal', [amount])
+export function requestWithdrawal(network: Network, amount: bigint | 'all'): Call {
+  return buildCall(network, 'withdrawalQueue', 'requestWithdrawal', [amount === 'all' ? MaxUint256 : amount])
 }
 
 /**
@@ -68,13 +69,11 @@ export function withdraw(
   position: Position & { readonly address: string },
   amount: bigint | 'all',
 ): readonly Call[] {
-  // The stake grows until a block includes the request. The contract caps a request at the balance, so requesting
-  // twice the present value leaves no dust.
-  const requested = amount === 'all' ? 2n * computeStakeValue(overview, position) : amount
   const { totalAssets, totalShares } = overview
-  const missingShares = (requested * totalShares + totalAssets - 1n) / totalAssets - position.shares
+  const missingShares =
+    amount === 'all' ? position.wrapped : (amount * totalShares + totalAssets - 1n) / totalAssets - position.shares
   const sharesToUnwrap = missingShares < position.wrapped ? missingShares : position.wrapped
-  const request = requestWithdrawal(network, requested)
+  const request = requestWithdrawal(network, amount)
   return sharesToUnwrap > 0n ? [unwrap(network, sharesToUnwrap, position.address), request] : [request]
 }
 

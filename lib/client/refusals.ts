@@ -1,12 +1,15 @@
 import { isError } from 'ethers'
 import { escapeControls } from '#common/text.ts'
-import { formatEthPair, ROUNDING_TOLERANCE } from './amounts.ts'
+import { formatEthPair, WEI_PER_GWEI } from './amounts.ts'
 import { ClientError } from './errors.ts'
 import type { Network } from './network.ts'
 import { computeExitFee, type Overview } from './queries.ts'
 import { explainRevert, REVERT_MESSAGES } from './reverts.ts'
 import { ChainError } from './rpc/errors.ts'
 import { findRpcError, isDelegationLimit, isRevert, isTransient } from './rpc/revert.ts'
+
+/** Wei by which a withdrawal request may exceed the balance (`ROUNDING_TOLERANCE` in StakingPool.sol). */
+const MAX_REQUEST_EXCESS = WEI_PER_GWEI
 
 /**
  * Returns a sentence for the user if the contract would refuse a deposit of `amount` (wei), and otherwise undefined.
@@ -42,8 +45,8 @@ export function checkWithdrawal(
   const { amount, balance } = request
   const { minRequest } = network
   if (isWoundDown) return REVERT_MESSAGES.WoundDown()
-  // The contract caps a request at the balance, so an excess that is only a rounding error does no harm.
-  if (amount > balance + ROUNDING_TOLERANCE) {
+  // The contract forgives an excess that is only a rounding error, and takes the whole balance.
+  if (amount > balance + MAX_REQUEST_EXCESS) {
     const [balanceText, amountText] = formatEthPair(balance, amount)
     return `You have ${balanceText} staked, less than ${amountText}.`
   }

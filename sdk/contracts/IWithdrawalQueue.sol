@@ -13,8 +13,8 @@ interface IWithdrawalQueue {
         bool isPaid;
     }
 
-    /// @notice Requests the withdrawal of `amount` (wei) of the caller's bETH, or of its whole balance if that is less.
-    ///         Needs no allowance.
+    /// @notice Requests the withdrawal of `amount` (wei) of the caller's bETH, or of all of it with `type(uint256).max`.
+    ///         Reverts if `amount` exceeds the balance by more than 1 gwei. Needs no allowance.
     function requestWithdrawal(uint256 amount) external returns (uint256 requestId);
     /// @notice Does the same for each amount. The requests belong to `receiver`.
     function requestWithdrawals(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, gain, noPools } from '#test/support/network/fixtures.ts'
+import { finalizeRequests, gain, noPools, unevenPrice } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 
 const eth = parseEther
@@ -147,17 +147,19 @@ describe('StakingPool', () => {
     assert.deepEqual([await pool.sharesOf(staker), await pool.sharesOf(stranger)], [0n, shares])
   })
 
-  it('lets others move shares up to their value as approved', async () => {
-    const { pool, staker, stranger } = await load()
+  it('lets others move shares up to their value as approved, at an uneven share price', async () => {
+    const { stakingPool: pool, staker, stranger } = await unevenPrice()
     const other = pool.connect(stranger)
-    await pool.approve(stranger, eth('1'))
-    await expect(other.transferSharesFrom(staker, stranger, eth('1') + 1n)).to.be.revertedWithCustomError(
-      pool,
-      'ERC20InsufficientAllowance',
-    )
-    await other.transferSharesFrom(staker, stranger, eth('0.4'))
+    // The allowance that a share costs rounds up.
+    const cost = (await pool.getPooledEthByShares(ETH)) + 1n
+    await pool.connect(staker).approve(stranger, cost - 1n)
+    await assertReverts(other.transferSharesFrom(staker, stranger, ETH), 'ERC20InsufficientAllowance')
+    await pool.connect(staker).approve(stranger, cost + eth('0.6'))
+    await other.transferSharesFrom(staker, stranger, ETH)
+    assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [eth('0.6'), ETH])
     await other.transferFrom(staker, stranger, eth('0.6'))
-    assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, eth('1')])
+    const shares = ETH + (await pool.getSharesByPooledEth(eth('0.6'))) + 1n
+    assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, shares])
   })
 
   it('takes withdrawal requests of a size that is worth paying, less the exit fee', async () => {
@@ -166,8 +168,7 @@ describe('StakingPool', () => {
     await assertReverts(net.request(GWEI), 'RequestTooSmall', parameters.minRequest, 999_500_000n)
     await net.request(2n * GWEI)
     assert.equal(await pool.freeEther(), free - 1_999_000_000n)
-    // More than there is means all.
-    await net.request(eth('1000'))
+    await net.request()
     assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
     assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
   })

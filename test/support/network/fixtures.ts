@@ -23,6 +23,16 @@ const STILL = { parameters: SMALL, rules: { ...NO_QUEUE, reward: 0 } }
 /** Six producers that can be drawn. Their bonds of 24 ETH are all that there is, and make room for 576 ETH. */
 export const noPools = shared(STILL, (net) => net.launch())
 
+/**
+ * Like `noPools`, but a share is worth about 1.12 wei, and stays so. `staker` has deposited 76 ETH before that gain. At a
+ * price of 1, a function that takes shares for wei would pass its tests.
+ */
+export const unevenPrice = shared(STILL, async (net) => {
+  await net.launch()
+  await net.stake(76n * ETH)
+  await gain(net, 13_579_246_801_357_924_680n)
+})
+
 /** Three pools of 480 ETH that are old enough to exit, and 20 producers. `staker` has all that is not a bond. No ETH is free. */
 export const running = shared(STILL, (net) => net.launch({ pools: 3, producers: 20 }))
 

@@ -185,7 +185,9 @@ export class FuzzRun {
       this.invariants.massSlashed.set(publicKey, net.ethereum.now)
       await net.wait({ epochs: 1 })
     }
-    await this.keeper.act(() => net.request(pick(AMOUNTS), net.thief), ['RequestTooSmall'])
+    const amount = pick(AMOUNTS)
+    const hasEnough = amount <= (await net.stakingPool.balanceOf(net.thief))
+    await this.keeper.act(() => net.request(hasEnough ? amount : undefined, net.thief), ['RequestTooSmall'])
     await this.keeper.count()
     await this.keeper.act(net.reportAll)
     await this.keeper.count()

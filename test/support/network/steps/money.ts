@@ -1,4 +1,4 @@
-import type { Signer } from 'ethers'
+import { MaxUint256, type Signer } from 'ethers'
 import { at } from '#test/support/at.ts'
 import { decodeRevert } from '../checks.ts'
 import { type Deployment, getEvents } from '../deployment.ts'
@@ -83,7 +83,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
 
   /** Requests a withdrawal of wei, or of all that the staker has. Returns the request's id. */
   async function request(amount?: bigint, staker: Signer = deployment.staker): Promise<bigint> {
-    const sent = withdrawalQueue.connect(staker).requestWithdrawal(amount ?? (await stakingPool.balanceOf(staker)) * 2n)
+    const sent = withdrawalQueue.connect(staker).requestWithdrawal(amount ?? MaxUint256)
     return at(await getEvents(sent, withdrawalQueue, 'WithdrawalRequested'), 0)[0]
   }
 
