@@ -2,13 +2,14 @@ import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { signPermit } from '#test/support/contracts/permit.ts'
 import { ETH } from '#test/support/network/checks.ts'
-import { gain, noPools } from '#test/support/network/fixtures.ts'
+import { gain, unevenPrice } from '#test/support/network/fixtures.ts'
 import { createBigIntRandom } from '#test/support/randomness.ts'
 
 const STAKERS = ['alice', 'bob', 'carol'] as const
 
+/** Returns three stakers who have approved the wrapper, at an uneven share price. */
 async function staked() {
-  const net = await noPools()
+  const net = await unevenPrice()
   const run = { ...net, wrapped: net.wrappedBondEther, alice: net.staker, bob: net.thief, carol: net.stranger }
   for (const account of STAKERS) {
     await net.stake(50n * ETH, run[account])
@@ -21,13 +22,13 @@ describe('wbETH', () => {
   it('keeps balances fixed while its price follows that of bETH', async () => {
     const run = await staked()
     const { wrapped, stakingPool, alice } = run
-    await wrapped.connect(alice).deposit(10n * ETH, alice)
-    assert.equal(await wrapped.balanceOf(alice), 10n * ETH)
+    await wrapped.connect(alice).mint(10n * ETH, alice)
+    const before = await wrapped.convertToAssets(10n * ETH)
     await gain(run, 3n * ETH)
     assert.equal(await wrapped.balanceOf(alice), 10n * ETH)
     const assets = await wrapped.convertToAssets(10n * ETH)
     assert.equal(assets, await stakingPool.getPooledEthByShares(10n * ETH))
-    assert.ok(assets > 10n * ETH + ETH / 8n, `${assets}`)
+    assert.ok(assets > before + ETH / 12n, `${assets}`)
     assert.deepEqual(
       [await wrapped.decimals(), await wrapped.symbol(), await wrapped.asset()],
       [18n, 'wbETH', stakingPool.target],
@@ -44,13 +45,14 @@ describe('wbETH', () => {
 
   it('A07 a gift before the first deposit moves no price and takes nothing from a depositor', async () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
-    await wrapped.connect(bob).deposit(1n, bob)
+    await wrapped.connect(bob).mint(1n, bob)
     await stakingPool.connect(bob).transfer(wrapped, 49n * ETH)
     assert.equal(await wrapped.totalAssets(), 1n)
     const before = await stakingPool.sharesOf(alice)
     await wrapped.connect(alice).deposit(20n * ETH, alice)
-    assert.equal(await wrapped.balanceOf(alice), 20n * ETH)
-    await wrapped.connect(alice).redeem(20n * ETH, alice, alice)
+    const shares = await stakingPool.getSharesByPooledEth(20n * ETH)
+    assert.equal(await wrapped.balanceOf(alice), shares)
+    await wrapped.connect(alice).redeem(shares, alice, alice)
     assert.equal(await stakingPool.sharesOf(alice), before, 'the victim lost nothing')
   })
 
@@ -142,12 +144,12 @@ describe('wbETH', () => {
     const run = await staked()
     const { wrapped, alice, bob } = run
     const token = wrapped.connect(alice)
+    const shares = await run.stakingPool.getSharesByPooledEth(ETH)
     for (const sent of [() => token.depositEth(bob, { value: ETH }), () => token.deposit(ETH, bob)])
-      await expect(sent()).to.emit(wrapped, 'Deposit').withArgs(alice.address, bob.address, ETH, ETH)
+      await expect(sent()).to.emit(wrapped, 'Deposit').withArgs(alice.address, bob.address, ETH, shares)
     await expect(wrapped.connect(bob).redeem(ETH, alice, bob))
       .to.emit(wrapped, 'Withdraw')
-      .withArgs(bob.address, alice.address, bob.address, ETH, ETH)
-    await gain(run, ETH)
+      .withArgs(bob.address, alice.address, bob.address, await run.stakingPool.getPooledEthByShares(ETH), ETH)
     assert.deepEqual([await token.previewMint(1n), await token.previewRedeem(1n)], [2n, 1n])
     assert.deepEqual([await token.previewDeposit(1n), await token.previewWithdraw(1n)], [0n, 1n])
   })
@@ -156,15 +158,16 @@ describe('wbETH', () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
     const spender = String(wrapped.target)
     await stakingPool.connect(alice).approve(wrapped, 0n)
+    const shares = await stakingPool.getSharesByPooledEth(ETH)
     const one = await signPermit(stakingPool, { owner: alice, spender, value: ETH })
     await wrapped.connect(alice).depositWithPermit(ETH, alice, one.deadline, one.v, one.r, one.s)
     const two = await signPermit(stakingPool, { owner: alice, spender, value: ETH })
     await stakingPool.connect(bob).permit(alice, spender, ETH, two.deadline, two.v, two.r, two.s)
     await wrapped.connect(alice).depositWithPermit(ETH, alice, two.deadline, two.v, two.r, two.s)
-    assert.equal(await wrapped.balanceOf(alice), 2n * ETH)
+    assert.equal(await wrapped.balanceOf(alice), 2n * shares)
     const own = await signPermit(wrapped, { owner: alice, spender: bob.address, value: ETH })
     await wrapped.permit(alice, bob, ETH, own.deadline, own.v, own.r, own.s)
     await wrapped.connect(bob).redeem(ETH, bob, alice)
-    assert.equal(await wrapped.balanceOf(alice), ETH)
+    assert.equal(await wrapped.balanceOf(alice), 2n * shares - ETH)
   })
 })
