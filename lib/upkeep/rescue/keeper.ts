@@ -1,5 +1,6 @@
 import { WEI_PER_GWEI } from '#client/amounts.ts'
 import { EMPTY_BALANCE } from '#client/network-state.ts'
+import type { ErrorName } from '#client/reverts.ts'
 import type { Call, TransactionOutcome } from '../ports/chain.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
 import { computePoolStatus } from '../state/validators.ts'
@@ -60,7 +61,7 @@ export class Keeper {
     const payableFrom =
       Number((await readWithdrawalRequest(context, last)).requestedAt) + getPeriodSeconds(context, 'minRequestAge')
     const target = await this.#findProofTarget(context, first, payableFrom)
-    if (target !== undefined && target.since <= getSlotTimestamp(context)) await proveAllBalances(context, target)
+    if (target !== undefined && target.since <= getSlotTimestamp(context)) await proveOrWindDown(context, target)
     // If no pool can provide the missing ETH, the user is paid only by a wind-down: the permanent end of the network,
     // after which all holders share whatever ETH there is.
     if (isEmpty || (free < 0n && (await hasOverdueRequest(context)))) await declareWindDown(context)
@@ -120,6 +121,33 @@ export class Keeper {
     const isCovered = requestedAt <= (await read(context, 'accounting', 'payableUntil'))
     return isCovered || (await this.#readFreeEtherAfter(context, request)) < 0n ? undefined : { since: payableFrom }
   }
+}
+
+/** Refusals of a proof that pass by themselves: somebody else was faster, or the proof needs a newer snapshot. */
+const PASSING_REFUSALS: readonly string[] = [
+  'NothingToProve',
+  'NothingToReport',
+  'ObsoleteSnapshot',
+  'SnapshotVoided',
+  'PayloadMissing',
+  'RootUnavailable',
+  'BlockHashUnavailable',
+  'HeaderMismatch',
+] satisfies readonly ErrorName[]
+
+/**
+ * Sends a balance proof. After a fork that changes the beacon state, the contracts reject such proofs for good, and only
+ * a wind-down gets the ETH out. The contracts allow it once no proof has succeeded for `windDownAfter`.
+ */
+async function proveOrWindDown(context: PoolTaskContext, target: ProofTarget): Promise<void> {
+  let isRejected = false
+  const send = async (call: Call): Promise<TransactionOutcome> => {
+    const outcome = await context.send(call)
+    isRejected ||= outcome.status === 'refused' && !PASSING_REFUSALS.includes(outcome.error)
+    return outcome
+  }
+  await proveAllBalances({ ...context, send }, target)
+  if (isRejected) await declareWindDown(context)
 }
 
 /** Returns whether no pool holds ETH: none allocated, none in the deposit queue and none in a validator. */

@@ -12,7 +12,7 @@ import { openAccount, startRescue } from './stakers.ts'
 import { createUpkeep, type Upkeep } from './upkeep.ts'
 
 /** Everybody looks at the network this often. */
-const STEP_DAYS = 7
+const STEP_DAYS = 13
 const MAX_DAYS = 400
 
 /**
@@ -37,8 +37,9 @@ export type Departure = { readonly had: bigint; readonly got: bigint; readonly d
  * must have left. Ends when nobody holds or waits for anything, and no more ETH can come.
  * @param keeper With `upkeep`, operators work for as long as they have a bond, and holders only claim. Holders run
  *   `rescue` after that, or after a wind-down. With `rescue`, there is no operator at all.
+ * @param isEtherLost A rescue then waits for ever for the last ETH, so holders stop it once none can come any more.
  */
-export async function letEverybodyLeave(net: Network, keeper: 'upkeep' | 'rescue') {
+export async function letEverybodyLeave(net: Network, keeper: 'upkeep' | 'rescue', { isEtherLost = false } = {}) {
   const { stakingPool, producers, staker, thief, stranger } = net
   const start = net.ethereum.now
   const had = await Promise.all([staker, thief, producers].map((holder) => stakingPool.balanceOf(holder)))
@@ -52,8 +53,11 @@ export async function letEverybodyLeave(net: Network, keeper: 'upkeep' | 'rescue
     const hasOperators = keeper === 'upkeep' && hasBonds
     if (hasOperators) await upkeep.settle()
     const needsRescue = !hasOperators || (await stakingPool.isWoundDown())
+    const isAllBack =
+      isEtherLost && (await stakingPool.isWoundDown()) && net.beacon.getTotalOwed(net.addresses.stakingPool) === 0
     isOver = !hasBonds
     for (const account of accounts) isOver = (await (needsRescue ? rescue(account, upkeep) : claim(account))) && isOver
+    isOver ||= isAllBack
   }
   const sumUp = async (holder: Signer, index: number): Promise<Departure> => {
     assert.equal(await stakingPool.sharesOf(holder), 0n)

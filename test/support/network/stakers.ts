@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { AbstractProvider, Signer } from 'ethers'
 import { getLatestView, openNetwork } from '#client/network.ts'
 import { getOverview } from '#client/queries.ts'
+import { ProofsError } from '#upkeep/ports/proofs.ts'
 import type { Account } from '#upkeep/rescue/account.ts'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
 import { readOpenRequests } from '#upkeep/rescue/requests.ts'
@@ -38,7 +39,13 @@ export async function startRescue(account: Account, upkeep: Upkeep) {
     const progress = { onSent: () => {}, onWaiting: (text: string) => (reason = text) }
     for (;;) {
       const sentBefore = upkeep.sent.length
-      const { isOver } = await runRound(account, await upkeep.work(), { ids, keeper, progress })
+      const round = runRound(account, await upkeep.work(), { ids, keeper, progress })
+      // The command tries again in the next slot if a proof cannot be built.
+      const { isOver } = await round.catch((error: unknown) => {
+        if (!(error instanceof ProofsError)) throw error
+        reason = error.message
+        return { isOver: false }
+      })
       if (isOver || upkeep.sent.length === sentBefore) return { isOver, reason }
     }
   }
