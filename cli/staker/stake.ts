@@ -1,7 +1,8 @@
 import * as actions from '#client/actions.ts'
 import { formatEth, formatExactEth } from '#client/amounts.ts'
+import { getPriceHistory } from '#client/history.ts'
 import { getLatestView } from '#client/network.ts'
-import { getDepositNotices } from '#client/notices.ts'
+import { getDepositNotices, getStoppedEarningWarning } from '#client/notices.ts'
 import { convertToAssets, getOverview } from '#client/queries.ts'
 import { type Account, StakerError } from '#upkeep/rescue/account.ts'
 import { type Amount, readHoldings } from '#upkeep/rescue/requests.ts'
@@ -11,10 +12,14 @@ import { formatNotice, TEXT_STYLE } from './format.ts'
 export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
   const account = await connectAccount(flags)
   const { network, address } = account
-  const notices = getDepositNotices(network, await getOverview(network, await getLatestView(network)), TEXT_STYLE)
+  const view = await getLatestView(network)
+  const [overview, history] = await Promise.all([getOverview(network, view), getPriceHistory(view)])
+  const warning = getStoppedEarningWarning(network, overview, history)
+  const notices = getDepositNotices(network, overview, TEXT_STYLE)
   const summary = [
     `Stake ${formatEth(amount)}. You receive ${formatEth(amount)} as bETH.`,
     ...notices.map(formatNotice),
+    ...(warning === undefined ? [] : [formatNotice(['Warning', warning])]),
   ]
   await confirmAndSend(flags, account, { summary, transactions: [actions.deposit(network, amount)] }, async () => {
     const { balance, text } = await readNewBalance(account, 'bETH')

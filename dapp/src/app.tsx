@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 import { isLocalChain } from '#client/local-chain.ts'
-import { getStalePriceWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
+import { getStalePriceWarning, getStoppedEarningWarning, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import { ClaimNotice } from './components/claim-notice.tsx'
 import { ConnectFirst } from './components/connect-first.tsx'
 import { ErrorBoundary } from './components/error-boundary.tsx'
@@ -148,7 +148,10 @@ function Footer() {
 export function App() {
   const { name, subject } = route.value
   const overview = store.overview.value
-  const staleWarning = overview && getStalePriceWarning(overview)
+  const network = store.network.value
+  const warning =
+    overview &&
+    (getStalePriceWarning(overview) ?? (network && getStoppedEarningWarning(network, overview, store.history.value)))
   const [title, Content, width] = selectScreen(name)
   document.title = `${title} · Open Pools`
   return (
@@ -172,9 +175,9 @@ export function App() {
             commands <code>unwrap</code>, <code>cdt unlock</code> and <code>leave</code> work too.
           </p>
         )}
-        {staleWarning !== undefined && (
+        {warning !== undefined && (
           <p class="card warning" role="status">
-            {staleWarning}
+            {warning}
           </p>
         )}
         {Content !== Withdraw && Content !== WindDown && <ClaimNotice key={connection.value?.account} />}

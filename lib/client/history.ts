@@ -44,6 +44,8 @@ export async function getPriceHistory(view: Pick<BlockView, 'read' | 'readWords'
   })
 }
 
+const toPrice = ({ totalAssets, totalShares }: PricePoint): number => Number(totalAssets) / Number(totalShares)
+
 /** What stakers earned in a period, after the fee. */
 export type Rate = {
   /** The growth of the share price in the period: 0.001 is 0.1 %. */
@@ -67,7 +69,6 @@ export function computeNetRate(points: readonly PricePoint[], days: number): Rat
   const getDistance = ({ time }: PricePoint) => Math.abs(last.time - days * SECONDS_PER_DAY - time)
   const first = points.reduce((nearest, point) => (getDistance(point) < getDistance(nearest) ? point : nearest))
   if (first.time === last.time) return undefined
-  const toPrice = ({ totalAssets, totalShares }: PricePoint) => Number(totalAssets) / Number(totalShares)
   const growth = toPrice(last) / toPrice(first) - 1
   const seconds = last.time - first.time
   return { growth, yearly: (growth * SECONDS_PER_YEAR) / seconds, days: seconds / SECONDS_PER_DAY }
@@ -80,6 +81,34 @@ export function computeNetRate(points: readonly PricePoint[], days: number): Rat
  */
 export function canAnnualize({ secondsPerEpoch }: Pick<Network, 'secondsPerEpoch'>, { days, growth }: Rate): boolean {
   return secondsPerEpoch >= MAINNET_SECONDS_PER_EPOCH && days >= 0.9 && growth >= 0
+}
+
+/** Below this APR a network counts as not earning. It is above 0, because exit fees raise the price a little too. */
+const MIN_EARNING_RATE = 0.001
+/** A smaller relative rise of the price is only rounding. */
+const MIN_RISE = 1e-12
+/** Operators prove the balances at least every second interval, so this many intervals have two proofs or more. */
+const EARNING_INTERVALS = 4
+
+/**
+ * Returns for how many seconds the share price has hardly risen, if it rose before: the network once had validators,
+ * and they have stopped earning. Returns undefined for a network that earns, or that has not begun to.
+ */
+export function findEarningsGap(
+  { balanceProofInterval }: Pick<Network, 'balanceProofInterval'>,
+  points: readonly PricePoint[],
+): number | undefined {
+  const last = points.at(-1)
+  if (last === undefined) return undefined
+  const start = points.findLastIndex(({ time }) => time <= last.time - EARNING_INTERVALS * balanceProofInterval)
+  const first = points[start]
+  if (first === undefined) return undefined
+  // Only rises count, so that one loss does not hide that the validators still earn.
+  const rises = points.map((point, index) => Math.max(0, toPrice(point) / toPrice(points[index - 1] ?? point) - 1))
+  const hasEarned = rises.slice(0, start + 1).some((rise) => rise > MIN_RISE)
+  const recentGrowth = rises.slice(start + 1).reduce((sum, rise) => sum + rise, 0)
+  const seconds = last.time - first.time
+  return hasEarned && (recentGrowth * SECONDS_PER_YEAR) / seconds < MIN_EARNING_RATE ? seconds : undefined
 }
 
 /** bETH or wbETH that an account received (positive) or gave away (negative). */

@@ -1,4 +1,5 @@
 import { formatRoughDuration } from '#common/text.ts'
+import { findEarningsGap, type PricePoint } from './history.ts'
 import type { Network } from './network.ts'
 import { computeExitFee, type Overview } from './queries.ts'
 import { estimateProofPeriod, type Period, type WaitEstimate } from './wait-times.ts'
@@ -25,6 +26,21 @@ export function getStalePriceWarning({
 }: Pick<Overview, 'isStale' | 'isWoundDown'>): string | undefined {
   if (!isStale || isWoundDown) return undefined
   return 'Nobody has proven the balances for too long. If that goes on, anybody can end the network, and the producers’ bonds no longer bear an unproven loss first. Prove them now: "openpools prove-balances".'
+}
+
+/**
+ * Returns a warning if a network that once earned has stopped earning, and otherwise undefined. The contracts keep
+ * taking deposits when their validators are gone, as after a migration or a fork that replaces BLS signatures.
+ * @param history The result of `getPriceHistory`.
+ */
+export function getStoppedEarningWarning(
+  network: Pick<Network, 'balanceProofInterval'>,
+  { isWoundDown }: Pick<Overview, 'isWoundDown'>,
+  history: readonly PricePoint[],
+): string | undefined {
+  const seconds = isWoundDown ? undefined : findEarningsGap(network, history)
+  if (seconds === undefined) return undefined
+  return `This network has stopped earning: bETH has gained almost nothing for ${formatRoughDuration(seconds)} or more. Its validators may have exited for good. A deposit may then earn nothing, and withdrawing it can take months.`
 }
 
 /** Says why deposits are limited. */
