@@ -14,3 +14,4 @@ export {
   type WithdrawalRequest,
 } from '../lib/client/queries.ts'
 export { checkDeposit, checkWithdrawal, explainError } from '../lib/client/refusals.ts'
+export { estimateClaimPeriod, estimateWaits, type Period, type WaitEstimate } from '../lib/client/wait-times.ts'

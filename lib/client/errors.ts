@@ -1,6 +1,7 @@
 import type { ErrorData } from '#common/errors.ts'
 
 const CLIENT_ERROR_MESSAGES = {
+  NOT_A_NODE: () => 'A node has to be an http or https URL, an EIP-1193 provider, or a provider of ethers.',
   NO_NETWORK: ({ registry, chainId }: ErrorData) =>
     `There is no Open Pools network at ${String(registry)} on chain ${String(chainId)}.`,
   NOT_PUBLISHED: ({ chainId }: ErrorData) =>
@@ -13,8 +14,8 @@ const CLIENT_ERROR_MESSAGES = {
 export type ClientErrorCode = keyof typeof CLIENT_ERROR_MESSAGES
 
 /**
- * A network could not be opened or read. `code` is `NO_NETWORK`, `NOT_PUBLISHED`, `NO_ANSWER` or `FRESH_FORK`, and
- * `data` has the details.
+ * A network could not be opened or read. `code` is `NOT_A_NODE`, `NO_NETWORK`, `NOT_PUBLISHED`, `NO_ANSWER` or
+ * `FRESH_FORK`, and `data` has the details.
  * @example
  * await openNetwork(provider, registry).catch((error: unknown) => {
  *   if (error instanceof ClientError && error.code === 'NO_NETWORK') console.log('Is the wallet on the right chain?')

@@ -1,4 +1,5 @@
-import { type AbstractProvider, type Block, isError } from 'ethers'
+import { type AbstractProvider, type Block, type Eip1193Provider, isError } from 'ethers'
+import { getErrorMessage } from '#common/errors.ts'
 import {
   type Addresses,
   createContractReader,
@@ -12,6 +13,8 @@ import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { splitIntoPages } from './network-state.ts'
 import { PUBLISHED_REGISTRIES } from './registries.ts'
+import { JsonRpc } from './rpc/json-rpc.ts'
+import { createWalletTransport, NodeProvider, type Transport } from './rpc/provider.ts'
 import { findRpcError } from './rpc/revert.ts'
 import type { ReadContract } from './typed-calls.ts'
 
@@ -63,19 +66,43 @@ export type BlockView = {
   readonly readWords: ReadWords
 }
 
+function createTransport(node: Eip1193Provider | string): Transport {
+  if (typeof node === 'string' && /^https?:\/\//i.test(node) && URL.canParse(node)) return new JsonRpc(node)
+  if (typeof Object(node).request === 'function') return createWalletTransport(node as Eip1193Provider)
+  throw new ClientError('NOT_A_NODE', {})
+}
+
+async function toProvider(node: AbstractProvider | Eip1193Provider | string): Promise<AbstractProvider> {
+  // Not `instanceof`: the caller may have another copy of ethers.
+  if (typeof Object(node).getNetwork === 'function') return node as AbstractProvider
+  const transport = createTransport(node as Eip1193Provider | string)
+  try {
+    return new NodeProvider(transport, BigInt(String(await transport.request('eth_chainId', []))))
+  } catch (error) {
+    throw new ClientError('NO_ANSWER', { reason: getErrorMessage(error) })
+  }
+}
+
 /**
  * Reads a deployment's addresses and parameters from its registry. It does not verify the deployment's code, so take
  * the address from a source that you trust, or check it with `openpools verify`.
- * @param registryAddress Without it, the published deployment of the provider's chain is opened.
+ * @param node The http or https URL of a node, an EIP-1193 provider such as a wallet or a client of viem, or a provider
+ *   of ethers.
+ * @param registryAddress Without it, the published deployment of the node's chain is opened.
+ * @throws ClientError NOT_A_NODE if `node` is none of these.
  * @throws ClientError NO_NETWORK if there is no registry at the address.
  * @throws ClientError NOT_PUBLISHED if an address is needed.
  * @throws ClientError NO_ANSWER if the node fails.
  * @throws ClientError FRESH_FORK if a Hardhat fork has to mine a block first.
  * @example
- * const network = await openNetwork(new JsonRpcProvider('http://127.0.0.1:8545'), registry)
+ * const network = await openNetwork('http://127.0.0.1:8545', registry)
  * console.log(network.addresses.stakingPool)
  */
-export async function openNetwork(provider: AbstractProvider, registryAddress?: string): Promise<Network> {
+export async function openNetwork(
+  node: AbstractProvider | Eip1193Provider | string,
+  registryAddress?: string,
+): Promise<Network> {
+  const provider = await toProvider(node)
   const { chainId } = await provider.getNetwork()
   const registry = registryAddress ?? PUBLISHED_REGISTRIES[String(chainId)]
   if (registry === undefined) throw new ClientError('NOT_PUBLISHED', { chainId })

@@ -28,6 +28,9 @@ export type WaitEstimate = {
 /**
  * Estimates how long withdrawals take. A validator withdrawal has a known epoch as soon as somebody has confirmed it
  * with a proof.
+ * @example
+ * const waits = await estimateWaits(network, view, overview)
+ * console.log(waits.ether === undefined ? 'All open requests are covered' : 'Validators have to return ETH')
  */
 export async function estimateWaits(network: Network, view: BlockView, overview: Overview): Promise<WaitEstimate> {
   const [pools, { balance }] = await Promise.all([getPoolStates(view), view.read('stakingPool', 'cashPosition')])
@@ -91,7 +94,15 @@ export function estimateProofPeriod(
   return { from, to: Math.max(time + balanceProofInterval / MARGIN_DIVISOR, last + 2 * balanceProofInterval) }
 }
 
-/** Estimates when a request can be claimed. */
+/**
+ * Estimates when a request can be claimed.
+ * @example
+ * const waits = await estimateWaits(network, view, overview)
+ * for (const request of await getWithdrawalRequests(view, overview, account)) {
+ *   const { from } = estimateClaimPeriod(network, overview, waits, request)
+ *   if (request.stage !== 'ready') console.log(`Not before ${new Date(from * 1000).toISOString()}`)
+ * }
+ */
 export function estimateClaimPeriod(
   network: Network,
   overview: Overview,

@@ -30,4 +30,34 @@ interface IBondEther {
     function isSlashingPaused() external view returns (bool);
     /// @notice Returns whether the network has been wound down.
     function isWoundDown() external view returns (bool);
+
+    // Every error that a call of this contract can raise, also in another contract.
+    error BeaconWithdrawalFailed();
+    error DepositTooSmall(uint256 minimum, uint256 actual);
+    error ECDSAInvalidSignature();
+    error ECDSAInvalidSignatureLength(uint256 length);
+    error ECDSAInvalidSignatureS(bytes32 s);
+    error ERC20InsufficientAllowance(address spender, uint256 allowance, uint256 needed);
+    error ERC20InsufficientBalance(address sender, uint256 balance, uint256 needed);
+    error ERC20InvalidApprover(address approver);
+    error ERC20InvalidReceiver(address receiver);
+    error ERC20InvalidSender(address sender);
+    error ERC20InvalidSpender(address spender);
+    error ERC2612ExpiredSignature(uint256 deadline);
+    error ERC2612InvalidSigner(address signer, address owner);
+    error HashFailed();
+    error InvalidShortString();
+    error MaxDepositExceeded(uint256 maxDeposit, uint256 actual);
+    error NotEnoughFreeEther(uint256 minimum, int256 actual);
+    error NotEnoughShares(address account, uint256 minimum, uint256 actual);
+    error NotWoundDown();
+    error RequestTooSmall(uint256 minimum, uint256 actual);
+    error SafeCastOverflowedIntDowncast(uint8 bits, int256 value);
+    error SafeCastOverflowedUintDowncast(uint8 bits, uint256 value);
+    error SharesWorthless(uint256 totalAssets, uint256 totalShares);
+    error SlashingPauseActive();
+    error StalePrice(uint256 lastProofAt, uint256 currentTime);
+    error Unauthorized(address caller);
+    error WoundDown();
+    error WrongLength(uint256 expected, uint256 actual);
 }

@@ -12,4 +12,7 @@ interface IRateAdapter {
         view
         returns (uint80 roundId, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound);
     function decimals() external view returns (uint8);
+
+    // Every error that a call of this contract can raise, also in another contract.
+    error NoDataPresent(uint256 roundId);
 }

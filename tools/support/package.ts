@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { ContractName } from '#client/typed-calls.ts'
 import { BINDINGS } from '#deploy/plan.ts'
+import { findCallErrors } from '../contracts/call-errors.ts'
 import { renderPackageApiPage } from '../docs/package-api.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
@@ -15,17 +17,30 @@ const readManifest = (project: string): Manifest => JSON.parse(readFileSync(join
 const run = (program: string, args: readonly string[], cwd: string): string =>
   execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
 
-/** Builds the published package in a directory. Returns the path of its archive. */
-export function makePackage(directory: string): string {
-  mkdirSync(directory, { recursive: true })
-  run(process.execPath, [join(ROOT, 'node_modules/.bin/tsc'), '--project', 'sdk', '--outDir', directory], ROOT)
-  // Each ABI is declared as its own literal type, from which viem infers function names, arguments and results.
-  const abis = Object.entries(BINDINGS).map(([name, { abi }]) => [`${name}Abi`, JSON.stringify(abi)])
+/** Writes the ABI of each contract, with the errors that its calls can raise in other contracts. */
+function writeAbis(directory: string): void {
+  const errors = findCallErrors()
+  const abis: (readonly [name: string, json: string])[] = []
+  for (const [contract, { name, abi }] of Object.entries(BINDINGS)) {
+    const { missing } = errors[contract as ContractName]
+    abis.push([`${contract}Abi`, JSON.stringify([...abi, ...missing])])
+    // `_abi` is the array from which a TypeChain factory builds its contracts.
+    for (const factory of globSync(`typechain-types/factories/**/${name}.js`, { cwd: directory }))
+      appendFileSync(join(directory, factory), `_abi.push(...${JSON.stringify(missing)})\n`)
+  }
   writeFileSync(join(directory, 'sdk/abis.js'), abis.map(([name, abi]) => `export const ${name} = ${abi}\n`).join(''))
+  // Each ABI is declared as its own literal type, from which viem infers function names, arguments and results.
   writeFileSync(
     join(directory, 'sdk/abis.d.ts'),
     abis.map(([name, abi]) => `export declare const ${name}: ${abi}\n`).join(''),
   )
+}
+
+/** Builds the published package in a directory. Returns the path of its archive. */
+export function makePackage(directory: string): string {
+  mkdirSync(directory, { recursive: true })
+  run(process.execPath, [join(ROOT, 'node_modules/.bin/tsc'), '--project', 'sdk', '--outDir', directory], ROOT)
+  writeAbis(directory)
   cpSync(join(ROOT, 'sdk/contracts'), join(directory, 'contracts'), { recursive: true })
   cpSync(join(ROOT, 'sdk/README.md'), join(directory, 'README.md'))
   writeFileSync(join(directory, 'API.md'), renderPackageApiPage())

@@ -49,7 +49,20 @@ import * as main from 'open-pools-client'
 import * as abis from 'open-pools-client/abis'
 import * as testing from 'open-pools-client/testing'
 import * as typechain from 'open-pools-client/typechain'
-console.log(JSON.stringify({ main: Object.keys(main), testing: Object.keys(testing), typechain: Object.keys(typechain), abis }))
+const factoryAbis = Object.fromEntries(Object.entries(typechain).map(([name, { abi }]) => [name, abi]))
+console.log(JSON.stringify({ factoryAbis, main: Object.keys(main), testing: Object.keys(testing), typechain: Object.keys(typechain), abis }))
+`
+
+/** Opens the network through a bare EIP-1193 provider. */
+const TOO_LARGE_DEPOSIT = `
+import { JsonRpcProvider, parseEther } from 'ethers'
+import { openNetwork } from 'open-pools-client'
+import { WrappedBondEther__factory } from 'open-pools-client/typechain'
+const node = new JsonRpcProvider(process.env.OPENPOOLS_RPC_URL)
+const { addresses } = await openNetwork({ request: ({ method, params }) => node.send(method, params) }, process.env.OPENPOOLS_REGISTRY)
+const signer = await node.getSigner()
+const wrapper = WrappedBondEther__factory.connect(addresses.wrappedBondEther, signer)
+await wrapper.depositEth.staticCall(signer, { value: parseEther('9000') }).catch(({ revert }) => console.log(revert?.name))
 `
 
 it('each function of the package has an example', () => {
@@ -71,15 +84,26 @@ describe('the packed package, installed in another project', () => {
 
   it('exports what the API reference lists, and the ABI and the factory of each contract', () => {
     writeFileSync(join(project, 'exports.js'), LIST_EXPORTS)
-    const output = execFileSync(process.execPath, ['exports.js'], { cwd: project, encoding: 'utf8' })
-    assert.deepEqual(JSON.parse(output), {
+    const output = execFileSync(process.execPath, ['exports.js'], {
+      cwd: project,
+      encoding: 'utf8',
+      maxBuffer: 2 ** 24,
+    })
+    const { abis, factoryAbis, ...names } = JSON.parse(output)
+    assert.deepEqual(names, {
       main: listValueNames('open-pools-client').toSorted(),
       testing: listValueNames('open-pools-client/testing').toSorted(),
       typechain: Object.values(BINDINGS)
         .map(({ name }) => name)
         .toSorted(),
-      abis: Object.fromEntries(Object.entries(BINDINGS).map(([name, { abi }]) => [`${name}Abi`, abi])),
     })
+    assert.equal(Object.keys(abis).length, Object.keys(BINDINGS).length)
+    for (const [contract, { name, abi }] of Object.entries(BINDINGS)) {
+      const shipped: readonly { readonly type: string }[] = abis[`${contract}Abi`]
+      assert.deepEqual(shipped.slice(0, abi.length), abi)
+      assert.ok(shipped.slice(abi.length).every(({ type }) => type === 'error'))
+      assert.deepEqual(factoryAbis[name], shipped)
+    }
   })
 
   it('compiles the examples of the API reference and of the README', () => {
@@ -94,6 +118,18 @@ describe('the packed package, installed in another project', () => {
       encoding: 'utf8',
     })
     assert.equal(status, 0, stdout)
+  })
+
+  it('runs the README’s program for the APR, and names an error that a call raises in another contract', async (t) => {
+    const network = await serveTestNetwork(DEVNET_CHAIN_ID)
+    t.after(() => network.close())
+    const env = { OPENPOOLS_RPC_URL: network.url, OPENPOOLS_REGISTRY: network.addresses.registry }
+    const run = async (program = '') => {
+      writeFileSync(join(project, 'program.ts'), program)
+      return (await promisify(execFile)(process.execPath, ['program.ts'], { cwd: project, env })).stdout
+    }
+    assert.match(await run(README_PROGRAMS[1]), /APR.*\nA request made now is not paid before \d{4}-/)
+    assert.equal(await run(TOO_LARGE_DEPOSIT), 'MaxDepositExceeded\n')
   })
 
   it('runs the README’s program that stakes, withdraws and claims with ethers', async (t) => {

@@ -98,3 +98,14 @@ test('toBoundedCount throws NO_ANSWER above the maximum', () => {
   assert.equal(toBoundedCount(7n, 7), 7)
   assert.throws(() => toBoundedCount(2n ** 48n, 7), { code: 'NO_ANSWER' })
 })
+
+test('openNetwork throws NOT_A_NODE for what is no node, and NO_ANSWER if a URL or an EIP-1193 provider fails', async () => {
+  for (const node of ['', REGISTRY, 'ws://127.0.0.1:8546', 'http://', {}, () => undefined, undefined])
+    await assert.rejects(openNetwork(node as never, REGISTRY), { code: 'NOT_A_NODE' })
+  const failing = [
+    { request: () => Promise.reject(new Error('locked')) },
+    { request: async () => 'one' },
+    'http://127.0.0.1:9',
+  ]
+  for (const node of failing) await assert.rejects(openNetwork(node, REGISTRY), { code: 'NO_ANSWER' })
+})
