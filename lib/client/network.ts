@@ -16,10 +16,14 @@ import { PUBLISHED_REGISTRIES } from './registries.ts'
 import { JsonRpc } from './rpc/json-rpc.ts'
 import { createWalletTransport, NodeProvider, type Transport } from './rpc/provider.ts'
 import { findRpcError } from './rpc/revert.ts'
+import { sleep } from './rpc/sleep.ts'
 import type { ReadContract } from './typed-calls.ts'
 
 /** Hardhat's error for a call at the very block at which it has forked a chain that it does not know. */
 const FRESH_FORK_MESSAGE = /No known hardfork for execution/
+
+/** How long to wait for a node that lacks the block of a receipt: more than a slot. */
+const CATCH_UP = { retries: 30, delayMs: 500 }
 
 /** A deployment of Open Pools: its addresses and parameters, none of which ever changes. */
 export type Network = Genesis & {
@@ -140,15 +144,22 @@ export async function openNetwork(
 
 /**
  * Returns a view of the latest block. It stays at that block, so get a new one to see a later transaction.
- * @throws ClientError NO_ANSWER if the node returns no block.
+ * @param after The receipt of a transaction that the view has to include. Without it, a node behind a load balancer
+ *   may answer from the block before.
+ * @throws ClientError NO_ANSWER if the node returns no block, or has not reached that of `after` within 15 seconds.
  * @example
  * const view = await getLatestView(network)
  * const balance = await view.read('stakingPool', 'balanceOf', account)
  */
-export async function getLatestView(network: Network): Promise<BlockView> {
+export async function getLatestView(network: Network, after?: { readonly blockNumber: number }): Promise<BlockView> {
   const { provider, addresses } = network
-  const block = await provider.getBlock('latest')
-  if (block === null) throw new ClientError('NO_ANSWER', {})
+  let block = await provider.getBlock('latest')
+  const isBehind = (): boolean => after !== undefined && (block?.number ?? 0) < after.blockNumber
+  for (let retries = 0; isBehind() && retries < CATCH_UP.retries; retries++) {
+    await sleep(CATCH_UP.delayMs)
+    block = await provider.getBlock('latest')
+  }
+  if (block === null || isBehind()) throw new ClientError('NO_ANSWER', {})
   const call = createProviderCall(provider, block.number)
   return { block, read: createContractReader(addresses, call), readWords: createWordReader(addresses, call) }
 }

@@ -77,7 +77,8 @@ export function explainError(thrown: unknown): string {
 /** Returns a sentence if a wallet, a node or a contract has refused a transaction for a known reason. */
 export function explainRefusal(thrown: unknown): string | undefined {
   if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
-  if (isError(thrown, 'INSUFFICIENT_FUNDS'))
+  // ethers does not know Besu's words for it.
+  if (isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message)))
     return 'Your account has too little ETH for the amount and the network fee.'
   if (isDelegationLimit(thrown))
     return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'

@@ -20,13 +20,22 @@ const ADVICE: Readonly<Record<number, string>> = {
   404: 'it serves nothing at this path: check the end of the URL',
   429: 'it wants fewer requests: use an endpoint with a higher limit, or run your own client',
 }
+const ENGINE_API_PORT = '8551'
+/** What execution clients answer at their Engine API without its secret. */
+const ENGINE_API_REFUSALS = /missing token|\bjwt\b|authorization header is missing/i
+const ENGINE_API_ADVICE =
+  'it seems to be the Engine API, which only a beacon node uses: give the URL of JSON-RPC, usually at port 8545'
 const SERVER_ERROR_ADVICE = 'it is down or busy: wait, or use another endpoint'
 
 /** Describes an HTTP error status, and what to do about it. `serverMessage` is the body of the response. */
 export function describeHttpStatus(endpoint: string, status: number, serverMessage: string): string {
-  const advice = ADVICE[status] ?? (status >= 500 ? SERVER_ERROR_ADVICE : 'check the URL')
+  const { pathname, port } = new URL(endpoint)
+  const isEngineApi =
+    (status === 401 || status === 403) && (port === ENGINE_API_PORT || ENGINE_API_REFUSALS.test(serverMessage))
+  const advice = isEngineApi
+    ? ENGINE_API_ADVICE
+    : (ADVICE[status] ?? (status >= 500 ? SERVER_ERROR_ADVICE : 'check the URL'))
   // Some servers echo the path, which can contain an API key.
-  const { pathname } = new URL(endpoint)
   const detail = (pathname === '/' ? serverMessage : serverMessage.replaceAll(pathname, '…'))
     .replace(/\s+/g, ' ')
     .trim()

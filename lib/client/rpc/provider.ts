@@ -1,4 +1,5 @@
 import { AbiCoder, type Eip1193Provider, isError, JsonRpcProvider } from 'ethers'
+import { keepAfterReceipts } from './after-receipt.ts'
 import { ChainError } from './errors.ts'
 import { parseQuantity } from './quantity.ts'
 import { findRpcError, isRevert, isTransient, toRefusedError } from './revert.ts'
@@ -33,7 +34,8 @@ function dropAuthorizations(answer: unknown): unknown {
 
 /**
  * An ethers provider that sends through a `Transport`, and retries after transient errors. Unlike ethers' own, it
- * throws CALL_EXCEPTION only for a revert. A failure of the node is a `ChainError`.
+ * throws CALL_EXCEPTION only for a revert. A failure of the node is a `ChainError`. After a receipt, it never reads an
+ * earlier block's state.
  */
 export class NodeProvider extends JsonRpcProvider {
   readonly #transport: Transport
@@ -41,7 +43,7 @@ export class NodeProvider extends JsonRpcProvider {
   constructor(transport: Transport, chainId: bigint | number) {
     // Answers are not cached. Otherwise two transactions in a row would get the same nonce.
     super(undefined, chainId, { staticNetwork: true, pollingInterval: POLL_MS, cacheTimeout: -1 })
-    this.#transport = transport
+    this.#transport = { request: keepAfterReceipts((method, params) => transport.request(method, params)) }
   }
 
   override async send(method: string, params: unknown[]): Promise<unknown> {

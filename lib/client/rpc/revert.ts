@@ -8,9 +8,10 @@ export type RpcError = { readonly code?: unknown; readonly message?: unknown; re
 
 /** The code of "limit exceeded" (EIP-1474). */
 const LIMIT_EXCEEDED = -32_005
-/** The messages of a node that is overloaded, or that lags behind another node of the same load balancer. */
-const TRANSIENT_MESSAGES =
-  /header not found|unknown block|block not found|beyond current head|rate limit|too many requests|try again/i
+/** The messages of a node that is overloaded. */
+const BUSY_MESSAGES = /rate limit|too many requests|try again|timeout|timed out/i
+/** The messages of a node that lags behind another node of the same load balancer. */
+const LAGGING_MESSAGES = /header not found|unknown block|block not found|beyond current head/i
 
 /** Clients report a revert by code 3 or in the message. A wallet nests the client's error in its own `data`. */
 const indicatesRevert = ({ code, message, data }: RpcError): boolean =>
@@ -52,13 +53,32 @@ export function isRevert(thrown: unknown): boolean {
   return code === 'CALL_EXCEPTION' && (data !== null || rpcError === undefined || indicatesRevert(rpcError))
 }
 
+/** Returns whether a node is overloaded. Its answer then says nothing about what it has. */
+function isBusy({ code, message }: RpcError): boolean {
+  // The same code is used for too many logs and too much gas, and a retry does not help with those.
+  const isLimited = code === LIMIT_EXCEEDED && !/range|results|size|logs|gas/i.test(String(message))
+  return isLimited || BUSY_MESSAGES.test(String(message))
+}
+
 /** Returns whether a node has refused a request that it may serve a moment later. */
 export function isTransient(thrown: unknown): boolean {
   const rpcError = findRpcError(thrown)
   if (rpcError === undefined || isRevert(thrown)) return false
-  // The same code is used for a log range that is too large, and a retry does not help with that.
-  const isLimited = rpcError.code === LIMIT_EXCEEDED && !/range|results|size/i.test(String(rpcError.message))
-  return isLimited || TRANSIENT_MESSAGES.test(String(rpcError.message))
+  return isBusy(rpcError) || isLagging(thrown)
+}
+
+/** Returns whether a node does not have a block yet. */
+export const isLagging = (thrown: unknown): boolean =>
+  (thrown instanceof ChainError && thrown.code === 'BEHIND') ||
+  (!isRevert(thrown) && LAGGING_MESSAGES.test(String(findRpcError(thrown)?.message)))
+
+/**
+ * Returns whether a node lacks a block, a state or logs, because it has pruned them or does not have them yet. Each
+ * client words that differently, so any refusal counts that is neither a revert nor that of a busy node.
+ */
+export function isMissingData(thrown: unknown): boolean {
+  const rpcError = findRpcError(thrown)
+  return thrown instanceof ChainError && rpcError !== undefined && !isRevert(thrown) && !isBusy(rpcError)
 }
 
 /**
@@ -66,7 +86,7 @@ export function isTransient(thrown: unknown): boolean {
  * pending. The pool drops that one only a moment after its block.
  */
 export const isDelegationLimit = (thrown: unknown): boolean =>
-  /(in-flight transaction limit|gapped-nonce tx).* delegated account/i.test(
+  /(in-flight transaction limit|gapped-nonce tx).* delegated account|delegation nonce gap/i.test(
     String(findRpcError(thrown)?.message ?? Object(thrown).message),
   )
 

@@ -1,6 +1,6 @@
 import { ChainError } from '#client/rpc/errors.ts'
 import { toQuantity } from '#client/rpc/quantity.ts'
-import { isRevert } from '#client/rpc/revert.ts'
+import { isMissingData } from '#client/rpc/revert.ts'
 import type { BlockId } from '../spec/block-id.ts'
 import type { Rpc } from './rpc.ts'
 
@@ -22,7 +22,7 @@ export async function requestAtBlock<T>(
   try {
     return await request({ blockHash: block.hash })
   } catch (error) {
-    if (!(error instanceof ChainError) || error.code !== 'REFUSED' || isRevert(error)) throw error
+    if (!isMissingData(error)) throw error
   }
   await assertCanonical(rpc, block)
   const answer = await request(toQuantity(block.number))

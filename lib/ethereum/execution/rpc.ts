@@ -1,6 +1,7 @@
 import { ChainError } from '#client/rpc/errors.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { parseQuantity, toQuantity } from '#client/rpc/quantity.ts'
+import { isMissingData } from '#client/rpc/revert.ts'
 import { redactUrl } from '#client/rpc/url.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { HealthMonitor } from '../endpoints/health.ts'
@@ -138,11 +139,11 @@ export const isOtherGenesis = (a: string | undefined, b: string | undefined): bo
   a !== undefined && b !== undefined && a !== b
 
 /**
- * A `catch` handler that treats an error response as a missing block, and rethrows other errors. Clients signal a
+ * A `catch` handler that returns undefined for a block that the client lacks, and rethrows other errors. Clients signal a
  * pruned block (EIP-4444) in different ways: by code 4444, by a message, or by null.
  */
 export function ignorePruned(error: unknown): undefined {
-  if (error instanceof ChainError && error.code === 'REFUSED') return undefined
+  if (isMissingData(error)) return undefined
   throw error
 }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Pool } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
-import { isRevert } from '#client/rpc/revert.ts'
+import { isMissingData } from '#client/rpc/revert.ts'
 import type { ContractName as AnyContract, MethodName } from '#client/typed-calls.ts'
 import type { Address, Hex } from '#common/ids.ts'
 import type { CallResult, MethodCall } from '#upkeep/ports/chain.ts'
@@ -45,13 +45,6 @@ const request = ({ rpc }: Client, method: string, ...params: readonly unknown[])
   })
 
 /**
- * Returns whether a client lacks a state or a finalized block. Each client words that differently, so any refusal other
- * than a revert counts.
- */
-const isUnavailable = (error: unknown): boolean =>
-  error instanceof ChainError && error.code === 'REFUSED' && !isRevert(error)
-
-/**
  * Calls a contract at a block. If the client does not accept a block hash (EIP-1898), calls by number and checks the
  * hash afterwards.
  */
@@ -63,7 +56,7 @@ async function callAt(
   try {
     return await request(client, 'eth_call', call, { blockHash: block.hash })
   } catch (error) {
-    if (!isUnavailable(error)) throw error
+    if (!isMissingData(error)) throw error
   }
   const number = `0x${block.number.toString(16)}`
   const response = await request(client, 'eth_call', call, number)
@@ -145,7 +138,7 @@ export function createJsonRpcChain({
     // Request the finalized block first, so that the head is never older.
     const finalizedHeader = await request(client, 'eth_getBlockByNumber', 'finalized', false).catch(
       (error: unknown) => {
-        if (isUnavailable(error)) return null
+        if (isMissingData(error)) return null
         throw error
       },
     )
@@ -192,7 +185,7 @@ export function createJsonRpcChain({
           // An empty result means that the contract did not exist yet at this block.
           return response === '0x' ? [] : decodePools(response, pageIds)
         }).catch((error: unknown) => {
-          if (isUnavailable(error)) return undefined
+          if (isMissingData(error)) return undefined
           throw error
         })
         if (page === undefined) return undefined

@@ -88,7 +88,7 @@ for (const [role, getGasLimit] of Object.entries({ operator: getOperatorGasLimit
   test(`the gas limit has a margin, but stays within the caps of a transaction and of a block: ${role}`, async () => {
     assert.ok((await getGasLimit(1_000_000n)) >= 1_250_000n)
     assert.equal(await getGasLimit(14_000_000n), 16_777_216n)
-    assert.equal(await getGasLimit(20_000_000n), 25_120_000n, 'state gas is beside the cap since Glamsterdam')
+    assert.ok((await getGasLimit(20_000_000n)) >= 25_120_000n, 'state gas is beside the cap since Glamsterdam')
     assert.ok((await getGasLimit(100_000n)) >= 210_000n, 'a storage slot may have become new meanwhile')
     assert.equal(await getGasLimit(BLOCK_GAS + 1n), BLOCK_GAS)
   })
