@@ -3,14 +3,16 @@ import type { Deployment } from '#client/deployment.ts'
 import type { NetworkState } from '#client/network-state.ts'
 import { EMPTY_NETWORK } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
-import { isRevert } from '#client/rpc/revert.ts'
+import { isMissingData } from '#client/rpc/revert.ts'
+import { getErrorMessage } from '#common/errors.ts'
 import type { PoolId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import { reportTask, runTask, trackTask } from '#ethereum/background.ts'
 import type { BlockRef } from '#ethereum/execution/blocks.ts'
 import { type GetFinalizedPayload, getFinalizedBlock } from '#ethereum/execution/finality.ts'
 import { LogRangeReader, MIN_KEPT_BLOCKS, readBlockLogs, toLogFilter } from '#ethereum/execution/logs.ts'
 import { ignorePruned, type Rpc } from '#ethereum/execution/rpc.ts'
-import { getFinalizedEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { getFinalizedEpochAt, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts'
 import type { Contracts } from '#upkeep/ports/chain.ts'
 import { DirtySet, listWatchedEvents, mayChange } from './dirty-set.ts'
@@ -30,6 +32,13 @@ const SAVE_INTERVAL_BLOCKS = 2_048
  */
 export const MAX_IDLE_FINALIZATIONS = 16
 
+/**
+ * The interval at which all pools are read from the contracts, whatever the logs say: ten minutes on mainnet. A block
+ * takes two epochs to finalize, so a draw whose logs were lost is found before its ceremony begins.
+ */
+const SCAN_EPOCHS = 1.5
+
+const FINALIZED_STATE_TASK = 'reading the state of the finalized block'
 /** What to do if the saved state contradicts an execution client that can be trusted. */
 const STORE_HINT = 'stop the operator and delete state.sqlite, which it rebuilds from the chain'
 
@@ -47,7 +56,7 @@ export type FeedOptions = {
 /**
  * Maintains this operator's producers and pools at the head and at the last finalized block. Logs are never applied to
  * the state: they only mark ids that are then read again from the contracts. So neither a reorg nor a log that a client
- * serves late can leave the state wrong.
+ * serves late can leave the state wrong. Logs only make it faster: a regular scan finds what they have not shown.
  */
 export class NetworkFeed {
   readonly #options: FeedOptions
@@ -72,6 +81,8 @@ export class NetworkFeed {
   /** The number of the last finalized block whose state the client had pruned, or −1. It is not requested again. */
   #prunedBlock = -1
   #savedAt = -SAVE_INTERVAL_BLOCKS
+  /** The timestamp of the head at the last scan, or at the first poll. */
+  #scannedAt: number | undefined
 
   constructor(options: FeedOptions) {
     this.#options = options
@@ -163,6 +174,7 @@ export class NetworkFeed {
     const isDeploying =
       error.data.hasNoCode === true && number < this.#options.deployment.deploymentBlock + MAX_DEPLOYMENT_BLOCKS
     if (isDeploying) return
+    reportTask({ log: this.#options.log, name: FINALIZED_STATE_TASK }, getErrorMessage(error))
     this.#options.log.warn('the execution client has pruned the state of the finalized block', { block: number })
   }
 
@@ -191,12 +203,30 @@ export class NetworkFeed {
     const head = await this.#requireBlock('latest', signal)
     if (head.hash === this.#head?.hash) return false
     await this.#readLogsUpTo(head, signal)
+    await this.#scanIfDue(head, signal)
     await this.#finalize(signal)
     if (this.#isStale) this.#headState = await this.#readDirty(head)
     this.#isStale = false
     this.#dirty.retainNewProducers(this.#scope.findOwnProducers(this.#headState))
     this.#head = { number: head.number, hash: head.hash, timestamp: head.timestamp }
     return true
+  }
+
+  /** Marks every id that differs between the finalized block and the head. A failed scan does not hold up the logs. */
+  async #scanIfDue({ number, hash, timestamp }: BlockRef, signal?: AbortSignal): Promise<void> {
+    const { spec, log, deployment } = this.#options
+    const intervalMs = SCAN_EPOCHS * spec.slotsPerEpoch * getSlotDurationMs(spec, timestamp * 1_000)
+    this.#scannedAt ??= timestamp
+    if (Math.abs(timestamp - this.#scannedAt) * 1_000 < intervalMs || number < deployment.deploymentBlock) return
+    this.#scannedAt = timestamp
+    await runTask({ log, name: 'scanning the pools', signal }, async () => {
+      const known = this.#final.state
+      const found = await this.#scope.readAll(known, { number, hash })
+      // Unchanged entries keep their identity.
+      const producers = new Map([...found.producers].filter(([id, producer]) => producer !== known.producers.get(id)))
+      const pools = new Map([...found.pools].filter(([id, pool]) => pool !== known.pools.get(id)))
+      if (producers.size + pools.size > 0) this.#mark({ producers, pools }, number)
+    })
   }
 
   /** Reads the logs of all blocks between the last known block and `head`. */
@@ -223,17 +253,23 @@ export class NetworkFeed {
     // has changed are still marked as dirty, so reading them again at the new head undoes those changes.
     if (parent !== this.#head?.hash) this.#isStale = true
     if (first !== undefined && !isKnown(parent)) await this.#readRange(base.number + 1, first.number - 1, signal)
-    for (const block of newBlocks.toReversed()) {
-      const logs = await readBlockLogs(
-        this.#options.rpc,
-        { wanted: this.#watchedEvents, block, isHead: block === head },
-        signal,
-      )
-      for (const log of logs) {
-        this.#dirty.add(log)
-        this.#isStale ||= mayChange(this.#headState, log)
+    const task = { log: this.#options.log, name: 'reading logs', isOptional: true, signal }
+    try {
+      for (const block of newBlocks.toReversed()) {
+        const request = { wanted: this.#watchedEvents, block, isHead: block === head }
+        for (const log of await trackTask(task, () => readBlockLogs(this.#options.rpc, request, signal))) {
+          this.#dirty.add(log)
+          this.#isStale ||= mayChange(this.#headState, log)
+        }
+        this.#readBlocks.set(block.hash, block.number)
       }
-      this.#readBlocks.set(block.hash, block.number)
+    } catch (error) {
+      if (!(error instanceof ChainError)) throw error
+      // Reth's minimal node has pruned the logs of all but the last 64 blocks, so anything may have changed. If the
+      // logs of a single new block fail, a scan would cost too much: the next regular one finds new seats.
+      if (newBlocks.length > 1 && isPruned(error)) await this.#markAll(head.number)
+      else this.#mark(this.#headState, head.number)
+      for (const { hash, number } of newBlocks) this.#readBlocks.set(hash, number)
     }
   }
 
@@ -259,6 +295,7 @@ export class NetworkFeed {
       this.#warnIfPruned(error, block)
       return
     }
+    reportTask({ log: this.#options.log, name: FINALIZED_STATE_TASK })
     this.#dirty.prune(block.number)
     for (const [hash, number] of this.#readBlocks) if (number < block.number) this.#readBlocks.delete(hash)
     const isChanged = this.#final.state.producers !== earlier.producers || this.#final.state.pools !== earlier.pools
@@ -285,8 +322,8 @@ export class NetworkFeed {
         if (this.#dirty.add(log) && mayChange(this.#headState, log)) this.#isStale = true
       }
     } catch (error) {
-      if (!isPruned(error)) throw error
-      // The client has pruned these logs, or has no index of them, so anything may have changed.
+      if (!(error instanceof ChainError)) throw error
+      // The client has pruned these logs, or cannot serve them, so anything may have changed.
       await this.#markAll(to)
     }
   }
@@ -320,12 +357,8 @@ export class NetworkFeed {
 }
 
 /**
- * Returns whether a request failed because the client has pruned the state or the logs. Each client words that
- * differently, so any refusal that is not a revert counts. A missing contract counts too: a deployment takes several
- * blocks, and the state cannot be read in between.
+ * Returns whether a request failed because the client has pruned the state or the logs. A missing contract counts too:
+ * a deployment takes several blocks, and the state cannot be read in between.
  */
-function isPruned(error: unknown): error is ChainError {
-  return (
-    error instanceof ChainError && (error.data.hasNoCode === true || (error.code === 'REFUSED' && !isRevert(error)))
-  )
-}
+const isPruned = (error: unknown): error is ChainError =>
+  error instanceof ChainError && (error.data.hasNoCode === true || isMissingData(error))

@@ -9,6 +9,7 @@ import { getInterface } from '#client/contracts.ts'
 import { openNetwork } from '#client/network.ts'
 import type { NetworkState } from '#client/network-state.ts'
 import { ChainError } from '#client/rpc/errors.ts'
+import { toRefusedError } from '#client/rpc/revert.ts'
 import { toAddress, toPoolId, toProducerId } from '#common/parse.ts'
 import { NetworkStore } from '#operator/adapters/chain/network-store.ts'
 import { openStore, type SqliteStore } from '#operator/adapters/store/sqlite.ts'
@@ -385,4 +386,67 @@ test('NetworkFeed does not blame the client if the finalized block is any of the
     const started = await chain.follow(newStore(t))
     assert.deepEqual([listIds(running.head.state), listIds(started.head.state), chain.log.lines], [[1], [1], []])
   }
+})
+
+const LOST_LOGS = {
+  'answers with no logs': () => [],
+  'refuses logs': () => Promise.reject(toRefusedError('eth_getLogs', { code: -32_601, message: 'no such method' })),
+}
+for (const [fault, answer] of Object.entries(LOST_LOGS)) {
+  test(`NetworkFeed finds a seat before its draw is final, if the client ${fault}`, async (t) => {
+    const { fixture, chain, store, helpers } = await begin(t)
+    await fixture.launch({ producers: 17 })
+    chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
+    chain.final = await helpers.time.latestBlock()
+    const feed = await chain.follow(store)
+    chain.answer = (method) => (method === 'eth_getLogs' ? answer() : undefined)
+    await fixture.stake(fixture.parameters.maxPoolSize)
+    await fixture.requestPool()
+    await feed.poll()
+    await fixture.draw()
+    await feed.poll()
+    const drawBlock = feed.head.number
+    // A block takes at least two epochs to finalize.
+    for (let slot = 0; slot < 64; slot++) {
+      await helpers.mine()
+      await feed.poll()
+    }
+    chain.final = drawBlock
+    await helpers.mine()
+    await feed.poll()
+    assert.equal(feed.final.state.pools.get(toPoolId(1))?.ceremony?.drawId, 1)
+  })
+}
+
+test('NetworkFeed starts on a client that has the logs of only 64 blocks, as a minimal Reth', async (t) => {
+  const { chain, store, helpers } = await begin(t)
+  chain.final = await helpers.time.latestBlock()
+  chain.operators.push(toAddress((await helpers.register()).operator))
+  await helpers.mine(80)
+  const hashes = Array.from({ length: 17 }, (_, index) => chain.rpc.getBlock((chain.final ?? 0) + index))
+  const pruned = new Set<unknown>((await Promise.all(hashes)).map((block) => block?.hash))
+  chain.answer = (method, [filter]) => {
+    if (method === 'eth_getLogs' && pruned.has(Object(filter).blockHash))
+      throw toRefusedError(method, { code: 4444, message: 'pruned history unavailable' })
+  }
+  assert.deepEqual(listIds((await chain.follow(store)).head.state), [1])
+})
+
+test('NetworkFeed does not skip a finalized block because the client was busy', async (t) => {
+  const { chain, store, helpers } = await begin(t)
+  chain.final = await helpers.time.latestBlock()
+  const feed = await chain.follow(store)
+  await helpers.register()
+  await feed.poll()
+  chain.final = feed.head.number
+  let refusals = 2
+  chain.answer = (method) => {
+    if (method === 'eth_call' && refusals-- > 0)
+      throw toRefusedError(method, { code: -32_005, message: 'Too many requests' })
+  }
+  for (let polls = 0; polls < 5; polls++) {
+    await helpers.mine()
+    await feed.poll().catch(() => undefined)
+  }
+  assert.equal(feed.final.block.number, chain.final)
 })
