@@ -38,12 +38,18 @@ export async function readValidators(
 }
 
 /**
- * Pairs pools with their validators in the newest provable state. Pools that are still in the deposit queue are left
- * out.
+ * Pairs pools with their validators in a state, by default the newest provable one. Pools that are still in the deposit
+ * queue are left out.
  */
-export async function withValidators(context: TaskContext, pools: readonly LivePool[]): Promise<readonly StakedPool[]> {
+export async function withValidators(
+  context: TaskContext,
+  pools: readonly LivePool[],
+  stateId?: string,
+): Promise<readonly StakedPool[]> {
   const ids = pools.map(({ validatorIndex, publicKey }) => validatorIndex ?? publicKey)
-  const found = new Map((await readValidators(context, ids)).map((validator) => [validator.publicKey, validator]))
+  const found = new Map(
+    (await readValidators(context, ids, stateId)).map((validator) => [validator.publicKey, validator]),
+  )
   return pools.flatMap((pool) => {
     const validator = found.get(pool.publicKey)
     return validator === undefined ? [] : [{ pool, validator }]
@@ -63,7 +69,11 @@ export async function expirePools({ pools, epoch, contracts, send, hasSent }: Po
  * change to the contracts with `Pools.report`. The contracts have no other way to learn of it.
  */
 export async function reportChanges(context: PoolTaskContext): Promise<void> {
-  const staked = await withValidators(context, filterLivePools(context))
+  // Some beacon nodes replay blocks to answer about a past state. So ask about the head first, which is nearly always enough.
+  const changed = (await withValidators(context, filterLivePools(context), 'head')).flatMap(({ pool, validator }) =>
+    isAheadOf(computePoolStatus(validator, context.epoch), pool) ? pool : [],
+  )
+  const staked = await withValidators(context, changed)
   // A staker who sees a slashing can request a withdrawal at once, and be paid at the old price after `minRequestAge`
   // unless the contracts know of the slashing by then. So slashings are exempt from the limit of one transaction per
   // turn.

@@ -231,3 +231,23 @@ it('reportChanges reports a slashing even if this turn has already sent a transa
   await reportChanges(context)
   assert.deepEqual(proven, ['report'])
 })
+
+it('reportChanges asks the beacon node for a past state only if the head shows a change', async () => {
+  const listStates = async (validator: Parameters<typeof createValidator>[1]): Promise<readonly string[]> => {
+    const states: string[] = []
+    const getValidators = async (_: unknown, state: string) => {
+      states.push(state)
+      return [createValidator(1, validator)]
+    }
+    const context = {
+      slot: 32_000,
+      epoch: 1_000,
+      pools: [createPool(1, { stage: 'indexed' })],
+      beacon: { getValidators },
+    }
+    await reportChanges(partialMock({ ...context, backoff: { isDelayed: () => true } }))
+    return states
+  }
+  assert.deepEqual(await listStates({}), ['head'])
+  assert.deepEqual(await listStates({ exitEpoch: 1_009 }), ['head', '32000'])
+})
