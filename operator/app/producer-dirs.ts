@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
-import { isPresent } from '../signer/files.ts'
+import type { Log } from '#common/log.ts'
+import { closeToOthers, isPresent } from '../signer/files.ts'
 import { SIGNER_DIR } from '../signer/open.ts'
 
 /** The subdirectory that holds all producers after the first. */
@@ -31,3 +32,16 @@ export type CopyPaths = { readonly from: string; readonly to: string }
 /** Pairs each producer's directory under `from` with its counterpart under `to`. */
 export const mapProducerDirs = ({ from, to }: CopyPaths): readonly CopyPaths[] =>
   listProducerDirs(from).map((dir) => ({ from: dir, to: join(to, relative(from, dir)) }))
+
+/**
+ * Makes a data directory private again, and the directories of its keys, if they are open to all users.
+ * @throws Like `closeToOthers`.
+ */
+export function protectDataDir(dataDir: string, log: Log): void {
+  for (const dir of new Set([
+    dataDir,
+    ...listProducerDirs(dataDir).map((producerDir) => join(producerDir, SIGNER_DIR)),
+  ])) {
+    if (closeToOthers(dir)) log.warn('a directory was open to all users, and now has the mode 700', { dir })
+  }
+}

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import {
+  chmodSync,
   closeSync,
   existsSync,
   fstatSync,
@@ -23,6 +24,8 @@ import { resolveSymlink } from '#ethereum/keys/real-path.ts'
 
 const OWNER_ONLY_FILE = 0o600
 const OWNER_ONLY_DIRECTORY = 0o700
+const WRITABLE_BY_ALL = 0o002
+const STICKY = 0o1000
 /** Suffix of a file that is still being written. */
 const TEMP_SUFFIX = '.tmp'
 
@@ -73,6 +76,23 @@ export function createPrivateDirectory(path: string): void {
     }
     createPrivateDirectory(dirname(path))
     createPrivateDirectory(path)
+  }
+}
+
+/**
+ * Closes a data directory again if a copy has left it open to all users, who could then replace the keys or roll back
+ * the slashing protection records. Returns whether it was open. A shared directory such as /tmp is left alone.
+ * @throws KeyFileError NO_DATA_DIR if the directory belongs to another user.
+ */
+export function closeToOthers(path: string): boolean {
+  const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0
+  if ((mode & WRITABLE_BY_ALL) === 0 || (mode & STICKY) !== 0) return false
+  try {
+    chmodSync(path, OWNER_ONLY_DIRECTORY)
+    return true
+  } catch (cause) {
+    const message = `every user can change ${path}: give it to this user with chown, and run "chmod 700" on it`
+    throw new KeyFileError('NO_DATA_DIR', message, { path }, { cause })
   }
 }
 

@@ -60,9 +60,9 @@ function lowercaseKeys(_: string, value: unknown): unknown {
  * Returns the key of a file. Undefined if the password is wrong.
  * @throws Error if the file is bad.
  */
-function tryDecrypt(text: string, password: string): Buffer | undefined {
+function tryDecrypt(text: string, password: string, derive: typeof deriveKey): Buffer | undefined {
   const { crypto, address } = walletFileSchema(JSON.parse(text, lowercaseKeys), 'the file')
-  const key = deriveKey(Buffer.from(password), parseKdf(crypto.kdf, crypto.kdfparams))
+  const key = derive(Buffer.from(password), parseKdf(crypto.kdf, crypto.kdfparams))
   if (computeMac(key, crypto.ciphertext) !== crypto.mac.toString('hex')) return undefined
   const privateKey = applyCipher(key, crypto.cipherparams.iv, crypto.ciphertext)
   const found = computeAddress(privateKey)
@@ -73,17 +73,17 @@ function tryDecrypt(text: string, password: string): Buffer | undefined {
 
 /**
  * Returns the private key of a key file. `path` is for messages.
+ * @param derive replaces Node's key derivation
  * @throws KeyFileError BAD_FILE or WRONG_PASSWORD
  */
-export function decryptWallet({
-  text,
-  password,
-  path,
-}: Readonly<Record<'text' | 'password' | 'path', string>>): Buffer {
+export function decryptWallet(
+  { text, password, path }: Readonly<Record<'text' | 'password' | 'path', string>>,
+  derive = deriveKey,
+): Buffer {
   // The format uses the password's bytes unchanged, but wallets built on ethers normalize it to NFKC first. Try both.
   for (const variant of new Set([password, password.normalize('NFKC')])) {
     try {
-      const privateKey = tryDecrypt(text, variant)
+      const privateKey = tryDecrypt(text, variant, derive)
       if (privateKey !== undefined) return privateKey
     } catch (cause) {
       const expected = 'an encrypted key file (Web3 Secret Storage, version 3, as geth and most wallets write it)'

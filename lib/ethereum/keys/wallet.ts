@@ -1,7 +1,10 @@
+import { scrypt } from '@noble/hashes/scrypt.js'
 import { type JsonRpcProvider, SigningKey, Wallet } from 'ethers'
 import { KeyFileError } from './errors.ts'
 import { describeUnreadableFile, readFileWithPath } from './file-errors.ts'
+import { deriveKey, type Kdf } from './keystore-crypto.ts'
 import { readPassword } from './password.ts'
+import { toScryptOptions } from './scrypt.ts'
 import { decryptWallet } from './wallet-file.ts'
 
 export type KeyFiles = {
@@ -26,14 +29,14 @@ export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles,
   const text = readKeyFile(keyFile)
   if (!text.startsWith('{')) return new Wallet(parsePrivateKey(text, keyFile), provider)
   if (typed !== undefined)
-    return new Wallet(new SigningKey(decryptWallet({ text, password: typed, path: keyFile })), provider)
+    return new Wallet(new SigningKey(decryptWallet({ text, password: typed, path: keyFile }, deriveAnyKey)), provider)
   if (passwordFile === undefined) {
     const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
     throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
   }
   const password = readPassword(passwordFile)
   try {
-    return new Wallet(new SigningKey(decryptWallet({ text, password, path: keyFile })), provider)
+    return new Wallet(new SigningKey(decryptWallet({ text, password, path: keyFile }, deriveAnyKey)), provider)
   } catch (cause) {
     if (!(cause instanceof KeyFileError && cause.code === 'WRONG_PASSWORD')) throw cause
     const given =
@@ -42,6 +45,18 @@ export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles,
         : `the password in ${passwordFile}`
     throw new KeyFileError('WRONG_PASSWORD', `${given} does not open ${keyFile}`, { keyFile, passwordFile }, { cause })
   }
+}
+
+/**
+ * Node refuses n ≥ 2^(16·r), which RFC 7914 demands by mistake, and older versions of Python's eth-keyfile write r = 1.
+ * The signer opens only its own files, so it does not need this slower scrypt.
+ * @throws RangeError if the parameters exceed the work limits.
+ */
+function deriveAnyKey(password: Uint8Array, kdf: Kdf): Buffer {
+  if (!('n' in kdf) || kdf.n < 2 ** (16 * kdf.r)) return deriveKey(password, kdf)
+  const { n: N, r, p, salt, dklen: dkLen } = kdf
+  const { maxmem = 0 } = toScryptOptions(N, r, p)
+  return Buffer.from(scrypt(password, salt, { N, r, p, dkLen, maxmem }))
 }
 
 function readKeyFile(path: string): string {

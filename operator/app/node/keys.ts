@@ -10,7 +10,7 @@ import { openDerivedStore } from '#operator/adapters/store/sqlite.ts'
 import { createPrivateDirectory } from '#operator/signer/files.ts'
 import { LOG_LEVELS, type LocalSignerConfig, type OperatorConfig, STATE_FILE } from '../config.ts'
 import { AppError } from '../errors.ts'
-import { getProducerDir } from '../producer-dirs.ts'
+import { getProducerDir, protectDataDir } from '../producer-dirs.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { OwnKeys } from './producers.ts'
 import { openSharedKeys, type SharedKeys } from './shared-keys.ts'
@@ -68,6 +68,7 @@ export async function openKeys(host: Host): Promise<KeySource> {
   const { dataDir, keys: signerConfig } = config
   const { producers, ...rest } =
     'passwordFile' in signerConfig ? await startSigner(signerConfig, host) : await openSharedKeys(signerConfig, host)
+  protectDataDir(dataDir, log)
   lifecycle.onStop('lock', lockDataDir(dataDir).release)
   const keys = producers.map((signer) => {
     const dir = getProducerDir(dataDir, signer.number)

@@ -16,7 +16,7 @@ import {
 } from '#operator/signer/network.ts'
 import { openSigner, type Signer } from '#operator/signer/open.ts'
 import type { Lifecycle } from '../node/lifecycle.ts'
-import { getProducerNumber, listProducerDirs } from '../producer-dirs.ts'
+import { getProducerNumber, listProducerDirs, protectDataDir } from '../producer-dirs.ts'
 import type { SignerSettings } from './settings.ts'
 
 /** The interval at which the signer reads the chain, even if no operator asks it to. */
@@ -35,6 +35,7 @@ export async function openSigners(
   onStop: Lifecycle['onStop'],
   onBound: () => void,
 ) {
+  protectDataDir(dataDir, log)
   const password = readOperatorPassword(passwordFile)
   const producerDirs = listProducerDirs(dataDir)
   let keysNetwork = checkKeysNetwork(producerDirs, { registry }, '--registry')

@@ -28,12 +28,18 @@ export type RecoveryPhrase = {
 /** Returns a new phrase of 24 words (BIP-39). */
 export const createPhrase = (): RecoveryPhrase => deriveFromMnemonic(Mnemonic.fromEntropy(randomBytes(32)))
 
+/** Four letters identify a word of BIP-39, so backups in steel have no more. Other text is returned as it is. */
+function completeWord(start: string): string {
+  const words = Array.from({ length: start.length < 4 ? 0 : 2_048 }, (_, index) => wordlists.en?.getWord(index))
+  return words.find((word) => word?.startsWith(start)) ?? start
+}
+
 /**
- * Reads a phrase (BIP-39).
+ * Reads a phrase (BIP-39). The first four letters of each word are enough.
  * @throws KeyFileError BAD_PHRASE, which repeats none of its words.
  */
 export function parsePhrase(text: string): RecoveryPhrase {
-  const words = text.toLowerCase().match(/\p{L}+/gu) ?? []
+  const words = (text.toLowerCase().match(/\p{L}+/gu) ?? []).map(completeWord)
   const createError = (reason: string) =>
     new KeyFileError('BAD_PHRASE', `expected the recovery phrase that "openpools init" has shown, ${reason}`)
   if (words.length !== 24) throw createError(`which has 24 words, got ${words.length}`)

@@ -7,6 +7,7 @@ import { inspect } from 'node:util'
 import { encryptKeystoreJson, Wallet } from 'ethers'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
+import { createTempDir } from '#test/unit/operator/signer/support.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
 after(() => rmSync(directory, { recursive: true }))
@@ -111,4 +112,18 @@ it('openWallet names UTF-16 without a byte order mark, unless the key was encryp
   const keyFile = await readKeyFile('for-utf8', 'correct horse')
   assert.throws(() => openWallet({ keyFile, passwordFile }), { code: 'BAD_PASSWORD', message: /got UTF-16/ })
   assert.equal(openWallet({ keyFile: await readKeyFile('for-utf16', bytes), passwordFile }).address, address)
+})
+
+it('openWallet opens a file with scrypt’s r = 1 and p = 8, as eth-keyfile 0.6.1 writes it', (t) => {
+  const crypto = {
+    cipher: 'aes-128-ctr',
+    cipherparams: { iv: '12b192739409efbc1548232cb17b9326' },
+    ciphertext: 'f0f351fffbb36739fc6a4de4f21fb177715eee2a206ef4c25591390aae968583',
+    kdf: 'scrypt',
+    kdfparams: { dklen: 32, n: 262_144, r: 1, p: 8, salt: '8539b6715ba268c48c9c9d22b9ac8927' },
+    mac: '44db349bbb392db81b0a86825565915feba0928ae43a0d78eebd76e9970a4437',
+  }
+  const keyFile = join(createTempDir(t), 'key.json')
+  writeFileSync(keyFile, JSON.stringify({ version: 3, crypto }))
+  assert.equal(openWallet({ keyFile, password: 'correct horse 1' }).privateKey, `0x${'42'.repeat(32)}`)
 })

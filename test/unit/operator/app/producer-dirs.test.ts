@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { it } from 'node:test'
+import { protectDataDir } from '#operator/app/producer-dirs.ts'
+import { recordingLog } from '#test/support/adapters/log.ts'
+import { createTempDir } from '../signer/support.ts'
+
+it('protectDataDir closes the directories that a copy has left open to all, but no shared one', (t) => {
+  const dataDir = createTempDir(t)
+  const dirs = [dataDir, join(dataDir, 'signer'), join(dataDir, 'producers', '2', 'signer')]
+  for (const dir of dirs) {
+    mkdirSync(dir, { recursive: true })
+    chmodSync(dir, 0o777)
+  }
+  const log = recordingLog()
+  const getMode = (dir: string): string => (statSync(dir).mode & 0o7777).toString(8)
+  protectDataDir(dataDir, log)
+  assert.deepEqual([dirs.map(getMode), log.lines.length], [['700', '700', '700'], 3])
+  chmodSync(dataDir, 0o1777)
+  protectDataDir(dataDir, log)
+  assert.equal(getMode(dataDir), '1777')
+})
