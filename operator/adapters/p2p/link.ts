@@ -51,8 +51,11 @@ export class Link {
   constructor(connection: Connection, onReady: () => void) {
     this.connection = connection
     this.#onReady = onReady
-    connection
-      .newStream(PING, { signal: AbortSignal.timeout(UNANSWERED_MS) })
+    // `newStream` throws at once, instead of rejecting, if the transport has ended during the handshake. `tick` then
+    // finds the link silent and aborts the connection.
+    const openStream = async (): Promise<Stream> =>
+      connection.newStream(PING, { signal: AbortSignal.timeout(UNANSWERED_MS) })
+    openStream()
       .then((stream) => {
         this.#stream = stream
         if (this.#hasReceivedPing) this.#write(PONG_BYTE)
