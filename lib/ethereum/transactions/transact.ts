@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import type { BaseWallet, JsonRpcProvider, Provider, TransactionReceipt, TransactionRequest } from 'ethers'
 import { computeAddress, Transaction } from 'ethers'
 import { formatEthPair, formatGwei } from '#client/amounts.ts'
@@ -17,6 +18,10 @@ import { broadcast, sign } from './broadcast.ts'
 import { bumpFees, getReplacementTarget } from './fees.ts'
 import { chooseFees, type GasCeiling, quoteGas, readMarket } from './quote.ts'
 import { waitForPendingTransactions } from './stuck.ts'
+
+/** Up to this much gas is added to each estimate. */
+const GAS_JITTER = 4_096
+let jitter = randomInt(GAS_JITTER)
 
 type TransactOptions = GasCeiling & {
   /** Milliseconds between two checks of whether the fee has to rise. */
@@ -107,7 +112,13 @@ async function prepare(wallet: BaseWallet, request: TransactionRequest, maxGasPr
   await wallet.call(request)
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
   const fees = await chooseFees(provider, { maxGasPrice })
-  return sign(wallet, { ...request, ...fees, gasLimit: computeGasLimit({ estimate, blockGasLimit: head?.gasLimit }) })
+  // Two commands that run at once would sign the very same transaction, and both would report its success. With
+  // different gas limits they compete for one nonce, and the loser says so. Unused gas costs nothing.
+  const gasLimit = computeGasLimit({
+    estimate: estimate + BigInt(++jitter % GAS_JITTER),
+    blockGasLimit: head?.gasLimit,
+  })
+  return sign(wallet, { ...request, ...fees, gasLimit })
 }
 
 type Payment = { readonly provider: Provider; readonly address: string; readonly value: bigint }

@@ -64,6 +64,13 @@ describe('transact on a real execution client, over an unreliable connection', (
     await execution?.stop()
   })
 
+  it('succeeds once for each transaction, if two equal ones are sent at the same time', async () => {
+    const before = await wallet.getNonce()
+    const send = () => transact(wallet, { to: computeAddress(TEST_KEY), value }, { bumpAfterMs: 5_000, notify() {} })
+    const results = await whileMining(Promise.allSettled([send(), send()]))
+    assert.equal(results.filter(({ status }) => status === 'fulfilled').length, (await wallet.getNonce()) - before)
+  })
+
   const cases: Readonly<Record<string, Readonly<Record<string, RpcFault[]>>>> = {
     'the response to the broadcast is lost': { eth_sendRawTransaction: ['unanswered'] },
     'the pool still counts the last transaction of an EIP-7702 account': {
