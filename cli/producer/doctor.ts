@@ -22,22 +22,17 @@ type Flags = Omit<DoctorOptions, 'rpcUrls' | 'beaconUrls'> & NodeFlags & TestCha
 
 const MARKS = { ok: 'ok', 'not proven': '??', problem: '!!' } as const
 
-/** Verifies the deployment through the first execution client that responds. Never rejects. */
-async function checkDeployment({
-  rpcUrls: urls,
-  ...request
-}: Pick<DoctorOptions, 'rpcUrls' | 'registry'> & TestChainFlag): Promise<Line> {
-  const { assertDeploymentTrusted } = await import('../support/trust.ts')
+/** Verifies the deployment through the best execution client. Never rejects. */
+async function checkDeployment(request: Pick<DoctorOptions, 'rpcUrls' | 'registry'> & TestChainFlag): Promise<Line> {
+  const { assertDeploymentTrustedByBest } = await import('../support/trust.ts')
   const what = 'deployment'
-  for (const rpcUrl of urls) {
-    try {
-      return { what, found: await assertDeploymentTrusted({ ...request, rpcUrl }) }
-    } catch (error) {
-      const isUnreachable = error instanceof OpenPoolsError && error.code === 'UNREACHABLE'
-      if (!isUnreachable) return { what, found: 'is not verified', advice: getErrorMessage(error) }
-    }
+  try {
+    return { what, found: await assertDeploymentTrustedByBest(request) }
+  } catch (error) {
+    if (error instanceof OpenPoolsError && error.code === 'UNREACHABLE')
+      return { what, found: 'cannot be checked', advice: 'fix the execution clients first' }
+    return { what, found: 'is not verified', advice: getErrorMessage(error) }
   }
-  return { what, found: 'cannot be checked', advice: 'fix the execution clients first' }
 }
 
 export function doctorCommand(): Command {

@@ -76,7 +76,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
       'It waits for endpoints that are down, and reports them under /status on the HTTP port.',
       'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart. SIGUSR1 does nothing, nor does SIGHUP outside a terminal.',
-      'It exits with status 1 when waiting would not help: a wrong password of the keys, keys in use, not registered, different chains, a deployment that is not verified.',
+      'It exits with status 1 when waiting would not help: a wrong password of the keys, keys in use, not registered, nodes of the wrong chain, a deployment that is not verified.',
     ],
     flags: [
       dataDir(),

@@ -13,8 +13,8 @@ import { createPageLoader } from '../page/loader.ts'
 export function run(config: OperatorConfig): Promise<void> {
   const page = createStatusPageHandler(createPageLoader())
   const verifyDeployment = async (log: Log): Promise<void> => {
-    const { assertDeploymentTrustedByAny } = await import('../support/trust.ts')
-    const result = await assertDeploymentTrustedByAny({ ...config, allowPrunedHistory: true })
+    const { assertDeploymentTrustedByBest } = await import('../support/trust.ts')
+    const result = await assertDeploymentTrustedByBest({ ...config, allowPrunedHistory: true })
     log.info(`the deployment ${result}`, { registry: config.registry })
   }
   return runService(createLog(config.logLevel, config.logFormat), ({ log, lifecycle }) =>

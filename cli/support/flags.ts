@@ -8,6 +8,7 @@ import { classifyReachability } from '#operator/app/account/reachability.ts'
 import { LOG_FORMATS, LOG_LEVELS } from '#operator/app/config.ts'
 import type { ProducerChoice } from '../account/producer.ts'
 import { assertNoShellArtifacts, isHostName, parsePath } from './arguments.ts'
+import { Candidates } from './choose-nodes.ts'
 import { isSetExplicitly, Setting } from './settings.ts'
 
 const MULTIADDR = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/\s]+)\/tcp\/(\d{1,5})$/
@@ -47,11 +48,11 @@ const createListParser =
     ...new Set([...previous, ...splitUrls(text).map(read)]),
   ]
 
-/** Returns a parser that takes the first URL of a list, so that one environment variable works for all commands. */
-const createFirstParser =
-  (read: Parser): Parser =>
-  (text) =>
-    splitUrls(text).map(read)[0] ?? ''
+/** Like `createListParser`, for a command that uses one node. It gets the URL of the best one, from `chooseNodes`. */
+const createCandidatesParser =
+  (read: Parser) =>
+  (text: string, previous?: Candidates): Candidates =>
+    new Candidates(createListParser(read)(text, previous?.urls))
 
 /** Parses a Beacon API URL. It must have no query, because API paths are appended to it, and no credentials. */
 export const parseBeaconUrl = createParser((text) => {
@@ -216,12 +217,12 @@ export const passwordFile = (): Option =>
     .argParser(parsePath)
     .makeOptionMandatory()
 export const rpcUrl = (): Option =>
-  setting('--rpc-url <url>', 'JSON-RPC of an execution client')
-    .argParser(createFirstParser(parseUrl))
+  setting('--rpc-url <url>', 'JSON-RPC of an execution client; of several, the best is used')
+    .argParser(createCandidatesParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrl = (): Option =>
-  setting('--beacon-url <url>', 'Beacon API of a node of the same chain')
-    .argParser(createFirstParser(parseBeaconUrl))
+  setting('--beacon-url <url>', 'Beacon API of a node of the same chain; of several, the best is used')
+    .argParser(createCandidatesParser(parseBeaconUrl))
     .makeOptionMandatory()
 /** The flags of commands that take several nodes. */
 export type NodeFlags = { readonly rpcUrl: readonly string[]; readonly beaconUrl: readonly string[] }

@@ -1,4 +1,5 @@
 // The settings file of a data directory. Its keys are the names of the environment variables.
+
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Command, CommanderError, Option } from 'commander'
@@ -14,6 +15,7 @@ import {
   SettingsError,
 } from '#operator/app/settings-file.ts'
 import { parsePath, shellQuote } from './arguments.ts'
+import { chooseNodes } from './choose-nodes.ts'
 import { enterLayout, prepareAction } from './layout.ts'
 
 /** A flag whose value the settings file can give. */
@@ -138,7 +140,7 @@ function loadSettings(source: Source | undefined, known: readonly Option[]): Rea
 
 /**
  * Makes the settings file the fallback for values that neither a flag nor the environment gives. Commander sees such a
- * value as a default, so it conflicts with no flag.
+ * value as a default, so it conflicts with no flag. Also picks the nodes that the command will use.
  */
 export function withSettings(program: Command): Command {
   return program.hook('preSubcommand', ({ args: words }, invoked) => {
@@ -148,15 +150,14 @@ export function withSettings(program: Command): Command {
     }
     const source = findSource(invoked.name(), words)
     invoked.hook('preAction', (_, action) => prepareAction(invoked.name(), action, source?.isInstalled === true))
+    invoked.hook('preAction', (_, action) => chooseNodes(action))
     const settings = loadSettings(source, listCommands(program).flatMap(listSettings))
     for (const command of listCommands(invoked)) {
       if (
         !settings.has(DATA_DIR) &&
         command.options.some(({ envVar, mandatory }) => envVar === DATA_DIR && mandatory)
       ) {
-        command.showHelpAfterError(
-          'After "openpools init" this command finds its settings by itself. If you gave that a --data-dir, give the same here.',
-        )
+        adviseInit(command)
       }
       for (const option of listSettings(command)) {
         const { envVar = '', long } = option
@@ -165,6 +166,20 @@ export function withSettings(program: Command): Command {
         command.setOptionValueWithSource(option.attributeName(), parse(option, text), 'default')
       }
     }
+  })
+}
+
+/** Makes a command advise `init` if a required flag is missing, but not if a given one is wrong. */
+function adviseInit(command: Command): void {
+  const { outputError } = command.configureOutput()
+  command.configureOutput({
+    outputError(text, write) {
+      outputError?.(text, write)
+      if (!text.includes('required option')) return
+      command.showHelpAfterError(
+        'After "openpools init" this command finds its settings by itself. If you gave that a --data-dir, give the same here.',
+      )
+    },
   })
 }
 

@@ -1,5 +1,6 @@
-import { OpenPoolsError } from '#common/errors.ts'
+import { toAddress } from '#common/parse.ts'
 import { assertTrusted, type TrustRequest } from '#deploy/verify/trust.ts'
+import { rankNodes } from '#ethereum/endpoints/best-nodes.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 
 /**
@@ -17,18 +18,15 @@ export async function assertDeploymentTrusted(flags: TrustRequest & { readonly r
 }
 
 /**
- * Does `assertDeploymentTrusted` with the first execution client that answers.
- * @throws WalletError UNREACHABLE if none does.
+ * Does `assertDeploymentTrusted` with the best of several execution clients.
+ * @throws Like `assertDeploymentTrusted` and `rankNodes`.
  */
-export async function assertDeploymentTrustedByAny({
-  rpcUrls: [rpcUrl = '', ...fallbackUrls],
+export async function assertDeploymentTrustedByBest({
+  rpcUrls,
   ...request
 }: TrustRequest & { readonly rpcUrls: readonly string[] }): Promise<string> {
-  try {
-    return await assertDeploymentTrusted({ ...request, rpcUrl })
-  } catch (error) {
-    const isUnreachable = error instanceof OpenPoolsError && error.code === 'UNREACHABLE'
-    if (!isUnreachable || fallbackUrls.length === 0) throw error
-    return assertDeploymentTrustedByAny({ ...request, rpcUrls: fallbackUrls })
-  }
+  const {
+    rpcUrls: [rpcUrl = ''],
+  } = await rankNodes({ rpcUrls, beaconUrls: [], registry: toAddress(request.registry) })
+  return assertDeploymentTrusted({ ...request, rpcUrl })
 }

@@ -11,6 +11,7 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Address } from '#common/ids.ts'
 import { formatTime } from '#common/text.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { rankNodes } from '#ethereum/endpoints/best-nodes.ts'
 import { withFailover } from '#ethereum/endpoints/failover.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
@@ -73,9 +74,11 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Line[]
   // If the running operator has a finding about a subject, that replaces the line for it.
   const hasFinding = (subject: string): boolean =>
     status?.findings.some((finding) => finding.subject === subject) ?? false
+  // The checks that need one node use the best. If the nodes disagree on the chain, `checkNetwork` says so.
+  const { rpcUrls, beaconUrls } = await rankNodes(options).catch(() => options)
   const signal = AbortSignal.timeout(60_000)
-  const beacons = probeAll('beacon node', options.beaconUrls, (url) => loadBeaconSpec(url, signal))
-  const clients = probeAll('execution client', options.rpcUrls, (url) => ChainRpc.connect({ url }, signal))
+  const beacons = probeAll('beacon node', beaconUrls, (url) => loadBeaconSpec(url, signal))
+  const clients = probeAll('execution client', rpcUrls, (url) => ChainRpc.connect({ url }, signal))
   const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) =>
     checkNode(
       { what, node: { url, spec: await response, isThorough: true }, summary: 'synced, gives events and full states' },
@@ -174,17 +177,30 @@ type Nodes = { readonly beacons: readonly Probe<ChainSpec>[]; readonly clients: 
 /** Checks that all reachable nodes are on the deployment's chain. */
 async function checkNetwork(registry: Address, { beacons, clients }: Nodes, signal: AbortSignal): Promise<Line> {
   const what = 'network'
-  const listResponses = async <T>(nodes: readonly Probe<T>[]): Promise<readonly T[]> =>
-    (await Promise.allSettled(nodes.map(({ response }) => response))).flatMap((result) =>
-      result.status === 'fulfilled' ? [result.value] : [],
-    )
+  const listResponses = async <T>(nodes: readonly Probe<T>[]) =>
+    (
+      await Promise.all(
+        nodes.map(({ what, response }) =>
+          response.then(
+            (value) => [{ name: what, value }],
+            () => [],
+          ),
+        ),
+      )
+    ).flat()
   const specs = await listResponses(beacons)
   const rpcs = await listResponses(clients)
   if (specs.length === 0 || rpcs.length === 0)
     return { what, found: 'cannot be checked', advice: 'fix the nodes first' }
-  for (const spec of specs)
-    for (const rpc of rpcs)
-      await readCheckedDeployment({ rpc, call: createEthCall(rpc, signal), registry, spec }, signal)
+  for (const beacon of specs) {
+    for (const { name, value: rpc } of rpcs) {
+      try {
+        await readCheckedDeployment({ rpc, call: createEthCall(rpc, signal), registry, spec: beacon.value }, signal)
+      } catch (error) {
+        return { what, found: `is not confirmed by the ${beacon.name} and the ${name}`, advice: getErrorMessage(error) }
+      }
+    }
+  }
   return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are of its chain` }
 }
 

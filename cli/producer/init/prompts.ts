@@ -17,6 +17,7 @@ import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
 import type { Address } from '#common/ids.ts'
 import { toAddress } from '#common/parse.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
+import { rankNodes } from '#ethereum/endpoints/best-nodes.ts'
 import { formatError } from '#ethereum/execution/format-error.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
@@ -131,13 +132,13 @@ async function promptForNetwork(
     isInteractive,
   )
   const published = PUBLISHED_REGISTRIES[String(chainId)]
-  const [url] = rpcUrl ?? []
   const registry = await promptUntilValid(
     {
       text: 'Address of the network’s registry contract',
       read: parseAddress,
       async check(at) {
         await checkDataDirNetwork(flags, { registry: at }, '--registry')
+        const [url] = (await rankNodes({ rpcUrls: rpcUrl ?? [], beaconUrls: [], registry: at })).rpcUrls
         if (url === undefined) return '!! registry: not tried, as there is no execution client'
         const { chain, parameters } = await withDeployment(
           { rpcUrl: url, registry: at },
@@ -223,7 +224,8 @@ export async function promptForSettings(
         const { assertReachable } = await import('#operator/app/account/reachability.ts')
         const { checkPort, sampleNodesByUrl } = await import('../doctor/port.ts')
         if (chainId !== undefined) assertReachable(value, chainId)
-        const [url] = network.rpcUrl ?? []
+        const [url] = (await rankNodes({ rpcUrls: network.rpcUrl ?? [], beaconUrls: [], registry: network.registry }))
+          .rpcUrls
         const nodes = url && network.registry ? await sampleNodesByUrl(url, network.registry).catch(() => []) : []
         // A closed port is only a warning: the user can set up port forwarding later.
         const { found, advice } = await checkPort(value, nodes)

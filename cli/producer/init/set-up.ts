@@ -15,6 +15,7 @@ import {
   isSetExplicitly,
 } from '#cli/support/settings.ts'
 import type { Address } from '#common/ids.ts'
+import { rankNodes } from '#ethereum/endpoints/best-nodes.ts'
 import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
 import { isInstalledDataDir } from '#operator/app/layout.ts'
 import { createPrivateDirectory, writeDurably } from '#operator/signer/files.ts'
@@ -105,7 +106,9 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
     )
   }
   const answers = await promptForSettings({ ...flags, dataDir }, invoked, isInteractive)
-  const { address, registry, rpcUrl: [rpcUrl] = [] } = answers
+  const { address, registry } = answers
+  // A client that is behind would take keys that have signed for unused ones.
+  const [rpcUrl] = (await rankNodes({ rpcUrls: answers.rpcUrl ?? [], beaconUrls: [], registry })).rpcUrls
   const file = getSettingsPath(dataDir)
   const changes = {
     ...answers,

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Log } from '#common/log.ts'
 import { withFailover } from '../endpoints/failover.ts'
-import { BeaconError, type ChainSpec } from '../ports/beacon.ts'
+import type { ChainSpec } from '../ports/beacon.ts'
 import { applyPreset } from './api/preset.ts'
 import { loadBeaconSpec } from './api/spec.ts'
 import { createBlockSummarizer } from './blocks/summarizer.ts'
@@ -46,8 +46,8 @@ export type NodesOptions = SyncFaults & {
 }
 
 /**
- * Opens several beacon nodes as one, with a spec that was loaded before.
- * @throws BeaconError OTHER_CHAIN if one of them serves another chain.
+ * Opens several beacon nodes as one, with a spec that was loaded before. A node of another chain is not used, and its
+ * health says so.
  */
 export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOptions): Promise<BeaconNodes> {
   applyPreset(spec)
@@ -56,17 +56,8 @@ export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOp
   const nodes = urls.map((url) => createBeaconNode({ url, spec, log, summarizer }))
   if (nodes.length > 1)
     await Promise.race([
-      Promise.all(nodes.map(assertSameChain)),
+      Promise.allSettled(nodes.map((node) => node.checkChain())),
       sleep(CHAIN_CHECK_TIMEOUT_MS, undefined, { ref: false }),
     ])
   return joinBeaconNodes({ nodes, spec, log, getSyncFault })
-}
-
-/** @throws BeaconError OTHER_CHAIN only if the node serves another chain. An unreachable node passes. */
-async function assertSameChain(node: BeaconNodeClient): Promise<void> {
-  await node.checkChain().catch((error: unknown) => {
-    if (!(error instanceof BeaconError) || error.code !== 'OTHER_CHAIN') return
-    const message = `the beacon node ${node.health().name} is of another chain than the others: ${error.message}`
-    throw new BeaconError('OTHER_CHAIN', message, error.data, { cause: error })
-  })
 }

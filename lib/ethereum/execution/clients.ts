@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAfterReceipts } from '#client/rpc/after-receipt.ts'
 import { ChainError } from '#client/rpc/errors.ts'
 import { isRevert } from '#client/rpc/revert.ts'
 import type { Log } from '#common/log.ts'
@@ -7,6 +8,7 @@ import { isUnavailable, sendToAll, withFailover } from '../endpoints/failover.ts
 import { createHealthReport, type Lag, updateLag, withLag } from '../endpoints/health.ts'
 import type { EndpointHealth } from '../ports/health.ts'
 import type { BlockRef } from './blocks.ts'
+import type { GetFinalizedPayload } from './finality.ts'
 import { type ChainIdentity, ChainRpc, type Rpc, readBlock } from './rpc.ts'
 
 /**
@@ -14,14 +16,16 @@ import { type ChainIdentity, ChainRpc, type Rpc, readBlock } from './rpc.ts'
  * waits for these requests.
  */
 const HEDGE_DELAY_MS = 4_000
-/** How long startup waits for each client's chain check. A slower client is checked on its first request. */
-const CHAIN_CHECK_TIMEOUT_MS = 3_000
+/** How long startup waits for each client's head. A slower client is checked on its first request. */
+const FIRST_POLL_TIMEOUT_MS = 3_000
 /** Blocks by which a client may be behind. */
 const MAX_LAG_BLOCKS = 1
 
 export type ClientsOptions = {
   /** The URLs in the order of preference. */
   readonly urls: readonly string[]
+  /** The same URLs, in the order in which they are asked which chain this is. A client of another chain is not used. */
+  readonly bestFirst?: readonly string[] | undefined
   /** The chain, if it is known from an earlier run. Then no client needs to answer. */
   readonly known?: ChainIdentity | undefined
   readonly log: Log
@@ -30,6 +34,8 @@ export type ClientsOptions = {
 type ClientStatus = {
   readonly client: ChainRpc
   head: number
+  /** The last finalized block that was looked up, and whether the client's chain has it. */
+  final: { readonly hash: string; readonly isCanonical: boolean } | undefined
   behind: Lag | undefined
 }
 
@@ -48,28 +54,35 @@ export class ExecutionClients implements Rpc {
   ) {
     this.identity = identity
     this.#log = log
-    this.#statuses = clients.map((client) => ({ client, head: -1, behind: undefined }))
+    this.#statuses = clients.map((client) => ({ client, head: -1, final: undefined, behind: undefined }))
   }
 
   /**
    * Connects to all clients.
-   * @throws ChainError if none answers and the chain is not known, or if one is of another chain.
+   * @throws ChainError if none answers and the chain is not known.
    */
-  static async connect({ urls, known, log }: ClientsOptions, signal: AbortSignal): Promise<ExecutionClients> {
-    const first = await connectFirst({ urls, known }, signal)
+  static async connect(
+    { urls, bestFirst = urls, known, log }: ClientsOptions,
+    signal: AbortSignal,
+  ): Promise<ExecutionClients> {
+    const first = await connectFirst({ urls: bestFirst, known }, signal)
     const identity = first?.client.identity ?? (known as ChainIdentity)
     if (first === undefined) log.warn('no execution client answers: going on with what is stored')
     const clients = urls.map((url) => (url === first?.url ? first.client : ChainRpc.create({ url, identity })))
-    const others = first === undefined ? [] : clients.filter((client) => client !== first.client)
-    if (others.length > 0)
+    const connected = new ExecutionClients(clients, { identity, log })
+    // The first requests must not go to a preferred client that is still syncing.
+    if (first !== undefined && urls.length > 1)
       await Promise.race([
-        Promise.all(others.map(assertSameChain)),
-        sleep(CHAIN_CHECK_TIMEOUT_MS, undefined, { ref: false }),
+        connected.#compare(undefined, signal),
+        sleep(FIRST_POLL_TIMEOUT_MS, undefined, { ref: false }),
       ])
-    return new ExecutionClients(clients, { identity, log })
+    connected.#updateLags()
+    return connected
   }
 
-  async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
+  readonly request: Rpc['request'] = keepAfterReceipts((...request) => this.#requestFromBest(...request))
+
+  async #requestFromBest(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const request = (client: ChainRpc): Promise<unknown> => client.request(method, params, signal)
     const servers = this.#getOrder()
     if (method === 'eth_sendRawTransaction') return this.#send(servers, request)
@@ -96,14 +109,16 @@ export class ExecutionClients implements Rpc {
     return this.#statuses.map(({ client, behind }) => withLag(client.health.current, behind))
   }
 
-  /** Compares the heads of several clients at regular times, until the signal aborts. */
-  watch(intervalMs: number, signal: AbortSignal): void {
+  /**
+   * Compares several clients at regular times, until the signal aborts: their heads, and whether they have the block that
+   * the beacon chain has finalized.
+   */
+  watch(intervalMs: number, signal: AbortSignal, finalPayload?: GetFinalizedPayload): void {
     if (this.#statuses.length === 1) return
     const report = createHealthReport('an execution client', this.#log)
     const poll = async (): Promise<void> => {
       while (!signal.aborted) {
-        await Promise.all(this.#statuses.map((status) => this.#pollHead(status, signal)))
-        this.#updateLags()
+        await this.#compare(await finalPayload?.(signal).catch(() => undefined), signal)
         if (!signal.aborted) report(this.health())
         await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined)
       }
@@ -117,20 +132,32 @@ export class ExecutionClients implements Rpc {
     return this.#statuses.toSorted((a, b) => rank(a) - rank(b)).map(({ client }) => client)
   }
 
-  async #pollHead(status: ClientStatus, signal: AbortSignal): Promise<void> {
-    const head = await status.client.getBlock('latest', signal).catch(() => undefined)
-    if (head !== undefined) status.head = head.number
+  async #compare(finalHash: string | undefined, signal: AbortSignal): Promise<void> {
+    const poll = async (status: ClientStatus): Promise<void> => {
+      const { client, final } = status
+      status.head = (await client.getBlock('latest', signal))?.number ?? status.head
+      if (finalHash === undefined || (final?.hash === finalHash && final.isCanonical)) return
+      // A client also finds blocks of other branches by their hash.
+      const block = await client.getBlock(finalHash, signal)
+      const canonical = block && (await client.getBlock(block.number, signal))
+      status.final = { hash: finalHash, isCanonical: canonical?.hash === finalHash }
+    }
+    // The health of a client that fails says why.
+    await Promise.allSettled(this.#statuses.map(poll))
+    this.#updateLags()
   }
 
   #updateLags(): void {
-    const newest = Math.max(
-      ...this.#statuses.map(({ client, head }) => (client.health.current.state === 'up' ? head : -1)),
-    )
+    const up = this.#statuses.filter(({ client }) => client.health.current.state === 'up')
+    // If no client has the finalized block, the beacon node may be the one that is wrong.
+    const isAstray = ({ final }: ClientStatus): boolean =>
+      final?.isCanonical === false && up.some((other) => other.final?.isCanonical)
+    const newest = Math.max(...up.map((status) => (isAstray(status) ? -1 : status.head)))
     for (const status of this.#statuses) {
       const blocks = newest - status.head
-      const reason =
-        blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks older than that of another client` : undefined
-      status.behind = updateLag(reason, status.behind)
+      const lag = blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks older than that of another client` : undefined
+      const fork = isAstray(status) ? 'its chain lacks the finalized block, which another client has' : undefined
+      status.behind = updateLag(lag ?? fork, status.behind)
     }
   }
 }
@@ -157,13 +184,4 @@ async function connectFirst(
     if (known === undefined || (error instanceof ChainError && error.code === 'WRONG_ENDPOINT')) throw error
     return undefined
   }
-}
-
-/** @throws ChainError OTHER_CHAIN only if the client serves another chain. An unreachable client passes. */
-async function assertSameChain(client: ChainRpc): Promise<void> {
-  await client.checkChain().catch((error: unknown) => {
-    if (!(error instanceof ChainError) || error.code !== 'OTHER_CHAIN') return
-    const message = `the execution client ${client.health.current.name} is of another chain than the others: ${error.message}`
-    throw new ChainError('OTHER_CHAIN', message, {}, { cause: error })
-  })
 }

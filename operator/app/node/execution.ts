@@ -17,6 +17,8 @@ export type Execution = { readonly rpc: ExecutionClients; readonly deployment: D
 type Connection = {
   /** The URLs of the execution clients, in the order of preference. */
   readonly urls: readonly string[]
+  /** The same URLs, as `rankNodes` orders them. */
+  readonly bestFirst?: readonly string[]
   readonly registry: Address
   readonly spec: ChainSpec
   /** Caches the deployment's addresses and parameters, so that a later start needs no execution client. */
@@ -32,10 +34,13 @@ const STORE_NAMESPACE = 'deployment'
  * @throws Like `readCheckedDeployment`.
  */
 export async function connectExecution(
-  { urls, registry, spec, store, log }: Connection,
+  { urls, bestFirst, registry, spec, store, log }: Connection,
   signal: AbortSignal,
 ): Promise<Execution> {
-  const rpc = await ExecutionClients.connect({ urls, known: readStoredChainIdentity(store, registry), log }, signal)
+  const rpc = await ExecutionClients.connect(
+    { urls, bestFirst, known: readStoredChainIdentity(store, registry), log },
+    signal,
+  )
   const getCacheKey = (data: Hex): string => `${spec.genesisTimeMs}/${registry}/${data}`
   const responses = new Map<string, Hex>()
   const ethCall = createEthCall(rpc, signal)

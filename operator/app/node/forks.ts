@@ -4,6 +4,7 @@ import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { chooseSlotChanges, findUnknownFork, type UnknownFork } from '#ethereum/spec/forks.ts'
 import { getEpochStartTime } from '#ethereum/spec/slots.ts'
 import { pollEachMinute } from '../account/earnings.ts'
+import type { Fault } from '../health/checks.ts'
 
 const TIMEOUT_MS = 10_000
 
@@ -11,9 +12,10 @@ type Source = { readonly urls: readonly string[]; readonly spec: ChainSpec; read
 
 /**
  * Polls the fork schedules of all beacon nodes, and keeps `spec.slotChanges` up to date. Returns a getter for the next
- * fork that this release does not know. Warns once of each such fork.
+ * fork that this release does not know. Warns once of each such fork. `getScheduleFaults` compares the node at an index
+ * with the others.
  */
-export function watchForks({ urls, spec, log }: Source, signal: AbortSignal): () => UnknownFork | undefined {
+export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
   let warnedFork = ''
   // The last schedule of each node. It is kept while the node is down, so that an outage neither hides a fork nor
   // changes which slot durations most nodes agree on.
@@ -36,7 +38,17 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal): ()
     }
     return fork
   }
-  return pollEachMinute({ what: 'the fork schedule', read, log }, signal)
+  const getScheduleFaults = (index: number): readonly Fault[] => {
+    const own = latest[index]?.forks
+    // A fork that is not scheduled has the highest uint64 as its epoch.
+    const missing = latest
+      .flatMap((schedule) => Object.entries(schedule?.forks ?? {}))
+      .find(([key, epoch]) => key.endsWith('_EPOCH') && Number.isSafeInteger(Number(epoch)) && own?.[key] !== epoch)
+    if (own === undefined || missing === undefined) return []
+    const found = `does not have ${missing[0]} = ${missing[1]}, as another node does`
+    return [{ weight: 'minor', found, advice: 'update the node that is out of date before that fork' }]
+  }
+  return { unknownFork: pollEachMinute({ what: 'the fork schedule', read, log }, signal), getScheduleFaults }
 }
 
 function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly Schedule[]): void {

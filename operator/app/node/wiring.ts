@@ -6,6 +6,7 @@ import { parseQuantity } from '#client/rpc/quantity.ts'
 import type { Slot } from '#common/ids.ts'
 import { logFailure, trackTask } from '#ethereum/background.ts'
 import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
+import { rankNodes } from '#ethereum/endpoints/best-nodes.ts'
 import { isPublicChain } from '#ethereum/spec/public-chains.ts'
 import { slotsToMs } from '#ethereum/spec/slots.ts'
 import { startFollower } from '#operator/adapters/chain/follower.ts'
@@ -101,7 +102,8 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   for (const reason of lost) log.error('a producer is left out, the others go on', { reason })
 
   // Lodestar's preset is chosen by the chain's spec, so no module that depends on it may be loaded before this.
-  const spec = await waitFor({ what: 'the beacon node', board, log }, () => loadFirstSpec(beaconUrls, signal), signal)
+  const loadSpec = async () => loadFirstSpec((await rankNodes(config)).beaconUrls, signal)
+  const spec = await waitFor({ what: 'the beacon node', board, log }, loadSpec, signal)
   assertTwoUsers(config, spec.depositChainId)
   const faults = watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal)
   const getSyncFault = (index: number) => faults.beacon(index).find(({ weight }) => weight === 'unsynced')?.found
@@ -110,8 +112,9 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     signal,
   )
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
-  board.add({ beacon, versions, unknownFork: watchForks({ urls: beaconUrls, spec, log }, signal) })
-  board.add({ faults })
+  const { unknownFork, getScheduleFaults } = watchForks({ urls: beaconUrls, spec, log }, signal)
+  const getBeaconFaults = (index: number) => [...faults.beacon(index), ...getScheduleFaults(index)]
+  board.add({ beacon, versions, unknownFork, faults: { ...faults, beacon: getBeaconFaults } })
   // This is no rule of health, which `takeOver` gets from `health`. Until the clock and the head roughly agree,
   // `resume` cannot run and nothing can be signed, so this process must not compete for the work at all.
   const chainTimeStep = { what: 'a synced beacon node', board, log }
@@ -119,7 +122,11 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
 
   // Read the deployment, and this operator's producers and pools. An earlier run has stored both, in case no execution
   // client responds.
-  const connect = () => connectExecution({ urls: rpcUrls, registry, spec, store, log }, signal)
+  const connect = async () =>
+    connectExecution(
+      { urls: rpcUrls, bestFirst: (await rankNodes(config)).rpcUrls, registry, spec, store, log },
+      signal,
+    )
   const { rpc, deployment } = await waitFor({ what: 'the execution client', board, log }, connect, signal)
   // The operator sends ETH to the contracts, as fees for EIP-7002 withdrawal requests. So the first start verifies that
   // --registry names a genuine deployment and not a thief's. `startFollower` then binds the data directory to it. Later
@@ -130,11 +137,11 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const readBalance = async () =>
     parseQuantity('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
   const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
-  rpc.watch(slotsToMs({ clock, beacon }, 1), signal)
+  const finalPayload = createFinalPayload(beacon, log)
+  rpc.watch(slotsToMs({ clock, beacon }, 1), signal, finalPayload)
   board.add({ execution: rpc, balance })
   const subscribeToHeads = (listener: () => void): void =>
     beacon.follow({ onHead: listener, onFinalized: listener }, signal)
-  const finalPayload = createFinalPayload(beacon, log)
   const listHeldShares = () => keys.flatMap(({ signer }) => signer.shares.pools())
   const own = {
     operators: keys.map((key) => key.operator),

@@ -79,6 +79,7 @@ describe('openpools', { concurrency: 2 }, () => {
         /^openpools: expected the path of a file, got a secret itself: (?!.*5c5c)/,
       ],
       [['dance'], /^openpools: unknown command 'dance'/],
+      [['run', '--http-port', 'abc'], /^(?!.*openpools init)openpools: .*Expected a TCP port/s],
       [['unstake', '1'], /^openpools: required option '--rpc-url <url>' not specified\n.*openpools init/],
       [['init', ...getKeys('a'), '--colour'], /^openpools: unknown option '--colour'/],
       [

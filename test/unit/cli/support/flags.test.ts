@@ -110,9 +110,9 @@ describe('flags', () => {
     t.after(() => delete process.env.OPENPOOLS_BEACON_URL)
     assert.deepEqual((await readConfig('--rpc-url', one))?.beaconUrls, [three, one])
     assert.deepEqual((await readConfig(...flags))?.beaconUrls, [three])
-    // Other commands take the first, so that the same variable serves them.
+    // Other commands choose one of them later, so that the same variable serves them.
     const other = new Command().addOption(rpcUrl()).parse(['--rpc-url', `${two},${one}`], { from: 'user' })
-    assert.equal(other.opts().rpcUrl, two)
+    assert.deepEqual(other.opts().rpcUrl.urls, [two, one])
   })
 
   it('gives each flag an environment variable, except boolean flags, for which "false" would mean true', () => {

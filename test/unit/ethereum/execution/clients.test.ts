@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
+import { toRoot } from '#common/parse.ts'
 import { ExecutionClients } from '#ethereum/execution/clients.ts'
 import type { TestServer } from '#test/support/adapters/http.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
@@ -101,13 +102,50 @@ describe('ExecutionClients', () => {
     await until('the first well again', () => states()[0] === 'up')
   })
 
-  it('fails to connect if one client serves another chain', async (t) => {
+  it('does not begin with a preferred client that is still syncing', async (t) => {
     const one = await startClient(t)
-    const two = await startClient(t, { genesis: 'cc' })
-    await assert.rejects(connect(t, [one.server, two.server]), {
-      code: 'OTHER_CHAIN',
-      message: /^the execution client http:\/\/127\.0\.0\.1:\d+ is of another chain than the others/,
-    })
+    const two = await startClient(t)
+    one.state.head = 0
+    const { clients } = await connect(t, [one.server, two.server])
+    await clients.request('eth_call', [])
+    assert.deepEqual([one.requests, two.requests], [[], ['eth_call']])
+  })
+
+  it('does not use a client of another chain than the best one', async (t) => {
+    const one = await startClient(t, { genesis: 'cc' })
+    const two = await startClient(t)
+    const urls = [one.server.url, two.server.url]
+    const clients = await ExecutionClients.connect(
+      { urls, bestFirst: urls.toReversed(), log: recordingLog() },
+      t.signal,
+    )
+    await clients.request('eth_call', [])
+    assert.deepEqual([clients.health().map(({ state }) => state), one.requests], [['otherChain', 'up'], []])
+  })
+
+  it('does not read from a client whose chain lacks the finalized block, however new its head is', async (t) => {
+    const start = async (finalHash: string, head: number) => {
+      const createBlock = (number: number, blockHash: string) => ({
+        number: `0x${number.toString(16)}`,
+        hash: blockHash,
+        parentHash: hash('00'),
+        timestamp: '0x1',
+        gasLimit: '0x1',
+      })
+      const server = rpcServer({
+        eth_chainId: () => '0x1',
+        eth_getBlockByHash: (wanted: string) => createBlock(9, wanted),
+        eth_getBlockByNumber: (id: string) =>
+          id === '0x9' ? createBlock(9, finalHash) : createBlock(head, hash('aa')),
+      })
+      await server.start()
+      t.after(() => server.stop())
+      return server
+    }
+    const { clients, signal, states } = await connect(t, [await start(hash('ee'), 110), await start(hash('ff'), 100)])
+    clients.watch(5, signal, async () => toRoot(hash('ff')))
+    await until('the first left out', () => states().join() === 'behind,up')
+    assert.match(clients.health()[0]?.reason ?? '', /lacks the finalized block/)
   })
 
   it('starts with all clients down if the chain is known, and checks the chain of each that returns', async (t) => {

@@ -16,9 +16,16 @@ it('watchForks warns of an unknown fork that only the last beacon node reports, 
   t.after(() => Promise.all([stop.abort(), old.stop(), updated.stop()]))
   const spec = await loadBeaconSpec(old.url)
   const log = recordingLog()
-  const fork = watchForks({ urls: ['http://127.0.0.1:9', old.url, updated.url], spec, log }, stop.signal)
+  const { unknownFork: fork, getScheduleFaults } = watchForks(
+    { urls: ['http://127.0.0.1:9', old.url, updated.url], spec, log },
+    stop.signal,
+  )
   await until('the fork', () => fork()?.name === 'heze')
   assert.match(log.lines.join('\n'), /^install a newer release before this fork \{"fork":"heze"/)
+  assert.deepEqual(
+    [0, 1, 2].map((index) => getScheduleFaults(index).map(({ found }) => found)),
+    [[], ['does not have HEZE_FORK_EPOCH = 500000, as another node does'], []],
+  )
 })
 
 it('watchForks applies a new slot schedule, which a running clock then follows', async (t) => {
