@@ -31,7 +31,7 @@ export class TestNode {
   static async connect(target: Eip1193Provider | string): Promise<TestNode> {
     const transport = typeof target === 'string' ? new JsonRpc(target) : createWalletTransport(target)
     const chainId = BigInt(String(await transport.request('eth_chainId', [])))
-    const node = new TestNode(new NodeProvider(transport, chainId))
+    const node = new TestNode(new NodeProvider(transport, chainId, { mayRewind: true }))
     await node.impersonate(HELPER_ACCOUNT).catch((cause: unknown) => {
       const message = `expected Hardhat's network or anvil, got a node that says "${getErrorMessage(cause)}": fork it, and give the fork`
       throw new TestingError('NOT_A_TEST_NODE', message, { chainId }, { cause })

@@ -53,8 +53,6 @@ export function keepAfterReceipts(send: Send): Send {
   }
 
   return async (method, params, signal) => {
-    // A test has turned the local chain back.
-    if (/^(evm_revert|\w+_reset)$/.test(method)) seen = { block: 0, at: 0 }
     for (let retries = 0; getMinBlock() > 0 && asksForLatest(method, params); retries++) {
       try {
         return await sendAtOrAfter(getMinBlock(), method, params, signal)

@@ -40,10 +40,13 @@ function dropAuthorizations(answer: unknown): unknown {
 export class NodeProvider extends JsonRpcProvider {
   readonly #transport: Transport
 
-  constructor(transport: Transport, chainId: bigint | number) {
+  /** @param options.mayRewind for a chain in a test, whose snapshots take it back to before a receipt */
+  constructor(transport: Transport, chainId: bigint | number, { mayRewind = false } = {}) {
     // Answers are not cached. Otherwise two transactions in a row would get the same nonce.
     super(undefined, chainId, { staticNetwork: true, pollingInterval: POLL_MS, cacheTimeout: -1 })
-    this.#transport = { request: keepAfterReceipts((method, params) => transport.request(method, params)) }
+    this.#transport = mayRewind
+      ? transport
+      : { request: keepAfterReceipts((method, params) => transport.request(method, params)) }
   }
 
   override async send(method: string, params: unknown[]): Promise<unknown> {

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { Connection } from '@libp2p/interface'
 import { Link } from '#operator/adapters/p2p/link.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 it('a Link gives up a connection whose transport has ended during the handshake, and does not throw', () => {
   let isAborted = false
   // libp2p calls such a connection open, and throws at once.
-  const connection = partialMock<Connection>({
+  const connection = partialMock<Link['connection']>({
     newStream: () => assert.fail('the muxer is closed'),
     abort() {
       isAborted = true
