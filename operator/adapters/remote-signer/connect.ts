@@ -74,7 +74,11 @@ export async function connectSigner(signer: SignerEndpoint | ChildSigner, listen
         ...createRemoteKeys(connection, producer, listeners.log ?? silentLog),
         number: producer.number,
       })),
-      claim: (fence, network) => connection.call({ call: 'claim', args: [fence, network] }) as Promise<void>,
+      async claim(fence, network) {
+        // A standby is refused all the time, so only a claim that hangs is a fault.
+        const end = listeners.log?.tasks?.begin({ name: 'the call claim to the signer' })
+        await connection.call({ call: 'claim', args: [fence, network] }).finally(() => end?.('skipped'))
+      },
       listTasks: () => connection.call({ call: 'listTasks', args: [] }) as Promise<readonly TaskState[]>,
       backups: () => connection.greeting()?.backups ?? backups,
     }

@@ -36,8 +36,8 @@ const toUnsynced = (found: string, advice = 'wait until it is synced'): CheckRes
   toFailed(found, advice, 'unsynced')
 
 export type Check<Node> = {
-  /** Slots until a node that has passed is checked again. */
-  readonly intervalSlots: number
+  /** Returns the slots until a node that has passed is checked again. */
+  readonly getIntervalSlots: (spec: SlotSchedule) => number
   /** Slots until a node that has not passed is checked again, if that is to be sooner than usual. */
   readonly retrySlots?: number
   /**
@@ -63,17 +63,19 @@ export type CheckedBeaconNode = {
 }
 export type CheckedClient = { readonly rpc: Pick<JsonRpc, 'request'>; readonly registry: Address }
 
+const twoEpochs = ({ slotsPerEpoch }: SlotSchedule): number => 2 * slotsPerEpoch
+
 export const BEACON_CHECKS: readonly Check<CheckedBeaconNode>[] = [
-  { intervalSlots: 1, run: checkSync },
-  { intervalSlots: 32, run: checkEvents },
+  { getIntervalSlots: () => 1, run: checkSync },
+  { getIntervalSlots: twoEpochs, run: checkEvents },
   // This check runs rarely, because a node may serialize the whole state before it answers.
-  { intervalSlots: 1_800, run: checkStates },
+  { getIntervalSlots: () => 1_800, run: checkStates },
 ]
 
 export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
   // One bad answer must not stay on record for long enough to move the lease.
-  { intervalSlots: 4, retrySlots: 1, run: checkClientSync },
-  { intervalSlots: 32, run: checkLogs },
+  { getIntervalSlots: () => 4, retrySlots: 1, run: checkClientSync },
+  { getIntervalSlots: twoEpochs, run: checkLogs },
 ]
 
 const REQUEST_TIMEOUT_MS = 5_000

@@ -450,7 +450,7 @@ function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 
   if (spec === undefined) return []
   const epochMs = getEpochMs(spec, now)
   const limitMs = TASK_EPOCHS * epochMs
-  return tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
+  const messages = tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
     const weight = isOptional ? 'optional' : 'needed'
     if (runningMs >= limitMs) return wanted === weight ? `${name} hangs, for ${formatDuration(runningMs)} now` : []
     if (failure === null) return []
@@ -460,4 +460,10 @@ function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 
       return wanted === weight ? `${name} has failed for ${formatDuration(firstAgoMs)}: ${reason}` : []
     return wanted === 'unproven' ? `${name} failed ${formatDuration(lastAgoMs)} ago: ${reason}` : []
   })
+  // An outage fails the same task for each producer. One message of those that differ only in numbers is enough.
+  return [
+    ...new Map(
+      messages.map((message) => [message.replace(/ for (producer|its keys number) \d+|\d+/g, ''), message]),
+    ).values(),
+  ]
 }

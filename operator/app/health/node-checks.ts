@@ -38,7 +38,7 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
           fault = undefined
         }
         const slots = Math.min(
-          check.intervalSlots,
+          check.getIntervalSlots(spec),
           result.status === 'passed' ? Infinity : (check.retrySlots ?? RETRY_SLOTS),
         )
         await sleep(slots * getSlotDurationMs(spec, Date.now()), undefined, { signal, ref: false })
