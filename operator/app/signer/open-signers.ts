@@ -42,7 +42,7 @@ export async function openSigners(
   const assertKeysNetwork = (found: Partial<KeysNetwork>, flags: string): void => {
     if (keysNetwork !== undefined) assertNetworkMatches({ dir: dataDir, network: keysNetwork }, found, flags)
   }
-  const clients = createJsonRpcChain({ urls: rpcUrls, registry })
+  const clients = createJsonRpcChain({ urls: rpcUrls, registry, log })
   // Each sync begins with this call, so nothing of another network reaches the shares.
   const getDeployment: SignerChain['getDeployment'] = async () => {
     const deployment = await clients.getDeployment()

@@ -4,7 +4,10 @@ import { ChainError } from '#client/rpc/errors.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
 import { isMissingData } from '#client/rpc/revert.ts'
 import type { ContractName as AnyContract, MethodName } from '#client/typed-calls.ts'
+import { getErrorMessage } from '#common/errors.ts'
 import type { Address, Hex } from '#common/ids.ts'
+import { type Log, silentLog } from '#common/log.ts'
+import { reportTask } from '#ethereum/background.ts'
 import type { CallResult, MethodCall } from '#upkeep/ports/chain.ts'
 import { SELECTORS } from './abi.generated.ts'
 import {
@@ -100,13 +103,16 @@ async function getCachedDeployment(client: Client, registry: Address): Promise<S
 export function createJsonRpcChain({
   urls,
   registry,
+  log = silentLog,
 }: {
   readonly urls: readonly string[]
   readonly registry: Address
+  readonly log?: Log
 }): SignerChain {
   let clients: readonly Client[] = urls.map((url) => ({ rpc: new JsonRpc(url, MAX_RESPONSE_CHARACTERS) }))
   /** The client that answered first. All others must be on its chain. */
   let reference: Client | undefined
+  let lastHead: SignerBlock | undefined
 
   async function getDeployment(client: Client): Promise<SignerDeployment> {
     const deployment = await getCachedDeployment(client, registry)
@@ -133,13 +139,15 @@ export function createJsonRpcChain({
     throw errors[0] ?? new ChainError('UNREACHABLE', 'expected the URL of an execution client for the signer, got none')
   }
 
-  async function fetchBlocks(client: Client): Promise<Blocks> {
+  async function fetchBlocks(client: Client): Promise<Blocks & { readonly refusal: string | undefined }> {
+    let refusal: string | undefined
     const deployment = await getDeployment(client)
     // Request the finalized block first, so that the head is never older.
     const finalizedHeader = await request(client, 'eth_getBlockByNumber', 'finalized', false).catch(
       (error: unknown) => {
-        if (isMissingData(error)) return null
-        throw error
+        if (!isMissingData(error)) throw error
+        refusal = getErrorMessage(error)
+        return null
       },
     )
     const head = parseBlock(await request(client, 'eth_getBlockByNumber', 'latest', false), deployment)
@@ -150,13 +158,13 @@ export function createJsonRpcChain({
       const message = `expected a final block of the past, got one of timestamp ${finalized.timestamp}: check the signer's clock and execution client`
       throw new ChainError('MALFORMED', message, { number: finalized.number })
     }
-    return { head, finalized }
+    return { head, finalized, refusal }
   }
 
   return {
     getDeployment: () => withFallback(async (_, deployment) => deployment),
     async getBlocks() {
-      const responses: (Blocks & { readonly client: Client })[] = []
+      const responses: (Awaited<ReturnType<typeof fetchBlocks>> & { readonly client: Client })[] = []
       const requests = clients.map(async (client) => responses.push({ client, ...(await fetchBlocks(client)) }))
       const failure: unknown = await Promise.any(requests).catch((error: AggregateError) => error.errors[0])
       await Promise.race([
@@ -170,6 +178,9 @@ export function createJsonRpcChain({
       if (best === undefined)
         throw failure ?? new ChainError('UNREACHABLE', 'expected the URL of an execution client for the signer')
       clients = [best.client, ...clients.filter((client) => client !== best.client)]
+      lastHead = best.head
+      // Duties go on without a finalized block, but no ceremony does.
+      reportTask({ log, name: 'reading the finalized block' }, best.refusal)
       return { head: best.head, finalized: best.finalized }
     },
     async getPools(ids, block) {
@@ -185,7 +196,8 @@ export function createJsonRpcChain({
           // An empty result means that the contract did not exist yet at this block.
           return response === '0x' ? [] : decodePools(response, pageIds)
         }).catch((error: unknown) => {
-          if (isMissingData(error)) return undefined
+          // No client prunes the state of its head, so its own words say more about that refusal.
+          if (isMissingData(error) && block !== lastHead) return undefined
           throw error
         })
         if (page === undefined) return undefined
