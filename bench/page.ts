@@ -24,7 +24,7 @@ export async function benchPage({ days = 730, visits = 10 }: Options = {}): Prom
   const { user, withdrawalQueue, accounting } = chain
   await chain.giveCdt(user.address, ETH)
   await (await withdrawalQueue.connect(user).requestWithdrawal(ETH)).wait()
-  const visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
+  const visit = await openVisit({ ...chain, registry: chain.addresses.registry, user, hosting: 'server' })
   await visit.connect()
   await visit.waitForText('Your stake')
   const session = await visit.browser.newBrowserCDPSession()

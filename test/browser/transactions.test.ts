@@ -173,7 +173,7 @@ describe('a transaction on the page', {
       await waitForStep(tab, 'Pending')
     }
     await tab.page.clock.fastForward('02:00')
-    await tab.waitForText('It is still pending.')
+    await tab.waitForTextFast('It is still pending.')
     await tab.button('Dismiss').click()
     // A record that is damaged is ignored.
     const key = `open-pools:transaction:${chain.chainId}:${chain.addresses.registry.toLowerCase()}:1`

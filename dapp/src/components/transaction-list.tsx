@@ -14,16 +14,17 @@ const CURRENT_STEP: Readonly<Partial<Record<Stage, number>>> = { preparing: 0, c
 /** Most transactions are in a block within a minute. */
 const LONG_WAIT_MS = 60_000
 
-/** Returns whether a minute has passed since `time` (milliseconds since 1970). */
-function useIsLate(time: number): boolean {
+/** Returns whether a minute has passed in this stage. */
+function useIsLate(stage: Stage): boolean {
   const isLate = useSignal(false)
   useEffect(() => {
+    isLate.value = false
     const markLate = () => {
       isLate.value = true
     }
-    const timer = setTimeout(markLate, time + LONG_WAIT_MS - Date.now())
+    const timer = setTimeout(markLate, LONG_WAIT_MS)
     return () => clearTimeout(timer)
-  }, [time])
+  }, [stage])
   return isLate.value
 }
 
@@ -33,6 +34,7 @@ function getMessage({ action, figure, stage, error, sent }: Transaction, isLate:
   if (stage === 'unknown')
     return `${error} It may have been sent anyway. Check your wallet, and dismiss this before you send it again.`
   if (sent !== undefined && needsWallet.value) return 'Connect your wallet on this page’s chain to see the result.'
+  if (stage === 'preparing' && action === 'proveBalances') return 'The proof is being built. Your wallet asks next.'
   if (!isLate) return ''
   return stage === 'pending'
     ? 'It is still pending. Its fee may be low, or your Safe needs more signatures. Do not send it again: it stays valid, even if you dismiss it here.'
@@ -40,8 +42,8 @@ function getMessage({ action, figure, stage, error, sent }: Transaction, isLate:
 }
 
 function TransactionItem({ transaction }: { readonly transaction: Transaction }) {
-  const { id, action, figure, account, stage, sent, startedAt } = transaction
-  const message = getMessage(transaction, useIsLate(startedAt))
+  const { id, action, figure, account, stage, sent } = transaction
+  const message = getMessage(transaction, useIsLate(stage))
   const currentStep = CURRENT_STEP[stage]
   // A wallet that reports a status may have returned a hash of its own, which no explorer knows.
   const pendingHash = sent?.batchId === undefined ? sent?.hash : undefined

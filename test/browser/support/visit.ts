@@ -22,6 +22,8 @@ type Options = {
   readonly user: BaseWallet
   /** With a beacon node, the page's own server builds balance proofs, and tabs open that server by default. */
   readonly beaconUrl?: string
+  /** The default of all tabs. */
+  readonly hosting?: Hosting
 }
 /**
  * Where a tab gets the page from.
@@ -40,7 +42,7 @@ export type Tab = Awaited<ReturnType<Visit['tab']>>
 export type Visit = Awaited<ReturnType<typeof openVisit>>
 
 /** Hosts the page in each way, and opens it in a browser with one tab and one wallet. */
-export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: Options) {
+export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user, ...options }: Options) {
   const [files, browser] = await Promise.all([builtPage(), openBrowser()])
   const ended = new AbortController()
   const prover =
@@ -60,7 +62,7 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user }: 
   writePage(join(directory, 'wallet'), files, settings)
   const host = await serveDirectory(directory)
   const urls = { public: `${host.url}/public/`, wallet: `${host.url}/wallet/`, server: server.url }
-  const defaultHosting: Hosting = beaconUrl === undefined ? 'public' : 'server'
+  const defaultHosting: Hosting = options.hosting ?? (beaconUrl === undefined ? 'public' : 'server')
   const url = urls[defaultHosting]
 
   /** Opens a tab with a wallet of its own, by default for the same user. */
