@@ -128,7 +128,7 @@ describe('a transaction on the page', {
   it('is not offered again after an error of a wallet that has sent it all the same', async (t) => {
     const scene = await prepare(t, 'stake')
     const { include } = await sendAndHold(scene, 'stake', { answer: () => Promise.reject(new Error('Timed out')) })
-    await scene.tab.waitForText('It may have been sent anyway.')
+    await scene.tab.waitForText('This may have been sent despite an error.')
     assert.ok(await scene.tab.button('Check your wallet').isDisabled())
     await assertPageReadable(scene.tab.page, 'an unknown result')
     await include()

@@ -32,7 +32,7 @@ function getMessage({ action, figure, stage, error, sent }: Transaction, isLate:
   if (stage === 'done') return `Done. ${ACTIONS[action].done(figure)}`
   if (stage === 'failed') return error
   if (stage === 'unknown')
-    return `${error} It may have been sent anyway. Check your wallet, and dismiss this before you send it again.`
+    return `This may have been sent despite an error. Check your wallet before you dismiss it and try again. The error: ${error}`
   if (sent !== undefined && needsWallet.value) return 'Connect your wallet on this page’s chain to see the result.'
   if (stage === 'preparing' && action === 'proveBalances') return 'The proof is being built. Your wallet asks next.'
   if (!isLate) return ''
