@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { before, beforeEach, describe, it } from 'node:test'
-import { type BaseContract, parseEther } from 'ethers'
+import { type BaseContract, MaxUint256, parseEther } from 'ethers'
 import { network as hardhat } from 'hardhat'
 import type { NetworkConnection } from 'hardhat/types/network'
 import { getLatestView } from '#client/network.ts'
@@ -168,7 +168,7 @@ describe('openTestNetwork on a network with a history', () => {
   it('payRequests expires a late pool to free its ETH', async () => {
     const network = await open()
     await network.passTime(8 * DAY)
-    await request(1_000n * ETH)
+    await request(MaxUint256)
     await network.payRequests()
     assert.deepEqual(
       [(await net.withdrawalQueue.request(1)).isPaid, at(await readStages(network), 3)],
