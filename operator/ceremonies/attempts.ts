@@ -52,7 +52,8 @@ export type Waits = {
   readonly join: number
   /**
    * The complaint window. A member votes for a dealing no sooner than this after it has forwarded it, so that the
-   * receiver of a bad share has had time to complain.
+   * receiver of a bad share has had time to complain. Before it endorses the result, a member waits as long again for
+   * members that have joined but not proven their shares.
    */
   readonly complaint: number
 }
@@ -62,8 +63,8 @@ const WAIT_PARTS = 64
 
 /**
  * Attackers choose when the waits run, so a member can lose its share to any outage that outlasts them. On mainnet the
- * early wait is 19 minutes, and the two others 58 each. That leaves over half of an attempt for finality, restarts and
- * the agreement.
+ * early wait is 19 minutes, and the two others 58 each. If Byzantine members make the others wait for a join and for a
+ * share, over two fifths of an attempt are left for finality, restarts and the agreement.
  */
 const LONG_ATTEMPT_PARTS = { early: 4, complaint: 12 }
 /** A local network's attempts last minutes. No wait could bridge an outage there, and the other steps need the time. */

@@ -5,18 +5,22 @@ import '../simulation/memoized-bls.ts'
 import { runSearch } from '../simulation/ceremony/run.ts'
 
 const FOUR_ATTACKERS = { byzantine: 4, leadFirst: true, mutations: 0, restarts: 0, maxDelayMs: 20 }
+const AT_THE_END = ['last block', 'restart at the end']
 
 describe('a ceremony of 16 that four Byzantine members complete at a time of their choice', () => {
   for (const [attack, ceremony] of [
     ['last block', 'key generation'],
     ['last block', 'overlap'],
     ['restart at the end', 'key generation'],
+    ['outage from the agreement', 'key generation'],
+    ['outage from the agreement', 'disjoint'],
     ['bad share in an outage', 'key generation'],
   ] as const) {
     it(`gives every honest member a share (${attack}, ${ceremony})`, async () => {
       const change = { ...FOUR_ATTACKERS, attack, ceremony }
-      const { violations, slots } = await runSearch({ seed: 1, change })
-      assert.ok(Number.isFinite(slots), 'the attempt has a result')
+      const { violations, slotsLeft } = await runSearch({ seed: 1, change })
+      assert.ok(slotsLeft > 0, 'the attempt has a result')
+      if (AT_THE_END.includes(attack)) assert.ok(slotsLeft < 5, `the result came ${slotsLeft} slots before the end`)
       assert.deepEqual(violations, [])
     })
   }
@@ -34,7 +38,7 @@ describe('a ceremony of 16 that four Byzantine members complete at a time of the
     }
     const change = { ...FOUR_ATTACKERS, attack: 'last block', ceremony: 'key generation' } as const
     const { violations } = await runSearch({ seed: 1, change, tamper: failOnceAfterResult })
-    assert.equal(violations.length, 2)
+    assert.equal(violations.length, 3)
     for (const violation of violations) assert.match(violation, /the signer restarts/)
   })
 })

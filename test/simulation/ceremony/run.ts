@@ -67,6 +67,8 @@ export type SearchOutcome = {
   readonly violations: readonly string[]
   /** Slots from the first start until the result is on the chain. Infinity if there is none. */
   readonly slots: number
+  /** Slots of the attempt that were left when the result came on the chain. */
+  readonly slotsLeft: number
   readonly warnings: readonly string[]
 }
 
@@ -82,7 +84,7 @@ type SearchRun = {
 function drawScenario(random: Random, seed: number): Scenario {
   const attacks = Object.keys(ATTACKS) as Attack[]
   return {
-    ceremony: CEREMONIES[seed % CEREMONIES.length] as Scenario['ceremony'],
+    ceremony: CEREMONIES[Math.floor(seed / attacks.length) % CEREMONIES.length] as Scenario['ceremony'],
     attack: attacks[seed % attacks.length] as Attack,
     byzantine: random.pick([1, 2, 4, 4, ...Array(6).fill(computeMaxFaulty(SIZE))]),
     leadFirst: random.chance(0.5),
@@ -241,8 +243,9 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
     node.kill()
     node.disk.close()
   }
-  const slots = ((chain.completed[0]?.at ?? Infinity) - start) / SLOT_MS
-  return { scenario, strategy, violations, slots, warnings: nodes.flatMap(({ warnings }) => warnings) }
+  const completedAt = chain.completed[0]?.at ?? Infinity
+  const [slots, slotsLeft] = [(completedAt - start) / SLOT_MS, (end - completedAt) / SLOT_MS]
+  return { scenario, strategy, violations, slots, slotsLeft, warnings: nodes.flatMap(({ warnings }) => warnings) }
 }
 
 type Ended = {

@@ -120,12 +120,30 @@ function completeWithout(setting: Setting, victims: readonly ProducerId[], moves
 }
 
 const GOOD_DEALING = { kind: 'dealing', flaw: 'none', victims: [] } as const
-/** Less than the interval at which members resend, so nobody helps the victims before the attempt's time is up. */
-const LAST_VOTE_SLOTS = 0.95
-/** The victims return just after the attempt's last block, or five minutes before that block is final. */
-const RESTART_SLOTS = [6, 44]
+/** The agreement ends within so many slots after the complaint window. */
+const AGREEMENT_SLOTS = 4
+/** Slots from the end of the honest members' wait until the victims return: at once, or five minutes before finality. */
+const RETURN_SLOTS = [6, 44]
+/** 14 and 50 minutes on mainnet: longer than a result takes to become final, and shorter than the complaint window. */
+const BRIDGED_OUTAGE_SLOTS = [70, 250]
 /** Six minutes and half an hour on mainnet. */
 const OUTAGE_SLOTS = [30, 150]
+
+/** Returns a strategy whose result comes as late as it can, after an outage that outlasts the wait for the victims. */
+function completeAtTheEnd(setting: Setting, joining: readonly ProducerId[]): Strategy {
+  const { random, waits, byzantine, receivers } = setting
+  const absent = byzantine.length - joining.length
+  const victims = sample(random, receivers, Math.max(0, joining.length - 1))
+  const agreement = waits.complaint + AGREEMENT_SLOTS
+  return {
+    ...completeWithout(setting, victims, joinAndDeal(setting, joining, GOOD_DEALING)),
+    ambush: {
+      spareMembers: victims.length + absent,
+      slotsBeforeEnd: agreement + waits.complaint + (absent === 0 ? 0 : waits.join),
+      outage: { members: victims, slotsBeforeEnd: agreement + 1, slots: waits.complaint + random.pick(RETURN_SLOTS) },
+    },
+  }
+}
 
 /** Attacks that have broken earlier rules. The search starts from them. */
 export const ATTACKS = {
@@ -205,27 +223,29 @@ export const ATTACKS = {
     const dealing = { kind: 'dealing', flaw: 'bad share', victims: byzantine } as const
     return { moves: [...joinAndDeal(setting, byzantine, dealing), ...complaints], proposal: 'none', votesTo: [] }
   },
-  /** The last joins make all dealers deal, and are timed so that the result lands in the attempt's last block. */
+  /**
+   * The last joins make all dealers deal, and are timed so that the victims go down just before the agreement. The
+   * others wait for the victims in vain, and the result lands in the attempt's last blocks.
+   */
   'last block'(setting: Setting): Strategy {
+    return completeAtTheEnd(setting, setting.byzantine)
+  },
+  /** The same, but one attacker never joins. So the restarted victims wait for it before they deal again. */
+  'restart at the end'(setting: Setting): Strategy {
+    return completeAtTheEnd(setting, setting.byzantine.slice(0, -1))
+  },
+  /** The victims go down just before the agreement, and the attackers publish the result as soon as they can. */
+  'outage from the agreement'(setting: Setting): Strategy {
     const { random, waits, byzantine, receivers } = setting
     const spareMembers = Math.max(0, byzantine.length - random.int(1, 2))
     const victims = sample(random, receivers, spareMembers)
+    const agreement = 2 * waits.complaint
     return {
       ...completeWithout(setting, victims, joinAndDeal(setting, byzantine, GOOD_DEALING)),
-      ambush: { spareMembers, slotsBeforeEnd: waits.complaint + LAST_VOTE_SLOTS },
-    }
-  },
-  /** The same while the victims restart. One attacker never joins, so they wait for it before they deal again. */
-  'restart at the end'(setting: Setting): Strategy {
-    const { random, waits, byzantine, receivers } = setting
-    const joining = byzantine.slice(0, -1)
-    const victims = sample(random, receivers, Math.max(0, joining.length - 1))
-    return {
-      ...completeWithout(setting, victims, joinAndDeal(setting, joining, GOOD_DEALING)),
       ambush: {
-        spareMembers: joining.length,
-        slotsBeforeEnd: waits.join + waits.complaint + 4,
-        outage: { members: victims, slotsBeforeEnd: 5, slots: random.pick(RESTART_SLOTS) },
+        spareMembers,
+        slotsBeforeEnd: agreement + waits.complaint,
+        outage: { members: victims, slotsBeforeEnd: agreement + 1, slots: random.pick(BRIDGED_OUTAGE_SLOTS) },
       },
     }
   },
