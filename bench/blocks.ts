@@ -20,14 +20,17 @@ const BLOCKS_PER_ROW = 128
 const PROPAGATION_TIMES = [0, 250, 500, 750]
 /** The largest part of the blocks that may be late or lost with so many faulty members, whatever the cause. */
 const MAX_LOST = new Map([
-  [1, 0.11],
-  [5, 0.45],
+  [1, 0.15],
+  [2, 0.25],
+  [5, 0.85],
 ])
+/** Faulty members hold back what they relay for so long. Any longer delay has the same effect on a block. */
+const RELAY_DELAY_MS = 3_000
 
 /** Five faulty members have all seats that a cluster can spare. So nobody is down beside them. */
 function withFaulty(faultyCount: number): Clusters {
   const links = faultyCount === 5 ? { ...HOME_LINKS, down: 0 } : HOME_LINKS
-  return { fork: 'gloas', hasBids: true, links, faultyCount, blocks: BLOCKS_PER_ROW }
+  return { fork: 'gloas', hasBids: true, links, faultyCount, relayDelayMs: RELAY_DELAY_MS, blocks: BLOCKS_PER_ROW }
 }
 
 const formatPercent = (part: number): string => `${(100 * part).toFixed(1)} %`
@@ -102,22 +105,29 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
 async function benchKnownAttacks(): Promise<BenchResult> {
   const notes = []
   for (const [name, strategy] of Object.entries(KNOWN_BLOCK_ATTACKS)) {
-    for (const setting of [withFaulty(1), withFaulty(5), { ...withFaulty(5), links: HOME_LINKS }])
+    for (const setting of [...MAX_LOST.keys()].map(withFaulty))
       notes.push((await measure(name, { ...setting, strategy })).note)
   }
   return toResult('Known attacks', notes)
 }
 
+const REFERENCE_ATTACK = 'offer a block to five honest members alone'
+/** These show what the relays cost, and what the second circuit gains. */
+const OTHER_CONDITIONS: Readonly<Record<string, Partial<Clusters>>> = {
+  'but relay honestly': { relayDelayMs: 0 },
+  'while each message takes only one circuit': { withoutCopies: true },
+}
+
 /** The limits do not hold for these. */
 async function benchOtherFaults(): Promise<BenchResult> {
   const notes = []
+  const strategy = KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK]
   for (const count of MAX_LOST.keys()) {
-    const strategy = KNOWN_BLOCK_ATTACKS['offer a block to five honest members alone']
-    const setting = { ...withFaulty(count), strategy, relayDelayMs: 3_000 }
-    notes.push(
-      (await measure('offer a block to five honest members alone, and delay what they relay by 3 s', setting)).note,
-    )
+    for (const [what, change] of Object.entries(OTHER_CONDITIONS))
+      notes.push((await measure(`${REFERENCE_ATTACK}, ${what}`, { ...withFaulty(count), strategy, ...change })).note)
   }
+  const withOutages = { ...withFaulty(5), links: HOME_LINKS, strategy }
+  notes.push((await measure(REFERENCE_ATTACK, withOutages)).note)
   for (const parents of [
     'near the deadline of attestations',
     'mostly after the deadline of attestations',
@@ -125,7 +135,7 @@ async function benchOtherFaults(): Promise<BenchResult> {
   ] as const) {
     notes.push((await measure(`each parent comes ${parents}`, { ...withFaulty(0), parents })).note)
   }
-  return toResult('Lying relays and late parents', notes)
+  return toResult('Other conditions', notes)
 }
 
 /** How many blocks a cluster on home connections loses, and what faulty members add. The clock is simulated. */

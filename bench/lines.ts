@@ -1,5 +1,5 @@
-import { attest } from '#test/simulation/lines/attesting.ts'
-import { DUE_MS, type Fork, SIZE, SLOT_MS } from '#test/simulation/lines/cluster.ts'
+import { type AttestationScenario, attest } from '#test/simulation/lines/attesting.ts'
+import { DUE_MS, SIZE, SLOT_MS } from '#test/simulation/lines/cluster.ts'
 import { HOME_LINKS } from '#test/simulation/lines/internet.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
@@ -17,15 +17,24 @@ type Row = {
 const NAMES = { fulu: 'before Gloas', gloas: 'after Gloas' } as const
 
 /** An attestation that no aggregator has in time is hardly ever included. */
-function attestations(what: string, runs: number, setting: { readonly fork: Fork; readonly late?: number }): Row {
-  const live = (seed: number) => attest({ ...setting, links: HOME_LINKS, slots: SLOTS, seed })
+function attestations(
+  what: string,
+  runs: number,
+  setting: Pick<AttestationScenario, 'fork'> & Partial<AttestationScenario>,
+): Row {
+  const live = (seed: number) => attest({ links: HOME_LINKS, ...setting, slots: SLOTS, seed })
   return { what: `attestations ${NAMES[setting.fork]}${what}`, runs, dueMs: DUE_MS[setting.fork].aggregate, live }
 }
+
+/** Two members delay what they relay by 3 s. They do their own part of each duty. */
+const SLOW_RELAYS = { ...HOME_LINKS, slowRelays: { members: [3, 11], ms: 3_000 } }
 
 const ROWS: readonly Row[] = [
   attestations('', 200, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
+  attestations(', two slow relays', 8, { fork: 'gloas', links: SLOW_RELAYS }),
+  attestations(', two slow relays, one circuit', 8, { fork: 'gloas', links: SLOW_RELAYS, withoutCopies: true }),
 ]
 
 /** Returns a sentence about the duties that failed, with the seeds that have them. */

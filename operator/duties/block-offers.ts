@@ -20,7 +20,7 @@ import { getDueTimes } from './deadlines.ts'
 import { DutyError } from './reasons.ts'
 import type { SlotClock } from './time.ts'
 import type { DutyPool, ProposalDuty } from './types.ts'
-import { DUTY_CODES, getDutyId } from './types.ts'
+import { DUTY_CODES, getDutyId, isUrgent } from './types.ts'
 
 /**
  * The length of a round, as a fraction of the time until attestations are due: 2 s from Gloas on. The rest of that time
@@ -263,7 +263,7 @@ export class BlockOffers {
       offer,
     )
     for (const [index, producer] of pool.members.entries()) {
-      if (index + 1 !== pool.self) this.#ports.network.send(producer, 'duty', frame)
+      if (index + 1 !== pool.self) this.#ports.network.send(producer, 'duty', frame, { isUrgent: isUrgent(duty.type) })
     }
     this.receive(duty, pool.self, offer)
   }

@@ -13,7 +13,7 @@ import type { Decision, QbftInstance, QbftMessage } from '../protocol/qbft/types
 import { INSTANCE_CODES, isSuspected } from '../protocol/qbft/types.ts'
 import { createSignerTimeoutError, DutyError } from './reasons.ts'
 import type { AggregateDuty, AttestationDuty, DutyPool, PayloadAttestationDuty, SyncContributionDuty } from './types.ts'
-import { getDutyId } from './types.ts'
+import { getDutyId, isUrgent } from './types.ts'
 
 /**
  * The largest value that members accept from each other, in bytes. An attestation is an SSZ
@@ -297,7 +297,8 @@ export class Consensus {
     const size = pool.members.length
     const sendFrame = (to: MemberIndex, frame: Uint8Array): void => {
       const producer = pool.members[to - 1]
-      if (producer !== undefined && to !== pool.self) network.send(producer, 'duty', frame)
+      if (producer !== undefined && to !== pool.self)
+        network.send(producer, 'duty', frame, { isUrgent: isUrgent(duty.type) })
     }
     return new QbftSession({
       size,

@@ -10,7 +10,7 @@ import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import type { DutyMetrics } from './metrics.ts'
 import { DutyError } from './reasons.ts'
 import type { DutyKey, DutyType, Signed, ThresholdScheme } from './types.ts'
-import { DUTY_CODES, getDutyId, toWitnessedDuty } from './types.ts'
+import { DUTY_CODES, getDutyId, isUrgent, toWitnessedDuty } from './types.ts'
 
 /** How often one member can request the same partial signature. */
 const MAX_REPLIES = 64
@@ -230,9 +230,10 @@ export class Partials {
     for (let to = 1; to <= collection.key.pool.members.length; to++) this.#send(collection, to as MemberIndex, frame)
   }
 
-  #send({ key: { pool } }: Collection, to: MemberIndex, frame: Uint8Array): void {
+  #send({ key: { pool, type } }: Collection, to: MemberIndex, frame: Uint8Array): void {
     const producer = pool.members[to - 1]
-    if (producer !== undefined && to !== pool.self) this.#ports.network.send(producer, 'duty', frame)
+    if (producer !== undefined && to !== pool.self)
+      this.#ports.network.send(producer, 'duty', frame, { isUrgent: isUrgent(type) })
   }
 
   #getCollection(key: DutyKey): Collection {

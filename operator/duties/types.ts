@@ -113,6 +113,14 @@ export type DutyKey = BaseDuty<DutyType> & { readonly root?: Root }
 /** Returns whether a duty is still worth performing for an epoch after its slot. */
 export const isValidForAnEpoch = (type: DutyType): boolean => type === 'attestation'
 
+const URGENT_DUTIES: readonly DutyType[] = ['proposal', 'randao', 'payload', 'attestation', 'sync-message']
+
+/**
+ * Returns whether the messages of a duty are urgent: see `SendOptions`. That holds for the duties that earn a reward and
+ * have only about three seconds, which are over before pings have shown that a relay delays them.
+ */
+export const isUrgent = (type: DutyType): boolean => URGENT_DUTIES.includes(type)
+
 /** Converts a duty for `DutyWitness`. Undefined for duties that do not count when the cluster splits its pay. */
 export function toWitnessedDuty({ type, pool: { poolId, members }, slot }: DutyKey): WitnessedDuty | undefined {
   return type === 'attestation' || type === 'proposal' ? { poolId, type, slot, members } : undefined

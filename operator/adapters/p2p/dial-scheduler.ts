@@ -20,9 +20,10 @@ const SECOND_DIALER_MS = 1_000
 /** The head start of a direct connection, before relays are tried. */
 const DIRECT_FIRST_MS = 1_500
 /**
- * How many circuits are kept to a cluster member without a direct connection. One carries the messages, one is a spare.
+ * How many circuits are kept to a cluster member without a direct connection. One carries all messages. The other is
+ * a spare, and carries copies of the urgent ones.
  */
-const CIRCUITS_PER_MEMBER = 2
+export const CIRCUITS_PER_MEMBER = 2
 /** If a relay has not established the circuit within this time, the next relay is tried in parallel. */
 const NEXT_RELAY_MS = 2_000
 /**

@@ -5,7 +5,7 @@ import { HEADER_BYTES } from './envelopes.ts'
 import { FrameReader } from './frames.ts'
 import { type ChannelLimits, DROPPED_MESSAGE_RATE } from './limits.ts'
 import { FloodError } from './peer-budget.ts'
-import type { Stream } from './types.ts'
+import type { Connection, Stream } from './types.ts'
 
 type Receiver = {
   /**
@@ -26,7 +26,8 @@ export class Inbox {
   readonly #bytes: TokenBucket
   readonly #messages: TokenBucket
   readonly #drops = new TokenBucket(DROPPED_MESSAGE_RATE, monotonicClock.now())
-  #stream: Stream | undefined
+  /** The stream that is read on each connection. All share the same limits. */
+  #streams = new WeakMap<Connection, Stream>()
   received = 0
   dropped = 0
 
@@ -37,13 +38,16 @@ export class Inbox {
     this.#messages = new TokenBucket(limits.messages, monotonicClock.now())
   }
 
-  /** Reads this stream from now on. Closes an earlier one. */
-  attach(stream: Stream): void {
+  /**
+   * Reads this stream from now on, and closes an earlier one of the same connection. The streams of other connections
+   * stay open. Otherwise a slow relay could end the stream of a fast one, by delivering an older stream late.
+   */
+  attach(stream: Stream, connection: Connection): void {
     const reader = new FrameReader(this.#limits.message + HEADER_BYTES)
-    this.#stream?.abort(new Error('replaced by a newer stream'))
-    this.#stream = stream
+    this.#streams.get(connection)?.abort(new Error('replaced by a newer stream'))
+    this.#streams.set(connection, stream)
     stream.addEventListener('message', ({ data }) => {
-      if (this.#stream === stream) this.#read(reader, data.subarray())
+      if (this.#streams.get(connection) === stream) this.#read(reader, data.subarray())
     })
   }
 
@@ -58,7 +62,7 @@ export class Inbox {
       }
     } catch (error) {
       if (!(error instanceof OpenPoolsError)) throw error
-      this.#stream = undefined
+      this.#streams = new WeakMap()
       this.#receiver.onOffence(error)
     }
   }

@@ -11,6 +11,7 @@ import {
   type DialBackCount,
   type MessageHandler,
   type Network,
+  type SendOptions,
 } from '#operator/core/ports/network.ts'
 import { monotonicClock } from '../clock.ts'
 import { AddressBook, listOwnAddresses, type PeerNode, type ProducerLookup } from './address-book.ts'
@@ -209,10 +210,10 @@ export async function startNetwork(options: NetworkOptions) {
   }, TICK_MS)
   tickTimer.unref()
 
-  const send = (envelope: Envelope, channel: Channel): void => {
+  const send = (envelope: Envelope, channel: Channel, sendOptions?: SendOptions): void => {
     // A message to one of this node's own producers is delivered locally, and asynchronously like any other.
     if (handlers.has(envelope.to)) setImmediate(() => peerHost.onEnvelope(channel, envelope))
-    else peers.getRecipient(envelope.to, monotonicClock.now())?.send(channel, envelope)
+    else peers.getRecipient(envelope.to, monotonicClock.now())?.send(channel, envelope, sendOptions)
   }
 
   /** Applies a new view of the chain. */
@@ -256,8 +257,8 @@ export async function startNetwork(options: NetworkOptions) {
     /** Returns the `Network` port of one of this node's producers. */
     forProducer: (self: ProducerId): Network => ({
       self,
-      send: (to, channel, bytes) => {
-        if (to !== self) send({ from: self, to, bytes }, channel)
+      send: (to, channel, bytes, sendOptions) => {
+        if (to !== self) send({ from: self, to, bytes }, channel, sendOptions)
       },
       onMessage(channel, handler) {
         handlers.get(self)?.set(channel, handler)

@@ -1,8 +1,9 @@
+import type { Channel } from '#operator/core/ports/network.ts'
 import { monotonicClock } from '../clock.ts'
-import { type Envelope, encodeEnvelopeHeader, HEADER_BYTES } from './envelopes.ts'
+import { type Envelope, encodeEnvelopeHeader, getChannelProtocol, HEADER_BYTES } from './envelopes.ts'
 import { encodeFrameHeader } from './frames.ts'
-import { type ChannelLimits, STREAM_WINDOW } from './limits.ts'
-import type { Stream } from './types.ts'
+import { CHANNEL_LIMITS, type ChannelLimits, STREAM_WINDOW } from './limits.ts'
+import type { Connection, Stream } from './types.ts'
 
 /**
  * A message that has been queued this long is dropped. It is too late for its duty, and senders repeat what still
@@ -13,24 +14,17 @@ const STALE_MS = 3_000
 const STUCK_MS = 10_000
 /** How long the old stream may flush after the peer has switched to another connection. */
 const CLOSE_TIMEOUT_MS = 2_000
+const OPEN_TIMEOUT_MS = 10_000
 
 type QueuedMessage = { readonly envelope: Envelope; readonly at: number }
-
-export type OutboxOptions = {
-  readonly limits: ChannelLimits
-  /**
-   * Opens a stream on the peer's current connection.
-   * @throws Error if there is none.
-   */
-  readonly open: (signal: AbortSignal) => Promise<Stream>
-}
 
 /** A bounded queue of outgoing messages for one peer and one channel. */
 export class Outbox {
   readonly #limits: ChannelLimits
-  readonly #open: OutboxOptions['open']
+  readonly #protocol: string
   readonly #queue: QueuedMessage[] = []
   #queuedBytes = 0
+  #connection: Connection | undefined
   #stream: Stream | undefined
   #opening: AbortController | undefined
   #isFlushScheduled = false
@@ -38,9 +32,9 @@ export class Outbox {
   dropped = 0
   sent = 0
 
-  constructor({ limits, open }: OutboxOptions) {
-    this.#limits = limits
-    this.#open = open
+  constructor(channel: Channel) {
+    this.#limits = CHANNEL_LIMITS[channel]
+    this.#protocol = getChannelProtocol(channel)
   }
 
   /** Whether `flush` has nothing to do: no message waits, and the last one has not blocked the stream. */
@@ -73,7 +67,7 @@ export class Outbox {
     this.#dropStale()
     const stream = this.#stream
     if (stream === undefined || stream.writeStatus !== 'writable') {
-      if (this.#queue.length > 0) this.#reopen()
+      if (this.#queue.length > 0) this.openStream()
       return
     }
     try {
@@ -101,8 +95,10 @@ export class Outbox {
     stream.send(Buffer.concat(pieces))
   }
 
-  /** Switches to the peer's current connection. */
-  switchConnection(): void {
+  /** Sends on this connection from now on. Without a connection, messages wait until they are stale. */
+  switchTo(connection: Connection | undefined): void {
+    if (connection === this.#connection) return
+    this.#connection = connection
     // Abort a stream that is still opening: the process behind the old connection may be paused and never respond.
     this.#opening?.abort()
     this.#opening = undefined
@@ -112,11 +108,14 @@ export class Outbox {
     this.flush()
   }
 
-  #reopen(): void {
-    if (this.#opening !== undefined) return
+  /** Opens the stream unless it is open or opening. That takes a round trip, for which queued messages have to wait. */
+  openStream(): void {
+    if (this.#connection === undefined || this.#opening !== undefined || this.#stream?.writeStatus === 'writable')
+      return
     const opening = new AbortController()
     this.#opening = opening
-    this.#open(opening.signal)
+    this.#connection
+      .newStream(this.#protocol, { signal: AbortSignal.any([opening.signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]) })
       .then((stream) => {
         if (opening.signal.aborted) return stream.abort(new Error('there is a newer connection'))
         this.#stream = stream

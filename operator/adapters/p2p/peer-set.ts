@@ -26,7 +26,7 @@ export const WITNESSES = { wanted: 4, drawn: 24 }
  * members without a direct connection, and at least `atLeast`. It gets `more` in addition once a member has been
  * unreachable for `moreAfterMs`.
  */
-const SPARE_RELAYS = { atLeast: 3, membersEach: 3, more: 5, moreAfterMs: 10_000, drawn: 24 }
+export const SPARE_RELAYS = { atLeast: 3, membersEach: 3, more: 5, moreAfterMs: 10_000, drawn: 24 }
 /** How long a peer still counts as a cluster member after its seat has ended, or after a message was sent to it. */
 const MEMBER_GRACE_MS = 600_000
 /** How long an unwanted peer's outbound connections stay open, and how long its budget outlives its last connection. */

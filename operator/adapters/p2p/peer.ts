@@ -1,8 +1,8 @@
 import type { ProducerId } from '#common/ids.ts'
-import { CHANNELS, type Channel } from '#operator/core/ports/network.ts'
+import { CHANNELS, type Channel, type SendOptions } from '#operator/core/ports/network.ts'
 import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
-import { decodeEnvelope, type Envelope, getChannelProtocol } from './envelopes.ts'
+import { decodeEnvelope, type Envelope } from './envelopes.ts'
 import { Inbox } from './inbox.ts'
 import { CHANNEL_LIMITS, CONNECTION_LIMITS } from './limits.ts'
 import { getRelayId, Link, SLOW_MS } from './link.ts'
@@ -19,7 +19,6 @@ const INBOUND_PEER_BACKOFF_MS = 10_000
  * total. Two simultaneous dials and a dead connection are normal.
  */
 const MAX_CONNECTIONS = 4
-const STREAM_TIMEOUT_MS = 10_000
 /** A direct connection must be up for this long before the circuits are closed. */
 const DIRECT_STABLE_MS = 5_000
 /** Another circuit must be this much faster to be preferred, because switching can lose messages. */
@@ -66,11 +65,15 @@ export class Peer {
   isWanted = false
   readonly #host: PeerHost
   readonly #outboxes = new Map<Channel, Outbox>()
+  /** Sends copies of urgent duty messages over the spare circuit. */
+  #spareOutbox = new Outbox('duty')
   readonly #inboxes = new Map<Channel, Inbox>()
   /** The connections, the newest first. */
   links: readonly Link[] = []
   /** The connection that takes the messages. */
   #activeLink: Link | undefined
+  /** A second circuit, while the active connection is a circuit too. */
+  #spareLink: Link | undefined
   readonly budget: PeerBudget
   #nextBanMs = MIN_BAN_MS
   #bannedUntil = 0
@@ -96,14 +99,16 @@ export class Peer {
       (this.isWanted ? spendAsWanted : spendAsInbound)(cost, count),
     )
     for (const channel of CHANNELS) {
-      const limits = CHANNEL_LIMITS[channel]
-      this.#outboxes.set(channel, new Outbox({ limits, open: (signal) => this.#openStream(channel, signal) }))
-      this.#inboxes.set(channel, new Inbox(limits, { onFrame: (frame) => this.#onFrame(channel, frame), onOffence }))
+      this.#outboxes.set(channel, new Outbox(channel))
+      this.#inboxes.set(
+        channel,
+        new Inbox(CHANNEL_LIMITS[channel], { onFrame: (frame) => this.#onFrame(channel, frame), onOffence }),
+      )
     }
   }
 
   get status(): PeerStatus {
-    const outboxes = [...this.#outboxes.values()]
+    const outboxes = [...this.#outboxes.values(), this.#spareOutbox]
     const inboxes = [...this.#inboxes.values()]
     const { active } = this
     return {
@@ -152,10 +157,14 @@ export class Peer {
     return monotonicClock.now() < Math.max(this.#bannedUntil, this.isWanted ? 0 : this.#backoffUntil)
   }
 
-  send(channel: Channel, envelope: Envelope): void {
+  send(channel: Channel, envelope: Envelope, { isUrgent = false }: SendOptions = {}): void {
+    if (this.isBanned) return
     // Ping frequently only if there is another connection to switch to.
     if (this.links.length > 1) this.#activeLink?.markSent()
-    if (!this.isBanned) this.#outboxes.get(channel)?.push(envelope)
+    this.#outboxes.get(channel)?.push(envelope)
+    if (!isUrgent || channel !== 'duty' || this.#spareLink === undefined) return
+    this.#spareLink.markSent()
+    this.#spareOutbox.push(envelope)
   }
 
   /** Adopts a new inbound or outbound connection, or aborts it if the peer may have no more. */
@@ -183,8 +192,8 @@ export class Peer {
   /** Starts reading an inbound stream: the messages of `channel`, or pings if no channel is given. */
   receiveFrom(from: Connection, stream: Stream, channel?: Channel): void {
     const link = this.links.find(({ connection }) => connection === from)
-    const reader = channel === undefined ? link : this.#inboxes.get(channel)
-    reader?.attach(stream)
+    if (channel === undefined) link?.attach(stream)
+    else this.#inboxes.get(channel)?.attach(stream, from)
     stream.addEventListener('message', () => link?.markReceived())
   }
 
@@ -200,6 +209,7 @@ export class Peer {
     for (const link of this.links) link.tick(this.isWanted)
     if (!this.isDirectlyConnected) this.#reviewLinks()
     for (const outbox of this.#outboxes.values()) if (!outbox.isIdle) outbox.flush()
+    if (!this.#spareOutbox.isIdle) this.#spareOutbox.flush()
   }
 
   /** Chooses the connection for messages, and closes the circuits that are not needed or too slow. */
@@ -259,9 +269,33 @@ export class Peer {
     const healthy = this.links.filter(({ isHealthy }) => isHealthy).sort((a, b) => getScoreMs(a) - getScoreMs(b))
     const best =
       this.links.find(({ connection, isHealthy }) => connection.direct && isHealthy) ?? healthy[0] ?? current[0]
-    if (best === this.#activeLink) return
-    this.#activeLink = best
-    for (const outbox of this.#outboxes.values()) outbox.switchConnection()
+    this.#useLinks(best, best?.connection.direct === false ? this.#chooseSpare(best) : undefined)
+  }
+
+  /** Chooses the circuit for the copies of urgent messages: a healthy one, and if possible one that is in use already. */
+  #chooseSpare(active: Link): Link | undefined {
+    const circuits = this.links.filter(
+      (link) => link !== active && !link.connection.direct && link.readyMs !== undefined,
+    )
+    const inUse = circuits.filter((link) => link === this.#activeLink || link === this.#spareLink)
+    const preferred = [...inUse, ...circuits]
+    return preferred.find(({ isHealthy }) => isHealthy) ?? preferred[0]
+  }
+
+  #useLinks(active: Link | undefined, spare: Link | undefined): void {
+    if (active === this.#activeLink && spare === this.#spareLink) return
+    const dutyOutbox = this.#outboxes.get('duty')
+    // When the spare circuit takes over, it keeps its stream. A new stream would cost a round trip, and a Byzantine
+    // relay can force this change in the middle of a proposal.
+    if (active !== undefined && active === this.#spareLink && dutyOutbox !== undefined) {
+      this.#outboxes.set('duty', this.#spareOutbox)
+      this.#spareOutbox = dutyOutbox
+    }
+    this.#activeLink = active
+    this.#spareLink = spare
+    for (const outbox of this.#outboxes.values()) outbox.switchTo(active?.connection)
+    this.#spareOutbox.switchTo(spare?.connection)
+    this.#spareOutbox.openStream()
   }
 
   #onFrame(channel: Channel, frame: Uint8Array): void {
@@ -293,14 +327,7 @@ export class Peer {
   #disconnect(reason: Error): void {
     const { connections } = this
     this.links = []
-    this.#activeLink = undefined
+    this.#useLinks(undefined, undefined)
     for (const connection of connections) connection.abort(reason)
-  }
-
-  async #openStream(channel: Channel, signal: AbortSignal): Promise<Stream> {
-    if (this.active === undefined) throw new Error('not connected')
-    return this.active.newStream(getChannelProtocol(channel), {
-      signal: AbortSignal.any([signal, AbortSignal.timeout(STREAM_TIMEOUT_MS)]),
-    })
   }
 }

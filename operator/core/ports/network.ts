@@ -9,6 +9,14 @@ export type Channel = (typeof CHANNELS)[number]
 
 export type MessageHandler = (from: ProducerId, bytes: Uint8Array) => void
 
+export type SendOptions = {
+  /**
+   * For a message that cannot wait until a slow relay is noticed. If the peer is reached through relays, the message is
+   * sent through two of them, so it may arrive twice.
+   */
+  readonly isUrgent?: boolean
+}
+
 /**
  * Sends messages between registered producers. Messages can be lost or reordered, so senders repeat what matters. The
  * connection authenticates the sender, whose peer id is registered on chain.
@@ -16,7 +24,7 @@ export type MessageHandler = (from: ProducerId, bytes: Uint8Array) => void
 export type Network = {
   readonly self: ProducerId
   /** Sends to one other producer. Never throws and never waits: if the peer is offline, the message is lost. */
-  send(to: ProducerId, channel: Channel, bytes: Uint8Array): void
+  send(to: ProducerId, channel: Channel, bytes: Uint8Array, options?: SendOptions): void
   /** Sets the only handler of a channel. Returns a function that removes it. */
   onMessage(channel: Channel, handler: MessageHandler): () => void
 }

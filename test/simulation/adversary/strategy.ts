@@ -113,15 +113,15 @@ export function createByzantineNetwork(
   },
 ): Network {
   const { strategy, scheduler, honest, intercept } = options
-  const send: Network['send'] = (to, channel, bytes) => {
+  const send: Network['send'] = (to, channel, bytes, sendOptions) => {
     const message = intercept(bytes)
     const rule = strategy.rules[message.kind]
-    if (rule === undefined || !honest.includes(to)) return network.send(to, channel, bytes)
+    if (rule === undefined || !honest.includes(to)) return network.send(to, channel, bytes, sendOptions)
     const { content, timer, offsetMs = 0 } = honest.indexOf(to) < rule.split ? rule.first : rule.others
     if (content === 'nothing') return
     const sent = content === 'real' ? bytes : message.forge(content)
     const time = timer === undefined ? scheduler.now : message.getTimerTime(timer) + offsetMs
-    scheduler.at(Math.max(scheduler.now, time), () => network.send(to, channel, sent))
+    scheduler.at(Math.max(scheduler.now, time), () => network.send(to, channel, sent, sendOptions))
   }
   return { ...network, send }
 }

@@ -18,7 +18,7 @@ export const DUE_MS = {
   fulu: { attestation: 4_000, aggregate: 8_000 },
   gloas: { attestation: 3_000, aggregate: 6_000 },
 } as const
-export type Fork = keyof typeof DUE_MS
+type Fork = keyof typeof DUE_MS
 /** The first slot with a duty. The epoch before is for what is signed ahead. */
 export const FIRST_SLOT = 2 * POOLS
 /** Members' clocks are up to so many milliseconds behind. */
@@ -31,6 +31,8 @@ export type Scenario = {
   readonly links: LinkProfile
   readonly fork: Fork
   readonly seed?: number
+  /** Sends urgent messages over one circuit like all others. This is the control for the copies. */
+  readonly withoutCopies?: boolean
 }
 
 /** Returns a root from which its kind and number can be read. */
@@ -94,7 +96,9 @@ export class Cluster {
     const { scheduler, internet } = this
     const end = new AbortController()
     for (let self = 1; self <= SIZE; self++) {
-      const line = internet.port(self as ProducerId)
+      const port = internet.port(self as ProducerId)
+      const sendOnce: Network['send'] = (to, channel, bytes) => port.send(to, channel, bytes)
+      const line = this.#setting.withoutCopies ? { ...port, send: sendOnce } : port
       const beacon = { ...this.#idleBeacon(), ...parts.createBeacon(self) } as BeaconNode
       const clock = new ProcessClock(scheduler, this.random.int(0, SKEW_MS))
       const member = { self, size: SIZE, quorum: computeThreshold(SIZE), firstRoundMs: getFirstRoundMs(SLOT_MS) }

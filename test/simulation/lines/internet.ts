@@ -1,4 +1,6 @@
 import type { ProducerId } from '#common/ids.ts'
+import { CIRCUITS_PER_MEMBER } from '#operator/adapters/p2p/dial-scheduler.ts'
+import { SPARE_RELAYS } from '#operator/adapters/p2p/peer-set.ts'
 import type { MessageHandler, Network } from '#operator/core/ports/network.ts'
 import type { Random } from '../random.ts'
 import { type Events, TcpStream, Uplink } from './tcp.ts'
@@ -9,11 +11,11 @@ export type LinkProfile = {
   /** The part of all packets that is lost. */
   readonly loss: number
   readonly uplinkMbit: number
-  /** The part of the members that have no open port. */
+  /** The part of the honest members that have no open port. */
   readonly closed: number
   /** The part of its time for which each member is down. */
   readonly down: number
-  /** Members that hold each message back for so long when they relay it. */
+  /** Byzantine members. They open their ports, and hold each message back for so long when they relay it. */
   readonly slowRelays?: { readonly members: readonly number[]; readonly ms: number }
 }
 
@@ -21,7 +23,7 @@ export const HOME_LINKS: LinkProfile = {
   roundTripMs: { min: 40, max: 300 },
   loss: 0.01,
   uplinkMbit: 25,
-  closed: 1 / 2,
+  closed: 0.8,
   down: 0.05,
 }
 export const GOOD_LINKS: LinkProfile = { ...HOME_LINKS, roundTripMs: { min: 40, max: 160 }, loss: 0, uplinkMbit: 100 }
@@ -39,13 +41,16 @@ const FRAME_BYTES = 45
  */
 const WORK_MS = { sign: 8, send: 0.1, receive: 0.5 }
 
+/** Returns how many spare relays the operator uses in a cluster with so many closed ports. */
+const countSpareRelays = (closed: number): number =>
+  Math.max(SPARE_RELAYS.atLeast, Math.ceil((closed - 1) / SPARE_RELAYS.membersEach))
+
 type Host = {
   readonly id: number
   readonly uplink: Uplink
   readonly streams: (TcpStream | undefined)[]
   readonly roundTripMs: number[]
-  /** The members that relay for it, in the order in which it asks them. None if its port is open. */
-  relays: readonly Host[]
+  isOpen: boolean
   downFrom: number
   busyUntil: number
   handler: MessageHandler | undefined
@@ -53,13 +58,19 @@ type Host = {
 
 /**
  * The members' lines, routers and processors. Each pair has one TCP connection. Two members without
- * an open port talk through a third, on the connections that both have with it anyway.
+ * an open port talk through relays, on the connections that both have with them anyway. As in the operator, a pair keeps
+ * two circuits, drawn from the members with an open port and some spare relays outside the cluster. Those are honest.
  */
 export class Internet {
   readonly #scheduler: Events
   readonly #random: Random
   readonly #lines: LinkProfile
+  /** The members, followed by the spare relays. */
   readonly #hosts: readonly Host[]
+  readonly #size: number
+  #relays: readonly Host[] = []
+  /** For each pair of members, all relays in the order in which the pair asks them. */
+  readonly #relayOrders = new Map<number, readonly Host[]>()
   /** Messages that were sent before. Sending them again costs no signature. */
   readonly #sentBefore = new WeakSet<Uint8Array>()
 
@@ -72,12 +83,13 @@ export class Internet {
     this.#scheduler = scheduler
     this.#random = random
     this.#lines = links
-    this.#hosts = Array.from({ length: size }, (_, at) => ({
+    this.#size = size
+    this.#hosts = Array.from({ length: size + countSpareRelays(Math.round(links.closed * size)) }, (_, at) => ({
       id: at + 1,
       uplink: new Uplink(links.uplinkMbit),
       streams: [],
       roundTripMs: [],
-      relays: [],
+      isOpen: true,
       downFrom: Number.POSITIVE_INFINITY,
       busyUntil: 0,
       handler: undefined,
@@ -87,20 +99,23 @@ export class Internet {
 
   /** Bytes that each member has sent, with headers, repetitions and what it relayed. */
   get bytes(): readonly number[] {
-    return this.#hosts.map(({ uplink }) => uplink.bytes)
+    return this.#hosts.slice(0, this.#size).map(({ uplink }) => uplink.bytes)
   }
 
   /** Draws the round trips again, and who has no open port. */
   drawLinks(): void {
-    const { roundTripMs, closed } = this.#lines
+    const { roundTripMs, closed, slowRelays } = this.#lines
     for (const host of this.#hosts) {
       for (const other of this.#hosts.slice(host.id)) {
         host.roundTripMs[other.id] = other.roundTripMs[host.id] = this.#random.int(roundTripMs.min, roundTripMs.max)
       }
     }
-    const shuffled = this.#random.shuffle(this.#hosts)
-    const open = shuffled.slice(Math.round(closed * shuffled.length))
-    for (const host of shuffled) host.relays = open.includes(host) ? [] : this.#random.shuffle(open)
+    const members = this.#hosts.slice(0, this.#size)
+    const honest = this.#random.shuffle(members.filter(({ id }) => !slowRelays?.members.includes(id)))
+    const hidden = honest.slice(0, Math.round(closed * honest.length))
+    for (const host of members) host.isOpen = !hidden.includes(host)
+    this.#relays = this.#hosts.slice(0, this.#size + countSpareRelays(hidden.length)).filter(({ isOpen }) => isOpen)
+    this.#relayOrders.clear()
   }
 
   /**
@@ -127,11 +142,11 @@ export class Internet {
     const host = this.#getHost(self)
     return {
       self,
-      send: (to, _, bytes) => {
+      send: (to, _, bytes, { isUrgent = false } = {}) => {
         if (!isAlive() || this.isDown(self)) return
         const readyAt = this.#work(host, WORK_MS.send + (this.#sentBefore.has(bytes) ? 0 : WORK_MS.sign))
         this.#sentBefore.add(bytes)
-        this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes))
+        this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes, isUrgent))
       },
       onMessage(_, handler) {
         const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))
@@ -143,23 +158,33 @@ export class Internet {
     }
   }
 
-  #route(from: Host, to: Host, bytes: Uint8Array): void {
+  #route(from: Host, to: Host, bytes: Uint8Array, isUrgent: boolean): void {
     const scheduler = this.#scheduler
     const deliverToHandler = (): void =>
       void scheduler.at(this.#work(to, WORK_MS.receive), () => to.handler?.(from.id as ProducerId, bytes))
-    if (from.relays.length === 0 || to.relays.length === 0) {
+    if (from.isOpen || to.isOpen) {
       this.#write(from, to, bytes.length + FRAME_BYTES, deliverToHandler)
       return
     }
-    // One of the two has dialed the other, at the relay of the other.
-    const { relays } = (from.id + to.id) % 2 === Number(from.id < to.id) ? from : to
-    const relay = relays.find(({ downFrom }) => scheduler.now < downFrom + FAIL_OVER_MS)
-    if (relay === undefined) return
     const size = bytes.length + 2 * FRAME_BYTES
     const { slowRelays } = this.#lines
-    const heldMs = slowRelays?.members.includes(relay.id) ? slowRelays.ms : 0
-    const forward = (): void => this.#write(relay, to, size, deliverToHandler)
-    this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, forward))
+    for (const relay of this.#listCircuits(from, to).slice(0, isUrgent ? 2 : 1)) {
+      const heldMs = slowRelays?.members.includes(relay.id) ? slowRelays.ms : 0
+      const forward = (): void => this.#write(relay, to, size, deliverToHandler)
+      this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, forward))
+    }
+  }
+
+  /** Returns the relays of a pair's circuits, the fastest first. A Byzantine relay lets pings pass, so it looks fast. */
+  #listCircuits(from: Host, to: Host): readonly Host[] {
+    const pair = Math.min(from.id, to.id) * this.#hosts.length + Math.max(from.id, to.id)
+    const order = this.#relayOrders.get(pair) ?? this.#random.shuffle(this.#relays)
+    this.#relayOrders.set(pair, order)
+    const getPingMs = ({ roundTripMs }: Host): number => (roundTripMs[from.id] ?? 0) + (roundTripMs[to.id] ?? 0)
+    return order
+      .filter(({ downFrom }) => this.#scheduler.now < downFrom + FAIL_OVER_MS)
+      .slice(0, CIRCUITS_PER_MEMBER)
+      .sort((a, b) => getPingMs(a) - getPingMs(b))
   }
 
   #write(from: Host, to: Host, bytes: number, deliver: () => void): void {

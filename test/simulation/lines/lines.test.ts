@@ -6,7 +6,7 @@ import { Scheduler } from '../scheduler.ts'
 import { attest } from './attesting.ts'
 import { DUE_MS } from './cluster.ts'
 import { HOME_LINKS } from './internet.ts'
-import { getPublicationDeadline, type ProposalScenario, propose } from './proposing.ts'
+import { countLost, getPublicationDeadline, type ProposalScenario, propose } from './proposing.ts'
 import { TcpStream, Uplink } from './tcp.ts'
 
 // All clocks and lines are simulated, so the machine does not matter. `npm run bench -- lines blocks` has
@@ -58,6 +58,25 @@ describe('a cluster of 16 on home connections', () => {
 
   it('gets a block to attesters within 4 s before Gloas', async () => {
     assert.ok((await measureLatest({ fork: 'fulu' })) < getPublicationDeadline('fulu'))
+  })
+})
+
+describe('a cluster of 16 in which Byzantine members delay what they relay by 3 s', () => {
+  const withSlowRelays = (members: readonly number[]) => ({ ...HOME_LINKS, slowRelays: { members, ms: 3_000 } })
+
+  it('gets its blocks to attesters in time, but not if each message takes only one circuit', async () => {
+    const setting = { slots: 12, links: { ...withSlowRelays([3, 11]), down: 0 }, fork: 'gloas', hasBids: true } as const
+    assert.equal(countLost(await propose(setting), 'gloas'), 0)
+    assert.ok(countLost(await propose({ ...setting, withoutCopies: true }), 'gloas') > 0)
+  })
+
+  it('misses fewer than half as many attestations as with one circuit, even if a fifth of the members are down', async () => {
+    const links = { ...withSlowRelays([3, 7, 11, 12, 15]), down: 0.2 }
+    const countMissed = async (withoutCopies: boolean): Promise<number> => {
+      const times = await attest({ slots: 16, links, fork: 'gloas', late: 1, withoutCopies })
+      return times.filter((ms) => ms >= DUE_MS.gloas.aggregate).length
+    }
+    assert.ok(2 * (await countMissed(false)) < (await countMissed(true)))
   })
 })
 

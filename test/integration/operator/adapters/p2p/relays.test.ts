@@ -29,16 +29,16 @@ const waitForCircuits = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> 
     SLOW_MS,
   )
 
-/** Returns an address in front of a node. It passes nothing on once `isCut` says so. */
-async function line(t: TestContext, endpoint: string, isCut: () => boolean): Promise<string> {
+/** Returns an address in front of a node. All that happens on its sockets goes to `pass`, which may delay or drop it. */
+async function line(t: TestContext, endpoint: string, pass: (forward: () => void) => unknown): Promise<string> {
   const server = createServer((inbound) => {
     const upstream = connect(Number(endpoint.split('/')[4]), '127.0.0.1')
     for (const [from, to] of [
       [inbound, upstream],
       [upstream, inbound],
     ] as const) {
-      from.on('data', (bytes) => isCut() || to.write(bytes)).on('error', () => undefined)
-      from.on('close', () => isCut() || to.destroy())
+      from.on('data', (bytes) => pass(() => to.write(bytes))).on('error', () => undefined)
+      from.on('close', () => pass(() => to.destroy()))
       t.after(() => from.destroy())
     }
   }).listen(0, '127.0.0.1')
@@ -72,7 +72,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
       t,
       ['hidden', 'hidden', 'open', 'open', 'open'],
       [[1, 2, 3, 4, 5]],
-      (endpoint, self) => line(t, endpoint, () => cut.has(homes?.[self - 1]?.node.peerId ?? '')),
+      (endpoint, self) => line(t, endpoint, (forward) => cut.has(homes?.[self - 1]?.node.peerId ?? '') || forward()),
     )
     const [a, b] = homes as [TestPeer, TestPeer]
     await waitForCircuits(a, b, 2)
@@ -92,6 +92,37 @@ describe('nodes without an open port', { concurrency: true }, () => {
     await Promise.all([assertDelivers(a, b), assertDelivers(b, a)])
     assert.notEqual(usedRelay(), second)
     await until('the end of the dead connection', () => getPeerStatus(a, second)?.connected === false, SLOW_MS)
+  })
+
+  it('get an urgent message while the relay in use holds it back, and its copy afterwards', async (t) => {
+    let slowRelay: number | undefined
+    const held: (() => void)[] = []
+    const [a, b, ...relays] = await startTestNetwork(
+      t,
+      ['hidden', 'hidden', 'open', 'open'],
+      [[1, 2, 3, 4]],
+      (endpoint, self) => line(t, endpoint, (forward) => (self === slowRelay ? held.push(forward) : forward())),
+    )
+    await waitForCircuits(a, b, 2)
+    const received: string[] = []
+    b.onMessage('duty', (_, bytes) => received.push(Buffer.from(bytes).toString()))
+    const countOf = (text: string): number => received.filter((other) => other === text).length
+    let probes = 0
+    await until('a stream on both circuits', () => {
+      a.send(b.self, 'duty', Buffer.from(`probe ${probes++}`), { isUrgent: true })
+      return new Set(received).size < received.length
+    })
+
+    slowRelay = relays.find(({ node }) => node.peerId === getPeerStatus(a, b)?.relays[0])?.self
+    a.send(b.self, 'duty', Buffer.from('usual'))
+    a.send(b.self, 'duty', Buffer.from('urgent'), { isUrgent: true })
+    await until('the urgent message', () => countOf('urgent') === 1)
+    assert.equal(countOf('usual'), 0)
+
+    slowRelay = undefined
+    for (const forward of held) forward()
+    await until('what the relay has held', () => countOf('usual') === 1 && countOf('urgent') === 2)
+    assert.equal(getPeerStatus(b, a)?.bannedUntil, 0)
   })
 
   it('include a node with an outdated address, which is relayed until the chain has the new one', async (t) => {

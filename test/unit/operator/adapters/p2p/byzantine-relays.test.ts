@@ -27,6 +27,15 @@ function hiddenMember(t: TestContext) {
   )
   Object.assign(peer, { isMember: true, isWanted: true })
 
+  /** The relay of each stream that was opened for messages, and of each write on such a stream. */
+  const opened: string[] = []
+  const written: string[] = []
+  function openStream(relay: string) {
+    opened.push(relay)
+    const send = (): boolean => written.push(relay) > 0
+    return { writeStatus: 'writable', send, addEventListener() {}, async close() {} } as const
+  }
+
   /** Adds a circuit. `getDelay` returns the milliseconds until a ping is answered. */
   function circuit(relay: string, direction: 'inbound' | 'outbound', getDelay = (): number => 100): void {
     const answers = new EventTarget()
@@ -42,7 +51,7 @@ function hiddenMember(t: TestContext) {
       newStream: (protocol: string) =>
         protocol.includes('ping')
           ? Promise.resolve({ writeStatus: 'writable', writeBufferLength: 0, send })
-          : new Promise(() => {}),
+          : Promise.resolve(openStream(relay)),
       abort: () => peer.removeConnection(connection),
     })
     peer.addConnection(connection)
@@ -57,7 +66,7 @@ function hiddenMember(t: TestContext) {
       await nextTurn()
     }
   }
-  return { peer, circuit, pass }
+  return { peer, circuit, pass, opened, written }
 }
 
 const createRelay = (peerId: string) => partialMock<Peer>({ node: { peerId }, direct: { id: peerId } })
@@ -125,6 +134,27 @@ describe('five Byzantine members as relays', () => {
     }
     assert.equal(peer.relays[0], 'honest')
     assert.ok(circuits <= 2 + MINUTES, `${circuits} circuits were made`)
+  })
+
+  it('cannot make urgent messages wait for a new stream by forcing a change of circuits', async (t) => {
+    const { peer, circuit, pass, opened, written } = hiddenMember(t)
+    let delayMs = 100
+    circuit('byzantine', 'outbound', () => delayMs)
+    await pass(1, () => {})
+    circuit('honest', 'outbound')
+    await pass(1, () => {})
+    assert.deepEqual(opened, ['honest'], 'the spare circuit has its stream before it is needed')
+
+    delayMs = 4_000
+    peer.send('duty', VOTE, { isUrgent: true })
+    await pass(3, () => {})
+    assert.equal(peer.relays[0], 'honest')
+    peer.send('duty', VOTE, { isUrgent: true })
+    await pass(1, () => {})
+    peer.send('duty', VOTE)
+    await pass(1, () => {})
+    assert.deepEqual(opened, ['honest', 'byzantine'])
+    assert.deepEqual(written.toSorted(), ['byzantine', 'byzantine', 'honest', 'honest', 'honest'])
   })
 
   it('can hold only one circuit each through an honest relay', (t) => {

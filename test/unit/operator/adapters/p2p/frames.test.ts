@@ -57,7 +57,7 @@ describe('rate limits of a channel', () => {
     ['messages', 9, messages.burst],
     ['bytes', message, bytes.burst / message],
   ] as const) {
-    it(`Inbox drops ${name} beyond the limit without an offence, even on a new stream`, (t) => {
+    it(`Inbox drops ${name} beyond the limit without an offence, even on a new connection`, (t) => {
       stopClock(t)
       const received: Uint8Array[] = []
       const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: (frame) => received.push(frame), onOffence: assert.fail })
@@ -66,7 +66,7 @@ describe('rate limits of a channel', () => {
       )
       for (let streams = 0; streams < 3; streams++) {
         const stream = Object.assign(new EventTarget(), { abort: () => undefined })
-        inbox.attach(partialMock<Stream>(stream))
+        inbox.attach(partialMock<Stream>(stream), partialMock({}))
         stream.dispatchEvent(Object.assign(new Event('message'), { data }))
       }
       assert.deepEqual([received.length, inbox.dropped], [passing, 2 * passing])
@@ -83,7 +83,7 @@ describe('rate limits of a channel', () => {
     })
     const send = (count: number): void => {
       const stream = Object.assign(new EventTarget(), { abort: () => undefined })
-      inbox.attach(partialMock<Stream>(stream))
+      inbox.attach(partialMock<Stream>(stream), partialMock({}))
       const frame = Buffer.concat([encodeFrameHeader(1), Buffer.of(1)])
       stream.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(count * frame.length, frame) }))
     }

@@ -5,6 +5,7 @@ import { HEADER_BYTES } from '#operator/adapters/p2p/envelopes.ts'
 import { CHANNEL_LIMITS, CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { CHANNELS, type Channel } from '#operator/core/ports/network.ts'
 import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
+import { type DutyType, isUrgent } from '#operator/duties/types.ts'
 import { ceremonyMessages, depositMessage, dutyMessages, payMessages } from './largest-messages.ts'
 
 /** The largest cluster that the contracts can store (contracts/pools/Clusters.sol). */
@@ -36,16 +37,23 @@ function agreement(type: ConsensusType): Messages {
   return [...times(3 * SEATS, proposal), ...times(PAIRS, ...times(6, vote), change, change, decided, partial, partial)]
 }
 
-function busiestDuties(): Messages {
+/** Returns the busiest slot. Urgent messages arrive once for each of the `circuits` between the two nodes. */
+function busiestDuties(circuits = 1): Messages {
+  const withCopies = (type: DutyType, messages: Messages): Messages => times(isUrgent(type) ? circuits : 1, ...messages)
   const { partial, offer } = dutyMessages(SIZE, 'attestation')
   return [
     // Four pools attest, where fewer than one is usual.
-    ...times(4, ...times(PAIRS, partial), ...agreement('attestation')),
+    ...times(
+      4,
+      ...withCopies('selection', times(PAIRS, partial)),
+      ...withCopies('attestation', agreement('attestation')),
+    ),
     // One pool has each of the rarer duties.
-    ...times(PAIRS, ...times(10, partial), ...times(6, offer)),
-    ...agreement('aggregate'),
-    ...agreement('sync-contribution'),
-    ...agreement('payload-attestation'),
+    // A member offers one block. Its presence and its passes before that are smaller than partial signatures.
+    ...withCopies('proposal', times(PAIRS, ...times(10 + 6, partial), offer)),
+    ...(['aggregate', 'sync-contribution', 'payload-attestation'] as const).flatMap((type) =>
+      withCopies(type, agreement(type)),
+    ),
   ]
 }
 
@@ -88,7 +96,7 @@ describe('honest traffic', () => {
 
   const deposits = times(PAIRS, depositMessage())
   const SLOTS: readonly (readonly [name: string, Channel, atOnce: Messages, eachSlot: Messages])[] = [
-    ['duties', 'duty', busiestDuties(), busiestDuties()],
+    ['duties', 'duty', busiestDuties(2), busiestDuties(2)],
     ['a rotation', 'ceremony', rotation().whole, rotation().repeated],
     ['the end of a rotation', 'ceremony', rotation().agreed, rotation().repeated],
     ['the end of a term', 'pay', terms(), times(PAIRS, payMessages(SIZE).reports)],

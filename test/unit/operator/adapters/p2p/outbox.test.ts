@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { toProducerId } from '#common/parse.ts'
-import { CHANNEL_LIMITS, STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
+import { STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
 import { Outbox } from '#operator/adapters/p2p/outbox.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from './mock-clock.ts'
@@ -17,7 +17,8 @@ it('Outbox sends a whole window of messages in one write', async (t) => {
       return false
     },
   })
-  const outbox = new Outbox({ limits: CHANNEL_LIMITS.duty, open: async () => partialMock(stream) })
+  const outbox = new Outbox('duty')
+  outbox.switchTo(partialMock({ newStream: async () => partialMock(stream) }))
   const vote = { from: toProducerId(1), to: toProducerId(2), bytes: new Uint8Array(512) }
   for (let times = 0; times < 1_000; times++) outbox.push(vote)
   await nextTurn()
