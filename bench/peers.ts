@@ -93,10 +93,12 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
     httpPort,
   })
   try {
+    const measured = await measure(operator, members)
+    execution.assertAllAnswered()
     return {
       name: 'peers',
       title: `One process with ${own.length} producers, ${pools.length} seats and ${peers} peers, without duties`,
-      ...(await measure(operator, members)),
+      ...measured,
     }
   } finally {
     await operator.stop('SIGKILL')

@@ -103,6 +103,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
       await delay(firstMs + slot * SLOT_MS - Date.now())
       used.push(operator.cpuMs())
     }
+    execution.assertAllAnswered()
     const { user, system } = process.cpuUsage(ownCpu)
     await delay(SLOT_MS)
     await assertFollowed(operator, recording.duties, before)

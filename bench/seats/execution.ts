@@ -56,6 +56,15 @@ function withZeroDefaults(type: ParamType, value: unknown): unknown {
   return baseType.startsWith('bytes') ? `0x${'00'.repeat(Number(baseType.slice(5)))}` : 0n
 }
 
+/** Reverses `unpackPool`. */
+const packPool = ({
+  validator,
+  sent,
+  deposited,
+  stage,
+}: Readonly<Record<'validator' | 'sent' | 'deposited' | 'stage', number>>) =>
+  BigInt(validator) | (BigInt(sent) << 32n) | (BigInt(deposited) << 80n) | (BigInt(stage) << 240n)
+
 /** Returns a mock JSON-RPC server for a deployment that needs no upkeep transactions. Every slot has a block. */
 export function createMockExecutionClient(
   chain: BenchChain,
@@ -98,6 +107,17 @@ export function createMockExecutionClient(
     'views.lastIds': () => [producers.length, pools.length],
     'views.producers': byIds(producers),
     'views.pools': byIds(views),
+    'pools.pools': (first: bigint, count: bigint) => [
+      views.slice(Number(first) - 1, Number(first + count) - 1).map(({ pool }) => packPool(pool)),
+    ],
+    'producers.producer': (id: bigint) => [producers[Number(id) - 1]],
+    'registry.deploymentBlock': () => [0],
+    'stakingPool.isWoundDown': () => [false],
+    'stakingPool.isSlashingPaused': () => [false],
+    'stakingPool.getPooledEthByShares': (shares: bigint) => [shares],
+    // Nobody has earned anything yet.
+    'payroll.claimablePay': () => [],
+    'payroll.claimableUpkeep': () => [],
     // The operator is a member of every pool's cluster.
     'views.poolsFor': (_: never, poolIds: readonly bigint[]) => [poolIds],
     'producers.getProducerId': (operator: string) => [
@@ -109,20 +129,24 @@ export function createMockExecutionClient(
     'clusters.oldestRequest': () => [2n ** 256n - 1n],
     'withdrawalQueue.finalize': () => [0],
   }
+  const unknownCalls = new Set<string>()
+  const refuse = (call: string): RpcRefusal => {
+    unknownCalls.add(call)
+    return new RpcRefusal(-32_601, `the bench has no answer to ${call}`)
+  }
   const call = ({ to, data }: { readonly to: string; readonly data: string }): unknown => {
     const name = CONTRACTS.find((contract) => ADDRESSES[contract] === to)
     const method = name && getInterface(name).getFunction(data.slice(0, 10))
-    if (!name || !method) throw new Error(`nobody answers a call of ${to} with ${data}`)
+    if (!name || !method) return refuse(`${data.slice(0, 10)} of ${to}`)
     const answer = answers[`${name}.${method.name}`]
-    // Without an entry in `answers`, a call that changes state reverts, and a view returns zeros.
-    if (answer === undefined && !method.constant) return new RpcRefusal(3, 'execution reverted', '0x')
-    const values = answer?.(...(getInterface(name).decodeFunctionData(method, data).toArray() as never[])) ?? []
+    if (answer === undefined) return refuse(`${name}.${method.name}`)
+    const values = answer(...(getInterface(name).decodeFunctionData(method, data).toArray() as never[]))
     return getInterface(name).encodeFunctionResult(
       method,
       method.outputs.map((type, at) => withZeroDefaults(type, values[at])),
     )
   }
-  return rpcServer({
+  const methods: Parameters<typeof rpcServer>[0] = {
     eth_chainId: () => hex(chainId),
     eth_getBlockByNumber: (id) => createBlock(chain, parseBlockTag(chain, id)),
     eth_getBlockByHash: (id) => createBlock(chain, chain.decodeRootNumber(id)),
@@ -132,5 +156,13 @@ export function createMockExecutionClient(
     eth_maxPriorityFeePerGas: () => hex(10n ** 9n),
     eth_call: call,
     eth_estimateGas: call,
+  }
+  const server = rpcServer(new Proxy(methods, { get: (_, name: string) => methods[name] ?? (() => refuse(name)) }))
+  return Object.assign(server, {
+    /** @throws Error if a call had no answer. The operator has then done other work than on a real network. */
+    assertAllAnswered(): void {
+      if (unknownCalls.size > 0)
+        throw new Error(`add answers to bench/seats/execution.ts for ${[...unknownCalls].join(', ')}`)
+    },
   })
 }
