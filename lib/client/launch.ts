@@ -3,7 +3,8 @@
 import { formatRoughDuration } from '#common/text.ts'
 import { formatEth } from './amounts.ts'
 import type { BlockView } from './network.ts'
-import { IDS_PER_CALL, paginateIds, unpackPool } from './pool-lifecycle.ts'
+import { splitIntoPages } from './network-state.ts'
+import { IDS_PER_CALL, listAllIds, paginateIds, unpackPool } from './pool-lifecycle.ts'
 import { stripPeerId } from './producers.ts'
 import { CLUSTER_STAGES, decodeStage, type PoolStage } from './stages.ts'
 
@@ -16,7 +17,10 @@ export type Launch = {
   /** The ETH that a new pool can take, bonds included, and how much it needs. */
   readonly freeEther: bigint
   readonly minPoolSize: bigint
-  /** The producers that have not left. Empty in the step `entryQueue`, which needs none of them. */
+  /**
+   * The producers that have not left. Only the oldest ones, if those are enough for a launch. Empty in the step
+   * `entryQueue`, which needs none of them.
+   */
   readonly producers: readonly {
     /** When a draw can select the producer. `until` is in the past unless it has checked in recently. */
     readonly eligible: { readonly from: number; readonly until: number }
@@ -82,27 +86,43 @@ const STAGES_WITHOUT_VALIDATOR: readonly PoolStage[] = ['requested', 'expired', 
  * Reads how far a network is on its way to a first validator. Returns undefined once it has had one, or is wound down,
  * and neither is ever undone. The contracts learn of a validator when it leaves the entry queue, some epochs before its
  * first duty.
+ * @param minProducers As for `describeLaunch`, and so is `time`.
  * @throws ClientError NO_ANSWER if the node returns counts that no deployment can have.
  * @throws Like `read`.
  */
-export async function getLaunch({ read }: Reader): Promise<Launch | undefined> {
+export async function getLaunch({ read }: Reader, minProducers: number, time: number): Promise<Launch | undefined> {
   const { producerId: lastProducerId, poolId: lastPoolId } = await read('views', 'lastIds')
   const step = await getStep({ read }, lastPoolId)
   if (step === undefined || (await read('stakingPool', 'isWoundDown'))) return undefined
-  const producerIdPages = step === 'entryQueue' ? [] : paginateIds(lastProducerId, IDS_PER_CALL)
-  const [freeEther, minPoolSize, producerPages] = await Promise.all([
+  const [freeEther, minPoolSize, producers] = await Promise.all([
     read('stakingPool', 'freeEther'),
     read('stakingPool', 'minPoolSize'),
-    Promise.all(producerIdPages.map((ids) => read('views', 'producers', ids))),
+    step === 'entryQueue' ? [] : readEnoughProducers({ read }, { lastProducerId, minProducers, time }),
   ])
-  const producers = producerPages
-    .flat()
-    .filter(({ bondUnlocksAt }) => bondUnlocksAt === 0n)
-    .map(({ eligibleFrom, eligibleUntil, peerAddress }) => ({
-      eligible: { from: Number(eligibleFrom), until: Number(eligibleUntil) },
-      hasOpenPort: stripPeerId(peerAddress) !== '',
-    }))
   return { step, freeEther, minPoolSize, producers }
+}
+
+/**
+ * Reads the oldest producers, and all others only if the oldest ones are not enough for a launch. Operators repeat this
+ * every minute, and thousands of producers may have registered before the first deposit.
+ */
+async function readEnoughProducers(
+  { read }: Reader,
+  { lastProducerId, minProducers, time }: { lastProducerId: bigint; minProducers: number; time: number },
+): Promise<Launch['producers']> {
+  const readProducers = async (ids: readonly number[]): Promise<Launch['producers']> =>
+    (await Promise.all(splitIntoPages(ids, IDS_PER_CALL).map((page) => read('views', 'producers', page))))
+      .flat()
+      .filter(({ bondUnlocksAt }) => bondUnlocksAt === 0n)
+      .map(({ eligibleFrom, eligibleUntil, peerAddress }) => ({
+        eligible: { from: Number(eligibleFrom), until: Number(eligibleUntil) },
+        hasOpenPort: stripPeerId(peerAddress) !== '',
+      }))
+  const ids = listAllIds(lastProducerId)
+  const oldest = await readProducers(ids.slice(0, 2 * minProducers))
+  const drawable = oldest.filter(({ eligible }) => eligible.from <= time && time < eligible.until)
+  if (drawable.length >= minProducers && oldest.some(({ hasOpenPort }) => hasOpenPort)) return oldest
+  return [...oldest, ...(await readProducers(ids.slice(2 * minProducers)))]
 }
 
 /** Returns undefined at the first pool that has had a validator, so that a large network costs one call. */

@@ -14,8 +14,9 @@ export function createLaunchReader(
   const read = ((contract, method, ...args) => contracts.read({ contract, method, args } as never)) as BlockView['read']
   let isOver = false
   return async () => {
-    const launch = isOver ? undefined : await getLaunch({ read })
+    const [{ minProducers }, time] = [contracts.parameters, now() / 1_000]
+    const launch = isOver ? undefined : await getLaunch({ read }, minProducers, time)
     isOver = launch === undefined
-    return launch && describeLaunch(launch, contracts.parameters.minProducers, now() / 1_000)
+    return launch && describeLaunch(launch, minProducers, time)
   }
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseEther } from 'ethers'
-import { describeLaunch, type Launch } from '#client/launch.ts'
+import { describeLaunch, getLaunch, type Launch } from '#client/launch.ts'
+import type { BlockView } from '#client/network.ts'
 
 const NOW = 1_000_000
 const createProducers = (count: number, { from = NOW, until = NOW + 1, hasOpenPort = true } = {}) =>
@@ -47,4 +48,28 @@ test('describeLaunch asks for no more ETH once a pool is requested, and for an o
     'the first cluster is generating its key; nobody has an open port',
   )
   assert.equal(describeChanged({ ...requested, step: 'entryQueue' }), 'the first deposit is in Ethereum’s entry queue')
+})
+
+test('getLaunch reads only the oldest of 1,000 producers, unless they are not enough for a launch', async () => {
+  async function countRead(isCheckedIn: (id: number) => boolean, hasOpenPort: (id: number) => boolean) {
+    const toProducer = (id: number) => ({
+      ...{ bondUnlocksAt: 0n, eligibleFrom: 0n, eligibleUntil: BigInt(isCheckedIn(id) ? NOW + 1 : 0) },
+      peerAddress: hasOpenPort(id) ? '/ip4/203.0.113.7/tcp/8640/p2p/peer' : '/p2p/peer',
+    })
+    const answers: Readonly<Record<string, (ids: readonly number[]) => unknown>> = {
+      lastIds: () => ({ producerId: 1_000n, poolId: 0n }),
+      isWoundDown: () => false,
+      freeEther: () => 0n,
+      minPoolSize: () => 1n,
+      producers: (ids) => ids.map(toProducer),
+    }
+    const read = async (_: string, method: string, ids: readonly number[]) =>
+      (answers[method] ?? assert.fail(method))(ids)
+    return (await getLaunch({ read: read as unknown as BlockView['read'] }, 7, NOW))?.producers.length
+  }
+  const [all, newest] = [() => true, (id: number) => id > 900]
+  assert.deepEqual(
+    [await countRead(all, all), await countRead(newest, all), await countRead(all, newest)],
+    [14, 1_000, 1_000],
+  )
 })
