@@ -200,7 +200,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       listSigned: async () => [],
       sign: async (message) => signEcdsa(computeMessageDigest(message), key),
     },
-    scheme: { combine, verify: () => true },
+    scheme: { combine, verify: () => true, verifyEach: () => true },
     witness: { onSigned: noop, onIncluded: noop },
     metrics: {
       due: noop,

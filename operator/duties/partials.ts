@@ -9,7 +9,7 @@ import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import type { DutyMetrics } from './metrics.ts'
 import { DutyError } from './reasons.ts'
-import type { DutyKey, DutyType, Signed, ThresholdScheme } from './types.ts'
+import type { DutyKey, DutyScheme, DutyType, Signed } from './types.ts'
 import { DUTY_CODES, getDutyId, isUrgent, toWitnessedDuty } from './types.ts'
 
 /** How often one member can request the same partial signature. */
@@ -18,7 +18,7 @@ const MAX_REPLIES = 64
 export type PartialsPorts = {
   readonly clock: Clock
   readonly network: Network
-  readonly scheme: ThresholdScheme
+  readonly scheme: DutyScheme
   readonly witness: Pick<DutyWitness, 'onSigned'>
   readonly metrics: Pick<DutyMetrics, 'doubleVoteSuspected'>
   readonly log: Log
@@ -148,27 +148,38 @@ export class Partials {
    * critical path. Duties that do not count for pay are closed at once.
    */
   #closeLater(collection: Collection, { root }: Signed): void {
-    const { clock, graceMs, scheme, witness } = this.#ports
-    const { key, partials, combined } = collection
+    const { clock, graceMs, witness } = this.#ports
+    const { key, combined } = collection
     const duty = toWitnessedDuty(key)
     if (duty === undefined) {
       collection.isClosed = true
       return
     }
-    const isValid = (member: MemberIndex, signed: Signed): boolean => {
-      // An honest member may have signed another root: see `block-offers.ts` and `#checkForDoubleVote`.
-      if (signed.root !== root) return false
-      const share = key.pool.publicShares[member - 1]
-      if (share !== undefined && scheme.verify(share, root, signed.partial)) return true
-      this.#logBadPartial(key, member)
-      return false
-    }
     clock.at((clock.now() + graceMs) as Milliseconds, () => {
       collection.isClosed = true
-      for (const [member, signed] of partials)
-        if (!combined.has(member) && isValid(member, signed)) combined.add(member)
+      for (const member of this.#verifyLatePartials(collection, root)) combined.add(member)
       const signers = duty.members.filter((_, index) => combined.has((index + 1) as MemberIndex))
       witness.onSigned(duty, signers)
+    })
+  }
+
+  /**
+   * Returns the members with a valid partial signature that was not needed for the group signature. Verifies them as
+   * one batch, and one by one only if that fails.
+   */
+  #verifyLatePartials({ key, partials, combined }: Collection, root: Signed['root']): readonly MemberIndex[] {
+    const { scheme } = this.#ports
+    const late = [...partials].flatMap(([member, signed]) => {
+      const publicKey = key.pool.publicShares[member - 1]
+      // An honest member may have signed another root: see `block-offers.ts` and `#checkForDoubleVote`.
+      const isLate = !combined.has(member) && signed.root === root && publicKey !== undefined
+      return isLate ? [{ member, publicKey, signature: signed.partial }] : []
+    })
+    const areAllValid = late.length > 1 && scheme.verifyEach(late, root)
+    return late.flatMap(({ member, publicKey, signature }) => {
+      if (areAllValid || scheme.verify(publicKey, root, signature)) return [member]
+      this.#logBadPartial(key, member)
+      return []
     })
   }
 

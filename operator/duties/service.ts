@@ -51,11 +51,11 @@ import { DutyTracker } from './tracker.ts'
 import type {
   Duty,
   DutyPools,
+  DutyScheme,
   DutyType,
   PreferencesDuty,
   SelectionDuty,
   SyncSelectionDuty,
-  ThresholdScheme,
 } from './types.ts'
 import { getDutyId, isValidForAnEpoch } from './types.ts'
 
@@ -67,7 +67,7 @@ export type DutyServicePorts = {
   readonly signer: ShareSigner
   readonly operatorKey: OperatorKey
   readonly verifyEcdsa: EcdsaVerifier
-  readonly scheme: ThresholdScheme
+  readonly scheme: DutyScheme
   readonly pools: DutyPools
   readonly witness: DutyWitness
   readonly log: Log

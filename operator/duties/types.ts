@@ -13,6 +13,8 @@ import type {
 } from '#common/ids.ts'
 import type { AttesterDuty, Envelope, ProducedBlock, SyncDuty } from '#ethereum/ports/beacon.ts'
 import type { WitnessedDuty } from '../core/ports/witness.ts'
+import type { ThresholdScheme } from '../protocol/bls/combine-checked.ts'
+import type { SignedBy } from '../protocol/bls/signatures.ts'
 
 /** A pool that this producer serves, and whose validator the beacon chain knows. */
 export type DutyPool = {
@@ -140,4 +142,5 @@ export type Agreed<V> = { readonly value: V; readonly round: number }
 /** A partial signature, and the root that it signs. */
 export type Signed = { readonly root: Root; readonly partial: PartialSignature }
 
-export type { ThresholdScheme } from '../protocol/bls/combine-checked.ts'
+/** The signatures of duties. `verifyEach` returns whether all signatures of one root are valid, at the cost of about one. */
+export type DutyScheme = ThresholdScheme & { verifyEach(signed: readonly SignedBy[], root: Root): boolean }

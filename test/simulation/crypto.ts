@@ -9,7 +9,7 @@ import type {
   PublicKey,
   Root,
 } from '#common/ids.ts'
-import type { ThresholdScheme } from '#operator/duties/types.ts'
+import type { DutyScheme } from '#operator/duties/types.ts'
 import type { EcdsaVerifier } from '#operator/protocol/messages/ecdsa.ts'
 import { privateKeyToAddress, signEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 
@@ -25,7 +25,7 @@ export type SimPoolKeys = {
 }
 
 export type SimCrypto = {
-  readonly scheme: ThresholdScheme
+  readonly scheme: DutyScheme
   readonly verifyEcdsa: EcdsaVerifier
   poolKeys(options: { readonly name: string; readonly size: number; readonly threshold: number }): SimPoolKeys
   operator(name: string): { readonly address: Address; sign(digest: Root): EcdsaSignature }
@@ -68,10 +68,7 @@ export function createHashCrypto(): SimCrypto {
   const keyed = memoize(
     (name: string, digest) => `${repeatToLength(sha('operator', name, digest), 64)}1b` as EcdsaSignature,
   )
-  const combined = (
-    partials: Parameters<ThresholdScheme['combine']>[0],
-    threshold: number,
-  ): BlsSignature | undefined => {
+  const combined = (partials: Parameters<DutyScheme['combine']>[0], threshold: number): BlsSignature | undefined => {
     const first = partials[0] && owner.get(partials[0].signature)
     const isValid =
       first !== undefined &&
@@ -89,6 +86,8 @@ export function createHashCrypto(): SimCrypto {
         (repeatToLength(sha('nonsense', ...partials.map((partial) => partial.signature)), 96) as BlsSignature),
       verify: (publicKey, root, signature) =>
         [signPartial(publicKey, root), signAsGroup(publicKey, root)].includes(signature),
+      verifyEach: (signed, root) =>
+        signed.every(({ publicKey, signature }) => signPartial(publicKey, root) === signature),
     },
     verifyEcdsa({ digest, signature, address }) {
       const name = operators.get(address)

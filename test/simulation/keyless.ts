@@ -100,6 +100,8 @@ export function startKeyless(
           others.every(({ signature }) => signature === first?.signature) ? (first?.signature ?? '') : '',
         ),
       verify: (key, root, signature) => mockGroupSignature(key, root) === toGroupSignature(signature),
+      verifyEach: (signed, root) =>
+        signed.every(({ publicKey, signature }) => mockGroupSignature(publicKey, root) === toGroupSignature(signature)),
     },
     witness: { onSigned: noop, onIncluded: noop },
     pools: { at: () => pools },

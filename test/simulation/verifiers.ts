@@ -3,7 +3,7 @@
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { BlsSignature, PartialSignature, PublicKey, Root } from '#common/ids.ts'
 import type { CeremonyPorts } from '#operator/ceremonies/types.ts'
-import type { ThresholdScheme } from '#operator/duties/types.ts'
+import type { DutyScheme } from '#operator/duties/types.ts'
 import { aggregateSignatures, verifyEach, verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { type EcdsaVerifier, verifyEcdsa as verifyAgain } from '#operator/protocol/messages/ecdsa.ts'
@@ -22,7 +22,7 @@ function memoized(cacheKey: string, verify: () => boolean): boolean {
 export const verifyEcdsa: EcdsaVerifier = (claim) =>
   memoized(`${claim.address}${claim.digest}${claim.signature}`, () => verifyAgain(claim))
 
-export const scheme: CeremonyPorts['scheme'] & ThresholdScheme = {
+export const scheme: CeremonyPorts['scheme'] & DutyScheme = {
   combine: combinePartials,
   verify: (key: string, root: Root, signature: BlsSignature | PartialSignature) =>
     memoized(`${key}${root}${signature}`, () => verifySignature(key as PublicKey, root, signature)),

@@ -127,7 +127,7 @@ function startProducer(
   const duties = new DutyService({
     ...common,
     ...keys,
-    scheme: { combine: combinePartials, verify: verifyDutySignature },
+    scheme: { combine: combinePartials, verify: verifyDutySignature, verifyEach },
     stopwatch: () => performance.now(),
     signer: shares,
     pools: createDutyPools({

@@ -50,7 +50,7 @@ export function fastAggregateVerify(publicKeys: readonly PublicKey[], message: R
 }
 
 /** A signature, and the key that should have made it. */
-export type SignedBy = { readonly publicKey: PublicKey; readonly signature: BlsSignature }
+export type SignedBy = { readonly publicKey: PublicKey; readonly signature: BlsSignature | PartialSignature }
 
 /**
  * Returns whether each signature over one root holds under its own key. It costs little more than

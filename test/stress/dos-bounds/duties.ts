@@ -17,6 +17,7 @@ import { blst } from '#operator/protocol/bls/backend.ts'
 import { verifyDutySignature } from '#operator/protocol/bls/duty-signatures.ts'
 import { G, g1ToCompressed, multiply } from '#operator/protocol/bls/points.ts'
 import { evaluatePolynomial, scalarToBytes } from '#operator/protocol/bls/scalars.ts'
+import { verifyEach } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
 import { encodeOfferFrame, encodePartialFrame, encodeQbftFrame } from '#operator/protocol/messages/duty.ts'
@@ -96,7 +97,7 @@ export async function openDuties() {
     settings,
     awayAfterMs: 60_000,
   })
-  const scheme = { combine: combinePartials, verify: verifyDutySignature }
+  const scheme = { combine: combinePartials, verify: verifyDutySignature, verifyEach }
   const witness = { onSigned: () => {} }
   const partials = new Partials({
     metrics: { doubleVoteSuspected() {} },
