@@ -9,7 +9,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { toProducerId } from '#common/parse.ts'
 import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
-import { encodeEnvelopeHeader } from '#operator/adapters/p2p/envelopes.ts'
+import { encodeEnvelopeHeader, getChannelProtocol } from '#operator/adapters/p2p/envelopes.ts'
 import { encodeFrameHeader } from '#operator/adapters/p2p/frames.ts'
 import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import { CHANNEL_LIMITS, CONNECTION_LIMITS, STREAM_WINDOW } from '#operator/adapters/p2p/limits.ts'
@@ -106,6 +106,24 @@ describe('startNetwork', () => {
     assert.equal(honest.status().find(({ producers }) => producers[0] === 3)?.dropped, 3)
     stream.send(Buffer.concat([encodeFrameHeader(8), Buffer.alloc(8)]))
     await until('dropped for an envelope without a message', () => bad.getConnections().length === 0)
+  })
+
+  it('goes on with a peer of a later release, which also offers a channel that it does not know', async () => {
+    const [node, later] = await Promise.all([start(1), startRawHost(3)])
+    const [known, unknown] = [getChannelProtocol('ceremony'), '/open-pools/ceremony/3']
+    node.follow(oneCluster([await registeredAt(3)]))
+    node.onMessage('ceremony', (from, message) => node.send(from, 'ceremony', message))
+    const echoes: string[] = []
+    await later.handle([unknown, known], (stream) =>
+      stream.addEventListener('message', () => echoes.push(stream.protocol)),
+    )
+    const connection = await later.dial(multiaddr(node.addresses()[0]))
+    await assert.rejects(connection.newStream(unknown), { name: 'UnsupportedProtocolError' })
+    const stream = await connection.newStream([unknown, known])
+    const header = encodeEnvelopeHeader({ from: toProducerId(3), to: node.self, bytes: bytes('') })
+    stream.send(Buffer.concat([encodeFrameHeader(header.length + 1), header, Buffer.of(7)]))
+    await until('the echo', () => echoes.length > 0)
+    assert.deepEqual([echoes, connection.status, node.status()[0]?.bannedUntil], [[known], 'open', 0])
   })
 
   it('throws with the address and the reason if it cannot listen', async () => {
