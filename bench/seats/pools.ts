@@ -8,6 +8,7 @@ import { decryptWallet } from '#ethereum/keys/wallet-file.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { blst, GROUP_ORDER } from '#operator/protocol/bls/backend.ts'
+import { deriveKey, SCRYPT_COSTS } from '#operator/signer/keys/keystore.ts'
 import { openShareStore } from '#operator/signer/keys/share-store.ts'
 import { FILES, readManifest, SIGNER_DIR } from '#operator/signer/open.ts'
 import { DRAW_ID } from './names.ts'
@@ -75,6 +76,7 @@ export async function storeShares(
   for (const [at, folder] of listProducerDirs(dataDir).entries()) {
     const signer = join(folder, 'signer')
     const store = await openShareStore({
+      derivedKey: await deriveKey(password, SCRYPT_COSTS.light),
       directory: join(signer, 'shares'),
       password,
       databaseId: readManifest(signer).databaseId,

@@ -7,6 +7,7 @@ import { isInstalledDataDir } from '#operator/app/layout.ts'
 import { getProducerDir, listProducerDirs } from '#operator/app/producer-dirs.ts'
 import { createPrivateDirectory, isPresent, writeDurably } from '#operator/signer/files.ts'
 import { openAccessKey } from '#operator/signer/keys/access-key.ts'
+import { SCRYPT_COSTS } from '#operator/signer/keys/keystore.ts'
 import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import type { RecoveryPhrase } from '#operator/signer/keys/recovery-phrase.ts'
 import { createSigner, readManifest, readPublicKeys, SIGNER_DIR } from '#operator/signer/open.ts'
@@ -27,8 +28,6 @@ export type KeysRequest = {
   readonly lightKdf?: true
 }
 
-/** The cost of scrypt for test keys: a few milliseconds and 1 MiB. */
-const LIGHT_SCRYPT_COST = 2 ** 10
 /** `findLastRegistered` stops after this many unregistered keys in a row: the gap limit of BIP-44. */
 const GAP_LIMIT = 20
 export type OperatorKeys = { readonly operator: Address; readonly signingKey: PublicKey }
@@ -76,9 +75,10 @@ export async function createKeys({
     await writeDurably(passwordFile, `${phrase.password}\n`)
   }
   const password = readVerifiedPassword(dataDir, passwordFile)
-  const kdf = lightKdf ? { scryptCost: LIGHT_SCRYPT_COST } : {}
+  // The password of a phrase has 256 random bits, so stretching it would protect nothing, and only slow each start down.
+  const scryptCost = lightKdf || password === phrase?.password ? SCRYPT_COSTS.light : SCRYPT_COSTS.full
   for (const number of listMissingProducers(dataDir, count)) {
-    const keyOptions = { dataDir: getProducerDir(dataDir, number), password, ...kdf }
+    const keyOptions = { dataDir: getProducerDir(dataDir, number), password, scryptCost }
     const derived = phrase && {
       secrets: phrase.deriveSecrets(number),
       wasUsed: (await wasUsed?.(phrase.deriveOperatorAddress(number))) === true,

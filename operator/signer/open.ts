@@ -21,7 +21,14 @@ import type { SignerChain } from './chain/port.ts'
 import { openChainStateStore } from './chain/store.ts'
 import { type ChainTracker, createChainTracker } from './chain/tracker.ts'
 import { createPrivateDirectory, readIfPresent, syncDirectory, writeDurably } from './files.ts'
-import { type DerivedKeys, deriveKey, readKeystore, writeKeystore } from './keys/keystore.ts'
+import {
+  type DerivedKey,
+  type DerivedKeys,
+  deriveKey,
+  readKeystore,
+  SCRYPT_COSTS,
+  writeKeystore,
+} from './keys/keystore.ts'
 import { assertPrivateKey, createOperatorKey, type GatedKey, randomOperatorKey } from './keys/operator-key.ts'
 import type { ProducerSecrets } from './keys/recovery-phrase.ts'
 import { openShareStore, type ShareStore } from './keys/share-store.ts'
@@ -51,9 +58,6 @@ export const FILES = {
   shares: 'shares',
   ceremonies: 'ceremonies',
 } as const
-
-/** The cost of scrypt for keys that live for years: 128 MiB and a third of a second. */
-const SCRYPT_COST = 2 ** 17
 
 /** Minimum time between two syncs with the chain, however often the operator requests one. */
 const MIN_SYNC_INTERVAL_MS = 250
@@ -108,7 +112,7 @@ export async function createSigner(options: {
   /** Keys that may have signed before get no database, so they sign nothing until `restore`. */
   readonly wasUsed?: boolean
 }): Promise<PublicKeys> {
-  const { dataDir, password, secrets, scryptCost: cost = SCRYPT_COST } = options
+  const { dataDir, password, secrets, scryptCost: cost = SCRYPT_COSTS.full } = options
   const directory = join(dataDir, SIGNER_DIR)
   if (existsSync(directory)) throw new KeyFileError('KEYS_EXIST', `expected no keys in ${directory} yet`, { directory })
   const unfinished = `${directory}.${randomBytes(6).toString('hex')}.tmp`
@@ -121,7 +125,7 @@ export async function createSigner(options: {
     const secret = secrets?.signingKey ?? blst.SecretKey.fromKeygen(randomBytes(32))
     const signingKey = createSigningKey(secret).publicKey
     const path = join(unfinished, FILES.signingKey)
-    const derived = await deriveKey(password, { kind: 'scrypt', cost })
+    const derived = await deriveKey(password, cost)
     await writeKeystore({ path, secret, password: derived, description: 'Open Pools signing key' })
     derived.key.fill(0)
     const databaseId = randomBytes(16).toString('hex')
@@ -167,14 +171,15 @@ export function readPublicKeys(dataDir: string): PublicKeys {
 }
 
 /**
- * Opens the signing key, and derives the key that encrypts the states of ceremonies. That key is derived from the
- * stretched password by HKDF (RFC 5869), so scrypt runs once for both.
+ * Opens the signing key. Also returns the stretched password, which encrypts the shares, and a key for the states of
+ * ceremonies, which is derived from it by HKDF (RFC 5869). So scrypt runs once for all of them.
  */
 async function openSigningKey(path: string, password: string) {
   const derivedKeys: DerivedKeys = new Map()
   const signingKey = createSigningKey(await readKeystore(path, password, derivedKeys))
-  const stretched = Buffer.concat(await Promise.all(derivedKeys.values()))
-  return { signingKey, storageKey: new Uint8Array(hkdfSync('sha256', stretched, '', 'Open Pools ceremony states', 32)) }
+  const [derivedKey] = (await Promise.all(derivedKeys.values())) as [DerivedKey]
+  const storageKey = new Uint8Array(hkdfSync('sha256', derivedKey.key, '', 'Open Pools ceremony states', 32))
+  return { signingKey, derivedKey, storageKey }
 }
 
 /**
@@ -219,8 +224,13 @@ export async function openSigner(options: {
         path: walletPath,
       })
     }
-    const { signingKey, storageKey } = await openSigningKey(join(signerDir, FILES.signingKey), password)
-    const shareStore = await openShareStore({ directory: join(signerDir, FILES.shares), password, databaseId })
+    const { signingKey, derivedKey, storageKey } = await openSigningKey(join(signerDir, FILES.signingKey), password)
+    const shareStore = await openShareStore({
+      directory: join(signerDir, FILES.shares),
+      password,
+      derivedKey,
+      databaseId,
+    })
     const sealed = openSealedStates({ database, directory: join(signerDir, FILES.ceremonies), storageKey })
     const states = createCeremonyStates(sealed)
     const listOwnPools = () =>

@@ -54,7 +54,7 @@ const keystores: Target = {
   name: 'files: BLS keys',
   async open(after) {
     const path = join(createTempDir(after), 'keystore.json')
-    const stretched = await deriveKey(password, { kind: 'scrypt', cost: COST })
+    const stretched = await deriveKey(password, COST)
     await writeKeystore({ path, secret: blst.SecretKey.fromBytes(SECRET), password: stretched, description: '' })
     const file: unknown = JSON.parse(readFileSync(path, 'utf8'))
     return async (noise) => {

@@ -1,5 +1,5 @@
-// EIP-2335 keystores for BLS keys. The password is stretched once for all shares, off the main thread. Doing it for
-// each file would block duties for 60 ms each, and take 12 s to open 200 shares.
+// EIP-2335 keystores for BLS keys. The password is stretched once for a producer's signing key and all its shares, off
+// the main thread. Doing it for each file would take a minute to open 200 shares.
 import { hash, randomBytes, randomUUID } from 'node:crypto'
 import { getErrorMessage } from '#common/errors.ts'
 import { anything, oneOf, record } from '#common/schema.ts'
@@ -18,8 +18,13 @@ import { assertNotUtf16 } from '#ethereum/keys/password.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { readIfPresent, writeDurably } from '../files.ts'
 
-/** Rounds of PBKDF2, as in the EIP's example. */
-const PBKDF2_ROUNDS = 2 ** 18
+/** The costs of scrypt, by the kind of password. All key files of a producer have the same. */
+export const SCRYPT_COSTS = {
+  /** For a password that a person chose, and that others could guess: 128 MiB and a third of a second. */
+  full: 2 ** 17,
+  /** For a password that nobody can guess, and for test keys: 1 MiB and a few milliseconds. */
+  light: 2 ** 10,
+} as const
 
 const keystoreFile = record({
   version: oneOf(4),
@@ -33,26 +38,23 @@ const keystoreFile = record({
 
 export type NativeSecretKey = ReturnType<typeof blst.SecretKey.fromBytes>
 
-/** How a keystore's password becomes a key. `cost` is a power of two. */
-export type KeystoreKdf = { readonly kind: 'scrypt'; readonly cost: number } | { readonly kind: 'pbkdf2' }
-
 /** A key derived from a password, and the KDF parameters that the keystore records. */
 export type DerivedKey = { readonly key: Buffer; readonly kdf: Kdf }
 
-/** A cache of one password's derived keys, by their KDF parameters. Most shares in a directory have the same. */
-export type DerivedKeys = Map<string, Promise<Buffer>>
+/** A cache of one password's derived keys, by `getKdfId`. Most shares in a directory have the same. */
+export type DerivedKeys = Map<string, Promise<DerivedKey>>
 
-/** Derives a key from a password, off the main thread. One key serves any number of keystores. */
-export async function deriveKey(password: string, options: KeystoreKdf): Promise<DerivedKey> {
-  const kdfParams =
-    options.kind === 'scrypt' ? { n: options.cost, r: 8, p: 1 } : ({ c: PBKDF2_ROUNDS, prf: 'hmac-sha256' } as const)
-  const kdf = { dklen: 32, ...kdfParams, salt: randomBytes(32) } as const
-  return { key: await stretch(password, kdf), kdf }
-}
+export const getKdfId = (kdf: Kdf): string => JSON.stringify(serializeKdf(kdf))
+
+/** Derives a key from a password by scrypt, off the main thread. `cost` is a power of two. */
+export const deriveKey = (password: string, cost: number): Promise<DerivedKey> =>
+  stretch(password, { dklen: 32, n: cost, r: 8, p: 1, salt: randomBytes(32) })
 
 /** EIP-2335 normalizes the password and strips its control characters. */
-const stretch = (password: string, kdf: Kdf): Promise<Buffer> =>
-  deriveKeyAsync(Buffer.from(password.normalize('NFKD').replace(/\p{Cc}/gu, '')), kdf)
+const stretch = async (password: string, kdf: Kdf): Promise<DerivedKey> => ({
+  key: await deriveKeyAsync(Buffer.from(password.normalize('NFKD').replace(/\p{Cc}/gu, '')), kdf),
+  kdf,
+})
 
 const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const computeChecksum = (key: Buffer, ciphertext: Uint8Array): string =>
@@ -99,11 +101,11 @@ export async function readKeystore(
     throw new KeyFileError('BAD_FILE', `expected an EIP-2335 keystore at ${path}, found none`, { path })
   try {
     const { crypto, pubkey } = keystoreFile(JSON.parse(text), 'the file')
-    const { kdf, checksum, cipher } = crypto
-    const cacheKey = JSON.stringify(kdf)
-    const stretching = cache.get(cacheKey) ?? stretch(password, parseKdf(kdf.function, kdf.params))
-    cache.set(cacheKey, stretching)
-    const key = await stretching
+    const { checksum, cipher } = crypto
+    const kdf = parseKdf(crypto.kdf.function, crypto.kdf.params)
+    const stretching = cache.get(getKdfId(kdf)) ?? stretch(password, kdf)
+    cache.set(getKdfId(kdf), stretching)
+    const { key } = await stretching
     if (computeChecksum(key, cipher.message) === toHex(checksum.message))
       return toSecretKey(applyCipher(key, cipher.params.iv, cipher.message), toHex(pubkey))
   } catch (cause) {

@@ -3,20 +3,19 @@ import { join } from 'node:path'
 import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
 import { createPrivateDirectory, readIfPresent, writeDurably } from '../files.ts'
+import { SCRYPT_COSTS } from './keystore.ts'
 
 /** Name of the file in the data directory. */
 export const PEER_IDENTITY = 'peer-identity.json'
-// The cost of scrypt is low, because this key only authenticates connections. Messages are signed with other keys.
-const SCRYPT_COST = 2 ** 14
 
 /**
  * Makes the 32-byte ed25519 seed of the node's peer id, and writes it encrypted. Replaces an
- * existing one.
+ * existing one. The file has the same password as the other keys, so a lower `scryptCost` would weaken them too.
  */
 export async function createPeerIdentity({
   dataDir,
   password,
-  scryptCost = SCRYPT_COST,
+  scryptCost = SCRYPT_COSTS.full,
   seed = randomBytes(32),
 }: {
   readonly dataDir: string

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, renameSync, unlinkSync } from 'node:fs'
+import { readdirSync, renameSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MemberIndex, PoolId, ProducerId, PublicKey } from '#common/ids.ts'
 import { hex, type Infer, integer, list, oneOf, record, text } from '#common/schema.ts'
@@ -6,11 +6,11 @@ import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'
 import type { PoolShareInfo } from '#operator/core/ports/signer.ts'
 import { ProtectionLostError } from '../errors.ts'
-import { readIfPresent, shred, shredUnfinished, syncDirectory, writeDurably } from '../files.ts'
+import { createPrivateDirectory, readIfPresent, shred, shredUnfinished, syncDirectory, writeDurably } from '../files.ts'
 import {
   type DerivedKey,
   type DerivedKeys,
-  deriveKey,
+  getKdfId,
   type NativeSecretKey,
   readKeystore,
   writeKeystore,
@@ -56,15 +56,15 @@ export const getShareName = ({ poolId, drawId }: Pick<PoolShareInfo, 'poolId' | 
 export async function openShareStore(options: {
   readonly directory: string
   readonly password: string
+  /** Encrypts new shares. It is the key of the signing key's file, so no share makes the password easier to guess. */
+  readonly derivedKey: DerivedKey
   readonly databaseId: string
 }) {
-  const { directory, password, databaseId } = options
-  mkdirSync(directory, { recursive: true, mode: 0o700 })
+  const { directory, derivedKey, databaseId } = options
+  createPrivateDirectory(directory)
   shredUnfinished(directory)
   const shares = new Map<string, Share>()
-  // All shares have one password. It is turned into a key once, because that takes time.
-  let derived: Promise<DerivedKey> | undefined
-  const derivedKeys: DerivedKeys = new Map()
+  const derivedKeys: DerivedKeys = new Map([[getKdfId(derivedKey.kdf), Promise.resolve(derivedKey)]])
   for (const name of readdirSync(directory).filter((file) => /^pool-\d+-round-\d+\.json$/.test(file))) {
     const share = await readShare(join(directory, name), { ...options, known: derivedKeys })
     shares.set(getShareName(share.info), share)
@@ -85,6 +85,10 @@ export async function openShareStore(options: {
   }
   for (const file of readdirSync(directory))
     if (file.endsWith(ERASING_SUFFIX)) finishErasing(file.slice(0, -ERASING_SUFFIX.length))
+  /** Keystores that a crash has left without a description. Replacing one would free its secret without overwriting it. */
+  const orphans = new Set(
+    readdirSync(directory).filter((file) => file.endsWith('.keystore.json') && !shares.has(file.split('.')[0] ?? '')),
+  )
 
   return {
     list: (): readonly Share[] => [...shares.values()],
@@ -123,11 +127,11 @@ export async function openShareStore(options: {
       const name = getShareName(info)
       const keystore = `${name}.keystore.json`
       const description = `Open Pools share ${info.memberIndex} of pool ${poolId}`
-      derived ??= deriveKey(password, { kind: 'pbkdf2' })
+      if (orphans.delete(keystore)) shred(join(directory, keystore))
       await writeKeystore({
         path: join(directory, keystore),
         secret: share.secret,
-        password: await derived,
+        password: derivedKey,
         description,
       })
       const { attempt, members, memberIndex, groupKey, publicShares } = info

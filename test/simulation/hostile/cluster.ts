@@ -48,7 +48,7 @@ export async function createDataDir(dataDir: string, producer: number, sharings:
   const { databaseId } = readManifest(join(dataDir, SIGNER_DIR))
   const sharesDir = join(dataDir, SIGNER_DIR, FILES.shares)
   mkdirSync(sharesDir, { mode: 0o700 })
-  const derived = await deriveKey(password, { kind: 'scrypt', cost: scryptCost })
+  const derived = await deriveKey(password, scryptCost)
   for (const { secretAt, ...info } of sharings.filter(({ members }) => members.includes(producer))) {
     const name = `pool-${info.poolId}-round-${info.drawId}`
     const memberIndex = info.members.indexOf(producer) + 1

@@ -102,7 +102,7 @@ describe('the signer draws fresh randomness', () => {
 
   it('for the IV and the UUID of each keystore, although shares have one derived key', async (test) => {
     const outputs = recordRandomBytes(test)
-    const derived = await deriveKey(password, { kind: 'scrypt', cost: scryptCost })
+    const derived = await deriveKey(password, scryptCost)
     const path = join(createTempDir(test), 'keystore.json')
     async function write() {
       await writeKeystore({ path, secret: deriveSecretKey(1), password: derived, description: '' })

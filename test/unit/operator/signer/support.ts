@@ -9,7 +9,8 @@ import { bytesToHex } from '#ethereum/spec/hex.ts'
 import type { KnownTerms } from '#operator/core/ports/signer.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { computeBoundPublicShares } from '#operator/protocol/bls/bound-key.ts'
-import { openShareStore } from '#operator/signer/keys/share-store.ts'
+import { deriveKey } from '#operator/signer/keys/keystore.ts'
+import { openShareStore, type Share } from '#operator/signer/keys/share-store.ts'
 import { createSigner, openSigner, type Signer } from '#operator/signer/open.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
 import { DOMAIN } from '#test/simulation/deposit/chain.ts'
@@ -44,23 +45,29 @@ export async function newSigner(test: TestContext): Promise<{ readonly dataDir: 
   return { dataDir, signer: await openSigner({ dataDir, password }) }
 }
 
-/** Puts the one share of a cluster of one, pool 1, into a closed key directory. Returns the group key. */
-export async function withShare(dataDir: string): Promise<PublicKey> {
-  const dir = join(dataDir, 'signer')
-  const { databaseId } = JSON.parse(readFileSync(join(dir, 'manifest.json'), 'utf8'))
-  const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(5))
+/** Returns the one share of a cluster of one, pool 1. Each attempt has another secret. */
+export function createShare(attempt = 0): Share {
+  const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(5 + attempt))
   const groupKey = toPublicKey(bytesToHex(secret.toPublicKey().toBytes()))
-  const store = await openShareStore({ directory: join(dir, 'shares'), password, databaseId })
   const identity = {
     poolId: 1 as PoolId,
     drawId: 0,
-    attempt: 0,
+    attempt,
     members: [1 as ProducerId],
     memberIndex: 1 as MemberIndex,
   }
-  const info = { ...identity, groupKey, publicShares: [groupKey] }
-  await store.add({ info, origin: 'generated', secret })
-  return groupKey
+  return { info: { ...identity, groupKey, publicShares: [groupKey] }, origin: 'generated', secret }
+}
+
+/** Puts the share of `createShare` into a closed key directory. Returns the group key. */
+export async function withShare(dataDir: string): Promise<PublicKey> {
+  const dir = join(dataDir, 'signer')
+  const { databaseId } = JSON.parse(readFileSync(join(dir, 'manifest.json'), 'utf8'))
+  const derivedKey = await deriveKey(password, scryptCost)
+  const store = await openShareStore({ directory: join(dir, 'shares'), password, derivedKey, databaseId })
+  const share = createShare()
+  await store.add(share)
+  return share.info.groupKey
 }
 
 export const TWEAK: Hex = `0x${'17'.repeat(32)}`

@@ -55,11 +55,10 @@ describe('EIP-2335 keystores', () => {
 
   it('open with a password that is equal after EIP-2335 normalization', async (test) => {
     const path = join(createTempDir(test), 'key.json')
-    const kdf = { kind: 'scrypt', cost: scryptCost } as const
     await writeKeystore({
       path,
       secret,
-      password: await deriveKey(`${vectorPassword}\u0007\u007f\u0085 ﬁn`, kdf),
+      password: await deriveKey(`${vectorPassword}\u0007\u007f\u0085 ﬁn`, scryptCost),
       description: 'a key',
     })
     assert.equal((await readKeystore(path, 'testpassword🔑 fin')).toHex(), secret.toHex())
@@ -67,13 +66,11 @@ describe('EIP-2335 keystores', () => {
 
   it('round-trip, readable by the owner only', async (test) => {
     const path = join(createTempDir(test), 'key.json')
-    for (const kdf of [{ kind: 'pbkdf2' }, { kind: 'scrypt', cost: scryptCost }] as const) {
-      await writeKeystore({ path, secret, password: await deriveKey(password, kdf), description: 'a key' })
-      assert.equal((await readKeystore(path, password)).toHex(), secret.toHex())
-      assert.deepEqual([...(await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password))], [...secret.toBytes()])
-      assert.equal(statSync(path).mode & 0o777, 0o600)
-      assert.ok(!readFileSync(path, 'utf8').includes(secret.toHex().slice(2)))
-    }
+    await writeKeystore({ path, secret, password: await deriveKey(password, scryptCost), description: 'a key' })
+    assert.equal((await readKeystore(path, password)).toHex(), secret.toHex())
+    assert.deepEqual([...(await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password))], [...secret.toBytes()])
+    assert.equal(statSync(path).mode & 0o777, 0o600)
+    assert.ok(!readFileSync(path, 'utf8').includes(secret.toHex().slice(2)))
   })
 
   it('refuse a missing, malformed or relabelled file', async (test) => {
@@ -81,7 +78,7 @@ describe('EIP-2335 keystores', () => {
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
     writeFileSync(path, '{}')
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
-    await writeKeystore({ path, secret, password: await deriveKey(password, { kind: 'pbkdf2' }), description: '' })
+    await writeKeystore({ path, secret, password: await deriveKey(password, scryptCost), description: '' })
     const other = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(8)).toPublicKey().toHex().slice(2)
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), pubkey: other }))
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
@@ -92,7 +89,7 @@ describe('EIP-2335 keystores', () => {
     await writeKeystore({
       path,
       secret,
-      password: await deriveKey(password, { kind: 'scrypt', cost: 16 }),
+      password: await deriveKey(password, 16),
       description: '',
     })
     const text = readFileSync(path, 'utf8')
