@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, realpath, rename, rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { KeyFileError } from '#ethereum/keys/errors.ts'
 import { readFileWithPath } from '#ethereum/keys/file-errors.ts'
 import { resolveSymlink } from '#ethereum/keys/real-path.ts'
@@ -66,7 +66,7 @@ export async function backUp(
     throw new KeyFileError('KEYS_EXIST', message, { target })
   }
   const sharesDir = join(target, FILES.shares)
-  await mkdir(sharesDir, { recursive: true, mode: 0o700 })
+  await createDirectory(sharesDir)
   for (const [path, content] of keys.contents) await writeIfChanged(join(to, path), content)
   const network = readKeysNetwork(from)
   if (network !== undefined) await writeIfChanged(join(target, FILES.network), Buffer.from(formatKeysNetwork(network)))
@@ -107,6 +107,14 @@ async function withSync(path: string, flags: string, write?: (file: FileHandle) 
   } finally {
     await file.close()
   }
+}
+
+/** Like `createPrivateDirectory`, without blocking the main thread. */
+async function createDirectory(path: string): Promise<void> {
+  const first = await mkdir(path, { recursive: true, mode: 0o700 })
+  if (first === undefined) return
+  for (let created = resolve(path); created.startsWith(resolve(first)); created = dirname(created))
+    await withSync(dirname(created), 'r')
 }
 
 /** Atomically replaces a file's content, unless it is equal already. */

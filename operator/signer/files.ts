@@ -56,7 +56,8 @@ function writeAll(descriptor: number, bytes: Uint8Array): void {
 }
 
 /**
- * Creates a directory and its parents, accessible to the owner only.
+ * Creates a directory and its parents, accessible to the owner only. It is on disk when the call returns, or a power
+ * cut could take it away with all files that were synced in it.
  * @throws KeyFileError NO_DATA_DIR on a file system that allows no directories, such as /proc, where Node's recursive
  *   `mkdir` would loop forever.
  */
@@ -77,6 +78,7 @@ export function createPrivateDirectory(path: string): void {
     createPrivateDirectory(dirname(path))
     createPrivateDirectory(path)
   }
+  syncDirectory(dirname(path))
 }
 
 /**

@@ -1,8 +1,8 @@
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, randomBytes } from 'node:crypto'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { CeremonyError } from '../errors.ts'
-import { readIfPresent, shred, shredAsync, shredUnfinished, writeDurably } from '../files.ts'
+import { createPrivateDirectory, readIfPresent, shred, shredAsync, shredUnfinished, writeDurably } from '../files.ts'
 import type { ProtectionDatabase } from '../protection/database.ts'
 
 const NONCE_BYTES = 12
@@ -55,7 +55,7 @@ export function openSealedStates({
   readonly directory: string
   readonly storageKey: Uint8Array
 }) {
-  mkdirSync(directory, { recursive: true, mode: 0o700 })
+  createPrivateDirectory(directory)
   const selectIds = database.prepare('SELECT id FROM states WHERE sealed IS NOT NULL')
   const find = database.prepare('SELECT sealed FROM states WHERE id = ?')
   // Null marks an erased value.

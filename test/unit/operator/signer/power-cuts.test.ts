@@ -1,0 +1,247 @@
+import '#test/support/power-cuts.ts'
+import assert from 'node:assert/strict'
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
+import { OpenPoolsError } from '#common/errors.ts'
+import type { PoolId, Slot } from '#common/ids.ts'
+import { toAddress } from '#common/parse.ts'
+import { backUp, renewRecords, restoreBackup } from '#operator/signer/backup.ts'
+import { openSealedStates } from '#operator/signer/ceremonies/sealed-states.ts'
+import { ACCESS_KEY, openAccessKey, readAccessKey } from '#operator/signer/keys/access-key.ts'
+import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
+import { bindKeysToNetwork, readKeysNetwork } from '#operator/signer/network.ts'
+import { createSigner, FILES, hasRecords, openSigner, SIGNER_DIR, type Signer } from '#operator/signer/open.ts'
+import { createDatabase, openDatabase } from '#operator/signer/protection/database.ts'
+import { memoryFolder } from '#test/support/memory-folder.ts'
+import { type DiskImage, recordPowerCuts, writeImage } from '#test/support/power-cuts.ts'
+import { createShare, filledRoot, password } from './support.ts'
+
+/** Each state of the disk is opened, so the keys are as cheap as they can be. */
+const scryptCost = 2
+const NETWORK = {
+  chainId: '1',
+  genesisValidatorsRoot: filledRoot(1),
+  genesisTime: 0,
+  registry: toAddress(`0x${'11'.repeat(20)}`),
+} as const
+/** The files whose secrets must not outlive their removal: shares, and the keys of ceremonies' states. */
+const ERASABLE_SECRET = /\.keystore\.json$|ceremonies\/.*\.key$/
+
+/** A step gets the disk's root directory. */
+type Step = (disk: string) => unknown
+type Operation = {
+  /** The modules of `operator/signer` whose writes this covers. */
+  readonly modules: readonly string[]
+  readonly given: readonly Step[]
+  readonly run: Step
+  /** Returns whether a part of the state may have a third value in between. */
+  readonly isAllowed?: (part: string, value: unknown) => boolean
+  /** How many secrets it erases. */
+  readonly erases?: number
+}
+
+const getData = (disk: string): string => join(disk, 'data')
+const getBackup = (disk: string): string => join(disk, 'backup')
+
+async function withSigner<T>(dataDir: string, work: (signer: Signer) => T): Promise<Awaited<T>> {
+  const signer = await openSigner({ dataDir, password })
+  try {
+    return await work(signer)
+  } finally {
+    signer.close()
+  }
+}
+
+async function withStates<T>(disk: string, work: (states: ReturnType<typeof openSealedStates>) => T) {
+  const database = openDatabase(join(disk, FILES.database), 'test')
+  try {
+    return await work(openSealedStates({ database, directory: join(disk, 'ceremonies'), storageKey: Buffer.alloc(32) }))
+  } finally {
+    database.close()
+  }
+}
+
+const createKeys: Step = (disk) => createSigner({ dataDir: getData(disk), password, scryptCost })
+const createPeerKey: Step = (disk) => createPeerIdentity({ dataDir: getData(disk), password, scryptCost })
+const addShare =
+  (attempt: number): Step =>
+  (disk) =>
+    withSigner(getData(disk), ({ inner }) => inner.shareStore.add(createShare(attempt)))
+const removeShare: Step = (disk) => withSigner(getData(disk), ({ inner }) => inner.shareStore.remove(1 as PoolId, 0))
+const bindKeys: Step = (disk) => bindKeysToNetwork([getData(disk)], NETWORK)
+const updateBackup: Step = (disk) => backUp({ from: getData(disk), to: getBackup(disk) })
+const restore: Step = (disk) => restoreBackup({ from: getBackup(disk), to: getData(disk) })
+const createStates: Step = (disk) => createDatabase(join(disk, FILES.database), 'test')
+const saveState: Step = (disk) => withStates(disk, (states) => states.save('attempt', Buffer.from('secret')))
+const remove =
+  (...path: readonly string[]): Step =>
+  (disk) =>
+    rmSync(join(getData(disk), ...path), { recursive: true })
+
+const WITH_KEYS = [createPeerKey, createKeys]
+const WITH_BACKUP = [...WITH_KEYS, bindKeys, addShare(0), updateBackup]
+const isWithoutShares = (_: string, value: unknown): boolean => isDeepStrictEqual(value, [])
+
+const OPERATIONS: Readonly<Record<string, Operation>> = {
+  'creating the keys': {
+    modules: ['open.ts', 'keys/keystore.ts', 'protection/database.ts'],
+    given: [],
+    run: createKeys,
+  },
+  'creating the peer key': { modules: ['keys/peer-identity.ts', 'files.ts'], given: [], run: createPeerKey },
+  'replacing the peer key': { modules: [], given: WITH_KEYS, run: createPeerKey },
+  'creating the access key': {
+    modules: ['keys/access-key.ts'],
+    given: WITH_KEYS,
+    run: (disk) => openAccessKey(getData(disk)),
+  },
+  'binding the keys to a network': { modules: ['network.ts'], given: WITH_KEYS, run: bindKeys },
+  'storing the first share': { modules: ['keys/share-store.ts'], given: WITH_KEYS, run: addShare(0) },
+  'replacing a share by that of the next attempt': {
+    modules: [],
+    given: [...WITH_KEYS, addShare(0)],
+    run: addShare(1),
+    isAllowed: isWithoutShares,
+    erases: 1,
+  },
+  'replacing a share that a crash has left without its description': {
+    modules: [],
+    given: [...WITH_KEYS, addShare(0), remove(SIGNER_DIR, FILES.shares, 'pool-1-round-0.json')],
+    run: addShare(1),
+    erases: 1,
+  },
+  'erasing a share': { modules: [], given: [...WITH_KEYS, addShare(0)], run: removeShare, erases: 1 },
+  'storing the state of a ceremony': {
+    modules: ['ceremonies/sealed-states.ts'],
+    given: [createStates],
+    run: saveState,
+  },
+  'erasing the state of a ceremony': {
+    modules: [],
+    given: [createStates, saveState],
+    run: (disk) => withStates(disk, (states) => states.erase('attempt')),
+    erases: 1,
+  },
+  'the first backup': {
+    modules: ['backup.ts'],
+    given: [...WITH_KEYS, addShare(0)],
+    run: updateBackup,
+    // There was no backup to lose.
+    isAllowed: (part) => part === 'backup',
+  },
+  'a backup that replaces a share': {
+    modules: [],
+    given: [...WITH_BACKUP, addShare(1)],
+    run: updateBackup,
+    isAllowed: isWithoutShares,
+    erases: 1,
+  },
+  'a backup that erases a share': { modules: [], given: [...WITH_BACKUP, removeShare], run: updateBackup, erases: 1 },
+  'restoring a backup on a new disk': { modules: [], given: [...WITH_BACKUP, remove()], run: restore },
+  'restoring a backup over keys without records': {
+    modules: [],
+    given: [...WITH_BACKUP, addShare(1), remove(SIGNER_DIR, FILES.database)],
+    run: restore,
+    // Between two renames the data directory has no keys, and the backup can be restored again.
+    isAllowed: (part, value) => part !== 'backup' && (value === 'NO_KEYS' || value === undefined || value === false),
+    erases: 1,
+  },
+  'renewing lost records': {
+    modules: [],
+    given: [...WITH_KEYS, remove(SIGNER_DIR, FILES.database)],
+    run: (disk) => renewRecords(getData(disk), { slot: 1 as Slot }),
+  },
+}
+
+function createDisk(t: TestContext): string {
+  const disk = memoryFolder('open-pools-power-cuts-')
+  t.after(() => rmSync(disk, { recursive: true, force: true }))
+  return disk
+}
+
+/** Returns the public keys of a data directory's shares. Opening it also decrypts both keys of the producer. */
+function readShares(dataDir: string): Promise<readonly string[]> {
+  if (!hasRecords(dataDir)) renewRecords(dataDir, { slot: 1 as Slot })
+  return withSigner(dataDir, ({ inner }) => inner.shareStore.list().map(({ info }) => info.groupKey))
+}
+
+/** Returns what the signer finds on a disk after a restart. A part that it cannot read has the error's code. */
+async function readState(t: TestContext, image: DiskImage): Promise<Readonly<Record<string, unknown>>> {
+  const disk = createDisk(t)
+  writeImage(disk, image)
+  const dataDir = getData(disk)
+  const readers: Readonly<Record<string, () => unknown>> = {
+    records: () => hasRecords(dataDir),
+    shares: () => readShares(dataDir),
+    peerKey: () => openPeerIdentity({ dataDir, password }),
+    accessKey: () => readAccessKey(join(dataDir, ACCESS_KEY)),
+    network: () => readKeysNetwork(dataDir),
+    ceremony: () => withStates(disk, (states) => states.load('attempt')),
+    async backup() {
+      await restoreBackup({ from: getBackup(disk), to: join(disk, 'restored') })
+      return readShares(join(disk, 'restored'))
+    },
+  }
+  const state: Record<string, unknown> = {}
+  for (const [part, read] of Object.entries(readers)) {
+    try {
+      state[part] = await read()
+    } catch (error) {
+      state[part] = error instanceof OpenPoolsError ? error.code : String(error)
+    }
+  }
+  return state
+}
+
+const getImage = async (disk: string): Promise<DiskImage> => (await recordPowerCuts(disk, () => {})).after
+
+describe('a power cut leaves the old or the new state, the new one once the call has returned, and no erased secret', () => {
+  for (const [name, { given, run, isAllowed, erases = 0 }] of Object.entries(OPERATIONS)) {
+    it(name, async (t) => {
+      const disk = createDisk(t)
+      for (const step of given) await step(disk)
+      const before = await readState(t, await getImage(disk))
+      const { during, after, removed } = await recordPowerCuts(disk, () => run(disk))
+      const expected = await readState(t, await getImage(disk))
+      assert.notDeepEqual(expected, before)
+      assert.deepEqual(await readState(t, after), expected)
+
+      const distinct = during.filter((image, at) => during.findIndex((other) => isDeepStrictEqual(other, image)) === at)
+      for (const image of distinct) {
+        for (const [part, value] of Object.entries(await readState(t, image))) {
+          const isOldOrNew = [before[part], expected[part]].some((known) => isDeepStrictEqual(known, value))
+          assert.ok(isOldOrNew || isAllowed?.(part, value), `${part} is ${value} with the files ${[...image.keys()]}`)
+        }
+      }
+      const erased = removed.filter(({ path }) => ERASABLE_SECRET.test(path))
+      assert.deepEqual(
+        erased.map(({ isOverwritten }) => isOverwritten),
+        Array(erases).fill(true),
+      )
+    })
+  }
+})
+
+it('the power cuts cover every module of the signer that writes files', () => {
+  const writes = /\b(writeDurably|writeFile|shred|rename|unlink|rm|mkdir|open)(Sync|Async)?\(|openSync\(/
+  const importsFiles = /from '(node:fs|node:fs\/promises|[./]*files\.ts)'/
+  const writers = globSync('**/*.ts', { cwd: 'operator/signer' }).filter((module) => {
+    const source = readFileSync(join('operator/signer', module), 'utf8')
+    return importsFiles.test(source) && writes.test(source)
+  })
+  const covered = Object.values(OPERATIONS).flatMap(({ modules }) => modules)
+  assert.deepEqual(writers.toSorted(), covered.toSorted())
+})
+
+it('recordPowerCuts loses what was not synced, and notices a file that was only unlinked', async (t) => {
+  const disk = createDisk(t)
+  writeFileSync(join(disk, 'old'), 'secret')
+  const { after, removed } = await recordPowerCuts(disk, () => {
+    mkdirSync(join(disk, 'new'))
+    rmSync(join(disk, 'old'))
+  })
+  assert.deepEqual([...after.keys()], ['.', 'old'])
+  assert.deepEqual(removed, [{ path: join(disk, 'old'), isOverwritten: false }])
+})
