@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
 import type { ProducerId, Slot } from '#common/ids.ts'
 import type { RegisteredPeer } from '#operator/adapters/p2p/address-book.ts'
-import { HEARTBEAT, Heartbeats, serveHeartbeat } from '#operator/adapters/p2p/heartbeats.ts'
+import { HEARTBEAT, Heartbeats, serveHeartbeats } from '#operator/adapters/p2p/heartbeats.ts'
 import { createHost } from '#operator/adapters/p2p/host.ts'
 import { createPeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import { Link, PING, TICK_MS } from '#operator/adapters/p2p/link.ts'
+import { PeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 import type { Connection } from '#operator/adapters/p2p/types.ts'
 import { HEARTBEAT_MS } from '#operator/app/node/doppelganger.ts'
 import { privateKeyToAddress } from '#operator/protocol/messages/ecdsa.ts'
@@ -12,6 +13,8 @@ import { getOtherOperatorKey } from '../seats/pools.ts'
 
 /** A node leaves its heartbeats with 4 of its about 45 members, so one peer in this many chooses the operator. */
 const HEARTBEAT_ONE_IN = 11
+/** It also pings 4 of them often, to notice a change of its own address. */
+const SENTINEL_ONE_IN = 11
 
 export type Member = { readonly card: RegisteredPeer; readonly stop: () => Promise<void> }
 
@@ -31,12 +34,12 @@ export async function openMember(producer: ProducerId): Promise<Member> {
     stream.addEventListener('message', () => links.get(from)?.markReceived())
   })
   await node.handle(HEARTBEAT, (stream, from) =>
-    serveHeartbeat(stream, from, { heartbeat: undefined, connections: [] }),
+    serveHeartbeats(stream, from, { heartbeat: undefined, connections: [], budget: new PeerBudget() }),
   )
 
   const timers = [
     setInterval(() => {
-      for (const link of links.values()) link.tick(true)
+      for (const link of links.values()) link.tick(producer % SENTINEL_ONE_IN === 1)
     }, TICK_MS),
   ]
   if (producer % HEARTBEAT_ONE_IN === 0) {

@@ -36,7 +36,8 @@ export type NodeMetrics = {
  * way, it is counted as missed, with a reason.
  */
 export function createMetrics(registry: Registry = new Registry()): NodeMetrics {
-  collectDefaultMetrics({ register: registry, prefix: 'openpools_' })
+  // By default the event loop's lag is sampled every 10 ms, which wakes an idle process 1,200 times in a slot.
+  collectDefaultMetrics({ register: registry, prefix: 'openpools_', eventLoopMonitoringPrecision: 100 })
   const updateGauges = createGauges(registry)
   return {
     forProducer: createDutyMetrics(registry),

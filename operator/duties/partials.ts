@@ -113,6 +113,12 @@ export class Partials {
     if (!complete && own !== undefined) this.#broadcast(this.#getCollection(key), own, true)
   }
 
+  /** Sends this member's partial signature again, if it has one. */
+  resend(key: DutyKey): void {
+    const collection = this.#getCollection(key)
+    if (collection.own !== undefined) this.#broadcast(collection, collection.own, false)
+  }
+
   /** Forgets the signatures of earlier slots. */
   prune(before: (type: DutyType) => number): void {
     for (const [id, { key, cancelResend }] of this.#collections) {

@@ -204,9 +204,20 @@ export class DutyService {
     const slot = now as Slot
     this.#tickedSlot = slot
     this.#prune(slot)
+    this.#testConnections(slot)
     this.#startDueDuties(signal)
     const task = { log: this.#ports.log, name: 'scheduling duties', signal }
     startTask(task, () => this.#fetchUpcomingDuties(slot, signal))
+  }
+
+  /**
+   * Sends a message to the members a few slots before a proposal. The network checks an idle connection only rarely,
+   * unless it is used, and a dead one must be replaced by then. Before an attestation, the selection proof does this.
+   */
+  #testConnections(now: Slot): void {
+    const slot = (now + SELECTION_LOOKAHEAD_SLOTS) as Slot
+    for (const duty of this.#table.getProposals(this.#time.getEpoch(slot)))
+      if (duty.slot === slot) this.#partials.resend({ ...duty, type: 'randao' })
   }
 
   /**

@@ -9,9 +9,10 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { toSlot } from '#common/parse.ts'
 import { DIAL_BACK, DialBack } from '#operator/adapters/p2p/dial-back.ts'
-import { CHALLENGE, HEARTBEAT, Heartbeats, serveHeartbeat } from '#operator/adapters/p2p/heartbeats.ts'
+import { CHALLENGE, HEARTBEAT, Heartbeats, serveHeartbeats } from '#operator/adapters/p2p/heartbeats.ts'
 import { parsePeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import type { Encrypter } from '#operator/adapters/p2p/patches/noise.ts'
+import { PeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
 import { PORT_CHECK, requestDial, servePortChecks } from '#operator/adapters/p2p/port-check.ts'
 import type { Connection, Stream } from '#operator/adapters/p2p/types.ts'
 import { derivePeerId, getPeerSeed, registeredAt } from '../support/adapters/peers.ts'
@@ -73,14 +74,17 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
     )
     await remote.handle(HEARTBEAT, (stream, from) => {
       // A peer keeps a false heartbeat too. So each attempt begins with the honest one.
-      const peer = { heartbeat: captured, connections: [tapped(from)] }
+      const peer = { heartbeat: captured, connections: [tapped(from)], budget: new PeerBudget(undefined, () => {}) }
       stream.addEventListener('close', () => (captured ??= peer.heartbeat))
-      return serveHeartbeat(tap(stream), from, peer).catch((error: Error) => stream.abort(error))
+      return serveHeartbeats(tap(stream), from, peer).catch((error: Error) => stream.abort(error))
     })
-    const connection = tapped(await local.dial(remote.getMultiaddrs()))
+    const connection = await local.dial(remote.getMultiaddrs())
     return async (noise) => {
       present = { noise, hasArrived: false }
-      const { slot, doppelgangerSince } = await node.query([connection], AbortSignal.timeout(10_000), SLOT)
+      const { slot, doppelgangerSince } = await node.query([tapped(connection)], AbortSignal.timeout(10_000), SLOT)
+      // Each attempt has a stream of its own, because `tap` belongs to one attempt.
+      for (const stream of connection.streams)
+        if (stream.protocol === HEARTBEAT) stream.abort(new Error('the attempt is over'))
       assert.ok(
         [-1, SLOT].includes(slot) && [undefined, SINCE].includes(doppelgangerSince),
         `a forgery counts: ${slot}, ${doppelgangerSince}`,

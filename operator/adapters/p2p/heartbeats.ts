@@ -9,11 +9,14 @@ import { once, setMaxListeners } from 'node:events'
 import type { Slot } from '#common/ids.ts'
 import { raceAbort } from '#common/time.ts'
 import type { privateKeyFromSeed } from './identity.ts'
+import type { PeerBudget } from './peer-budget.ts'
+import { RecordReader } from './record-reader.ts'
 import type { Connection, Stream } from './types.ts'
 
 /**
  * The request is a random challenge and a heartbeat. The response is the latest heartbeat that the peer had stored, and
- * a doppelganger's proof for the challenge.
+ * a doppelganger's proof for the challenge. The stream stays open for the next request, because opening one costs more
+ * than the exchange itself.
  */
 export const HEARTBEAT = '/open-pools/heartbeat/1'
 /** A peer forwards the challenge to the other connections of the same peer id. A doppelganger responds with a proof. */
@@ -59,6 +62,8 @@ export class Heartbeats {
   readonly owner: Identity
   /** This node's own pending challenges. */
   readonly #pendingChallenges = new Set<Buffer>()
+  /** The open stream of each connection, while no request uses it. */
+  readonly #idleStreams = new WeakMap<Connection, RecordReader>()
   #workingCheck: Promise<unknown> | undefined
   /** The ranks of the last `choose`, by peer id. It runs every few seconds, with up to thousands of peers. */
   #ranks: ReadonlyMap<string, string> = new Map()
@@ -96,11 +101,7 @@ export class Heartbeats {
     this.#pendingChallenges.add(challenge)
     const payload = Buffer.concat([challenge, slot === undefined ? NONE : await this.#sign(slot)])
     const responses = peers.map(async (peer) => {
-      const answer = await request(
-        await peer,
-        { protocol: HEARTBEAT, payload, responseBytes: 2 * SIGNED_BYTES },
-        signal,
-      )
+      const answer = await this.#request(await peer, payload, signal)
       return {
         slot: await this.#verify(answer.subarray(0, SIGNED_BYTES)),
         since: await this.#verify(answer.subarray(SIGNED_BYTES), challenge),
@@ -125,7 +126,7 @@ export class Heartbeats {
    *   own doppelganger.
    */
   async prove(stream: Stream): Promise<void> {
-    const challenge = await readExactly(stream, CHALLENGE_BYTES, AbortSignal.timeout(STEP_TIMEOUT_MS))
+    const challenge = await new RecordReader(stream, CHALLENGE_BYTES).read(AbortSignal.timeout(STEP_TIMEOUT_MS))
     if ([...this.#pendingChallenges].some((own) => own.equals(challenge)))
       throw new Error('the challenge is of this node')
     // Concurrent challenges share one call, so that no peer can fill the queue of a stalled signer.
@@ -134,6 +135,29 @@ export class Heartbeats {
     })
     await raceAbort(this.#workingCheck ?? Promise.resolve(), AbortSignal.timeout(STEP_TIMEOUT_MS))
     await reply(stream, await this.#sign(this.owner.since, challenge))
+  }
+
+  /**
+   * Sends a request, and returns the response.
+   * @throws Error if there is none. The stream is then aborted, so that a late response cannot pass for the next one.
+   */
+  async #request(connection: Connection, payload: Buffer, signal: AbortSignal): Promise<Buffer> {
+    const idle = this.#idleStreams.get(connection)
+    this.#idleStreams.delete(connection)
+    const reader =
+      idle?.stream.writeStatus === 'writable'
+        ? idle
+        : new RecordReader(await connection.newStream(HEARTBEAT, { signal }), 2 * SIGNED_BYTES)
+    try {
+      reader.stream.send(payload)
+      const response = await reader.read(signal)
+      this.#idleStreams.get(connection)?.stream.abort(new Error('there is another stream'))
+      this.#idleStreams.set(connection, reader)
+      return response
+    } catch (error) {
+      reader.stream.abort(new Error('no response'))
+      throw error
+    }
   }
 
   #encodeSignedText(number: Buffer, challenge: Buffer | undefined): Buffer {
@@ -149,6 +173,7 @@ export class Heartbeats {
 
   /** Returns the signed number. Undefined unless this node's own key has signed it. */
   async #verify(signed: Buffer, challenge?: Buffer): Promise<number | undefined> {
+    if (signed.equals(NONE)) return undefined
     const isOwn = await this.owner.key.publicKey.verify(
       this.#encodeSignedText(signed, challenge),
       signed.subarray(NUMBER_BYTES),
@@ -162,35 +187,38 @@ type RequestingPeer = {
   /** The peer's heartbeat with the highest slot. It is not verified: a false one can only harm the peer itself. */
   heartbeat: Buffer | undefined
   readonly connections: readonly Connection[]
+  readonly budget: Pick<PeerBudget, 'guard' | 'spend'>
 }
 
-/** Handles a peer's heartbeat request. Forwards its challenge to all other connections with the same peer id. */
-export async function serveHeartbeat(stream: Stream, from: Connection, peer: RequestingPeer): Promise<void> {
-  const body = await readExactly(stream, CHALLENGE_BYTES + SIGNED_BYTES, AbortSignal.timeout(STEP_TIMEOUT_MS))
-  const challenge = body.subarray(0, CHALLENGE_BYTES)
-  const heartbeat = body.subarray(CHALLENGE_BYTES)
-  const known = peer.heartbeat ?? NONE
-  // A heartbeat starts with its slot in big-endian order, so comparing the bytes compares the slots.
-  if (heartbeat.compare(known) > 0) peer.heartbeat = heartbeat
+/**
+ * Answers a peer's heartbeat requests, one at a time. Forwards each challenge to all other connections with the same
+ * peer id. Never resolves.
+ * @throws Error when the stream ends.
+ */
+export async function serveHeartbeats(stream: Stream, from: Connection, peer: RequestingPeer): Promise<never> {
+  const requests = new RecordReader(stream, CHALLENGE_BYTES + SIGNED_BYTES)
+  for (let body = await requests.read(AbortSignal.timeout(STEP_TIMEOUT_MS)); ; ) {
+    const challenge = body.subarray(0, CHALLENGE_BYTES)
+    const heartbeat = body.subarray(CHALLENGE_BYTES)
+    const known = peer.heartbeat ?? NONE
+    // A heartbeat starts with its slot in big-endian order, so comparing the bytes compares the slots.
+    if (heartbeat.compare(known) > 0) peer.heartbeat = heartbeat
+    const others = peer.connections.filter((connection) => connection !== from)
+    const proofs = others.map((connection) => requestProof(connection, challenge))
+    const proof = others.length === 0 ? NONE : await Promise.any(proofs).catch(() => NONE)
+    if (!stream.send(Buffer.concat([known, proof]))) throw new Error('the peer does not read its responses')
+    body = await requests.read()
+    // The first request was charged as a new stream. Further ones can cause the same work.
+    peer.budget.guard(from, () => peer.budget.spend('requests'))
+  }
+}
+
+async function requestProof(connection: Connection, challenge: Buffer): Promise<Buffer> {
   const signal = AbortSignal.timeout(STEP_TIMEOUT_MS)
-  const others = peer.connections.filter((connection) => connection !== from)
-  const proofs = others.map((connection) =>
-    request(connection, { protocol: CHALLENGE, payload: challenge, responseBytes: SIGNED_BYTES }, signal),
-  )
-  await reply(stream, Buffer.concat([known, await Promise.any(proofs).catch(() => NONE)]))
-}
-
-type Request = { readonly protocol: string; readonly payload: Buffer; readonly responseBytes: number }
-
-async function request(
-  connection: Connection,
-  { protocol, payload, responseBytes }: Request,
-  signal: AbortSignal,
-): Promise<Buffer> {
-  const stream = await connection.newStream(protocol, { signal })
+  const stream = await connection.newStream(CHALLENGE, { signal })
   try {
-    stream.send(payload)
-    return await readExactly(stream, responseBytes, signal)
+    stream.send(challenge)
+    return await new RecordReader(stream, SIGNED_BYTES).read(signal)
   } finally {
     stream.abort(new Error('answered, or too late'))
   }
@@ -200,24 +228,4 @@ async function request(
 async function reply(stream: Stream, answer: Buffer): Promise<void> {
   stream.send(answer)
   await once(stream, 'close', { signal: AbortSignal.timeout(STEP_TIMEOUT_MS) })
-}
-
-/**
- * Reads exactly `length` bytes. Aborts the stream if more bytes arrive, even after this function has returned.
- * @throws Error if the stream closes first, or if the signal aborts.
- */
-export async function readExactly(stream: Stream, length: number, signal: AbortSignal): Promise<Buffer> {
-  const bytes = Buffer.alloc(length)
-  let filled = 0
-  const completed = new Promise<void>((resolve) => {
-    stream.addEventListener('message', ({ data }) => {
-      if (filled + data.byteLength > length) return stream.abort(new Error(`expected ${length} bytes, got more`))
-      bytes.set(data.subarray(), filled)
-      filled += data.byteLength
-      if (filled === length) resolve()
-    })
-  })
-  await Promise.race([completed, once(stream, 'close', { signal })])
-  if (filled < length) throw new Error(`expected ${length} bytes, got ${filled}`)
-  return bytes
 }

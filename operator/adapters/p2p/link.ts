@@ -8,9 +8,11 @@ const PONG_BYTE = 1
 /** Milliseconds between two calls of `tick`. */
 export const TICK_MS = 250
 /**
- * The ping interval while messages are being sent, and on an idle connection to a wanted peer or to an inbound peer.
+ * - busy: the ping interval while messages are being sent, if there is another connection to switch to
+ * - watched: the silence after which a connection is pinged if it is watched, or if a message was sent on it
+ * - idle: the same for any other connection. libp2p closes a socket that is silent for two minutes.
  */
-const PING_INTERVAL_MS = { busy: 1_000, wanted: 5_000, inbound: 10_000 }
+const PING_INTERVAL_MS = { busy: 1_000, watched: 5_000, idle: 45_000 }
 /** A connection is slow if a ping takes longer. A circuit over two intercontinental lines takes 600 ms. */
 export const SLOW_MS = 1_000
 /** If a pong is this late, the connection counts as unhealthy, and another one is preferred. */
@@ -92,8 +94,12 @@ export class Link {
     })
   }
 
-  /** Sends a ping if one is due. Aborts the connection if it is dead. */
-  tick(isWanted: boolean): void {
+  /**
+   * Sends a ping if one is due. Aborts the connection if it is dead.
+   * @param isWatched Whether a failure must be noticed within seconds, even if no message is sent.
+   * @param hasAlternative Whether the peer has another connection.
+   */
+  tick(isWatched: boolean, hasAlternative = false): void {
     this.#pingMs += TICK_MS
     this.#silentMs += TICK_MS
     if (this.readyMs !== undefined) this.readyMs += TICK_MS
@@ -101,8 +107,8 @@ export class Link {
       const isDead = Math.min(this.#pingMs, this.#silentMs) >= SILENT_MS || this.#pingMs >= UNANSWERED_MS
       if (isDead) this.connection.abort(new Error('the peer does not answer'))
     } else if (
-      (this.#hasSent && this.#pingMs >= PING_INTERVAL_MS.busy) ||
-      this.#silentMs >= PING_INTERVAL_MS[isWanted ? 'wanted' : 'inbound']
+      (hasAlternative && this.#hasSent && this.#pingMs >= PING_INTERVAL_MS.busy) ||
+      this.#silentMs >= PING_INTERVAL_MS[isWatched || this.#hasSent ? 'watched' : 'idle']
     ) {
       this.#isAwaitingPong = true
       this.#hasSent = false

@@ -18,7 +18,7 @@ import { AddressBook, listOwnAddresses, type PeerNode, type ProducerLookup } fro
 import { DIAL_BACK, DialBack } from './dial-back.ts'
 import type { Dialer } from './dial-scheduler.ts'
 import { type Envelope, getChannelProtocol } from './envelopes.ts'
-import { CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats, serveHeartbeat } from './heartbeats.ts'
+import { CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats, serveHeartbeats } from './heartbeats.ts'
 import { CONNECT_MS, createHost, type Host } from './host.ts'
 import { privateKeyFromSeed } from './identity.ts'
 import { type Admission, createConnectionGater, InboundLimiter } from './inbound-limiter.ts'
@@ -181,7 +181,7 @@ export async function startNetwork(options: NetworkOptions) {
     await serve(getChannelProtocol(channel), (stream, from, peer) => peer.receiveFrom(from, stream, channel))
   await serve(PING, (stream, from, peer) => peer.receiveFrom(from, stream))
   await serve(DIAL_BACK, (stream, _, peer) => dialBack.serve(stream, peer.node, getLocalAddresses()))
-  await serve(HEARTBEAT, serveHeartbeat)
+  await serve(HEARTBEAT, serveHeartbeats)
   if (heartbeats !== undefined) await serve(CHALLENGE, (stream) => heartbeats.prove(stream))
   try {
     for (const text of listen) await listenOn(host, multiaddr(text))
@@ -204,7 +204,7 @@ export async function startNetwork(options: NetworkOptions) {
 
   const tickTimer = setInterval(() => {
     const now = monotonicClock.now()
-    for (const peer of peers.all) peer.tick()
+    peers.tick(now)
     peers.advance(now)
     dialBack.poll(ownEndpoints.length > 0 ? peers.all : [], now).catch(() => undefined)
   }, TICK_MS)
@@ -250,8 +250,15 @@ export async function startNetwork(options: NetworkOptions) {
       const members = peers.all.filter(({ isMember, active }) => isMember && active !== undefined)
       const chosen =
         heartbeats?.choose(new Map(members.map((peer) => [peer.node.peerId, peer])), HEARTBEAT_MEMBERS) ?? []
-      const connections = [...new Set([...peers.witnesses, ...chosen])].flatMap(({ active }) => active ?? [])
-      return heartbeats?.query(connections, signal, slot)
+      const asked = [...new Set([...peers.witnesses, ...chosen])]
+      const report = await heartbeats?.query(
+        asked.flatMap(({ active }) => active ?? []),
+        signal,
+        slot,
+      )
+      // A dead connection must be given up soon, so that the next heartbeats go to a peer that gets them.
+      if (report?.answers !== asked.length) for (const peer of asked) peer.pingSoon()
+      return report
     },
 
     /** Returns the `Network` port of one of this node's producers. */

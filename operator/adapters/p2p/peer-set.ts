@@ -37,6 +37,12 @@ const REDRAW_INTERVAL_MS = 30_000
 const MAX_DIALS_PER_TICK = 8
 /** The limit for the relays that are tried for a peer without a common cluster. A single producer has fewer peers. */
 const MAX_FALLBACK_RELAYS = 128
+/**
+ * Idle members are pinged rarely. But if this node's own address changes, all its connections die without notice. So the
+ * first few direct connections are pinged often, and when `failing` of them miss a pong, all others are pinged often
+ * for `alarmMs`. Byzantine peers can raise this alarm, which costs some CPU time, but they cannot suppress it.
+ */
+const SENTINELS = { count: 4, failing: 2, alarmMs: 10_000 }
 
 type Cluster = { readonly pool: PoolId; readonly entries: readonly Entry[] }
 type SpareRelays = ReadonlyMap<Cluster, readonly Entry[]>
@@ -85,6 +91,8 @@ export class PeerSet {
   #all: readonly Peer[] | undefined
   readonly #drawn = new Map<PoolId | 'witnesses', { nodes: readonly PeerNode[]; at: number; isDrawing: boolean }>()
   #refreshedAt = 0
+  /** Until when all connections are pinged often: see `SENTINELS`. */
+  #alarmUntil = 0
   #isClosed = false
   #view: PeerView = { clusters: [], registered: [] }
   /** The witnesses that are connected. */
@@ -188,6 +196,18 @@ export class PeerSet {
     const entry = this.#entryByProducer.get(producer)
     if (entry !== undefined) entry.memberUntil = now + MEMBER_GRACE_MS
     return entry?.peer
+  }
+
+  /** Pings the peers and flushes their queues. Call it every `TICK_MS`. */
+  tick(now: number): void {
+    const sentinels = this.all
+      .values()
+      .filter(({ isWanted, direct }) => isWanted && direct !== undefined)
+      .take(SENTINELS.count)
+      .toArray()
+    const failing = sentinels.filter(({ links }) => !links.some(({ isHealthy }) => isHealthy))
+    if (failing.length >= SENTINELS.failing) this.#alarmUntil = now + SENTINELS.alarmMs
+    for (const peer of this.all) peer.tick(now < this.#alarmUntil || sentinels.includes(peer))
   }
 
   /**

@@ -159,12 +159,16 @@ export class Peer {
 
   send(channel: Channel, envelope: Envelope, { isUrgent = false }: SendOptions = {}): void {
     if (this.isBanned) return
-    // Ping frequently only if there is another connection to switch to.
-    if (this.links.length > 1) this.#activeLink?.markSent()
+    this.#activeLink?.markSent()
     this.#outboxes.get(channel)?.push(envelope)
     if (!isUrgent || channel !== 'duty' || this.#spareLink === undefined) return
     this.#spareLink.markSent()
     this.#spareOutbox.push(envelope)
+  }
+
+  /** Checks the active connection within seconds, as if a message had been sent on it. */
+  pingSoon(): void {
+    this.#activeLink?.markSent()
   }
 
   /** Adopts a new inbound or outbound connection, or aborts it if the peer may have no more. */
@@ -204,9 +208,15 @@ export class Peer {
     return false
   }
 
-  /** Maintains the connections and flushes the queues. Call it every `TICK_MS`. */
-  tick(): void {
-    for (const link of this.links) link.tick(this.isWanted)
+  /**
+   * Maintains the connections and flushes the queues. Call it every `TICK_MS`.
+   * @param isWatched Whether to ping a single direct connection often. Otherwise that happens only once a message is
+   *   sent on it, which is why attestations and proposals send one a few slots ahead.
+   */
+  tick(isWatched = false): void {
+    // Witnesses and spare relays are wanted, but get no messages that would test their connections.
+    const needsPings = isWatched || !this.isDirectlyConnected || (this.isWanted && !this.isMember)
+    for (const link of this.links) link.tick(needsPings, this.links.length > 1)
     if (!this.isDirectlyConnected) this.#reviewLinks()
     for (const outbox of this.#outboxes.values()) if (!outbox.isIdle) outbox.flush()
     if (!this.#spareOutbox.isIdle) this.#spareOutbox.flush()

@@ -2,10 +2,10 @@
 // hello with a producer id, which is checked against the chain (docs/decisions/0066-peers-and-relays.md).
 import type { ProducerId } from '#common/ids.ts'
 import type { RegisteredPeer } from './address-book.ts'
-import { readExactly } from './heartbeats.ts'
 import { UNKNOWN_PEER_LIMITS } from './limits.ts'
 import type { Peer } from './peer.ts'
 import { createSpender, PeerBudget } from './peer-budget.ts'
+import { RecordReader } from './record-reader.ts'
 import type { Connection, Stream } from './types.ts'
 
 /** The dialer sends the id of one of its producers, as a big-endian uint32. */
@@ -85,7 +85,7 @@ export class PendingPeers {
   /** Reads a hello. Only the first one of a pending connection is looked up. */
   async receiveHello(stream: Stream, from: Connection): Promise<void> {
     const producer = (
-      await readExactly(stream, HELLO_BYTES, AbortSignal.timeout(HELLO_TIMEOUT_MS))
+      await new RecordReader(stream, HELLO_BYTES).read(AbortSignal.timeout(HELLO_TIMEOUT_MS))
     ).readUInt32BE() as ProducerId
     stream.abort(new Error('heard'))
     const pending = this.#find(from)

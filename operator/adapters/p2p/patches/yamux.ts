@@ -1,5 +1,6 @@
 import { yamux } from '@libp2p/yamux'
 import { CHANNELS } from '#operator/core/ports/network.ts'
+import { HEARTBEAT } from '../heartbeats.ts'
 import { RELAY_LIMITS, STREAM_WINDOW } from '../limits.ts'
 import { FloodError, type PeerBudget } from '../peer-budget.ts'
 import type { Stream } from '../types.ts'
@@ -166,13 +167,17 @@ function limitNegotiation(stream: Stream): Stream {
   return stream
 }
 
-/** Enforces `MAX_RESPONSE_BYTES`. Circuits, and inbound streams that have a protocol, have their own limits. */
+/**
+ * Enforces `MAX_RESPONSE_BYTES`. Circuits, and inbound streams that have a protocol, have their own limits. So has the
+ * stream of heartbeats, whose `RecordReader` accepts one response for each request.
+ */
 class ResponseCounter {
   readonly #bytes = new WeakMap<Stream, number>()
 
   /** @throws FloodError */
   count(stream: Stream, byteCount: number): void {
-    if (isCircuit(stream) || (stream.direction === 'inbound' && stream.protocol !== '')) return
+    if (isCircuit(stream) || stream.protocol === HEARTBEAT) return
+    if (stream.direction === 'inbound' && stream.protocol !== '') return
     const bytes = (this.#bytes.get(stream) ?? 0) + byteCount
     if (bytes > MAX_RESPONSE_BYTES)
       throw new FloodError(

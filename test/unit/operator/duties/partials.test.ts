@@ -179,6 +179,15 @@ describe('Partials', () => {
     assert.deepEqual(signers, [[11, 12, 13]])
   })
 
+  it('resends its partial signature to all members on demand, also once the group signature is complete', () => {
+    const { partials, duty, from, share, sent } = setUp()
+    share()
+    for (const index of [2, 3]) from(index)
+    const first = sent.splice(0)
+    partials.resend(duty)
+    assert.deepEqual(sent, first)
+  })
+
   it('prunes past slots', async () => {
     const { partials, duty, controller, from, share, sent, clock } = setUp()
     share()

@@ -120,10 +120,12 @@ describe('Heartbeats', { concurrency: true }, () => {
     await answerPings(byzantine)
     let before: Buffer = Buffer.alloc(0)
     await byzantine.handle(HEARTBEAT, async (stream, connection) => {
-      const challenge = Buffer.from((await once(stream, 'message'))[0].data.subarray())
-      const answer = await forge(challenge, connection)
-      before = challenge.subarray(0, 32)
-      if (answer !== undefined) stream.send(answer)
+      for await (const data of stream) {
+        const challenge = Buffer.from(data.subarray())
+        const answer = await forge(challenge, connection)
+        before = challenge.subarray(0, 32)
+        if (answer !== undefined) stream.send(answer)
+      }
     })
     await connect([node], byzantine.getMultiaddrs()[0])
     const twice = (bytes: Buffer): Buffer => Buffer.concat([bytes, bytes])
@@ -161,12 +163,45 @@ describe('Heartbeats', { concurrency: true }, () => {
     }
     await Promise.all(
       [HEARTBEAT, CHALLENGE].flatMap((protocol) =>
-        [0, 1, 32, 104, 1 << 20].map((length) => sendRequest(protocol, length)),
+        [0, 1, 32, 105, 1 << 20].map((length) => sendRequest(protocol, length)),
       ),
     )
     assert.equal(peer.status()[0]?.bannedUntil, 0)
     for (let attempt = 0; attempt < 1_000 && connection.status === 'open'; attempt++)
       await sendRequest(HEARTBEAT, 105).catch(() => undefined)
+    assert.ok((peer.status()[0]?.bannedUntil ?? 0) > Date.now())
+  })
+
+  it('sends all heartbeats over one stream, and opens another after that has failed', async (t) => {
+    const [peer, requester, heartbeats] = await Promise.all([honestPeer(t), startRawHost(t, 1), createHeartbeats(1)])
+    await answerPings(requester)
+    const connection = await requester.dial(multiaddr(peer.addresses()[0]))
+    const listStreams = () => connection.streams.filter(({ protocol }) => protocol === HEARTBEAT)
+    const send = async (slot: number) => (await heartbeats.query([connection], createTimeout(), slot as Slot)).slot
+    assert.equal(await send(1), -1)
+    const [first] = listStreams()
+    assert.deepEqual([await send(2), await send(3)], [1, 2])
+    assert.deepEqual(
+      listStreams().map(({ id }) => id),
+      [first?.id],
+    )
+    first?.abort(new Error('lost'))
+    assert.equal(await send(4), 3)
+  })
+
+  it('stays connected through many heartbeats between two operators', async (t) => {
+    const [peer, node] = await Promise.all([honestPeer(t), start(t, 1)])
+    await connect([node], peer.addresses()[0])
+    for (let slot = 0; slot < 20; slot++)
+      assert.deepEqual(await node.sendHeartbeat(slot as Slot, createTimeout()), { ...NOBODY, slot: slot - 1 })
+  })
+
+  it('bans a flood of requests on one stream', async (t) => {
+    const [peer, requester, heartbeats] = await Promise.all([honestPeer(t), startRawHost(t, 1), createHeartbeats(1)])
+    await answerPings(requester)
+    const connection = await requester.dial(multiaddr(peer.addresses()[0]))
+    for (let attempt = 0; attempt < 5_000 && connection.status === 'open'; attempt++)
+      await heartbeats.query([connection], createTimeout())
     assert.ok((peer.status()[0]?.bannedUntil ?? 0) > Date.now())
   })
 

@@ -11,7 +11,7 @@ import { AddressBook, type PeerNode } from '#operator/adapters/p2p/address-book.
 import { DialScheduler } from '#operator/adapters/p2p/dial-scheduler.ts'
 import { Heartbeats } from '#operator/adapters/p2p/heartbeats.ts'
 import { createPeerAddress, privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
-import { TICK_MS } from '#operator/adapters/p2p/link.ts'
+import { PING, TICK_MS } from '#operator/adapters/p2p/link.ts'
 import { Outbox } from '#operator/adapters/p2p/outbox.ts'
 import type { Peer } from '#operator/adapters/p2p/peer.ts'
 import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
@@ -38,10 +38,11 @@ const REGISTERED = await Promise.all(
 )
 
 /** Gives a peer a direct connection whose other side answers each ping, until the returned function is called. */
-function connect(peer: Peer): () => void {
+function connect(peer: Peer, onPing = (): void => {}): () => void {
   const inbound = new EventTarget()
   let isAnswering = true
   const send = (): boolean => {
+    onPing()
     if (isAnswering) inbound.dispatchEvent(Object.assign(new Event('message'), { data: Uint8Array.of(1) }))
     return true
   }
@@ -51,7 +52,10 @@ function connect(peer: Peer): () => void {
     direction: 'outbound',
     status: 'open',
     remoteAddr: multiaddr('/ip4/203.0.113.7/tcp/1'),
-    newStream: async () => ({ writeStatus: 'writable', writeBufferLength: 0, send }),
+    newStream: (protocol) =>
+      protocol === PING
+        ? Promise.resolve({ writeStatus: 'writable', writeBufferLength: 0, send })
+        : new Promise(() => {}),
     abort: () => peer.removeConnection(connection),
   })
   peer.addConnection(connection)
@@ -92,7 +96,7 @@ function createNode(t: TestContext) {
     for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += TICK_MS) {
       await nextTurn()
       t.mock.timers.tick(TICK_MS)
-      for (const peer of peers.all) peer.tick()
+      peers.tick(monotonicClock.now())
       peers.advance(monotonicClock.now())
     }
   }
@@ -102,10 +106,13 @@ function createNode(t: TestContext) {
 /** Like `createNode`, with all members connected. `silence` makes the first of them stop answering. */
 async function createConnectedNode(t: TestContext) {
   const node = createNode(t)
-  const [silence = assert.fail()] = node.peers.all.map(connect)
+  const onPing = t.mock.fn()
+  const silencers = node.peers.all.map((peer) => connect(peer, onPing))
+  const [silence = assert.fail()] = silencers
   await node.run(TICK_MS)
   node.dials.length = 0
-  return { ...node, silence, first: node.peers.all[0] ?? assert.fail() }
+  onPing.mock.resetCalls()
+  return { ...node, onPing, silencers, silence, first: node.peers.all[0] ?? assert.fail() }
 }
 
 describe('a node with 300 cluster members', () => {
@@ -131,6 +138,30 @@ describe('a node with 300 cluster members', () => {
     while (first.links.length > 0) await run(TICK_MS)
     assert.deepEqual(dials, [first.node])
     assert.equal(new Set(advance.mock.calls.map((call) => call.this)).size, 1)
+  })
+
+  it('pings an idle member once in 45 s, and four of them every 5 s', async (t) => {
+    const { onPing, run } = await createConnectedNode(t)
+    await run(45_000)
+    assert.equal(onPing.mock.callCount(), 296 + 4 * 9)
+  })
+
+  it('gives a dead connection up within 10 s of sending a message on it, and an unused one within 50 s', async (t) => {
+    const { peers, silencers, run } = await createConnectedNode(t)
+    const [used = assert.fail(), unused = assert.fail()] = peers.all.slice(-2)
+    for (const silence of silencers.slice(-2)) silence()
+    used.send('duty', { from: SELF, to: SELF, bytes: Uint8Array.of(1) })
+    await run(10_000)
+    assert.deepEqual([used.links.length, unused.links.length], [0, 1])
+    await run(40_000)
+    assert.equal(unused.links.length, 0)
+  })
+
+  it('gives all connections up within 12 s after its own address has changed, without sending a message', async (t) => {
+    const { peers, silencers, run } = await createConnectedNode(t)
+    for (const silence of silencers) silence()
+    await run(12_000)
+    assert.equal(peers.all.filter(({ links }) => links.length > 0).length, 0)
   })
 
   it('draws no spare relays for members that have connected while others still wait for their dial', async (t) => {
