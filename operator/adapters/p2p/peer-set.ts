@@ -200,11 +200,11 @@ export class PeerSet {
 
   /** Pings the peers and flushes their queues. Call it every `TICK_MS`. */
   tick(now: number): void {
-    const sentinels = this.all
-      .values()
-      .filter(({ isWanted, direct }) => isWanted && direct !== undefined)
-      .take(SENTINELS.count)
-      .toArray()
+    const sentinels: Peer[] = []
+    for (const peer of this.all) {
+      if (peer.isWanted && peer.direct !== undefined) sentinels.push(peer)
+      if (sentinels.length === SENTINELS.count) break
+    }
     const failing = sentinels.filter(({ links }) => !links.some(({ isHealthy }) => isHealthy))
     if (failing.length >= SENTINELS.failing) this.#alarmUntil = now + SENTINELS.alarmMs
     for (const peer of this.all) peer.tick(now < this.#alarmUntil || sentinels.includes(peer))
