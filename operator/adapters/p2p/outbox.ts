@@ -114,8 +114,7 @@ export class Outbox {
       return
     const opening = new AbortController()
     this.#opening = opening
-    this.#connection
-      .newStream(this.#protocol, { signal: AbortSignal.any([opening.signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]) })
+    this.#newStream(this.#connection, opening.signal)
       .then((stream) => {
         if (opening.signal.aborted) return stream.abort(new Error('there is a newer connection'))
         this.#stream = stream
@@ -130,6 +129,13 @@ export class Outbox {
         if (this.#opening === opening) this.#opening = undefined
         if (this.#stream !== undefined) this.flush()
       })
+  }
+
+  /** It is `async`, because `newStream` throws at once, instead of rejecting, if the connection has just ended. */
+  async #newStream(connection: Connection, signal: AbortSignal): Promise<Stream> {
+    return connection.newStream(this.#protocol, {
+      signal: AbortSignal.any([signal, AbortSignal.timeout(OPEN_TIMEOUT_MS)]),
+    })
   }
 
   #abortIfStuck(stream: Stream): void {

@@ -24,3 +24,13 @@ it('Outbox sends a whole window of messages in one write', async (t) => {
   await nextTurn()
   assert.equal(outbox.sent, STREAM_WINDOW / vote.bytes.length)
 })
+
+it('Outbox does not throw if the connection has just ended, and tries again', async (t) => {
+  const newStream = t.mock.fn(() => assert.fail('the connection is closed'))
+  const outbox = new Outbox('duty')
+  outbox.switchTo(partialMock({ newStream }))
+  outbox.openStream()
+  await nextTurn()
+  outbox.openStream()
+  assert.equal(newStream.mock.callCount(), 2)
+})
