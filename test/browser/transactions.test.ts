@@ -152,6 +152,14 @@ describe('a transaction on the page', {
     })
   }
 
+  it('is done when the page’s server has no further call of a balance proof', async (t) => {
+    const scene = await prepare(t, 'proveBalances')
+    const { include } = await sendAndHold(scene, 'proveBalances')
+    await scene.tab.page.route('**/proof', (route) => route.fulfill({ json: { call: null } }))
+    await include()
+    await scene.tab.waitForTextFast('Done. All balances are proven.')
+  })
+
   it('says that only the approval is done if the page is reloaded before the second call', async (t) => {
     const scene = await prepare(t, 'lockCdt')
     const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
