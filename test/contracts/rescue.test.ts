@@ -146,6 +146,19 @@ describe('The rescue of a staker without any operator', function () {
       assert.ok([...net.beacon.validators.values()].every(({ exit }) => Number.isFinite(exit)))
     })
 
+    it('does not end a network that nobody has proven for a month if its proof is refused for a passing reason', async () => {
+      await net.stake(10n * ETH)
+      await net.request(5n * ETH)
+      await net.wait({ days: 30 })
+      for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch']) {
+        const context = await (await createUpkeep(net)).work()
+        const send: typeof context.send = async (call) =>
+          call.method === 'proveBalances' ? { status: 'refused', error, args: {} } : context.send(call)
+        await keeper.advance({ ...context, send }, { first: 1n, last: 1n })
+        assert.equal(await net.stakingPool.isWoundDown(), false, error)
+      }
+    })
+
     it('waits for the entry queue, gives a pool its index, and reports the others only for its balance proof', async () => {
       await restore.queued()
       await begin()

@@ -123,16 +123,18 @@ export class Keeper {
   }
 }
 
-/** Refusals of a proof that pass by themselves: somebody else was faster, or the proof needs a newer snapshot. */
-const PASSING_REFUSALS: readonly string[] = [
-  'NothingToProve',
-  'NothingToReport',
-  'ObsoleteSnapshot',
-  'SnapshotVoided',
-  'PayloadMissing',
-  'RootUnavailable',
-  'BlockHashUnavailable',
-  'HeaderMismatch',
+/**
+ * The errors of a proof that has the right block root, but does not fit the layout of the state that the contracts
+ * know. Neither a race with another prover nor a faulty node causes them, so trying again would not help.
+ */
+const LAYOUT_ERRORS: readonly string[] = [
+  'LayoutNotProven',
+  'LeafNotProven',
+  'BalancesNotProven',
+  'DepositsNotProven',
+  'BadBranchLength',
+  'WrongLeafCount',
+  'WrongSiblingCount',
 ] satisfies readonly ErrorName[]
 
 /**
@@ -143,7 +145,7 @@ async function proveOrWindDown(context: PoolTaskContext, target: ProofTarget): P
   let isRejected = false
   const send = async (call: Call): Promise<TransactionOutcome> => {
     const outcome = await context.send(call)
-    isRejected ||= outcome.status === 'refused' && !PASSING_REFUSALS.includes(outcome.error)
+    isRejected ||= outcome.status === 'refused' && LAYOUT_ERRORS.includes(outcome.error)
     return outcome
   }
   await proveAllBalances({ ...context, send }, target)
