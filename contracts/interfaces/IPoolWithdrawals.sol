@@ -99,13 +99,15 @@ interface IPoolWithdrawals {
     /// @dev Caller: `Pools`.
     /// @param poolId The id of the pool.
     /// @param withdrawableEpoch The validator's proven `withdrawable_epoch`.
-    /// @param isEtherExpected False if the pool is closed or slashed. Its withdrawal then no longer counts as pending,
-    ///        so that other pools can be asked for the same ETH.
+    /// @param isClosed Whether the pool is closed, so that no more ETH is expected from it.
+    /// @param isSlashed Whether the validator is slashed. Its withdrawal then no longer counts as pending, so that
+    ///        other pools can be asked for the same ETH.
     /// @return wasRequested Whether this contract has asked the validator to exit.
     function recordExit(
         PoolId poolId,
         uint64 withdrawableEpoch,
-        bool isEtherExpected
+        bool isClosed,
+        bool isSlashed
     ) external returns (bool wasRequested);
 
     /// @notice Returns the pools in the stage `Indexed` that have no pending withdrawal, in ascending order of ids.

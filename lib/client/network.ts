@@ -51,6 +51,8 @@ export type Network = Genesis & {
   readonly term: number
   /** Epochs that Ethereum takes at least to return a validator's ETH: 256 on mainnet. */
   readonly exitDelay: number
+  /** Epochs that Ethereum holds the ETH of a slashed validator at least: 8,192 on mainnet. */
+  readonly slashingDelay: number
   /** The fee on rewards, in basis points. */
   readonly fee: number
   /** The fee on withdrawals, in basis points. */
@@ -135,6 +137,7 @@ export async function openNetwork(
     staleAfter: Number(parameters.staleAfter) * secondsPerEpoch,
     term: Number(parameters.term),
     exitDelay: Number(chain.shardCommitteePeriod),
+    slashingDelay: Number(chain.epochsPerSlashingsVector),
     fee: Number(parameters.fee),
     exitFee: Number(parameters.exitFee),
     maxLeverage: Number(parameters.maxLeverage),

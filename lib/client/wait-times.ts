@@ -1,7 +1,8 @@
 import { WEI_PER_GWEI } from './amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
 import type { BlockView, Network } from './network.ts'
-import { getPoolStates, type PoolState, sumSentInStage } from './pool-lifecycle.ts'
+import { isClosed } from './network-state.ts'
+import { getPackedPools, type PackedPool, sumSentInStage } from './pool-lifecycle.ts'
 import type { Overview, WithdrawalRequest } from './queries.ts'
 
 /** Estimates allow operators `balanceProofInterval / MARGIN_DIVISOR` to send a call that is due. */
@@ -33,7 +34,7 @@ export type WaitEstimate = {
  * console.log(waits.ether === undefined ? 'All open requests are covered' : 'Validators have to return ETH')
  */
 export async function estimateWaits(network: Network, view: BlockView, overview: Overview): Promise<WaitEstimate> {
-  const [pools, { balance }] = await Promise.all([getPoolStates(view), view.read('stakingPool', 'cashPosition')])
+  const [pools, { balance }] = await Promise.all([getPackedPools(view), view.read('stakingPool', 'cashPosition')])
   const queued = sumSentInStage(pools, 'deposited')
   const inValidators = overview.totalAssets + overview.reserve - balance - queued
   return {
@@ -47,7 +48,7 @@ async function estimateEtherPeriod(
   network: Network,
   view: BlockView,
   { anchor, time, freeEther }: Overview,
-  pools: readonly PoolState[],
+  pools: readonly PackedPool[],
 ): Promise<Period> {
   const lastRequests = await Promise.all(
     pools
@@ -71,9 +72,18 @@ async function estimateEtherPeriod(
   // An exited validator is paid only when the withdrawal sweep reaches it, which can take days.
   const isKnown = last !== undefined && sum >= -freeEther && !withdrawals.some(({ isExit }) => isExit)
   return {
-    from: first?.time ?? getEpochStartTime(anchor, anchor.epoch + network.exitDelay),
+    from: first?.time ?? getEpochStartTime(anchor, findEarliestEpoch(network, anchor.epoch, pools)),
     to: isKnown ? last.time + network.balanceProofInterval / MARGIN_DIVISOR : undefined,
   }
+}
+
+/** Returns the first epoch in which a pool that is asked in `epoch` could give ETH. Slashed pools give it much later. */
+function findEarliestEpoch(network: Network, epoch: number, pools: readonly PackedPool[]): number {
+  const open = pools.filter((pool) => !isClosed(pool))
+  if (open.length === 0 || open.some(({ penaltyEpoch }) => penaltyEpoch === 0)) return epoch + network.exitDelay
+  // States show the correlated penalty from one epoch after the middle of the delay on.
+  const firstPenalty = open.reduce((first, { penaltyEpoch }) => Math.min(first, penaltyEpoch), Number.POSITIVE_INFINITY)
+  return Math.max(epoch, firstPenalty - 1 + network.slashingDelay / 2)
 }
 
 /**

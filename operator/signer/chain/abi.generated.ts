@@ -63,7 +63,7 @@ export const SELECTORS = {
     confirmWithdrawal: '0x863d7162',
     exitAll: '0x69e1ddef',
     exitPool: '0xb2c72a64',
-    recordExit: '0x57676ad1',
+    recordExit: '0x007b0bb3',
     skipEnded: '0xb3eb69a2',
     withdrawFromPools: '0x8354feb9',
   },

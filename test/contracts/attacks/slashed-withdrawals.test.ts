@@ -4,7 +4,7 @@ import { getEpochStartTime } from '#client/epochs.ts'
 import { estimateWaits } from '#client/wait-times.ts'
 import { DAY } from '#test/support/ethereum/beacon-rules.ts'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
-import { slash, tenPools } from '#test/support/network/fixtures.ts'
+import { running, slash, tenPools } from '#test/support/network/fixtures.ts'
 import { getEvents, type Network } from '#test/support/network/network.ts'
 import { askPool, PARTIAL, PENDING_WITHDRAWALS, reportExit, WHOLE } from '#test/support/network/pending-withdrawals.ts'
 import { readAsClient } from '#test/support/network/stakers.ts'
@@ -42,6 +42,28 @@ describe('The ETH of a slashed pool, with mainnet.json', () => {
     await slash(net, [1])
     await net.report(1)
     await assertReverts(net.confirmWithdrawal(1), 'NothingToConfirm')
+  })
+
+  it('A47 still puts off the wind-down, because it does come in the end', async () => {
+    const net = await tenPools()
+    await PENDING_WITHDRAWALS['a confirmed exit']?.(net)
+    await slash(net, [1])
+    await net.report(1)
+    const lastEpoch = (await net.getValidator(1)).withdrawable + Number(net.parameters.sweepTime) - 1
+    await net.toEpoch(lastEpoch)
+    assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), true)
+    await net.toEpoch(lastEpoch + 1)
+    assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), false)
+  })
+
+  it('is the earliest in the estimate if all pools are slashed', async () => {
+    const net = await running()
+    await net.request(PARTIAL)
+    await slash(net, [1, 2, 3])
+    await net.reportAll()
+    const { network, view, overview } = await readAsClient(net)
+    const from = getEpochStartTime(overview.anchor, (await net.getValidator(1)).withdrawable)
+    assert.deepEqual((await estimateWaits(network, view, overview)).ether, { from, to: undefined })
   })
 
   it('is left out of the estimate that the page and the commands show', async () => {

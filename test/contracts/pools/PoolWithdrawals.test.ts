@@ -191,7 +191,7 @@ describe('Withdrawals from pools', () => {
     const { poolWithdrawals, pools, deployer } = net
     const first = (await pools.pool(1)).validator
     const second = (await pools.pool(2)).validator
-    await assertReverts(poolWithdrawals.recordExit(1, 1, false), 'Unauthorized', deployer.address)
+    await assertReverts(poolWithdrawals.recordExit(1, 1, true, false), 'Unauthorized', deployer.address)
     await createShortfall(net, 40n * ETH)
     const [timestamp, state, records, balances, fees] = await net.buildWithdrawArgs(2)
     await assertReverts(

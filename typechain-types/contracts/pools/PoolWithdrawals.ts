@@ -80,7 +80,7 @@ encodeFunctionData(functionFragment: 'hasConfirmedWithdrawal', values?: undefine
 encodeFunctionData(functionFragment: 'lastBeaconWithdrawal', values: [BigNumberish]): string;
 encodeFunctionData(functionFragment: 'mayHaveWithdrawn', values: [BigNumberish, BigNumberish]): string;
 encodeFunctionData(functionFragment: 'pendingEther', values?: undefined): string;
-encodeFunctionData(functionFragment: 'recordExit', values: [BigNumberish, BigNumberish, boolean]): string;
+encodeFunctionData(functionFragment: 'recordExit', values: [BigNumberish, BigNumberish, boolean, boolean]): string;
 encodeFunctionData(functionFragment: 'skipEnded', values?: undefined): string;
 encodeFunctionData(functionFragment: 'withdrawFromPools', values: [BigNumberish, StateProofStruct, ValidatorProofStruct[], BalancesProofStruct]): string;
 
@@ -221,7 +221,7 @@ decodeFunctionResult(functionFragment: 'withdrawFromPools', data: BytesLike): Re
 
     
     recordExit: TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, isSlashed: boolean, ],
       [boolean],
       'nonpayable'
     >
@@ -287,7 +287,7 @@ getFunction(nameOrSignature: 'pendingEther'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'recordExit'): TypedContractMethod<
-      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isEtherExpected: boolean, ],
+      [poolId: BigNumberish, withdrawableEpoch: BigNumberish, isClosed: boolean, isSlashed: boolean, ],
       [boolean],
       'nonpayable'
     >;

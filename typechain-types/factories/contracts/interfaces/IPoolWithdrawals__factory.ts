@@ -562,7 +562,12 @@
       },
       {
         "internalType": "bool",
-        "name": "isEtherExpected",
+        "name": "isClosed",
+        "type": "bool"
+      },
+      {
+        "internalType": "bool",
+        "name": "isSlashed",
         "type": "bool"
       }
     ],
