@@ -150,7 +150,7 @@ describe('The rescue of a staker without any operator', function () {
       await net.stake(10n * ETH)
       await net.request(5n * ETH)
       await net.wait({ days: 30 })
-      for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch']) {
+      for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch'] as const) {
         const context = await (await createUpkeep(net)).work()
         const send: typeof context.send = async (call) =>
           call.method === 'proveBalances' ? { status: 'refused', error, args: {} } : context.send(call)
