@@ -59,8 +59,8 @@ export const bindProducerDirs = ({ dataDir, network }: KeyDirs & { readonly netw
 
 /**
  * Returns the network of the keys, after checking that a beacon node is in it. For commands that take the current slot
- * from that node. Keys from release 0.2.0 or from a recovery phrase do not name their network. It is then the one in
- * which they are registered, because a registration is signed for one chain and one contract.
+ * from that node. Keys from a recovery phrase do not name their network. It is then the one in which they are
+ * registered, because a registration is signed for one chain and one contract.
  * @param request.from a backup whose keys will replace those of the data directory
  * @throws ChainError OTHER_CHAIN, UnknownNetworkError, or like `withDeployment`.
  */

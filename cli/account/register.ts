@@ -240,7 +240,7 @@ async function withRegistrationContext<T>(
       operators,
       missing,
       getConsents: (owner) =>
-        getConsents({ ...keys, operators: missing.map(({ operator }) => operator), network, domain, owner }),
+        getConsents({ ...keys, operators: missing.map(({ operator }) => operator), domain, owner }),
       getPeerAddress,
       reread: () => read(chain),
     }

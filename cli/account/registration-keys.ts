@@ -6,14 +6,7 @@ import { createPeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import type { SigningDomain } from '#operator/protocol/messages/eip712.ts'
 import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
-import {
-  assertNetworkMatches,
-  getDeploymentNetwork,
-  type KeysNetwork,
-  readKeysNetwork,
-} from '#operator/signer/network.ts'
 import { openSigner, readPublicKeys } from '#operator/signer/open.ts'
-import { NETWORK_FLAGS } from './network.ts'
 import { callAsKeysOwner } from './signer-user.ts'
 
 type Keys = { readonly dataDir: string; readonly passwordFile: string }
@@ -23,7 +16,6 @@ type PeerAddressRequest = Keys & {
 }
 type ConsentRequest = Keys & {
   readonly operators: readonly Address[]
-  readonly network: KeysNetwork
   readonly domain: SigningDomain
   readonly owner: Address
 }
@@ -68,18 +60,13 @@ export async function createPeerAddresses({ dataDir, passwordFile, address }: Pe
  * The part of `getConsents` that opens the keys.
  * @dynamicImport by `callAsKeysOwner`
  */
-export async function signConsents({ dataDir, passwordFile, operators, network, domain, owner }: ConsentRequest) {
+export async function signConsents({ dataDir, passwordFile, operators, domain, owner }: ConsentRequest) {
   const password = readOperatorPassword(passwordFile)
-  const isNetworkKnown = listProducerDirs(dataDir).some((dir) => readKeysNetwork(dir) !== undefined)
   const consents: Consent[] = []
   for (const dir of listProducerDirs(dataDir)) {
     if (!operators.includes(readPublicKeys(dir).operatorAddress)) continue
     const signer = await openSigner({ dataDir: dir, password })
     try {
-      // Keys of release 0.2.0 do not name their network, but their signer has stored the one that it followed.
-      const followed = isNetworkKnown ? undefined : signer.chainTracker.getState()?.deployment
-      if (followed !== undefined)
-        assertNetworkMatches({ dir, network: getDeploymentNetwork(followed) }, network, NETWORK_FLAGS)
       const keys = { operator: signer.operatorKey.address, signingKey: signer.signingKey.publicKey }
       consents.push({ ...keys, ...signer.signRegistration(domain, owner) })
     } finally {

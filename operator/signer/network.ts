@@ -58,7 +58,7 @@ const getPath = (producerDir: string): string => join(producerDir, SIGNER_DIR, F
 
 /**
  * Returns the network of the keys in a producer's directory, or in its backup. Undefined for keys that were not used
- * yet, and for those of release 0.2.0.
+ * yet, such as those from a recovery phrase.
  * @throws KeyFileError BAD_FILE
  */
 export function readKeysNetwork(producerDir: string): KeysNetwork | undefined {

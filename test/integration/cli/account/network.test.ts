@@ -1,4 +1,4 @@
-// Each test starts from keys without `network.json`, as release 0.2.0 left them, and without a `state.sqlite` beside them.
+// Each test starts from keys without `network.json`, as a recovery phrase gives them, and without a `state.sqlite` beside them.
 import assert from 'node:assert/strict'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,11 +9,9 @@ import { toAddress } from '#common/parse.ts'
 import { openSigners } from '#operator/app/signer/open-signers.ts'
 import { backUp } from '#operator/signer/backup.ts'
 import { bindKeysToNetwork, type KeysNetwork, readKeysNetwork } from '#operator/signer/network.ts'
-import { openSigner } from '#operator/signer/open.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/browser/support/active-network.ts'
 import { createPasswordFolder } from '#test/support/passwords.ts'
 import { openpools } from '#test/support/processes/operator-process.ts'
-import { FakeSignerChain } from '#test/support/signer-chain.ts'
 import { startMainnet } from '#test/unit/cli/account/support.ts'
 
 describe('the network of the keys', () => {
@@ -86,17 +84,11 @@ describe('the network of the keys', () => {
     assert.match(stderr, /do not name their network yet, and are not registered in/)
   })
 
-  it('register refuses keys that name another one, or whose signer has followed another one', async () => {
+  it('register refuses keys that name another one', async () => {
     const named = await createNewKeys('named')
     await bindKeysToNetwork([named], { ...network, genesisTime: 1 })
-    const followed = await createNewKeys('followed')
-    const signer = await openSigner({ dataDir: followed, password, chain: new FakeSignerChain() })
-    await signer.shares.sync()
-    signer.close()
-    for (const dataDir of [named, followed]) {
-      const request = { ...getSettings(), dataDir, owner: network.registry }
-      await assert.rejects(buildRegistrationTransactions(request), { code: 'OTHER_CHAIN' })
-    }
+    const request = { ...getSettings(), dataDir: named, owner: network.registry }
+    await assert.rejects(buildRegistrationTransactions(request), { code: 'OTHER_CHAIN' })
   })
 
   it('the signer stores it once an operator of the same chain has claimed the keys', async (t) => {
