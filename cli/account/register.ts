@@ -107,7 +107,7 @@ export async function register(
     // An interrupted call may have left a pending transaction. Wait for it, so that no bond is paid twice.
     await waitForPendingTransactions(wallet)
     const context = await initial.reread()
-    const { provider, deployment, missing } = context
+    const { provider, deployment } = context
     const owner = toAddress(wallet.address)
     const { chain, parameters } = deployment
     const { bond, unbondingPeriod } = parameters
@@ -117,17 +117,18 @@ export async function register(
     }
     const { payer, isPayerLow, funding } = await planFunding(request, context)
     if (funding === 0n) await assertAnyUnregistered(context)
-    const count = missing.length
     const quote = await quoteGas(provider, request)
-    await assertAffords(wallet, { bond, count, fundOperator: funding })
+    // The summary describes these calls and nothing else, so it cannot differ from what is sent.
     const calls = (await context.getConsents(owner)).map((consent) => ({
       call: buildRegisterCall(context, consent, owner),
       operator: consent.operator,
       signingKey: consent.signingKey,
     }))
+    const count = calls.length
+    await assertAffords(wallet, { bond, count, fundOperator: funding })
     // Simulate first, so that the user is not asked about a registration that would revert.
     if (calls[0] !== undefined) await wallet.call(calls[0].call).catch(rethrowAsRefused)
-    const bonds = BigInt(count) * bond
+    const bonds = calls.reduce((sum, { call }) => sum + call.value, 0n)
     const gas = BigInt(count) * REGISTRATION_GAS * quote.gasPrice
     const summary = [
       `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.registry} of chain ${context.chainId}.`,
@@ -239,8 +240,14 @@ async function withRegistrationContext<T>(
       ...chain,
       operators,
       missing,
-      getConsents: (owner) =>
-        getConsents({ ...keys, operators: missing.map(({ operator }) => operator), domain, owner }),
+      async getConsents(owner) {
+        const wanted = missing.map(({ operator }) => operator)
+        const consents = await getConsents({ ...keys, operators: wanted, domain, owner })
+        // A compromised signer can change its files between two readings.
+        if (consents.map(({ operator }) => operator).join() === wanted.join()) return consents
+        const message = `the keys in ${request.dataDir} have changed while this command read them, so nothing was sent. If you did not change them, the signer may be compromised`
+        throw new AppError('REFUSED', message)
+      },
       getPeerAddress,
       reread: () => read(chain),
     }
