@@ -1,4 +1,4 @@
-// The process that `callAsKeysOwner` starts. It answers one call, and ends when its parent disconnects.
+// The process that `callAsSignerUser` starts. It answers one call, and its parent then ends it.
 import '#operator/app/unix-process.ts'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
@@ -20,4 +20,3 @@ process.once('message', (call: Call) => {
     .then((reply) => process.send?.(reply))
     .catch(() => process.exit(1))
 })
-process.once('disconnect', () => process.exit())

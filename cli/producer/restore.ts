@@ -37,10 +37,11 @@ export function restoreCommand(): Command {
   }).action(async (flags: RestoreRequest & { readonly yes?: true; readonly json?: true }) => {
     const { restore } = await import('../account/restore.ts')
     if (isInstalledDataDir(flags.dataDir)) {
-      const { createDataDir, makeBackupReadable } = await import('./install/directories.ts')
-      createDataDir()
-      if (flags.from !== undefined) makeBackupReadable(flags.from)
-      continueAsSignerUser()
+      await continueAsSignerUser(flags, async () => {
+        const { createDataDir, makeBackupReadable } = await import('./install/directories.ts')
+        createDataDir()
+        if (flags.from !== undefined) await makeBackupReadable(flags.from)
+      })
     }
     const present = await restore(flags, (summary) => confirm(summary, flags))
     const text = [

@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline/promises'
 import { Option } from 'commander'
 import { OpenPoolsError } from '#common/errors.ts'
+import { confirmThroughRoot, isDetachedFromRoot } from '../account/signer-user.ts'
 
 /**
  * Thrown if the user did not confirm a command.
@@ -17,6 +18,7 @@ export const yes = (): Option => new Option('-y, --yes', 'skip the confirmation'
  * @throws ConfirmError
  */
 export async function confirm(summary: readonly string[], flags: { readonly yes?: true }): Promise<void> {
+  if (isDetachedFromRoot()) return confirmThroughRoot(summary)
   process.stderr.write(summary.map((line) => `${line}\n`).join(''))
   if (flags.yes === true) return
   if (process.stdin.isTTY !== true) {

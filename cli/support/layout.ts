@@ -5,12 +5,13 @@ import type { Command } from 'commander'
 import { findHomeDir } from '#ethereum/keys/home-dir.ts'
 import { hasInstallation, INSTALLED_DATA_DIR, isInstalledDataDir, isRoot } from '#operator/app/layout.ts'
 import { SETTINGS_FILE } from '#operator/app/settings-file.ts'
-import { becomeSignerUser } from '../account/signer-user.ts'
+import { becomeSignerUser, isDetachedFromRoot, startSignerUserProcess, toPlainText } from '../account/signer-user.ts'
 import { parsePath } from './arguments.ts'
+import { confirm } from './confirm.ts'
 import { assertSafeForRoot, LayoutError } from './service-paths.ts'
 
 /**
- * Commands that need nothing of root's, and become the signer's user before they start. `restore` does so a little
+ * Commands that need nothing of root's, and run as the signer's user from their start. `restore` does so a little
  * later. All others stay with root, for the owner's key or the user's files, and reach the keys by `callAsKeysOwner`.
  */
 const SIGNER_USER_COMMANDS = ['status', 'doctor', 'replace-peer-key']
@@ -67,11 +68,23 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
 }
 
 /**
- * Makes this process of root one of the signer's user.
- * @throws LayoutError NEEDS_SUDO if that user cannot read the program.
+ * Runs the rest of a command as the signer's user. Root's process starts the same command again without a terminal, asks
+ * that child's questions, and exits with its status. So this function returns only in the child.
+ * @param prepare what root has to do first
+ * @throws LayoutError NEEDS_SUDO if the signer's user cannot read the program.
+ * @throws ConfirmError
  */
-export function continueAsSignerUser(): void {
+export async function continueAsSignerUser(flags: { readonly yes?: true }, prepare = async () => {}): Promise<void> {
+  if (!isDetachedFromRoot()) {
+    await prepare()
+    const status = await relayCommand(flags)
+    // Pipes are written asynchronously on some systems.
+    await new Promise((resolve) => process.stdout.write('', resolve))
+    process.exit(status)
+  }
   becomeSignerUser()
+  // The command ends when its work is done, although the channel to root is still open.
+  process.channel?.unref()
   try {
     accessSync(import.meta.filename)
   } catch {
@@ -79,13 +92,25 @@ export function continueAsSignerUser(): void {
   }
 }
 
+/** Runs this process's command in a child for the signer's user, and returns its exit status. */
+function relayCommand(flags: { readonly yes?: true }): Promise<number> {
+  const child = startSignerUserProcess(process.argv.slice(1), process.env)
+  return new Promise((resolve, reject) => {
+    child.once('error', reject).once('close', (status) => resolve(status ?? 1))
+    child.on('message', (summary) => {
+      const lines = [summary].flat().map((line) => toPlainText(String(line)))
+      confirm(lines, flags).then(() => child.send('yes'), reject)
+    })
+  })
+}
+
 /**
  * Runs before a command's action: switches the user, or else checks each path that root is going to open.
  * @param name the command's name below the program
  * @throws LayoutError
  */
-export function prepareAction(name: string, action: Command, isInstalled: boolean): void {
-  if (isInstalled && SIGNER_USER_COMMANDS.includes(name)) continueAsSignerUser()
+export async function prepareAction(name: string, action: Command, isInstalled: boolean): Promise<void> {
+  if (isInstalled && SIGNER_USER_COMMANDS.includes(name)) await continueAsSignerUser(action.opts())
   if (isInstalled && SELF_CHECKING_COMMANDS.includes(name)) return
   for (const option of action.options.filter(({ parseArg }) => parseArg === parsePath)) {
     const path: unknown = action.getOptionValue(option.attributeName())

@@ -6,7 +6,7 @@ import { INSTALLED_DATA_DIR, SIGNER_USER } from '#operator/app/layout.ts'
 import { PRODUCERS_DIR } from '#operator/app/producer-dirs.ts'
 import { PEER_IDENTITY } from '#operator/signer/keys/peer-identity.ts'
 import { SIGNER_DIR } from '#operator/signer/open.ts'
-import { createInstallError, type Machine, runStep, THIS_MACHINE, testAsSigner } from './machine.ts'
+import { canSigner, createInstallError, type Machine, runStep, THIS_MACHINE } from './machine.ts'
 
 /** What the signer writes into a backup directory. */
 const BACKUP_ENTRIES = [SIGNER_DIR, PRODUCERS_DIR, PEER_IDENTITY]
@@ -25,8 +25,8 @@ export function createDataDir(machine: Machine = THIS_MACHINE): void {
  * Lets the signer's user read a backup, unless it can already, as on a read-only disk.
  * @throws Like `handOverBackup`.
  */
-export function makeBackupReadable(path: string): void {
-  if (!testAsSigner(THIS_MACHINE, '-r', join(path, PEER_IDENTITY))) handOverBackup(path)
+export async function makeBackupReadable(path: string): Promise<void> {
+  if (!(await canSigner(THIS_MACHINE, 'read', join(path, PEER_IDENTITY)))) await handOverBackup(path)
 }
 
 /**
@@ -35,13 +35,13 @@ export function makeBackupReadable(path: string): void {
  * @throws InstallError
  * @throws LayoutError UNSAFE_PATH if a service could redirect the path.
  */
-export function handOverBackup(path: string, machine: Machine = THIS_MACHINE): void {
+export async function handOverBackup(path: string, machine: Machine = THIS_MACHINE): Promise<void> {
   assertSafeForRoot(path, { isSignerDir: true })
   if (!existsSync(path)) return
   const dir = realpathSync(path)
   // Root does not go below a directory that the signer can write.
   if (statSync(dir).uid === findSignerUser()?.uid) return
-  if (!testAsSigner(machine, '-x', dirname(dir)))
+  if (!(await canSigner(machine, 'enter', dirname(dir))))
     throw createInstallError(`the user "${SIGNER_USER}" cannot reach ${path}: use a directory in a place such as /mnt`)
   const names = readdirSync(dir).filter((name) => name !== 'lost+found')
   const own = names.filter((name) => BACKUP_ENTRIES.includes(name))

@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process'
+import { accessSync, constants } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { callAsSignerUser, toPlainText } from '#cli/account/signer-user.ts'
 import { SYSTEM_PATH } from '#cli/support/service-paths.ts'
 import { OpenPoolsError } from '#common/errors.ts'
-import { isRoot, SIGNER_USER } from '#operator/app/layout.ts'
+import { isRoot } from '#operator/app/layout.ts'
 
 /**
  * Says why the services cannot be installed.
@@ -14,14 +16,15 @@ export class InstallError extends OpenPoolsError<'CANNOT_INSTALL' | 'SERVICE_EXI
 export const createInstallError = (reason: string): InstallError => new InstallError('CANNOT_INSTALL', reason)
 
 /** How a program has ended. `failure` is undefined after status 0. */
-export type Outcome = { readonly output: string; readonly failure: string | undefined }
+type Outcome = { readonly output: string; readonly failure: string | undefined }
 
 /** The machine to install on. Tests set `root` to a temporary directory. */
 export type Machine = {
   readonly root: string
   readonly isSuperuser: boolean
-  /** Runs a program to its end. */
+  /** Runs a program as root, to its end. */
   readonly run: (program: string, ...args: readonly string[]) => Outcome
+  readonly callAsSignerUser: typeof callAsSignerUser
   readonly sleep: (ms: number) => Promise<void>
 }
 
@@ -36,13 +39,8 @@ export const THIS_MACHINE: Machine = {
     })
     return { output: stdout ?? '', failure: status === 0 ? undefined : (error?.message ?? stderr.trim()) }
   },
+  callAsSignerUser,
   sleep,
-}
-
-/** @throws InstallError with `advice` if a program has failed. */
-export function assertSuccess({ failure }: Outcome, advice: string): void {
-  if (failure !== undefined)
-    throw createInstallError(`${advice}${failure === '' ? '' : ` (${failure})`}. Then run this command again`)
 }
 
 /**
@@ -50,17 +48,25 @@ export function assertSuccess({ failure }: Outcome, advice: string): void {
  * @throws InstallError
  */
 export function runStep({ run }: Machine, program: string, ...args: readonly string[]): string {
-  const outcome = run(program, ...args)
-  assertSuccess(outcome, `"${program}" failed: fix that`)
-  return outcome.output
+  const { output, failure } = run(program, ...args)
+  if (failure === undefined) return output
+  const reason = failure === '' ? '' : ` (${toPlainText(failure)})`
+  throw createInstallError(`"${program}" failed${reason}: fix that, and run this command again`)
 }
 
-export const runAsSigner = ({ run }: Machine, ...command: readonly string[]): Outcome =>
-  run('runuser', '-u', SIGNER_USER, '--', ...command)
+const ACCESS_MODES = { read: constants.R_OK, write: constants.W_OK, enter: constants.X_OK }
+type Access = { readonly path: string; readonly mode: keyof typeof ACCESS_MODES }
 
-/** Returns whether `test` with these arguments holds for the signer's user. */
-export const testAsSigner = (machine: Machine, ...args: readonly string[]): boolean =>
-  runAsSigner(machine, 'test', ...args).failure === undefined
+/** The part of `canSigner` that runs as the signer's user. */
+export function hasAccess({ path, mode }: Access): boolean {
+  try {
+    accessSync(path, ACCESS_MODES[mode])
+    return true
+  } catch {
+    return false
+  }
+}
 
-/** A service's text must not control root's terminal. */
-export const toPlainText = (text: string): string => text.replace(/[\p{Cc}\p{Cf}]/gu, ' ')
+/** Returns whether the signer's user may read, write or enter a path. */
+export const canSigner = (machine: Machine, mode: Access['mode'], path: string): Promise<boolean> =>
+  machine.callAsSignerUser(import.meta.url, hasAccess, { path, mode })

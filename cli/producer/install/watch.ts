@@ -1,5 +1,6 @@
+import { toPlainText } from '#cli/account/signer-user.ts'
 import { RUNNING, STANDING_BY } from '#operator/app/health/health.ts'
-import { InstallError, type Machine, runStep, toPlainText } from './machine.ts'
+import { InstallError, type Machine, runStep } from './machine.ts'
 
 const POLL_MS = 1_000
 /** The longest wait for the operator to get through its start, which depends on its nodes. */
