@@ -115,7 +115,12 @@ export default defineConfig({
   },
   test: {
     // The machine may be busy.
-    mocha: { timeout: 600_000, parallel: MOCHA_JOBS > 1, jobs: MOCHA_JOBS },
+    mocha: {
+      timeout: 600_000,
+      parallel: MOCHA_JOBS > 1,
+      jobs: MOCHA_JOBS,
+      forbidPending: Boolean(process.env.FAIL_ON_SKIP),
+    },
   },
   // `npm test` builds them elsewhere, to compare.
   typechain: { outDir: process.env.BINDINGS_FOLDER ?? 'typechain-types' },

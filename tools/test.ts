@@ -33,7 +33,7 @@ Examples:
   npm run test:all -- test/integration/chain/chain.test.ts --grep finalizes
 
 Without arguments, npm test and test:all show one line for each part and the errors of failed tests. The full output is
-in cache/test. With FAIL_ON_SKIP=1 they fail if a test is skipped.`,
+in cache/test. With FAIL_ON_SKIP=1 every script fails if a test is skipped.`,
   )
   .parse()
 const options = program.opts<{ suite?: Suite | 'all'; grep?: string; heavy?: true; coverage?: true }>()
@@ -120,11 +120,7 @@ async function runFiles(files: readonly string[]): Promise<void> {
   }
   if (options.suite === 'long') {
     // Most long tests run a chain in real time, so each gets the whole machine. Some need the compiler's artifacts.
-    const titles = options.grep === undefined ? [] : [`--test-name-pattern=${options.grep}`]
-    steps.push(COMPILE, {
-      name: 'long tests',
-      command: [...NODE, '--test', '--test-concurrency=1', ...titles, ...nodeFiles],
-    })
+    steps.push(COMPILE, createNodeStep('long tests', nodeFiles, 1, [...grep, '--no-timeout']))
   } else if (nodeFiles.length > 0) {
     steps.push(createNodeStep('tests', nodeFiles, CORES, [...grep, ...(options.coverage ? ['--coverage'] : [])]))
   }

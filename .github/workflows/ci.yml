@@ -13,20 +13,25 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  ci:
-    runs-on: ubuntu-latest
-    # .ci/run installs Debian's packages as root, and some tests create namespaces.
-    container:
-      image: node:24-bookworm
-      options: --init --privileged
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+  lint:
+    uses: ./.github/workflows/step.yml
+    with:
+      step: lint
 
-  # This job has never run: nobody has tried the project on a Mac yet.
+  tests:
+    needs: lint
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [quick, heavy, examples, slither, proofs, story, full-story]
+    uses: ./.github/workflows/step.yml
+    with:
+      step: ${{ matrix.step }}
+
+  # This job has never run: nobody has tried the project on a Mac yet. Remove `continue-on-error` once it has passed.
   macos:
+    needs: lint
+    continue-on-error: true
     runs-on: macos-latest
     timeout-minutes: 45
     steps:
@@ -34,5 +39,6 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version-file: .nvmrc
+          cache: npm
       - run: npm test
       - run: npm start -- --once

@@ -21,15 +21,10 @@ jobs:
       - run: npm audit --omit=dev
 
   long-tests:
-    runs-on: ubuntu-latest
-    timeout-minutes: 300
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version-file: .nvmrc
-      - run: sudo apt-get update && sudo apt-get install -y redis-server nftables
-      - run: npm run test:long
+    uses: ./.github/workflows/step.yml
+    with:
+      step: long
+      timeout-minutes: 300
 
   clients:
     runs-on: ubuntu-latest

@@ -42,15 +42,14 @@ function readTotal(output: string, line: RegExp): number {
   return Number(ofNode ?? ofMocha ?? 0)
 }
 
-/** Prints how many tests of all parts passed, failed and were skipped, and why. Returns the number of skips. */
-function printTotals(outputs: readonly string[]): number {
+/** Prints how many tests of all parts passed, failed and were skipped, and why. */
+function printTotals(outputs: readonly string[]): void {
   const sum = (line: RegExp): number => outputs.reduce((total, output) => total + readTotal(output, line), 0)
   const reasons = outputs.flatMap((output) => [...output.matchAll(SKIPPED)].map(([, reason = '']) => reason))
   for (const [reason, skips] of Map.groupBy(reasons, (reason) => reason))
     print(`skipped ${skips.length} (tests or whole suites): ${reason}`)
   const skipped = reasons.length + sum(PENDING_IN_MOCHA)
   print(`${sum(PASSED)} passed, ${sum(FAILED)} failed, ${skipped} skipped`)
-  return skipped
 }
 
 const logFileFor = (step: Step, logs: string): string => `${logs}/${step.name.replaceAll(/\W+/g, '-')}.log`
@@ -111,11 +110,7 @@ export async function runInParallel(logs: string, ...rows: readonly (readonly St
   if (isInterrupted()) return print(`Interrupted after ${time}.`)
   const steps = rows.flat()
   const failed = steps.filter((step) => statuses.get(step))
-  const skipped = printTotals([...statuses.keys()].map((step) => readFileSync(logFileFor(step, logs), 'utf8')))
-  if (failed.length === 0 && skipped > 0 && process.env.FAIL_ON_SKIP) {
-    process.exitCode = 1
-    return print(`Failed after ${time}: FAIL_ON_SKIP is set, and tests were skipped.`)
-  }
+  printTotals([...statuses.keys()].map((step) => readFileSync(logFileFor(step, logs), 'utf8')))
   if (failed.length === 0) return print(`No part failed in ${time}.`)
   const left = steps.filter((step) => !statuses.has(step))
   const listNames = (some: readonly Step[]) => some.map(({ name }) => name).join(', ')

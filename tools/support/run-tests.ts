@@ -14,14 +14,19 @@ const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interrupt.abort())
 
 const { values, positionals: files } = parseArgs({
-  options: { concurrency: { type: 'string', default: '2' }, grep: { type: 'string' }, coverage: { type: 'boolean' } },
+  options: {
+    concurrency: { type: 'string', default: '2' },
+    grep: { type: 'string' },
+    coverage: { type: 'boolean' },
+    'no-timeout': { type: 'boolean' },
+  },
   allowPositionals: true,
 })
 
 run({
   files,
   concurrency: Number(values.concurrency),
-  timeout: FILE_TIMEOUT_MS,
+  timeout: values['no-timeout'] ? Number.POSITIVE_INFINITY : FILE_TIMEOUT_MS,
   signal: interrupt.signal,
   testNamePatterns: values.grep,
   coverage: values.coverage,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
@@ -71,6 +71,21 @@ describe('npm test', { timeout: 500_000 }, () => {
     assert.equal(status, 0)
     assert.equal((await runRows(rows, undefined, '1')).code, 1)
     assert.match(stdout, /^skipped 2 \(tests or whole suites\): install Chromium\n1 passed, 0 failed, 2 skipped$/m)
+  })
+
+  it('fails on a skip with FAIL_ON_SKIP also if a suite and a file are named', () => {
+    // The signer's test skips itself if `unshare` fails.
+    chmodSync(write('unshare', '#!/bin/sh\nexit 1\n'), 0o755)
+    const run = (failOnSkip: string) => {
+      const env = {
+        ...process.env,
+        NODE_TEST_CONTEXT: undefined,
+        FAIL_ON_SKIP: failOnSkip,
+        PATH: `${DIR}:${process.env.PATH}`,
+      }
+      return spawnSync(process.execPath, ['tools/test.ts', '--suite', 'integration', 'signer/read-only'], { env })
+    }
+    assert.deepEqual([run('').status, run('1').status], [0, 1])
   })
 
   it('shows the tests of node:test that fail, with their errors, and the error of a file that does not load', async () => {
