@@ -1,6 +1,12 @@
-# Settings of Prometheus for an operator. Put alerts.yml beside this file, or add both parts to your own.
+# Settings of Prometheus for an operator. Put alerts.yml beside this file, or add these three parts to your own.
 rule_files:
   - alerts.yml
+
+# alertmanager.yml sends the alerts on to your phone.
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["127.0.0.1:9093"]
 
 scrape_configs:
   # The alert OpenPoolsDown knows the job by this name.
