@@ -50,7 +50,7 @@ it('checkWithdrawal accepts the deposited amount although rounding has taken a w
       },
     )
   assert.equal(reason(10_000n), undefined)
-  assert.match(reason(10_010n) ?? '', /^You have 9999 wei staked/)
+  assert.match(reason(10_000n + 10n ** 9n) ?? '', /^You have 9999 wei staked/)
 })
 
 it('explainError returns a wallet’s own message, without the wrapping of ethers', () => {
