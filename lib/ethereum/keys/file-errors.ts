@@ -9,6 +9,7 @@ const MESSAGES: Readonly<Record<string, (path: string, what?: string) => string>
   EACCES: (path) => `no permission for ${path}: check who owns it`,
   EPERM: (path) => `no permission for ${path}: check who owns it`,
   EROFS: (path) => `${path} cannot be written: its file system is read-only`,
+  EIO: (path) => `the disk of ${path} reports an I/O error: check it, or replace it`,
   ELOOP: (path) => `the links on the way to ${path} lead in a circle`,
   ENOSPC: () => 'the disk is full',
 }

@@ -93,3 +93,7 @@ for (const [role, getGasLimit] of Object.entries({ operator: getOperatorGasLimit
     assert.equal(await getGasLimit(BLOCK_GAS + 1n), BLOCK_GAS)
   })
 }
+
+test('two equal transactions of a user differ in their gas limit, so that one block cannot seem to include both', async () => {
+  assert.notEqual(await getUserGasLimit(21_000n), await getUserGasLimit(21_000n))
+})
