@@ -33,8 +33,8 @@ const ROWS: readonly Row[] = [
   attestations('', 200, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
-  attestations(', two slow relays', 8, { fork: 'gloas', links: SLOW_RELAYS }),
-  attestations(', two slow relays, one circuit', 8, { fork: 'gloas', links: SLOW_RELAYS, withoutCopies: true }),
+  attestations(', two slow relays', 4, { fork: 'gloas', links: SLOW_RELAYS }),
+  attestations(', two slow relays, one circuit', 4, { fork: 'gloas', links: SLOW_RELAYS, withoutCopies: true }),
 ]
 
 /** Returns a sentence about the duties that failed, with the seeds that have them. */

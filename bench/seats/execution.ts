@@ -111,6 +111,7 @@ export function createMockExecutionClient(
       views.slice(Number(first) - 1, Number(first + count) - 1).map(({ pool }) => packPool(pool)),
     ],
     'producers.producer': (id: bigint) => [producers[Number(id) - 1]],
+    'poolWithdrawals.pendingEther': () => [0],
     'registry.deploymentBlock': () => [0],
     'stakingPool.isWoundDown': () => [false],
     'stakingPool.isSlashingPaused': () => [false],
@@ -138,6 +139,8 @@ export function createMockExecutionClient(
     const name = CONTRACTS.find((contract) => ADDRESSES[contract] === to)
     const method = name && getInterface(name).getFunction(data.slice(0, 10))
     if (!name || !method) return refuse(`${data.slice(0, 10)} of ${to}`)
+    // Nobody has left, so there is nothing to compact.
+    if (method.name === 'compactList') return new RpcRefusal(3, 'execution reverted', '0x')
     const answer = answers[`${name}.${method.name}`]
     if (answer === undefined) return refuse(`${name}.${method.name}`)
     const values = answer(...(getInterface(name).decodeFunctionData(method, data).toArray() as never[]))
@@ -147,6 +150,7 @@ export function createMockExecutionClient(
     )
   }
   const methods: Parameters<typeof rpcServer>[0] = {
+    web3_clientVersion: () => 'bench',
     eth_chainId: () => hex(chainId),
     eth_getBlockByNumber: (id) => createBlock(chain, parseBlockTag(chain, id)),
     eth_getBlockByHash: (id) => createBlock(chain, chain.decodeRootNumber(id)),
