@@ -20,7 +20,7 @@ const BLOCKS_PER_ROW = 128
 const PROPAGATION_TIMES = [0, 250, 500, 750]
 /** The largest part of the blocks that may be late or lost with so many faulty members, whatever the cause. */
 const MAX_LOST = new Map([
-  [1, 0.15],
+  [1, 0.12],
   [2, 0.25],
   [5, 0.85],
 ])
