@@ -162,8 +162,9 @@ export class BlockOffers {
         notify(proposal)
       }
       isBuilding = true
-      // The cluster can choose another member's block, so this member's duty may succeed without one.
-      const task = { log: this.#ports.log, name: 'building a block', isOptional: true, signal }
+      // The cluster can choose another member's block, so this member's duty may succeed without one. The build
+      // waits for the members' RANDAO reveal.
+      const task = { log: this.#ports.log, name: 'building a block', isOptional: true, mayWait: true, signal }
       trackTask(task, async () => checkOwnBlock(await build(), duty)).then(
         (ownBlock) => finish({ ownBlock }),
         (buildFailure: unknown) => finish({ buildFailure }),

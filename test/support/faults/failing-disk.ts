@@ -10,7 +10,9 @@ const folder = process.env.FAULTS_DIR ?? ''
 function failIfBroken(path: unknown): void {
   if (typeof path !== 'string' || path.startsWith(folder)) return
   const broken = fs.readFileSync(join(folder, 'broken'), 'utf8').split('\n')
-  const part = path.split(sep).find((name) => name !== '' && broken.includes(name))
+  // The backup has folders with the same names as the keys.
+  const parts = path.includes(`${sep}backup${sep}`) ? ['backup'] : path.split(sep)
+  const part = parts.find((name) => name !== '' && broken.includes(name))
   if (part === undefined) return
   fs.writeFileSync(join(folder, `hit-${part}`), '')
   throw Object.assign(new Error(`EIO: i/o error, write '${path}'`), { code: 'EIO', syscall: 'write', path })
