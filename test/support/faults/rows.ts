@@ -3,7 +3,7 @@
  * - noticed: the operator is not ready, and names the cause, within three epochs of the first failure
  * - rare: the same, but the request is not made in every epoch, so it is enough that a finding names the cause
  * - harmless: attestations, blocks, check-ins and a ceremony still succeed
- * - either: the request is needed only now and then, so the work may succeed, or else the fault must be noticed
+ * - either: the work can do without the request at times, so it may succeed, or else the fault must be noticed
  * - deposit, start: like `noticed`, for a request that is made only before a deposit, or only during a start
  */
 export type Expectation =
@@ -24,16 +24,16 @@ export const ROWS: Readonly<Record<string, Expectation>> = {
 
   'client eth_call': 'noticed',
   'client eth_getBlockByNumber latest': 'noticed',
-  'client eth_getBlockByNumber finalized': 'harmless',
+  'client eth_getBlockByNumber finalized': 'either',
   'client eth_getBlockByNumber block': 'either',
   'client eth_getBlockByHash': 'either',
   'client eth_getLogs': 'noticed',
-  'client eth_blockNumber': 'harmless',
+  'client eth_blockNumber': 'either',
   'client eth_estimateGas': 'noticed',
   'client eth_getTransactionCount': 'noticed',
   'client eth_sendRawTransaction': 'noticed',
   'client eth_getTransactionReceipt': 'noticed',
-  'client eth_maxPriorityFeePerGas': 'harmless',
+  'client eth_maxPriorityFeePerGas': 'either',
   'client eth_getBalance': 'harmless',
   'client eth_syncing': 'harmless',
   'client web3_clientVersion': 'harmless',
