@@ -44,7 +44,10 @@ export function keepAfterReceipts(send: Send): Send {
       throw new ChainError('BEHIND', `the node lacks block ${min}, of which it has shown a transaction: try again`)
     }
     const position = BLOCK_PARAMETERS[method] ?? 0
-    const head = await readHead().catch(() => toQuantity(min))
+    // The receipt's own block would not do as a fallback: it soon has an old nonce and an old time.
+    const head = await readHead().catch(
+      async () => Object(await sendAtOrAfter(min, 'eth_getBlockByNumber', ['latest', false], signal)).number,
+    )
     const answer = await send(method, params.toSpliced(position, 1, head), signal)
     if (params[position] !== 'pending') return answer
     // A lagging node's pending nonce may be one that is used.

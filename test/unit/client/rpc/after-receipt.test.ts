@@ -64,6 +64,18 @@ describe('after a receipt, behind a load balancer that is a block behind', { con
     })
   }
 
+  it('NodeProvider reads from the head if the node refuses eth_blockNumber', async () => {
+    const answers: Readonly<Record<string, unknown>> = {
+      eth_getTransactionReceipt: { blockNumber: '0xa' },
+      eth_getBlockByNumber: { number: '0xc' },
+    }
+    const request = async (method: string, params: readonly unknown[]) =>
+      method === 'eth_call' ? params[1] : (answers[method] ?? assert.fail(method))
+    const provider = new NodeProvider({ request }, 1)
+    await provider.send('eth_getTransactionReceipt', [HASH])
+    assert.equal(await provider.send('eth_call', [{}, 'latest']), '0xc')
+  })
+
   it('so do the execution clients of an operator', async (t) => {
     const answer = createBalancer()
     const server = rpcServer(
