@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { unescape as decodeUrl } from 'node:querystring'
 import { InvalidArgumentError } from 'commander'
 import { isLocalChain } from '#client/local-chain.ts'
 import { JsonRpc } from '#client/rpc/json-rpc.ts'
@@ -27,14 +28,26 @@ export function writePage(directory: string, files: readonly PageFile[], setting
   }
 }
 
+/**
+ * Returns whether a public URL may reveal the API key in a private one. One key often works on several hosts of a
+ * provider, and in the path as well as in the query.
+ */
+function mayRevealKey(publicUrl: URL, privateUrl: URL): boolean {
+  const published = decodeUrl(publicUrl.href).toLowerCase()
+  const isPublished = (part: string) => published.includes(part.toLowerCase())
+  const longWords = decodeUrl(privateUrl.href).match(/[\w-]{16,}/g) ?? []
+  // Words such as "ethereum-mainnet" are names.
+  if (longWords.filter((word) => !/^[a-z]+(-[a-z]+)+$/.test(word)).some(isPublished)) return true
+  // A short key looks like any other word, so it counts only together with its host and all other parts.
+  const parts = decodeUrl(`${privateUrl.pathname}${privateUrl.search}`).match(/[^/?&]+/g)
+  return publicUrl.host === privateUrl.host && parts !== null && parts.every(isPublished)
+}
+
 /** Returns why a URL must not be published, or would not work in a browser. `rpcUrl` is the command's own node. */
 function findProblem(publicUrl: URL, rpcUrl: URL, chainId: bigint): string | undefined {
   if (publicUrl.username !== '' || publicUrl.password !== '')
     return 'has a user or a password, which everybody could read'
-  // Providers put their API keys into the path or the query.
-  const secrets = `${rpcUrl.pathname}${rpcUrl.search}`.split(/[/?&]/).filter((part) => part !== '')
-  if (publicUrl.host === rpcUrl.host && secrets.length > 0 && secrets.every((part) => publicUrl.href.includes(part)))
-    return 'is the URL of --rpc-url, whose path or query may contain your API key'
+  if (mayRevealKey(publicUrl, rpcUrl)) return 'repeats a part of --rpc-url, which may contain your API key'
   if (!/^[\w.-]+$/.test(publicUrl.hostname)) return 'has a host that a content security policy cannot name'
   if (publicUrl.protocol !== 'https:' && !isLocalChain(chainId)) return 'is not https, so browsers would block it'
   return undefined

@@ -16,6 +16,21 @@ describe('checkPublicRpcUrl', () => {
     it(`refuses ${url}`, () => assert.rejects(checkPublicRpcUrl(url, OWN_NODE, 1n), problem))
   }
 
+  const key = '9aa3d95b3bc440fa88ea12eaa4456161'
+  const places = [`a.example/v3/${key}`, `b.example/eth?id=1&key=${key}`, `${key}.c.example`, `d.example/${key}/x`]
+  for (const own of [...places, `user:${key}@e.example`]) {
+    it(`refuses the key of ${own} in any place of another URL`, async () => {
+      for (const place of [...places, `f.example/${key.toUpperCase()}`, `g.example/${key.replace('9', '%39')}`])
+        await assert.rejects(checkPublicRpcUrl(`https://${place}`, `https://${own}`, 1n), /API key/, place)
+    })
+  }
+
+  it('does not take the name of a network for a key', () =>
+    assert.rejects(
+      checkPublicRpcUrl('http://ethereum-mainnet.example', `https://a.example/ethereum-mainnet/${key}`, 1n),
+      /not https/,
+    ))
+
   it('accepts a node of the deployment’s chain, refuses one of another, and warns if it is down', async (t) => {
     const node = await serveRpc({ provider: { request: async () => '0x7a69' } as never })
     await checkPublicRpcUrl(node.url, node.url, 31_337n)
