@@ -139,19 +139,25 @@ describe('the page', {
     ['withdraw', 'Request 1.5 ETH'],
   ] as const) {
     it(`keeps the amount and the button of #${screen} on a phone’s screen, and then the result`, async () => {
-      const tab = await createTab(3n * ETH, { isPhone: true })
+      const tab = await createTab(4n * ETH, { isPhone: true })
       await tab.page.setViewportSize(PHONE)
       await tab.to(screen)
       await tab.connect()
       await tab.waitForText('You have')
-      await tab.page.getByLabel('Amount').fill('1.5')
-      await tab.waitForText('Network fee')
-      await assertOnFirstScreen(tab.button(button))
-      const [field, box] = [await tab.page.locator('.field').boundingBox(), await tab.button(button).boundingBox()]
-      assert.ok(field !== null && box !== null && field.y >= 0 && field.y + field.height <= box.y)
+      const enterAmount = async () => {
+        await tab.page.getByLabel('Amount').fill('1.5')
+        await tab.waitForText('Network fee')
+        await assertOnFirstScreen(tab.button(button))
+        const [field, box] = [await tab.page.locator('.field').boundingBox(), await tab.button(button).boundingBox()]
+        assert.ok(field !== null && box !== null && field.y >= 0 && field.y + field.height <= box.y)
+      }
+      await enterAmount()
       await tab.button(button).click()
       await tab.page.locator('footer').scrollIntoViewIfNeeded()
       await assertOnFirstScreen(tab.page.getByText(/^Done\./))
+      // The result takes room from the next form.
+      await tab.page.evaluate('scrollTo(0, 0)')
+      await enterAmount()
     })
   }
 
