@@ -1,7 +1,7 @@
 import { effect } from '@preact/signals'
 import type { Network } from '#client/network.ts'
 import { type InclusionResult, type Outcome, waitForOutcome } from '#client/rpc/inclusion.ts'
-import { refresh, store } from './state.ts'
+import { readsPublicNode, refresh, store } from './state.ts'
 import {
   INTERRUPTED,
   type Sent,
@@ -17,6 +17,9 @@ const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
   failed: 'The transaction was included, but it failed. Only the network fee was paid.',
   replaced: 'This transaction was cancelled, or replaced by another. Check your wallet before you try again.',
 }
+
+const POSSIBLY_REPLACED =
+  'Another transaction of your account may have replaced this transaction. Check your wallet before you dismiss it and try again.'
 
 /** Returns the record of an action after the chain has decided its open call. */
 function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {
@@ -42,6 +45,10 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
       before: { block, nonce },
       ...(hash === undefined ? {} : { hash }),
       ...(canAskWallet ? { getWalletOutcome: () => readBatchOutcome(wallet, batchId) } : {}),
+      onPossiblyReplaced: () => {
+        if (signal.aborted || transaction.stage === 'unknown') return
+        updateTransaction(transaction.id, { stage: 'unknown', error: POSSIBLY_REPLACED })
+      },
     },
     signal,
   )
@@ -57,7 +64,8 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
  */
 export function followTransactions(): void {
   effect(() => {
-    const network = store.network.value
+    // A public node could report a false failure, after which the user would pay again.
+    const network = readsPublicNode.value ? undefined : store.network.value
     const wallet = connection.value
     const outdated = new AbortController()
     for (const transaction of transactions.value) {

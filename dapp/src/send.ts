@@ -92,6 +92,8 @@ function fail(id: string, error: unknown): void {
     updateTransaction(id, toFailed(transaction, describeError(error)))
 }
 
+const POSSIBLY_SENT = 'This may have been sent despite an error. Check your wallet before you dismiss it and try again.'
+
 /** The names under which a wallet has sent a call. Undefined if it refuses batches. */
 type WalletAnswer = Pick<Sent, 'hash' | 'batchId'> | undefined
 
@@ -112,7 +114,7 @@ async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAns
     (error: unknown) => {
       if (!isAwaited()) return
       if (isRefusedUnsigned(error)) fail(id, error)
-      else updateTransaction(id, { stage: 'unknown', error: describeError(error) })
+      else updateTransaction(id, { stage: 'unknown', error: `${POSSIBLY_SENT} The error: ${describeError(error)}` })
     },
   )
   let unsubscribe = () => {}

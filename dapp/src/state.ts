@@ -86,6 +86,12 @@ const provider = computed((): AbstractProvider | undefined => {
 /** Whether the page cannot read the chain yet: its host has named no node, and no wallet is on the right chain. */
 export const needsWallet = computed(() => store.settings.value !== undefined && provider.value === undefined)
 
+/** Whether the page's figures come from the host's public node, which the user has no reason to trust. */
+export const readsPublicNode = computed(
+  () =>
+    store.settings.value?.rpc === undefined && provider.value !== undefined && provider.value === hostProvider.value,
+)
+
 // Nothing that a public node has said may end up in a transaction, so the page forgets it when a wallet takes over.
 provider.subscribe(() =>
   batch(() => {

@@ -38,7 +38,7 @@ const transactionSchema = record({
   figure: text(100, ANY_TEXT),
   /** The producer or the CDT position, if an account can have several. */
   subject: text(100),
-  /** In the stage `unknown`, the wallet has reported an error that does not rule out that it sent the call. */
+  /** In the stage `unknown`, something has gone wrong, but the call may still be included. */
   stage: oneOf('preparing', 'confirming', 'pending', 'unknown', 'done', 'failed'),
   /** The call whose outcome is open. */
   sent: optional(sentSchema),

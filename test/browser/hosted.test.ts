@@ -155,6 +155,29 @@ describe('the page on a web host', {
     })
   }
 
+  it('does not ask the public node about a pending deposit, and names that node as the source of addresses', async (t) => {
+    const staker = await chain.createUser(10n * ETH)
+    const tab = await openTab(t, { user: staker })
+    const held = Promise.withResolvers<string>()
+    tab.wallet.broadcast = async (signed) => held.resolve(signed)
+    await tab.to('stake')
+    await tab.connect()
+    await tab.page.getByLabel('Amount').fill('1')
+    await tab.button('Stake 1 ETH').click()
+    await tab.waitForText('Waiting for Ethereum')
+    const bodies: string[] = []
+    tab.page.on('request', (request) => bodies.push(request.postData() ?? ''))
+    tab.wallet.isLocked = true
+    await tab.to('contracts')
+    await tab.waitForText('These addresses come from a public node')
+    await tab.waitForText('Connect your wallet on this page’s chain to see the result.')
+    await chain.provider.broadcastTransaction(await held.promise)
+    tab.wallet.isLocked = false
+    await tab.to('contracts')
+    await tab.waitForText('Done. 1 ETH is staked')
+    assert.ok(!bodies.some((body) => body.includes('eth_getTransactionReceipt')))
+  })
+
   it('reads all producers only once to find an owner’s, if the wallet’s node has no old logs', async (t) => {
     const owner = await chain.createUser(ETH)
     await chain.producers.connect(await chain.as((await chain.producers.producer(2)).owner)).proposeOwner(2, owner)

@@ -145,10 +145,28 @@ describe('the page with real wallets', {
       await pool().deposit({ value: parseEther(amount), gasLimit: 500_000 })
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
-      await tab.waitForTextFast(isCancelled ? 'This transaction was cancelled' : `Done. ${amount} ETH is staked`)
+      const cancelled = isPublic ? 'This transaction was cancelled' : 'may have replaced this transaction'
+      await tab.waitForTextFast(isCancelled ? cancelled : `Done. ${amount} ETH is staked`)
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
-      assert.deepEqual(await tab.page.locator('.transaction code').allTextContents(), isCancelled ? [] : [hash])
+      const hashes = await tab.page.locator('.transaction code').allTextContents()
+      if (isPublic || !isCancelled) assert.deepEqual(hashes, isCancelled ? [] : [hash])
     }
+  })
+
+  it('keeps following a private deposit that waits behind another private transaction', async () => {
+    const tab = await newTab()
+    await tab.page.clock.install()
+    await enter(tab)
+    const held = Promise.withResolvers<TransactionLike>()
+    tab.wallet.broadcast = async (_, transaction) => held.resolve(transaction)
+    await stake(tab, '0.5')
+    await tab.waitForText('Waiting for Ethereum')
+    const sent = await held.promise
+    // The node has seen neither transaction, so the page cannot know that the deposit has the second nonce.
+    await tab.user.sendTransaction({ to: tab.user.address, nonce: sent.nonce ?? 0 })
+    await tab.waitForTextFast('may have replaced this transaction')
+    await tab.user.sendTransaction({ ...sent, nonce: (sent.nonce ?? 0) + 1 })
+    await tab.waitForTextFast('Done. 0.5 ETH is staked')
   })
 
   it('waits for the wallet’s verdict on a relayed call, unless its status is none of EIP-5792', async () => {

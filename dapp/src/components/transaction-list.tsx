@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { ACTIONS } from '../actions.ts'
 import { shortenAddress } from '../format.ts'
-import { needsWallet } from '../state.ts'
+import { needsWallet, readsPublicNode } from '../state.ts'
 import { dismiss, isOpen, type Stage, type Transaction, transactions } from '../transactions.ts'
 import { connection } from '../wallet.ts'
 import { TransactionLink } from './links.tsx'
@@ -30,10 +30,9 @@ function useIsLate(stage: Stage): boolean {
 
 function getMessage({ action, figure, stage, error, sent }: Transaction, isLate: boolean): string {
   if (stage === 'done') return `Done. ${ACTIONS[action].done(figure)}`
-  if (stage === 'failed') return error
-  if (stage === 'unknown')
-    return `This may have been sent despite an error. Check your wallet before you dismiss it and try again. The error: ${error}`
-  if (sent !== undefined && needsWallet.value) return 'Connect your wallet on this page’s chain to see the result.'
+  if (stage === 'failed' || stage === 'unknown') return error
+  if (sent !== undefined && (needsWallet.value || readsPublicNode.value))
+    return 'Connect your wallet on this page’s chain to see the result.'
   if (stage === 'preparing' && action === 'proveBalances') return 'The proof is being built. Your wallet asks next.'
   if (!isLate) return ''
   return stage === 'pending'

@@ -2,7 +2,7 @@ import { Hero } from '../components/hero.tsx'
 import { AddressLink, DocumentLink } from '../components/links.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { VerifyDeployment } from '../components/verify-deployment.tsx'
-import { store } from '../state.ts'
+import { readsPublicNode, store } from '../state.ts'
 
 /** Returns a contract's name in Solidity, from its field in the registry. */
 const toSolidityName = (field: string): string =>
@@ -19,6 +19,11 @@ export function ContractsScreen() {
       </Hero>
       <div class="columns">
         <section class="card">
+          {readsPublicNode.value && (
+            <p class="note">
+              These addresses come from a public node, which could be wrong. Connect your wallet before you copy one.
+            </p>
+          )}
           <table class="contracts">
             <TableHead names={['Source code', 'Address']} />
             <tbody>

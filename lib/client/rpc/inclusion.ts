@@ -31,6 +31,11 @@ export type SentCall = {
   readonly hash?: string
   /** Asks the wallet for the outcome. Undefined while the call is pending. Rejects if the wallet cannot tell. */
   readonly getWalletOutcome?: () => Promise<Outcome | undefined>
+  /**
+   * Is called at each poll while the call may have been replaced. The node has never seen the call, so its nonce is
+   * unknown, and the account has sent another transaction since. The call may also still wait in a private relay.
+   */
+  readonly onPossiblyReplaced?: () => void
 }
 
 const POLL_MS = 2_000
@@ -163,7 +168,10 @@ export async function waitForOutcome(
     // account upgrade (EIP-7702) uses a nonce too.
     const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
     replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
-    return replacedPolls < POLLS_UNTIL_REPLACED ? undefined : { outcome: 'replaced' }
+    if (replacedPolls < POLLS_UNTIL_REPLACED) return undefined
+    if (nonce !== undefined || walletOutcome === 'replaced') return { outcome: 'replaced' }
+    sent.onPossiblyReplaced?.()
+    return undefined
   }
   return (
     (await poll().catch(() => undefined)) ??
