@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import { keccak256 } from 'ethers'
+import { keccak256, toQuantity } from 'ethers'
 import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
 import { until } from '../support/adapters/wait.ts'
 import { ACTION_CASES, type Scene } from './support/action-cases.ts'
@@ -139,7 +139,7 @@ describe('a transaction on the page', {
     ['is locked', { isLocked: true }, 'accountsChanged'],
     ['switches to another chain', { chainId: OTHER_CHAIN }, 'chainChanged'],
   ] as const) {
-    it(`ends visibly if the wallet ${what} meanwhile`, async (t) => {
+    it(`waits for a wallet that ${what} meanwhile, and then ends visibly`, async (t) => {
       const scene = await prepare(t, 'stake')
       const { tab } = scene
       const { include } = await sendAndHold(scene, 'stake')
@@ -148,6 +148,10 @@ describe('a transaction on the page', {
       await tab.page.evaluate(`dispatchEvent(new Event('test:${event}'))`)
       await tab.button(/^(Connect a wallet|Switch to)/).waitFor()
       await include()
+      // The public node is not believed, so the result has to wait for the wallet.
+      await tab.waitForText('Connect your wallet on this page’s chain to see the result.')
+      Object.assign(tab.wallet, { isLocked: false, chainId: toQuantity(chain.chainId) })
+      await tab.page.reload()
       await tab.waitForTextFast('Done. 1.5 ETH is staked')
     })
   }
