@@ -88,7 +88,8 @@ describe('The accepted risks of a migration in which all producers leave early, 
     await net.reportAll()
     await net.proveBalances()
     assert.equal(await net.stakingPool.isSlashingPaused(), false)
-    const departures = await letEverybodyLeave(net, 'upkeep')
+    // The pause needs a proof after the first staker is paid, and before the penalty on day 18.
+    const departures = await letEverybodyLeave(net, 'upkeep', { stepDays: 5 })
     t.diagnostic(describeDepartures(departures))
     assert.notEqual(await net.accounting.lastPausedAt(), 0n)
     assertRepaid(departures.staker)

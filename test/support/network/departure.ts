@@ -39,14 +39,18 @@ export type Departure = { readonly had: bigint; readonly got: bigint; readonly d
  *   `rescue` after that, or after a wind-down. With `rescue`, there is no operator at all.
  * @param isEtherLost A rescue then waits for ever for the last ETH, so holders stop it once none can come any more.
  */
-export async function letEverybodyLeave(net: Network, keeper: 'upkeep' | 'rescue', { isEtherLost = false } = {}) {
+export async function letEverybodyLeave(
+  net: Network,
+  keeper: 'upkeep' | 'rescue',
+  { isEtherLost = false, stepDays = STEP_DAYS } = {},
+) {
   const { stakingPool, producers, staker, thief, stranger } = net
   const start = net.ethereum.now
   const had = await Promise.all([staker, thief, producers].map((holder) => stakingPool.balanceOf(holder)))
   const accounts = await Promise.all([staker, thief, stranger].map((signer) => openAccount(net, signer)))
   const upkeep = await createUpkeep(net)
   let hasBonds = true
-  for (let isOver = false; !isOver; await net.wait({ days: STEP_DAYS })) {
+  for (let isOver = false; !isOver; await net.wait({ days: stepDays })) {
     assert.ok(net.ethereum.now < start + MAX_DAYS * DAY, `somebody still waits after ${MAX_DAYS} days`)
     if (hasBonds) hasBonds = !(await takeBonds(net))
     for (const account of accounts) await requestAll(account)
