@@ -53,7 +53,9 @@ test('describeLaunch asks for no more ETH once a pool is requested, and for an o
 test('getLaunch reads only the oldest of 1,000 producers, unless they are not enough for a launch', async () => {
   async function countRead(isCheckedIn: (id: number) => boolean, hasOpenPort: (id: number) => boolean) {
     const toProducer = (id: number) => ({
-      ...{ bondUnlocksAt: 0n, eligibleFrom: 0n, eligibleUntil: BigInt(isCheckedIn(id) ? NOW + 1 : 0) },
+      bondUnlocksAt: 0n,
+      eligibleFrom: 0n,
+      eligibleUntil: BigInt(isCheckedIn(id) ? NOW + 1 : 0),
       peerAddress: hasOpenPort(id) ? '/ip4/203.0.113.7/tcp/8640/p2p/peer' : '/p2p/peer',
     })
     const answers: Readonly<Record<string, (ids: readonly number[]) => unknown>> = {

@@ -24,8 +24,14 @@ async function collect(t: TestContext, forged: Readonly<Record<number, string>> 
   const scheme = { combine: combinePartials, verify: t.mock.fn(verifyDutySignature), verifyEach: t.mock.fn(verifyEach) }
   let signers: readonly number[] = []
   const partials = new Partials({
-    ...{ clock, log, scheme, network: recordingNetwork().network, metrics: { doubleVoteSuspected() {} } },
-    ...{ resendMs: 100, maxResendMs: 100, graceMs: 1_000 },
+    clock,
+    log,
+    scheme,
+    network: recordingNetwork().network,
+    metrics: { doubleVoteSuspected() {} },
+    resendMs: 100,
+    maxResendMs: 100,
+    graceMs: 1_000,
     witness: {
       onSigned(_, members) {
         signers = members

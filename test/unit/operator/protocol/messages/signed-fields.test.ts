@@ -257,7 +257,11 @@ function listPayCases(): Cases<PayBody['kind']> {
       const producers = new Map(members.map((id) => [id, { operator: OPERATORS[id - 1] }]))
       const termEnd = new TermEnd(
         partialMock({
-          ...{ self: 1, network, verifyEcdsa, log: silentLog, beacon: { spec: { slotsPerEpoch: 32 } } },
+          self: 1,
+          network,
+          verifyEcdsa,
+          log: silentLog,
+          beacon: { spec: { slotsPerEpoch: 32 } },
           chain: { view: () => ({ head: { producers } }) },
           contracts: { chainId: CONTRACT.chainId, addresses: { payroll: CONTRACT.contract } },
           operatorKey: {
