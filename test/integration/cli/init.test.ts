@@ -138,7 +138,7 @@ describe('openpools init', () => {
       const dirs = [next, join(next, 'producers/2')]
       for (const dir of dirs) await assert.rejects(openSigner({ dataDir: dir, password }), { code: 'PROTECTION_LOST' })
       // A signer on these keys must not replace the shares with nothing.
-      await assert.rejects(backUp({ from: next, to: backup }), /choose another directory/)
+      await assert.rejects(backUp({ from: next, to: backup }), { code: 'KEYS_EXIST' })
       await done(
         'restore',
         '--yes',

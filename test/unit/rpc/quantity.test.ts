@@ -16,7 +16,7 @@ test('parseQuantity throws MALFORMED, with the method’s name, for anything but
   for (const malformed of MALFORMED_QUANTITIES)
     assert.throws(() => parseQuantity('eth_getBalance', malformed), {
       code: 'MALFORMED',
-      message: /^eth_getBalance: expected/,
+      message: /eth_getBalance/,
     })
   assert.equal(parseQuantity('eth_getBalance', '0x0de0b6b3a7640000'), 10n ** 18n)
   assert.throws(() => parseSafeQuantity('block number', '0x20000000000000'), { code: 'MALFORMED' })
@@ -58,10 +58,12 @@ test('a user’s provider names the method and the malformed quantity', async ()
   const provider = await connectProvider(client.url)
   const address = `0x${'11'.repeat(20)}`
   await assert.rejects(provider.getBalance(address), {
-    message: /^eth_getBalance: expected a number in hex .*, got null$/,
+    code: 'MALFORMED',
+    message: /eth_getBalance.*null/,
   })
   await assert.rejects(provider.getTransactionCount(address), {
-    message: /^eth_getTransactionCount: expected a number in hex .*, got "0x"$/,
+    code: 'MALFORMED',
+    message: /eth_getTransactionCount.*"0x"/,
   })
   provider.destroy()
   await client.stop()

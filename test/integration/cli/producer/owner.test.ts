@@ -119,7 +119,7 @@ describe("the owner's commands", () => {
     const known = await chain.producers.producer(id + 1)
     assert.deepEqual([standing, refusal, bondUnlocksAt], ['leaving', 'BondLocked', Number(known.bondUnlocksAt) * 1_000])
     assert.ok(prompts.at(-1)?.includes(`is free from ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
-    await assert.rejects(buildAddBondTransaction(leaving), /has left: nothing can be added/)
+    await assert.rejects(buildAddBondTransaction(leaving), { code: 'REFUSED', message: /has left/ })
   })
 
   it('register funds the gas account only if it is low, and says to restart a running operator', async () => {

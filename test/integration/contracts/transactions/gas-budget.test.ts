@@ -69,7 +69,7 @@ describe('TransactionSender with a GasBudget', () => {
     await mineAt(100n)
     await assert.rejects(sender.send(transfer(1n)), {
       code: 'HELD_BACK',
-      message: /may pay 30 gwei \(--max-gas-price\)/,
+      message: /30 gwei.*--max-gas-price/,
     })
     assert.deepEqual(
       [await own(), logged('held back by'), budget.status().heldBack.map(({ label }) => label)],

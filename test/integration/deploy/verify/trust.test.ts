@@ -75,10 +75,10 @@ describe('assertTrusted', () => {
     assert.equal(await countDeployed(request), CONTRACT_NAMES.length)
 
     const forged = await deploy({ chain: { ...chain, depositContract: THIEF }, parameters: other })
-    await assert.rejects(
-      assertTrusted(provider, { registry: forged.registry, testChain: 1n }),
-      /: depositContract, minProducers$/,
-    )
+    await assert.rejects(assertTrusted(provider, { registry: forged.registry, testChain: 1n }), {
+      code: 'NOT_VERIFIED',
+      message: /: depositContract, minProducers$/,
+    })
   })
 
   it('accepts the testnet’s parameters on Hoodi without a flag', async (test) => {
@@ -96,7 +96,7 @@ describe('assertTrusted', () => {
     for (const { chainId, testChain, error } of cases) {
       const { provider, deploy } = await startChain(test, chainId)
       const { registry } = await deploy({ parameters: readParameters('testnet') })
-      await assert.rejects(assertTrusted(provider, { registry, testChain }), error)
+      await assert.rejects(assertTrusted(provider, { registry, testChain }), { code: 'NOT_VERIFIED', message: error })
     }
   })
 
@@ -160,16 +160,16 @@ describe('assertTrusted', () => {
     assert.equal(await provider.getBalance(THIEF), call.value)
     await account.approve({ summary: [], transactions: [], gas: 1n })
     await account.send({ ...call, value: 0n })
-    await assert.rejects(account.send({ ...call, value: 0n }), /limit for gas/)
+    await assert.rejects(account.send({ ...call, value: 0n }), { code: 'UNVERIFIED_LIMIT' })
   })
 
   it('rejects a deployment on an unknown chain, unless that is declared a test chain', async (test) => {
     const { provider, deploy } = await startChain(test, 8_453)
     const { registry } = await deploy()
-    await assert.rejects(
-      assertTrusted(provider, { registry, testChain: 7n }),
-      /does not know chain 8453.*--test-chain 8453/,
-    )
+    await assert.rejects(assertTrusted(provider, { registry, testChain: 7n }), {
+      code: 'NOT_VERIFIED',
+      message: /--test-chain 8453/,
+    })
     assert.match(await assertTrusted(provider, { registry, testChain: 8_453n }), /chain for tests/)
   })
 

@@ -74,7 +74,8 @@ describe('connecting to a wrong URL', () => {
     await assert.rejects(connectProvider(beacon.url), { code: 'UNREACHABLE', message })
     await assert.rejects(ChainRpc.connect({ url: neither.url }), { code: 'UNREACHABLE' })
     await assert.rejects(connectProvider(neither.url), {
-      message: /answers with status 404 Not Found: it serves nothing at this path/,
+      code: 'UNREACHABLE',
+      message: /status 404/,
     })
   })
 

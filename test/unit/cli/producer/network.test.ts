@@ -74,7 +74,7 @@ it('restore refuses a backup of another chain, and copies nothing', async (t) =>
   await backUp({ from: lost, to: from })
   await assert.rejects(restore({ dataDir, passwordFile, beaconUrl, from }), {
     code: 'OTHER_CHAIN',
-    message: /backup belong to the chain 560048, not 1: check --beacon-url/,
+    message: /560048.*--beacon-url/,
   })
   assert.equal(existsSync(dataDir), false)
 })

@@ -135,7 +135,7 @@ it('every request of the operator is accepted by Lodestar’s newest routes with
   ]
   for (const [name, request] of requests) {
     reached.length = 0
-    await assert.rejects(request(), /answered 503/, name)
+    await assert.rejects(request(), { code: 'REFUSED', message: /503/ }, name)
     assert.deepEqual(reached, [name])
   }
   node.follow({ onHead() {}, onFinalized() {} }, test.signal)

@@ -82,7 +82,7 @@ it('openWallet uses only the first line of a password file', async () => {
   const empty = createFile('empty', '\na password')
   assert.throws(() => openWallet({ keyFile, passwordFile: empty }), {
     code: 'WRONG_PASSWORD',
-    message: /^the first line of \S+empty is empty/,
+    message: /is empty/,
   })
   const latin = createFile('latin', Buffer.from('größer als alles', 'latin1'))
   assert.throws(() => openWallet({ keyFile, passwordFile: latin }), {
@@ -103,7 +103,7 @@ it('openWallet names UTF-16 without a byte order mark, unless the key was encryp
   const bytes = Buffer.from('correct horse', 'utf16le')
   const passwordFile = createFile('unmarked', bytes)
   const keyFile = await readKeyFile('for-utf8', 'correct horse')
-  assert.throws(() => openWallet({ keyFile, passwordFile }), { code: 'BAD_PASSWORD', message: /got UTF-16/ })
+  assert.throws(() => openWallet({ keyFile, passwordFile }), { code: 'BAD_PASSWORD', message: /UTF-16/ })
   assert.equal(openWallet({ keyFile: await readKeyFile('for-utf16', bytes), passwordFile }).address, address)
 })
 

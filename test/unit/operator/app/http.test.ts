@@ -23,6 +23,7 @@ it('startHttp names the flags to change if it cannot listen', async () => {
     message: `cannot serve HTTP on 127.0.0.1:${port}: the port is taken${advice}`,
   })
   await assert.rejects(start('203.0.113.7'), {
+    code: 'CANNOT_LISTEN',
     message: `cannot serve HTTP on 203.0.113.7:${port}: this machine has no such address${advice}`,
   })
   other.close()

@@ -56,7 +56,7 @@ describe('migrate', () => {
   it('applies a step completely or not at all', () => {
     const database = new DatabaseSync(':memory:')
     const broken = [...steps.slice(0, 1), "INSERT INTO first VALUES ('half'); SELECT nonsense"]
-    assert.throws(() => migrate(database, { first: 0, steps: broken }), /nonsense/)
+    assert.throws(() => migrate(database, { first: 0, steps: broken }), { code: 'ERR_SQLITE_ERROR' })
     assert.equal(getSchemaVersion(database), 1)
     assert.deepEqual(readValues(database), [])
   })

@@ -322,11 +322,11 @@ test('NetworkStore binds a data directory to one deployment on one chain', async
   new NetworkStore({ store, identity: identity as never, registry })
   await assert.rejects(chain.follow(store), {
     code: 'OTHER_CHAIN',
-    message: /expected the chainId 1 that this data directory was used with/,
+    message: /chainId 1\b/,
   })
   const other = () =>
     new NetworkStore({ store, identity: identity as never, registry: toAddress(`0x${'22'.repeat(20)}`) })
-  assert.throws(other, { code: 'OTHER_CHAIN', message: /expected the registry 0x1111/ })
+  assert.throws(other, { code: 'OTHER_CHAIN', message: /registry 0x1111/ })
 })
 
 test('NetworkFeed says what to do if the saved block is ahead of the client, or not in its chain', async (t) => {

@@ -81,7 +81,7 @@ describe('the check of the endpoints', () => {
     assertSameChain({ spec, chainId: 1n })
     assert.throws(() => assertSameChain({ spec, chainId: 17_000n }), {
       code: 'OTHER_CHAIN',
-      message: 'the beacon node is of chain 1, the execution client of chain 17000: check --beacon-url and --rpc-url',
+      message: /chain 1\b.*chain 17000.*--beacon-url/,
     })
   })
 

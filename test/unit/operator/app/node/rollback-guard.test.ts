@@ -50,7 +50,7 @@ describe('readChainTime and resume', () => {
     }
     await assert.rejects(resumeAt(1_000 * SLOT_MS + 7_200_000), {
       code: 'SYNCING',
-      message: /set this clock \(NTP\) if it is ahead/,
+      message: /NTP/,
     })
     await resumeAt(1_000 * SLOT_MS)
     assert.deepEqual(resumed, [1_000])
@@ -75,7 +75,7 @@ describe('readChainTime and resume', () => {
     for (const heartbeatSlot of [-1, 900, 998, 1_000]) await resumeAfter(heartbeatSlot)
     await assert.rejects(resumeAfter(1_001), {
       code: 'SYNCING',
-      message: /peers have heard this operator in slot 1001/,
+      message: /slot 1001/,
     })
     await assumeSigned(
       { signers, clock, beacon: beaconAt(1_000), log: recordingLog().log },

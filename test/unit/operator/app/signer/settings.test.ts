@@ -43,10 +43,10 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
     const isNamed = ({ message }: Error): boolean => message.startsWith(`--${flag} `) && !message.includes('secret')
     assert.throws(() => readSettings([`--${flag}`, 'a secret'], env), isNamed)
   }
-  assert.throws(
-    () => readSettings(['--signer-prot', '3'], env),
-    /Unknown option '--signer-prot'\. See "openpools signer --help"$/,
-  )
+  assert.throws(() => readSettings(['--signer-prot', '3'], env), {
+    code: 'BAD_SIGNER_SETTING',
+    message: /--signer-prot.*openpools signer --help/,
+  })
 })
 
 it('readSettings works in a Kubernetes pod, with a service link and no home directory', (test) => {
@@ -62,5 +62,5 @@ it('readSettings works in a Kubernetes pod, with a service link and no home dire
     OPENPOOLS_SIGNER_PORT: 'tcp://10.0.0.1:9999',
   }
   assert.equal(readSettings(['--data-dir', createTempDir(test)], env).port, 8650)
-  assert.throws(() => readSettings([], env), { message: /HOME is not set: give --data-dir/ })
+  assert.throws(() => readSettings([], env), { code: 'BAD_SIGNER_SETTING', message: /HOME.*--data-dir/ })
 })

@@ -117,7 +117,7 @@ describe('threshold signatures', () => {
     const message = createMessage(1)
     const outside = signatureOutsideSubgroup()
     const point = blst.Signature.fromBytes(hexToBytes(outside))
-    assert.throws(() => point.sigValidate(), /not in group/)
+    assert.throws(() => point.sigValidate(), { code: 'BLST_POINT_NOT_IN_GROUP' })
     const of = (members: readonly number[]): IndexedPartial[] =>
       members.map((index) => ({ index, signature: index === 1 ? outside : sign(BigInt(index), message) }))
     assert.ok(!verifySignature(derivePublicKey(1n), message, combinePartials(of([1, 2, 3]), 3)))

@@ -159,10 +159,10 @@ describe('createJsonRpcChain', () => {
   it('rejects a finalized block from the future, and follows another client instead', async (test) => {
     const timestamp = toBeHex(Math.floor(Date.now() / 1_000) + 86_400)
     const wrong = await client(test, { eth_getBlockByNumber: () => ({ ...header(30), timestamp }) })
-    await assert.rejects(
-      createJsonRpcChain({ urls: [wrong], registry }).getBlocks(),
-      /check the signer's clock and execution client/,
-    )
+    await assert.rejects(createJsonRpcChain({ urls: [wrong], registry }).getBlocks(), {
+      code: 'MALFORMED',
+      message: /clock/,
+    })
     assert.equal(
       (await createJsonRpcChain({ urls: [wrong, await client(test)], registry }).getBlocks()).finalized?.number,
       10,

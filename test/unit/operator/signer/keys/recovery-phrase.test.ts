@@ -41,5 +41,5 @@ it('resume does not report new keys as rolled back, unless peers have seen their
 
 it('parsePhrase completes words of which only four letters were kept', () => {
   assert.equal(parsePhrase(WORDS.replaceAll('abandon', 'aban')).words, WORDS)
-  assert.throws(() => parsePhrase(WORDS.replace('abandon', 'aba')), { message: /word 1 is not/ })
+  assert.throws(() => parsePhrase(WORDS.replace('abandon', 'aba')), { code: 'BAD_PHRASE', message: /word 1\b/ })
 })
