@@ -13,7 +13,7 @@ export const TAKEOVER_DELAY = 4
 export const EMPTY_BALANCE = 1_000_000_000n as Gwei
 
 /**
- * A block producer is a node operator that has posted a bond as collateral. Producers are selected at random (drawn)
+ * A block producer is somebody who has posted a bond as collateral. Producers are selected at random (drawn)
  * into clusters, each of which shares the key of one pool. This is the record in the `Producers` contract. Times are
  * Unix times in seconds.
  */

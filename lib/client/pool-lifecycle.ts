@@ -1,5 +1,5 @@
 // Reads the pools and the producers of a deployment.
-// - A producer is a node operator that has registered with a bond of ETH as collateral.
+// - A producer is somebody who helps to run the validators, and has registered with a bond of ETH as collateral.
 // - A pool is one validator that the protocol funds with stakers' ETH.
 // - A cluster is the group of producers that hold shares of a pool's key and run its validator together. It is selected
 // at random (drawn), and replaced after a fixed period, its term.

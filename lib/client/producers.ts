@@ -8,10 +8,7 @@ import type { ProducerRecord } from './network-state.ts'
 import type { BondedProducer } from './pool-lifecycle.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 
-/**
- * What a producer (a bonded node operator) has earned and not claimed: bETH in wei, and the reward token CDT in its
- * smallest units.
- */
+/** What a block producer has earned and not claimed: bETH in wei, and the reward token CDT in its smallest units. */
 export type Pay = { readonly ether: bigint; readonly cdt: bigint }
 
 export async function getClaimablePay({ read }: BlockView, overview: Overview, producerId: number): Promise<Pay> {

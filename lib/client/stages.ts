@@ -1,6 +1,6 @@
 /**
  * The life cycle of a pool (one validator), in the order of `PoolStage` in contracts/types/Pool.sol.
- * - `requested`: ETH is set aside for it, while a cluster of node operators is drawn and generates its key
+ * - `requested`: ETH is set aside for it, while a cluster of block producers is drawn and generates its key
  * - `deposited`: the deposit is sent, but no proof has shown the validator to the contracts yet
  * - `indexed`: a proof has shown the validator and its index
  * - `exiting`: the validator has an exit epoch
@@ -21,7 +21,7 @@ export const POOL_STAGES = [
 export type PoolStage = (typeof POOL_STAGES)[number]
 
 /**
- * The state of a pool's cluster, the node operators that share its key, in the order of `Stage` in
+ * The state of a pool's cluster, the block producers that share its key, in the order of `Stage` in
  * contracts/interfaces/IClusters.sol.
  * - `drawing`: the pool waits for the random selection of its next cluster
  * - `ceremony`: the selected cluster generates the key, or receives it from the current members by resharing

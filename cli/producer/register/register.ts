@@ -91,7 +91,7 @@ type RegistrationContext = Chain & {
 }
 
 /**
- * Carries out `openpools register`, by which a node operator joins the network after creating its keys. Each
+ * Carries out `openpools register`, by which a block producer joins the network after creating its keys. Each
  * unregistered producer of the data directory is registered with its public keys, its peer address and a bond (ETH
  * collateral) from the owner's wallet. Then the account that pays the operator's gas is funded.
  * After an error, calling it again finishes what is left.

@@ -6,7 +6,7 @@ import { ChainError } from '#rpc/errors.ts'
 export const TURNOUT_PAGE = 4_000
 
 /**
- * How many producers (bonded node operators) are available for a draw, the random selection of a cluster. `expected`
+ * How many block producers are available for a draw, the random selection of a cluster. `expected`
  * counts those that have been registered for long enough and have not left. `eligible` counts those of them that have
  * also checked in recently, to show that they are running. A large gap between the two suggests an outage.
  */

@@ -36,8 +36,8 @@ function memoize<K, T>(known: Map<K, Promise<T>>, key: K, request: () => Promise
 
 /**
  * Reads blocks and committee sizes from one beacon node, and caches the latest ones. One operator process can run
- * several producers (registered node operators), which all read a new block at the same time. They share one request,
- * so the methods that read a block take no abort signal.
+ * several block producers, which all read a new block at the same time. They share one request, so the methods that
+ * read a block take no abort signal.
  */
 export class BlockReader {
   readonly #session: BeaconSession
