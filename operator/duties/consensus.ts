@@ -175,7 +175,10 @@ export class Consensus {
      */
     const propose = (delayMs = firstRoundMs * RETRY_DELAY.first): void => {
       const requestId = ++latestRequest
-      input().then(
+      // The session outlives the duty, for the sake of slower members. A fetch would then fail at once, and the log
+      // would blame a healthy beacon node.
+      const fetching = signal.aborted ? Promise.reject(signal.reason) : input()
+      fetching.then(
         (value) => {
           progress.input = value
           session.propose(value)
@@ -193,14 +196,16 @@ export class Consensus {
       )
     }
     const getRoundLeader = createLeaderSchedule(toQbftInstance(duty), duty.pool.members.length)
+    let lastRound = 0
     const onRound = (round: number): void => {
       const { members } = duty.pool
-      this.#ports.log.debug('QBFT round started', {
+      this.#ports.log.debug(round === lastRound ? 'QBFT round extended' : 'QBFT round started', {
         duty: getDutyId(duty),
         round,
         leader: round === 1 && ALL_PROPOSE.has(duty.type) ? undefined : members[getRoundLeader(round) - 1],
         heardFrom: [...progress.responders].map((member) => members[member - 1]),
       })
+      lastRound = round
       if (fetchEveryRound || getRoundLeader(round) === duty.pool.self) propose()
     }
     const isValid = (value: Uint8Array, justified: boolean): boolean => {

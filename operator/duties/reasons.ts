@@ -4,12 +4,10 @@ import { OpenPoolsError } from '#common/errors.ts'
 /** A stage of a duty has failed. `code` is the reason that logs and metrics report. */
 export class DutyError extends OpenPoolsError<ReasonCode> {
   constructor(code: ReasonCode, detail?: string, options?: ErrorOptions) {
-    super(
-      code,
-      detail === undefined ? MISSED_DUTY_REASONS[code].short : `${MISSED_DUTY_REASONS[code].short}: ${detail}`,
-      {},
-      options,
-    )
+    const { short } = MISSED_DUTY_REASONS[code]
+    // The detail can be the message of another error with this code, which already begins with the reason.
+    const text = detail ?? short
+    super(code, text.startsWith(short) ? text : `${short}: ${text}`, {}, options)
   }
 }
 

@@ -367,6 +367,24 @@ describe('Consensus', () => {
     }
   })
 
+  it('asks the beacon node for nothing after the duty has ended', async (t) => {
+    const { clock, agree } = setUp()
+    const input = t.mock.fn(async () => value('the head'))
+    await assert.rejects(agree(1, { input }, aborted()), { code: 'MEMBERS_SILENT' })
+    await clock.advanceTo(clock.now() + 10_000)
+    assert.equal(input.mock.callCount(), 1)
+  })
+
+  it('logs the start of a round once, although a member without a quorum stays in that round', async () => {
+    const { clock, agree, lines } = setUp()
+    void agree(1)
+    await settle()
+    await clock.advanceTo(clock.now() + 10_000)
+    const listRounds = (line: string) => lines.filter(({ message }) => message === line).map(({ data }) => data.round)
+    assert.deepEqual(listRounds('QBFT round started'), [1, 2])
+    assert.deepEqual(new Set(listRounds('QBFT round extended')), new Set([2]))
+  })
+
   it('reports the signer if the duty ends while a signer call is pending', async () => {
     for (const stalled of ['listSigned', 'sign']) {
       const end = new AbortController()
