@@ -1,6 +1,7 @@
 import type { TaskReporter } from './tasks.ts'
 
-export type LogData = Readonly<Record<string, unknown>>
+/** The fields of a log line. Three names are reserved, because every line in JSON already has them. */
+export type LogData = Readonly<Record<string, unknown> & { level?: never; time?: never; msg?: never }>
 
 /** Writes structured log lines. */
 export type Log = {

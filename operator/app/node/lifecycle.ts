@@ -72,7 +72,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
   }
   const onSignal = (name: NodeJS.Signals): void => stopAndExit(name, 0)
 
-  process.on('SIGUSR2', () => log.info('log level changed by SIGUSR2', { level: log.toggleDebug() }))
+  process.on('SIGUSR2', () => log.info('log level changed by SIGUSR2', { to: log.toggleDebug() }))
   process.on('SIGTERM', onSignal)
   process.on('SIGINT', onSignal)
   // By default, SIGQUIT writes the memory to a core file. The signer's has all shares.

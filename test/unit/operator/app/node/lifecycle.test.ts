@@ -60,7 +60,7 @@ test('SIGUSR2 turns the log level "debug" on, and off again', async () => {
   const entries = lines.map((line) => JSON.parse(line) as { readonly msg: string; readonly level: string })
   const change = 'log level changed by SIGUSR2'
   assert.deepEqual(
-    entries.map(({ msg }) => msg),
-    [change, 'between', change],
+    entries.map(({ level, msg }) => `${level}: ${msg}`),
+    [`info: ${change}`, 'debug: between', `info: ${change}`],
   )
 })
