@@ -17,7 +17,7 @@ const ADVICE: Readonly<Record<number, string>> = {
   401: 'its key, user or password is missing or wrong: check the URL',
   402: 'its plan is used up: pay for more, or use another endpoint',
   403: 'it does not allow this: check the key in the URL, and which methods and addresses it is for',
-  404: 'it serves nothing at this path: check the end of the URL',
+  404: 'it serves nothing at this path: check the port and the path of the URL',
   429: 'it wants fewer requests: use an endpoint with a higher limit, or run your own client',
 }
 const ENGINE_API_PORT = '8551'

@@ -115,7 +115,7 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
   // Never write the phrase to a pipe: a log, a CI job or a tool's history could keep it.
   if (isNew && phraseFile === undefined && !(isInteractive && process.stderr.isTTY)) {
     throw new InvalidArgumentError(
-      'a new recovery phrase is shown only in a terminal, and without --yes: give --phrase-file for it',
+      'the new recovery phrase cannot be shown here: run init in a terminal without --yes, or give --phrase-file to save the phrase',
     )
   }
   const { chainId, trust, ...answers } = await promptForSettings({ ...flags, dataDir }, invoked, isInteractive)

@@ -31,7 +31,7 @@ export function formatHints({ network, stakers, operators, testKeyFile }: Runnin
     `  ./openpools claim --wait --yes${passwordFlag}`,
     ...(testKeyFile === undefined ? [] : formatJoinHints(root)),
     ...(isOpenToLan ? [...formatLanJoinHints(network), formatHostWarning(host)] : []),
-    `Producer N has its data directory in ${root}/operator-N, and its owner's key beside it in owner-N.json.`,
+    `Producer N has its data and its operator.log in ${root}/operator-N, and its owner's key next to that directory in owner-N.json.`,
   ]
 }
 

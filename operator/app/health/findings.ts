@@ -317,7 +317,7 @@ export const FINDINGS = {
     subject: 'backup',
     stops: NOTHING,
     meaning: 'The signer has no complete backup. Key shares cannot be derived from the recovery phrase.',
-    advice: 'check the signer’s --backup-dir and its log, and restart it',
+    advice: 'run "openpools init" with a --backup-dir that the signer can write to, and restart the signer',
     find: ({ backups }) => {
       const missing = backups?.sharesWithoutBackup ?? 0
       if (missing > 0) return `${missing === 1 ? '1 share is' : `${missing} shares are`} in no backup`
