@@ -1,5 +1,5 @@
 // This folder has everything that reaches into libp2p's objects, because the library has no option
-// for it. Each patch bounds what a peer can cost (docs/decisions/0021-bounded-work.md).
+// for it. The patches bound what a peer can cost or disturb (docs/decisions/0021-bounded-work.md).
 import { OpenPoolsError } from '#common/errors.ts'
 
 /**

@@ -60,10 +60,25 @@ export function createBoundedYamux(): () => Factory {
           'onRemoteStream',
           (onStream) => (stream) => onStream(limitNegotiation(stream)),
         )
+        ignoreFailedGoAway(muxer)
         return muxer
       },
     }
   }
+}
+
+/**
+ * Keeps `connection.abort` from throwing. The library says goodbye to the peer with a "go away" frame, and throws if
+ * the socket has already ended. The muxer does not know of that end if it came during the handshake.
+ */
+function ignoreFailedGoAway(muxer: Muxer): void {
+  override<(reason: number) => void>(muxer, 'sendGoAway', (send) => (reason) => {
+    try {
+      send(reason)
+    } catch {
+      // The connection is ending anyway, and the peer learns that from its socket.
+    }
+  })
 }
 
 /**
