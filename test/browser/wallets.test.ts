@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { type BaseWallet, concat, parseEther, type TransactionLike } from 'ethers'
+import { type BaseWallet, concat, keccak256, parseEther, type TransactionLike } from 'ethers'
 import type { Page } from 'playwright-core'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { installMetaMask } from '#test/support/browser/metamask.ts'
@@ -123,15 +123,17 @@ describe('the page with real wallets', {
       [true, true, '0.3'],
       [false, true, '0.4'],
     ] as const) {
-      const first = Promise.withResolvers<TransactionLike>()
+      const first = Promise.withResolvers<[hash: string, transaction: TransactionLike]>()
       await chain.provider.send('evm_setAutomine', [false])
       tab.wallet.broadcast = async (signed, transaction) => {
         if (isPublic) await chain.provider.broadcastTransaction(signed)
-        first.resolve(transaction)
+        first.resolve([keccak256(signed), transaction])
       }
       await stake(tab, amount)
       await tab.waitForText('Waiting for Ethereum')
-      const sent = await first.promise
+      const [firstHash, sent] = await first.promise
+      // The node forgets a replaced transaction. If the page has not read its nonce by then, it is like a private one.
+      if (isPublic) await until('the page has read the deposit', () => tab.wallet.servedTransactions.has(firstHash))
       const fees = {
         maxFeePerGas: 2n * BigInt(sent.maxFeePerGas ?? 0),
         maxPriorityFeePerGas: 2n * BigInt(sent.maxPriorityFeePerGas ?? 0),

@@ -34,6 +34,8 @@ export type TestWallet = {
   relayer?: { readonly send: (call: Transaction) => Promise<string>; readonly getStatus: () => unknown }
   /** Returns the error that its node gives instead of an answer. */
   nodeError?: (method: string, params: readonly unknown[]) => RpcError | undefined
+  /** The hashes of the transactions that the page has looked up, and that the wallet's node knew. */
+  readonly servedTransactions: Set<string>
   /** A locked wallet shares no account. */
   isLocked: boolean
   /** Addresses of tokens that it was asked to list. */
@@ -100,6 +102,7 @@ export async function installWallet(
     broadcast: (signed) => node.send('eth_sendRawTransaction', [signed]).catch(() => undefined),
     atomic: 'ready',
     batches: 0,
+    servedTransactions: new Set(),
     isLocked: false,
     tokens: [],
   }
@@ -163,7 +166,10 @@ export async function installWallet(
           : { error: { code: 5730, message: 'No matching bundle found' } }
       default: {
         const error = wallet.nodeError?.(method, params)
-        return error === undefined ? { result: await node.send(method, params) } : toInternalError(error)
+        if (error !== undefined) return toInternalError(error)
+        const result = await node.send(method, params)
+        if (method === 'eth_getTransactionByHash' && result !== null) wallet.servedTransactions.add(result.hash)
+        return { result }
       }
     }
   }
