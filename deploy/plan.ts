@@ -1,4 +1,5 @@
-import { getCreateAddress, type Interface } from 'ethers'
+import type { Interface } from 'ethers'
+import { deriveAddresses } from '#client/origin.ts'
 import { Clock__factory } from '#typechain/factories/contracts/Clock__factory.ts'
 import { Ceremonies__factory } from '#typechain/factories/contracts/pools/Ceremonies__factory.ts'
 import { Clusters__factory } from '#typechain/factories/contracts/pools/Clusters__factory.ts'
@@ -66,9 +67,7 @@ export type ChainFacts = {
 
 /** Predicts the address of each contract, if `deployer` creates them in order starting at `firstNonce`. */
 export function predictAddresses(deployer: string, firstNonce: number): NetworkAddresses {
-  return Object.fromEntries(
-    CONTRACT_NAMES.map((name, i) => [name, getCreateAddress({ from: deployer, nonce: firstNonce + i })]),
-  ) as unknown as NetworkAddresses
+  return deriveAddresses({ creator: deployer, nonce: firstNonce })
 }
 
 export type NetworkPlan = {

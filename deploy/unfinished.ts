@@ -2,7 +2,7 @@ import { getCreateAddress, type JsonRpcProvider } from 'ethers'
 import { MAX_DEPLOYMENT_BLOCKS as VERIFIED_BLOCKS } from '#client/creations.ts'
 import { DeployError } from './errors.ts'
 import { CONTRACT_NAMES, type NetworkPlan, planCreations, predictAddresses } from './plan.ts'
-import { readPlan, verifyDeployment } from './verify/verify.ts'
+import { readPlan, verifyListing } from './verify/verify.ts'
 
 type Request = Omit<NetworkPlan, 'addresses'> & { readonly provider: JsonRpcProvider; readonly deployer: string }
 
@@ -27,8 +27,8 @@ export async function countDeployed({ provider, deployer, chain, parameters }: R
     const isComplete = count === CONTRACT_NAMES.length
     if (!isComplete && head - Number(found.deploymentBlock) > VERIFIED_BLOCKS / 2) return 0
     const wanted = planCreations({ addresses: predictAddresses(deployer, firstNonce), chain, parameters })
-    if (planCreations(found.plan).registry.data !== wanted.registry.data) return 0
-    const { contracts } = await verifyDeployment(provider, registry)
+    if (planCreations(found).registry.data !== wanted.registry.data) return 0
+    const { contracts } = await verifyListing(provider, found)
     return contracts.slice(0, count).every(({ faults }) => faults.length === 0) ? count : 0
   }
   return 0

@@ -1,8 +1,17 @@
 // The package's main entry. Each function needs an @example: `npm run docs` generates the API reference from them.
-export { type Call, claim, deposit, depositWrapped, requestWithdrawal, unwrap, wrap } from '../lib/client/actions.ts'
+export {
+  type Call,
+  claim,
+  deposit,
+  depositWrapped,
+  type LeavingCall,
+  requestWithdrawal,
+  unwrap,
+  wrap,
+} from '../lib/client/actions.ts'
 export { ClientError } from '../lib/client/errors.ts'
 export { computeNetRate, getPriceHistory, type PricePoint, type Rate } from '../lib/client/history.ts'
-export { type BlockView, getLatestView, type Network, openNetwork } from '../lib/client/network.ts'
+export { type BlockView, getLatestView, type Network, openNetwork, type Pins } from '../lib/client/network.ts'
 export {
   computeExitFee,
   convertToAssets,

@@ -63,7 +63,7 @@ function listParameterFaults({ network, expected }: Differences): readonly strin
 }
 
 function formatReport(
-  { contracts, chain, parameters, chainId, deploymentBlock }: Verification,
+  { contracts, chain, parameters, chainId, deploymentBlock, origin }: Verification,
   { network, expected }: Differences,
 ): readonly string[] {
   const rows = contracts.map(({ name, address, codeHash, faults }) => [
@@ -75,6 +75,7 @@ function formatReport(
   const preposition = Object.keys(expected).length === 0 ? 'with' : 'with others than'
   return [
     `chain ${chainId}, deployed at block ${deploymentBlock} ${preposition} the parameters of ${network}`,
+    ...(origin === undefined ? [] : [`created by ${origin.creator}, from nonce ${origin.nonce} on`]),
     '',
     ...alignColumns([['contract', 'address', 'code hash', ''], ...rows]),
     '',

@@ -3,7 +3,7 @@ import type { Address } from '#common/ids.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
 import { servePage } from '#dapp/server/serve.ts'
 import { describeListenFailure } from '#operator/adapters/listen-failure.ts'
-import { connectTrusted, UNVERIFIED_WARNING } from '../staker/connection.ts'
+import { connectForLeaving, UNVERIFIED_WARNING } from '../staker/connection.ts'
 import type { TestChainFlag } from '../support/flags.ts'
 import { createPageLoader } from './loader.ts'
 import { checkPublicRpcUrl, writePage } from './write.ts'
@@ -23,17 +23,18 @@ export async function page(flags: Flags): Promise<void> {
   if (publicRpcUrl !== undefined && write === undefined)
     throw new InvalidArgumentError('--public-rpc-url is only for a hosted page: add --write, or leave it out')
   const {
-    network: { chainId, addresses, provider },
+    chainId,
+    provider,
     isVerified,
-  } = await connectTrusted(flags, 'leaving')
-  const mode = isVerified ? {} : { isLeaveOnly: true }
+    deployment: { addresses },
+  } = await connectForLeaving(flags)
+  const deployment = { chainId, addresses, ...(!isVerified && { isLeaveOnly: true }) }
   if (!isVerified) console.error(`${UNVERIFIED_WARNING} The page offers only withdrawals.`)
-  const { registry } = addresses
   provider.destroy()
   const files = createPageLoader()
   if (write !== undefined) {
     if (publicRpcUrl !== undefined) await checkPublicRpcUrl(publicRpcUrl, rpcUrl, chainId)
-    writePage(write, await files(), { chainId: Number(chainId), registry, publicRpcUrl, ...mode })
+    writePage(write, await files(), { ...deployment, publicRpcUrl })
     console.log(`The page is in ${write}: put this directory on any web host.`)
     if (publicRpcUrl === undefined)
       console.log('Visitors see no figures until they connect a wallet. To change that, add --public-rpc-url.')
@@ -41,11 +42,11 @@ export async function page(flags: Flags): Promise<void> {
   }
   const prover = beaconUrl && {
     buildProofCall: createProofCallBuilder(
-      { rpcUrls: [rpcUrl], beaconUrls: [beaconUrl], registry },
+      { rpcUrls: [rpcUrl], beaconUrls: [beaconUrl], addresses },
       new AbortController().signal,
     ),
   }
-  const { url } = await servePage({ files, registry, rpcUrls: [rpcUrl], ...prover, ...mode }, port).catch(
+  const { url } = await servePage({ ...deployment, files, rpcUrls: [rpcUrl], ...prover }, port).catch(
     (cause: unknown) => {
       throw new InvalidArgumentError(
         `cannot serve the page on port ${port}: ${describeListenFailure(cause)}; give another --port`,

@@ -5,15 +5,11 @@ import { InvalidArgumentError } from 'commander'
 import { getErrorMessage } from '#common/errors.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import type { PageFile } from '#dapp/server/files.ts'
+import { type PageDeployment, toPageSettings } from '#dapp/server/handler.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 
 /** What a hosted page is told about its deployment. All of it is published. */
-export type HostedSettings = {
-  readonly chainId: number
-  readonly registry: string
-  readonly publicRpcUrl?: string | undefined
-  readonly isLeaveOnly?: boolean
-}
+export type HostedSettings = PageDeployment & { readonly publicRpcUrl?: string | undefined }
 
 const OWN_HOST_ONLY = "connect-src 'self'"
 
@@ -21,7 +17,8 @@ const OWN_HOST_ONLY = "connect-src 'self'"
 export function writePage(directory: string, files: readonly PageFile[], settings: HostedSettings): void {
   const { publicRpcUrl } = settings
   const policy = publicRpcUrl === undefined ? OWN_HOST_ONLY : `${OWN_HOST_ONLY} ${new URL(publicRpcUrl).origin}`
-  for (const { name, content } of [...files, { name: 'network.json', content: JSON.stringify(settings) }]) {
+  const json = JSON.stringify({ ...toPageSettings(settings), publicRpcUrl })
+  for (const { name, content } of [...files, { name: 'network.json', content: json }]) {
     const path = join(directory, name)
     mkdirSync(dirname(path), { recursive: true })
     writeFileSync(path, name === 'index.html' ? content.replace(OWN_HOST_ONLY, policy) : content)

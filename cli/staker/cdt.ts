@@ -9,6 +9,7 @@ import {
   confirmAndSend,
   connect,
   connectAccount,
+  connectLeavingAccount,
   printResult,
   type ReadFlags,
   resolveAddress,
@@ -64,7 +65,7 @@ async function describeEarnings(
 }
 
 export async function claim(positionId: bigint, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { skipVerification: true })
+  const account = await connectLeavingAccount(flags)
   const summary = [
     `Claim what position ${positionId} has earned. You receive ${await describeEarnings(account, positionId)}.`,
   ]
@@ -81,7 +82,7 @@ export async function claim(positionId: bigint, flags: WalletFlags): Promise<voi
 }
 
 export async function unlock(positionId: bigint, amount: bigint, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { skipVerification: true })
+  const account = await connectLeavingAccount(flags)
   const what = `${formatExactEth(amount)} CDT of position ${positionId}`
   const summary = [`Unlock ${what}. You receive them, and ${await describeEarnings(account, positionId)}.`]
   const transactions = [unlockCdt(account.network, positionId, amount)]

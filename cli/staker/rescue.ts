@@ -13,12 +13,12 @@ import * as upkeep from '#upkeep/rescue/rescue.ts'
 import type { Account, Progress } from '#upkeep/staker/account.ts'
 import { type Amount, readHoldings, readOpenRequests } from '#upkeep/staker/requests.ts'
 import {
-  connectAccount,
+  connectUpkeepAccount,
   formatGasFee,
-  type Payer,
   printResult,
   sumGasFees,
   toReceiptJson,
+  type UpkeepPayer,
   type WalletFlags,
 } from './connection.ts'
 
@@ -59,7 +59,7 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 }
 
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
-async function printStep(account: Payer, call: Call | undefined): Promise<void> {
+async function printStep(account: UpkeepPayer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
   const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
   const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
@@ -72,7 +72,7 @@ async function estimateProofGas({ network }: Account): Promise<bigint> {
 }
 
 export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags, { isLeaving: true })
+  const account = await connectUpkeepAccount(flags)
   const { network, address } = account
   const options = { ...createRunOptions(flags, flags.json || flags.print ? console.error : console.log), amount }
   if (flags.print && amount !== 'all')
@@ -109,7 +109,7 @@ export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> 
 }
 
 export async function proveBalances(flags: BeaconFlags): Promise<void> {
-  const account = await connectAccount(flags, { isLeaving: true })
+  const account = await connectUpkeepAccount(flags)
   const { network } = account
   const options = createRunOptions(flags, () => undefined)
   if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))

@@ -4,9 +4,9 @@ import { getLatestView } from '#client/network.ts'
 import { getDepositNotices, getStoppedEarningWarning } from '#client/notices.ts'
 import { convertToAssets, getOverview } from '#client/queries.ts'
 import { formatEth, formatExactEth, WEI_PER_GWEI } from '#common/amounts.ts'
-import { type Account, StakerError } from '#upkeep/staker/account.ts'
-import { type Amount, readHoldings } from '#upkeep/staker/requests.ts'
-import { confirmAndSend, connectAccount, type WalletFlags } from './connection.ts'
+import { StakerError } from '#upkeep/staker/account.ts'
+import { type Amount, type Holder, readHoldings } from '#upkeep/staker/requests.ts'
+import { confirmAndSend, connectAccount, connectLeavingAccount, type WalletFlags } from './connection.ts'
 import { formatNotice, TEXT_STYLE } from './format.ts'
 
 export async function stake(amount: bigint, flags: WalletFlags): Promise<void> {
@@ -54,7 +54,7 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
 }
 
 export async function unwrap(requested: Amount, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { skipVerification: true })
+  const account = await connectLeavingAccount(flags)
   const { network, address } = account
   const { overview, wrapped } = await readHoldings(account)
   const amount = requested === 'all' ? wrapped : requested
@@ -81,7 +81,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
  * Reads a token balance after a successful transaction. It is null if the node has stopped answering: the command must
  * not fail then, or the user would send the transaction again.
  */
-async function readNewBalance(account: Account, token: 'bETH' | 'wbETH') {
+async function readNewBalance(account: Holder, token: 'bETH' | 'wbETH') {
   const holdings = await readHoldings(account).catch(() => null)
   if (holdings === null) return { balance: null, text: `run "openpools balance" to see your ${token}` }
   const balance = token === 'bETH' ? holdings.balance : holdings.wrapped

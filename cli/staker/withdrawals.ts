@@ -13,10 +13,11 @@ import { explainError } from '#client/refusals.ts'
 import { estimateClaimPeriod, estimateWaits } from '#client/wait-times.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
-import { type Account, StakerError } from '#upkeep/staker/account.ts'
+import { StakerError } from '#upkeep/staker/account.ts'
 import {
   type Amount,
   buildRequestCalls,
+  type Holder,
   parseClaimedAmount,
   parseWithdrawalRequest,
   readHoldings,
@@ -26,7 +27,7 @@ import { askYesOrNo } from '../support/confirm.ts'
 import {
   confirmAndSend,
   connect,
-  connectAccount,
+  connectLeavingAccount,
   printResult,
   type ReadFlags,
   resolveAddress,
@@ -61,7 +62,7 @@ export async function showRequests(owner: Address | undefined, flags: ReadFlags)
 }
 
 export async function withdraw(requested: Amount, flags: WalletFlags): Promise<void> {
-  const account = await connectAccount(flags, { skipVerification: true })
+  const account = await connectLeavingAccount(flags)
   const holdings = await readHoldings(account)
   const transactions = buildRequestCalls(account, holdings, requested)
   const { network } = account
@@ -102,7 +103,7 @@ const POLL_GROWTH = 1.2
  * @throws StakerError NOTHING_TO_CLAIM if the user does not want to wait.
  */
 async function waitForPayment(
-  account: Account,
+  account: Holder,
   requestId: bigint | undefined,
   flags: ClaimFlags,
 ): Promise<readonly WithdrawalRequest[]> {
@@ -142,7 +143,7 @@ async function waitForPayment(
 }
 
 export async function claim(requestId: bigint | undefined, flags: ClaimFlags): Promise<void> {
-  const account = await connectAccount(flags, { skipVerification: true })
+  const account = await connectLeavingAccount(flags)
   const { network, address } = account
   const open = await waitForPayment(account, requestId, flags)
   const requestIds =

@@ -57,7 +57,19 @@ export type Approval = GasQuote & {
   send(wallet: Wallet, transaction: Unsigned, sender?: Sender): Promise<TransactionReceipt>
 }
 type Sender = (wallet: Wallet, transaction: Unsigned, limits: GasApproval) => Promise<TransactionReceipt>
-type PayingAccount = { readonly provider: Provider; readonly address: string }
+type PayingAccount = {
+  readonly provider: Provider
+  readonly address: string
+  /** The addresses of the deployment by name, so that the summary can name the contracts that are called. */
+  readonly contracts?: Readonly<Record<string, string>>
+}
+
+/** Returns the summary's lines for the contracts that get the transactions, and with them any ETH or approval. */
+function formatContracts({ contracts = {} }: PayingAccount, transactions: readonly Unsigned[]): readonly string[] {
+  return Object.entries(contracts)
+    .filter(([, address]) => transactions.some(({ to }) => to?.toLowerCase() === address.toLowerCase()))
+    .map(([name, address]) => `  contract ${name} at ${getAddress(address)}`)
+}
 
 /**
  * What is shown is what is signed: every command that sends builds its transactions first, and passes them here. This
@@ -93,6 +105,7 @@ export async function approvePlan(
   await options.ask([
     ...plan.summary,
     `  account  ${from} on chain ${chainId}`,
+    ...formatContracts(payer, transactions),
     ...(value > 0n ? [`  sends    ${formatEth(value)}`] : []),
     `  gas      ${cost}${hasDependentTransaction ? ', and more for the second transaction' : ''}`,
   ])

@@ -256,7 +256,7 @@ export const testChain = (): Option =>
     '--test-chain <id>',
     'a chain whose ETH is worth nothing: there, only the code of a deployment is checked',
   ).argParser(parseChainId)
-export type TestChainFlag = { readonly testChain?: bigint }
+export type TestChainFlag = { readonly testChain?: bigint | undefined }
 export const operatorUrl = (): Option =>
   setting('--url <url>', 'HTTP address of the operator').argParser(parseUrl).default('http://127.0.0.1:8645')
 export const httpPort = (): Option =>

@@ -1,21 +1,38 @@
+import type { RegistryListing } from '#client/deployment.ts'
 import { toAddress } from '#common/parse.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
-import { findExemption, type TrustRequest } from '#deploy/verify/exemptions.ts'
-import { assertTrusted } from '#deploy/verify/trust.ts'
+import type { TrustRequest } from '#deploy/verify/exemptions.ts'
+import { assertTrusted, type VerifiedDeployment } from '#deploy/verify/trust.ts'
+import { readPlan } from '#deploy/verify/verify.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
-import type { DeploymentId } from '#operator/signer/verification.ts'
-import { ChainError } from '#rpc/errors.ts'
+import type { DeploymentId, VerificationRecord } from '#operator/signer/verification.ts'
+import { ChainError, isHistoryPruned } from '#rpc/errors.ts'
+import { checkRecords } from './records.ts'
 
+/** A verdict that may rest on a record. It is no `VerifiedDeployment`, so the owner's ETH cannot be sent with it. */
 type Trust = {
+  readonly listing: RegistryListing
   readonly chainId: bigint
   /** What was checked, for the user. */
   readonly description: string
   /** Set only if the deployment has just passed a full verification. */
-  readonly fullyVerified?: DeploymentId
+  readonly fullyVerified?: VerificationRecord | undefined
 }
 
-/** Looks for the keys' verification record. Commands that send the owner's ETH must not pass one. */
-type RecordLookup = (deployment: DeploymentId) => Promise<boolean> | boolean
+/** Returns the keys' verification records. */
+type RecordLookup = (deployment: DeploymentId) => Promise<readonly VerificationRecord[]>
+
+/** Returns what to record of a deployment. Undefined unless it has passed the full verification. */
+export const toVerificationRecord = ({
+  chainId,
+  addresses,
+  origin,
+}: VerifiedDeployment): VerificationRecord | undefined =>
+  origin && {
+    chainId: String(chainId),
+    registry: toAddress(addresses.registry),
+    origin: { ...origin, creator: toAddress(origin.creator) },
+  }
 
 /** Creates the error for a deployment that has neither its old blocks nor a verification record. */
 export const createNoRecordError = ({ registry }: DeploymentId): ChainError =>
@@ -25,25 +42,28 @@ export const createNoRecordError = ({ registry }: DeploymentId): ChainError =>
   )
 
 /**
- * Connects to `rpcUrl` and runs `assertTrusted`, for commands that have no provider yet.
- * @param wasVerified asked only if the client has pruned the deployment's blocks, and all other checks have passed
+ * Connects to `rpcUrl` and runs `assertTrusted`, for commands that send none of the owner's ETH.
+ * @param listRecords asked only if the client has pruned the deployment's blocks, and all other checks have passed
  * @throws Like `assertTrusted`.
  * @throws WalletError
  */
 export async function assertDeploymentTrusted(
   flags: TrustRequest & { readonly rpcUrl: string },
-  wasVerified?: RecordLookup,
+  listRecords: RecordLookup,
 ): Promise<Trust> {
   const provider = await connectProvider(flags.rpcUrl)
   const { chainId } = await provider.getNetwork()
   const deployment = { chainId: String(chainId), registry: toAddress(flags.registry) }
   try {
-    const description = await assertTrusted(provider, flags)
-    return { chainId, description, ...(findExemption(chainId, flags) === undefined && { fullyVerified: deployment }) }
-  } catch (error) {
-    if (wasVerified === undefined || !(error instanceof ChainError) || error.code !== 'HISTORY_PRUNED') throw error
-    if (!(await wasVerified(deployment))) throw createNoRecordError(deployment)
-    return { chainId, description: 'was verified earlier for these keys' }
+    const listing = await readPlan(provider, flags.registry)
+    const verified = await assertTrusted(provider, flags, listing).catch((error: unknown) => {
+      if (!isHistoryPruned(error)) throw error
+    })
+    if (verified !== undefined)
+      return { chainId, listing, description: verified.description, fullyVerified: toVerificationRecord(verified) }
+
+    if (!checkRecords(await listRecords(deployment), listing.addresses)) throw createNoRecordError(deployment)
+    return { chainId, listing, description: 'was verified earlier for these keys' }
   } finally {
     provider.destroy()
   }
@@ -55,10 +75,10 @@ export async function assertDeploymentTrusted(
  */
 export async function assertDeploymentTrustedByBest(
   { rpcUrls, beaconUrls, ...request }: TrustRequest & Readonly<Record<'rpcUrls' | 'beaconUrls', readonly string[]>>,
-  wasVerified: RecordLookup,
+  listRecords: RecordLookup,
 ): Promise<Trust> {
   const {
     rpcUrls: [rpcUrl = ''],
   } = await rankNodes({ rpcUrls, beaconUrls, registry: toAddress(request.registry) })
-  return assertDeploymentTrusted({ ...request, rpcUrl }, wasVerified)
+  return assertDeploymentTrusted({ ...request, rpcUrl }, listRecords)
 }

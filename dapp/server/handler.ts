@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname } from 'node:path'
+import type { ContractName } from '#client/typed-calls.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { record, text } from '#common/schema.ts'
@@ -26,11 +27,28 @@ const HEADERS = {
   'cache-control': 'no-cache',
 }
 
-export type PageSource = {
+/**
+ * The deployment of a page, served or written. The page sends only to these addresses and on this chain, whatever a
+ * node says later.
+ */
+export type PageDeployment = {
+  readonly chainId: bigint
+  readonly addresses: Readonly<Record<ContractName, string>>
+  /** The deployment could not be verified, so the page offers only withdrawals. */
+  readonly isLeaveOnly?: boolean
+}
+
+/** Returns the part of `network.json` that names the deployment. */
+export const toPageSettings = ({ chainId, addresses, isLeaveOnly }: PageDeployment) => ({
+  chainId: Number(chainId),
+  registry: addresses.registry,
+  addresses,
+  isLeaveOnly,
+})
+
+export type PageSource = PageDeployment & {
   /** Returns the built page. It is called for each request of a file. */
   readonly files: () => Promise<readonly PageFile[]>
-  /** Address of the network's registry. */
-  readonly registry: string
   /**
    * The execution clients, in order of preference. Their URLs may contain API keys, so the browser never gets such a
    * URL.
@@ -38,40 +56,19 @@ export type PageSource = {
   readonly rpcUrls: readonly string[]
   /** Builds the calls of a balance proof, which the user's wallet sends. It needs a beacon node. */
   readonly buildProofCall?: BuildProofCall
-  /** The deployment could not be verified, so the page offers only withdrawals. */
-  readonly isLeaveOnly?: boolean
 }
 
 /** Handles requests for a page at a loopback address, and rejects all others. Never throws. */
 export type PageHandler = (request: IncomingMessage, response: ServerResponse) => void
 
 /** Returns a handler that serves the page, and forwards its JSON-RPC requests to the execution clients. */
-export function createPageHandler({ files, registry, rpcUrls, buildProofCall, isLeaveOnly }: PageSource): PageHandler {
-  let cachedChainId: bigint | undefined
-  const getChainId = async (): Promise<bigint> => {
-    if (cachedChainId !== undefined) return cachedChainId
-    const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'eth_chainId', params: [] })
-    const { result } = JSON.parse(await forwardRpc(body, { rpcUrls, allowSend: false })) as {
-      readonly result?: unknown
-    }
-    if (typeof result !== 'string' || !/^0x[0-9a-f]+$/i.test(result))
-      throw new Error('the execution client does not answer')
-    cachedChainId = BigInt(result)
-    return cachedChainId
-  }
+export function createPageHandler({ files, rpcUrls, buildProofCall, ...deployment }: PageSource): PageHandler {
+  const isLocal = isLocalChain(deployment.chainId)
   const getContent = async (name: string): Promise<string | undefined> => {
     if (name === 'network.json') {
       const canProveBalances = buildProofCall !== undefined
-      const chainId = await getChainId()
-      const walletRpcUrl = isLocalChain(chainId) ? rpcUrls.find(isBareLoopbackUrl) : undefined
-      return JSON.stringify({
-        chainId: Number(chainId),
-        registry,
-        rpc: 'rpc',
-        walletRpcUrl,
-        canProveBalances,
-        isLeaveOnly,
-      })
+      const walletRpcUrl = isLocal ? rpcUrls.find(isBareLoopbackUrl) : undefined
+      return JSON.stringify({ ...toPageSettings(deployment), rpc: 'rpc', walletRpcUrl, canProveBalances })
     }
     return (await files()).find((file) => file.name === name)?.content
   }
@@ -107,8 +104,7 @@ export function createPageHandler({ files, registry, rpcUrls, buildProofCall, is
     if (request.method === 'POST' && path === '/rpc') {
       const body = await readBody(request)
       if (body === undefined) return void response.writeHead(413, HEADERS).end()
-      const allowSend = await getChainId().then(isLocalChain, () => false)
-      const result = await forwardRpc(body, { rpcUrls, allowSend })
+      const result = await forwardRpc(body, { rpcUrls, allowSend: isLocal })
       return void response.writeHead(200, { ...HEADERS, 'content-type': 'application/json' }).end(result)
     }
     if (request.method === 'POST' && path === '/proof' && buildProofCall !== undefined)

@@ -8,9 +8,6 @@ export type ProofCall = { readonly to: string; readonly data: string }
 /** The call, or why there is none. */
 export type ProofResponse = { readonly call: ProofCall | undefined } | { readonly reason: string }
 
-/** The URLs of the nodes, and the address of the deployment's registry. */
-export type ProverConfig = Omit<Clients, 'registry'> & { readonly registry: string }
-
 const HEAP_MB = 1_024
 /** The idle time after which the thread ends. It is longer than most users need to sign a transaction. */
 const IDLE_MS = 120_000
@@ -20,13 +17,13 @@ const IDLE_MS = 120_000
  * on demand, because Lodestar can load only one preset per thread. `signal` ends the thread.
  */
 export function createProofCallBuilder(
-  { rpcUrls, beaconUrls, registry }: ProverConfig,
+  { rpcUrls, beaconUrls, addresses }: Clients,
   signal: AbortSignal,
 ): BuildProofCall {
   const thread = openThread<bigint, ProofResponse>({
     task: 'build a balance proof',
     module: new URL('./proof-thread.ts', import.meta.url),
-    data: { rpcUrls, beaconUrls, registry } satisfies ProverConfig,
+    data: { rpcUrls, beaconUrls, addresses } satisfies Clients,
     heapMb: HEAP_MB,
     idleMs: IDLE_MS,
   })

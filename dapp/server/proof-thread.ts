@@ -2,27 +2,27 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { getErrorMessage } from '#common/errors.ts'
-import { toAddress, toEpoch, toSlot } from '#common/parse.ts'
+import { toEpoch, toSlot } from '#common/parse.ts'
 import { formatTime } from '#common/text.ts'
 import { createReader, toTransactionRequest } from '#contracts/contracts.ts'
-import { openClients } from '#upkeep/clients.ts'
+import { type Clients, openClients } from '#upkeep/clients.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { SnapshotSelector } from '#upkeep/state/snapshots.ts'
 import { getSlotTimestamp } from '#upkeep/task.ts'
 import { getNextProofCall } from '#upkeep/tasks/balance-proofs.ts'
 import { readWithdrawalRequest } from '#upkeep/tasks/withdrawals.ts'
-import type { ProofCall, ProofResponse, ProverConfig } from './proof-calls.ts'
+import type { ProofCall, ProofResponse } from './proof-calls.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
 const port = parentPort
-const { registry, ...urls }: ProverConfig = workerData
+const config: Clients = workerData
 const { signal } = new AbortController()
 const snapshots = new SnapshotSelector()
 let clients: ReturnType<typeof openClients> | undefined
 
 /** Connects at the first call, and again after a failed attempt. */
 function connect(): ReturnType<typeof openClients> {
-  clients ??= openClients({ ...urls, registry: toAddress(registry) }, signal).catch((error: unknown) => {
+  clients ??= openClients(config, signal).catch((error: unknown) => {
     clients = undefined
     throw error
   })
@@ -35,7 +35,7 @@ async function buildNextCall(requestId: bigint): Promise<ProofCall | undefined> 
   const head = { slot: toSlot(slot), epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)) }
   const contracts = createReader({ rpc, deployment })
   // The payer only matters for gas estimates, which are the same for any sender.
-  const payer = toAddress(registry)
+  const payer = deployment.addresses.registry
   const context = { payer, contracts, beacon, proofs, snapshots, signal, ...head }
   const { requestedAt } = await readWithdrawalRequest(context, requestId)
   if (requestedAt === 0n) return undefined

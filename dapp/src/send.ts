@@ -1,5 +1,6 @@
 import type { Call } from '#client/actions.ts'
 import { type Network, openNetwork } from '#client/network.ts'
+import { listFalseAddresses } from '#client/origin.ts'
 import { computeGasLimit } from '#rpc/gas-limit.ts'
 import { isLeaveOnly, pageChainId } from './state.ts'
 import {
@@ -47,15 +48,14 @@ const verifiedNetworks = new WeakMap<Connection['provider'], Network>()
 
 /**
  * @throws Error unless the wallet is on the page's chain, and its node reports the same contract addresses as the
- *   page's node. Otherwise a single malicious node could direct users' ETH to any address.
+ *   page's node. This is a second opinion for a page whose addresses could not be derived, such as one for leaving.
  */
 export async function assertSameDeployment(wallet: Connection, network: Network): Promise<void> {
   await assertChain(wallet)
   const { provider } = wallet
   if (verifiedNetworks.get(provider) === network) return
   const { addresses } = await openNetwork(getWalletNode(wallet), network.addresses.registry)
-  const names = Object.keys(addresses) as (keyof Network['addresses'])[]
-  if (names.some((name) => addresses[name] !== network.addresses[name])) throw new Error(DEPLOYMENT_MISMATCH)
+  if (listFalseAddresses(addresses, network.addresses).length > 0) throw new Error(DEPLOYMENT_MISMATCH)
   verifiedNetworks.set(provider, network)
 }
 

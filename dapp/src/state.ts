@@ -1,6 +1,7 @@
 import { batch, computed, signal, useSignal, useSignalEffect } from '@preact/signals'
 import type { AbstractProvider } from 'ethers'
 import { useRef } from 'preact/hooks'
+import type { Addresses } from '#client/contracts.ts'
 import { ClientError } from '#client/errors.ts'
 import { getPriceHistory, type PricePoint } from '#client/history.ts'
 import { type BlockView, getLatestView, type Network, openNetwork } from '#client/network.ts'
@@ -16,6 +17,8 @@ import { connection, getWalletNode, reconnect } from './wallet.ts'
 type Settings = {
   readonly chainId: number
   readonly registry: string
+  /** All contracts. The page refuses a node that reports other addresses. */
+  readonly addresses: Addresses
   /** The JSON-RPC endpoint of the page's own server, relative to the page. All reads go there. */
   readonly rpc?: string
   /** A public node that the host has named. The page reads from it only until a wallet is on the page's chain. */
@@ -131,10 +134,10 @@ export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
   let source: AbstractProvider | undefined
   try {
-    const { registry } = await loadSettings()
+    const { registry, addresses } = await loadSettings()
     source = provider.value
     if (source === undefined) return
-    const opened = store.network.value ?? (await openNetwork(source, registry))
+    const opened = store.network.value ?? (await openNetwork(source, registry, { addresses }))
     if (source !== provider.value) return
     store.network.value ??= opened
     const network = store.network.value
@@ -210,6 +213,8 @@ async function loadSettings(): Promise<Settings> {
   const response = await fetch('./network.json')
   if (!response.ok) throw new ClientError('NO_ANSWER', {})
   const settings = (await response.json()) as Settings
+  if (settings.addresses === undefined)
+    throw new Error('This page’s network.json lists no addresses. Its host has to write the page again.')
   const rpcUrl = getHostRpcUrl(settings)
   const testAccount = rpcUrl && isLocalChain(BigInt(settings.chainId)) && (await import('./test-account.ts'))
   // Refreshes overlap, so another one may have been faster.

@@ -2,6 +2,7 @@ import { AbiCoder, keccak256 } from 'ethers'
 import { getInterface, toPlainObject } from '#client/contracts.ts'
 import { findCreations } from '#client/creations.ts'
 import { getLatestView, type Network } from '#client/network.ts'
+import { deriveAddresses, listFalseAddresses } from '#client/origin.ts'
 import { isLocalChain, isTestChain } from '#common/local-chain.ts'
 import type { SourceManifest } from './source-manifest.ts'
 
@@ -32,7 +33,7 @@ const listDifferences = (values: Values, expected: Values): readonly string[] =>
 export async function verify(network: Network): Promise<Verdict> {
   const { read } = await getLatestView(network)
   const deployment = await read('registry', 'deployment')
-  const addresses: Values = toPlainObject(deployment.addresses)
+  const addresses: Readonly<Record<string, string>> = toPlainObject(deployment.addresses)
   const chain: Values = toPlainObject(deployment.chain)
   const parameters: Values = toPlainObject(deployment.parameters)
   const types = getInterface('registry').getFunction('deployment')?.outputs ?? []
@@ -47,7 +48,11 @@ export async function verify(network: Network): Promise<Verdict> {
       ),
     ),
   )
-  const faults: string[] = []
+  // The verdict has to be about the contracts that the page pays, and a node can forge everything but their origin.
+  const creation = creations.get(network.addresses.registry.toLowerCase())
+  const derived = creation === undefined ? {} : deriveAddresses({ creator: creation.from, nonce: creation.nonce })
+  const misplaced = new Set([network.addresses, derived].flatMap((pinned) => listFalseAddresses(addresses, pinned)))
+  const faults = [...misplaced].map((name) => `The contract “${name}” has a false address.`)
   for (const { name, hash, bytes, takes } of SOURCE.contracts) {
     const transaction = creations.get(String(addresses[name]).toLowerCase())
     const indices = takes.map((part) => PARTS.indexOf(part))

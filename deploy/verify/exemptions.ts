@@ -1,7 +1,8 @@
 // The deployments that are trusted without their creation transactions. Unlike trust.ts, this loads no contract code.
 
-import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { findPublishedRegistry } from '#client/registries.ts'
 import { isLocalChain } from '#common/local-chain.ts'
+import { DeployError } from '../errors.ts'
 
 export const MAINNET = 1n
 
@@ -16,6 +17,21 @@ export function findExemption(
   chainId: bigint,
   { registry, testChain }: TrustRequest,
 ): 'builtIn' | 'testChain' | undefined {
-  if (PUBLISHED_REGISTRIES[String(chainId)]?.toLowerCase() === registry.toLowerCase()) return 'builtIn'
+  if (findPublishedRegistry(chainId)?.toLowerCase() === registry.toLowerCase()) return 'builtIn'
   return isLocalChain(chainId) || (chainId === testChain && chainId !== MAINNET) ? 'testChain' : undefined
+}
+
+/**
+ * Checks a node's chain against --test-chain. Otherwise a node could pose as a test chain's, and get a transaction
+ * signed for a chain with real ETH.
+ * @throws DeployError NOT_VERIFIED
+ */
+export function assertDeclaredChain(chainId: bigint, { testChain }: Pick<TrustRequest, 'testChain'>): void {
+  if (testChain === undefined || testChain === chainId) return
+  const fix =
+    chainId === MAINNET
+      ? 'To use mainnet, remove --test-chain'
+      : `If that chain is meant, and its ETH is worth nothing, give --test-chain ${chainId}`
+  const message = `--test-chain is ${testChain}, but the execution client is on chain ${chainId}: check --rpc-url. ${fix}`
+  throw new DeployError('NOT_VERIFIED', message, { chainId })
 }

@@ -39,7 +39,7 @@ const files = createPageLoader()
 const [network] = await Promise.all([startDevNetwork(await choosePort(flags.port)), files().catch(() => undefined)])
 const { rpcUrl } = network
 const { registry } = network.addresses
-const pageSource = { files, registry, rpcUrls: [rpcUrl] }
+const pageSource = { files, chainId: network.chainId, addresses: network.addresses, rpcUrls: [rpcUrl] }
 const page = await servePage(pageSource, await choosePort(flags.pagePort))
 
 console.log(`

@@ -16,13 +16,16 @@ export type Call = {
   readonly value: bigint
 }
 
-/** Builds a call that sends no ETH. */
+/** A call that sends no ETH and approves no token, so a fake contract can take nothing but its gas. */
+export type LeavingCall = Call & { readonly value: 0n }
+
+/** Builds a call that sends no ETH. An action that approves a token has to return it as a plain `Call`. */
 function buildCall<C extends ContractName, M extends MethodName<C>>(
   { addresses }: Network,
   contract: C,
   method: M,
   args: MethodArgs<C, M>,
-): Call {
+): LeavingCall {
   return { to: addresses[contract], data: encodeCall(contract, method, args), value: 0n }
 }
 
@@ -55,7 +58,7 @@ export function depositWrapped(network: Network, amount: bigint, receiver: strin
  * @example
  * await signer.sendTransaction(requestWithdrawal(network, parseEther('0.5')))
  */
-export function requestWithdrawal(network: Network, amount: bigint | 'all'): Call {
+export function requestWithdrawal(network: Network, amount: bigint | 'all'): LeavingCall {
   return buildCall(network, 'withdrawalQueue', 'requestWithdrawal', [amount === 'all' ? MaxUint256 : amount])
 }
 
@@ -68,7 +71,7 @@ export function withdraw(
   overview: Overview,
   position: Position & { readonly address: string },
   amount: bigint | 'all',
-): readonly Call[] {
+): readonly LeavingCall[] {
   const { totalAssets, totalShares } = overview
   const missingShares =
     amount === 'all' ? position.wrapped : (amount * totalShares + totalAssets - 1n) / totalAssets - position.shares
@@ -86,7 +89,7 @@ export function withdraw(
  * const requestIds = requests.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
  * await signer.sendTransaction(claim(network, requestIds, account))
  */
-export function claim(network: Network, requestIds: readonly bigint[], receiver: string): Call {
+export function claim(network: Network, requestIds: readonly bigint[], receiver: string): LeavingCall {
   return buildCall(network, 'withdrawalQueue', 'claimWithdrawals', [requestIds, receiver])
 }
 
@@ -98,7 +101,7 @@ export async function claimInBatches(
   network: Network,
   requestIds: readonly bigint[],
   owner: string,
-): Promise<readonly Call[]> {
+): Promise<readonly LeavingCall[]> {
   const measure = {
     bytes: ({ data }: Call) => dataLength(data),
     gas: (call: Call) =>
@@ -107,7 +110,7 @@ export async function claimInBatches(
         throw error
       }),
   }
-  const calls: Call[] = []
+  const calls: LeavingCall[] = []
   const remaining = [...requestIds]
   while (remaining.length > 0) {
     const buildClaim = (size: number) => claim(network, remaining.slice(0, size), owner)
@@ -152,7 +155,7 @@ export function wrapWithPermit(network: Network, amount: bigint, receiver: strin
  * const { wrapped } = await getPosition(network, view, account)
  * await signer.sendTransaction(unwrap(network, wrapped, account))
  */
-export function unwrap(network: Network, shares: bigint, owner: string): Call {
+export function unwrap(network: Network, shares: bigint, owner: string): LeavingCall {
   return buildCall(network, 'wrappedBondEther', 'redeem', [shares, owner, owner])
 }
 
@@ -165,22 +168,22 @@ export function lockCdt(network: Network, amount: bigint): readonly [Call, Call]
 }
 
 /** Builds the call that pays out, in bETH, what a position of locked CDT has earned. */
-export function claimCdt(network: Network, positionId: bigint): Call {
+export function claimCdt(network: Network, positionId: bigint): LeavingCall {
   return buildCall(network, 'cdtStaking', 'claim', [positionId])
 }
 
 /** Builds the call that pays out what a position has earned, and returns `amount` of its CDT. */
-export function unlockCdt(network: Network, positionId: bigint, amount: bigint): Call {
+export function unlockCdt(network: Network, positionId: bigint, amount: bigint): LeavingCall {
   return buildCall(network, 'cdtStaking', 'unlock', [positionId, amount])
 }
 
 /** Builds the call that turns an unpaid withdrawal request back into bETH. It works only after a wind-down. */
-export function reclaimShares(network: Network, requestId: bigint): Call {
+export function reclaimShares(network: Network, requestId: bigint): LeavingCall {
   return buildCall(network, 'withdrawalQueue', 'reclaimShares', [requestId])
 }
 
 /** Builds the call that pays the sender its part of all remaining ETH. It works only after a wind-down. */
-export function redeem(network: Network): Call {
+export function redeem(network: Network): LeavingCall {
   return buildCall(network, 'windDown', 'redeem', [])
 }
 
@@ -193,16 +196,16 @@ export function addBond(network: Network, producerId: number, amount: bigint): C
 }
 
 /** Builds the call by which a producer leaves for good. It gets no new seats, and serves its current terms to their end. */
-export function leaveNetwork(network: Network, producerId: number): Call {
+export function leaveNetwork(network: Network, producerId: number): LeavingCall {
   return buildCall(network, 'producers', 'leaveNetwork', [producerId])
 }
 
 /** Builds the call that returns the bond of a producer that has left to its owner, as bETH. */
-export function withdrawBond(network: Network, producerId: number): Call {
+export function withdrawBond(network: Network, producerId: number): LeavingCall {
   return buildCall(network, 'producers', 'withdrawBond', [producerId])
 }
 
 /** Builds the call that sends a producer's pay to its owner, in bETH and CDT. */
-export function claimPay(network: Network, producerId: number): Call {
+export function claimPay(network: Network, producerId: number): LeavingCall {
   return buildCall(network, 'payroll', 'claimPay', [producerId])
 }

@@ -8,6 +8,8 @@ import { isRefusal } from '#rpc/revert.ts'
  */
 export const MAX_DEPLOYMENT_BLOCKS = 512
 
+type Search = { readonly addresses: readonly string[]; readonly fromBlock: number; readonly blocks?: number }
+
 /**
  * Returns the transactions that created contracts, by address in lower case. Leaves out contracts
  * whose transaction was not found.
@@ -15,11 +17,11 @@ export const MAX_DEPLOYMENT_BLOCKS = 512
  */
 export async function findCreations(
   provider: Pick<AbstractProvider, 'getBlock' | 'getBlockNumber'>,
-  { addresses, fromBlock }: { readonly addresses: readonly string[]; readonly fromBlock: number },
+  { addresses, fromBlock, blocks = MAX_DEPLOYMENT_BLOCKS }: Search,
 ): Promise<ReadonlyMap<string, TransactionResponse>> {
   const wantedAddresses = new Set(addresses.map((address) => address.toLowerCase()))
   const creations = new Map<string, TransactionResponse>()
-  const lastBlock = Math.min(await provider.getBlockNumber(), fromBlock + MAX_DEPLOYMENT_BLOCKS - 1)
+  const lastBlock = Math.min(await provider.getBlockNumber(), fromBlock + blocks - 1)
   for (let blockNumber = fromBlock; blockNumber <= lastBlock && creations.size < wantedAddresses.size; blockNumber++) {
     const block = await provider.getBlock(blockNumber, true).catch((error: unknown) => {
       // Clients refuse a pruned block with code 4444, or with an error of their own.

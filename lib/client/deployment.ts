@@ -3,6 +3,8 @@ import type { Address, Hex, Root } from '#common/ids.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { isRevert } from '#rpc/revert.ts'
 import { createContractReader, type EthCall, getInterface, toPlainObject } from './contracts.ts'
+import { deriveAddresses, listFalseAddresses, type PinnedAddresses } from './origin.ts'
+import { findPublishedOrigin } from './registries.ts'
 import type { ContractName } from './typed-calls.ts'
 
 /** The address of each contract, in lower case. */
@@ -70,8 +72,23 @@ export type DeploymentParameters = {
 /**
  * Says why no deployment can be read.
  * - NOT_A_REGISTRY: the address of --registry holds no registry contract
+ * - FALSE_ADDRESS: the node reports a contract at an address that is not the deployment's: use another node
  */
-export class DeploymentError extends OpenPoolsError<'NOT_A_REGISTRY'> {}
+export class DeploymentError extends OpenPoolsError<'NOT_A_REGISTRY' | 'FALSE_ADDRESS'> {}
+
+/**
+ * Compares the addresses that a node has reported with addresses that do not depend on its word.
+ * @throws DeploymentError FALSE_ADDRESS
+ */
+export function assertAddresses(reported: PinnedAddresses, pinned: PinnedAddresses): void {
+  const contracts = listFalseAddresses(reported, pinned).join(', ')
+  if (contracts === '') return
+  const message = `the execution client reports a false address for ${contracts}. Either the client lies, or the registry ${reported.registry} is a fake: check --registry, and use another --rpc-url`
+  throw new DeploymentError('FALSE_ADDRESS', message, { contracts })
+}
+
+/** What a registry lists, as `readRegistry` returns it. */
+export type RegistryListing = Awaited<ReturnType<typeof readRegistry>>
 
 /** A deployment, as its registry contract describes it. */
 export type Deployment = {
@@ -84,10 +101,11 @@ export type Deployment = {
 
 /**
  * Reads what a registry lists, with all numbers as bigint and all addresses with their checksum.
- * @throws DeploymentError if there is no registry at the address.
+ * @param pinned Addresses that the registry has to list. Those of a published deployment are always pinned.
+ * @throws DeploymentError NOT_A_REGISTRY, or FALSE_ADDRESS if the node contradicts a pinned address.
  * @throws The error of `call` if the node fails.
  */
-export async function readRegistry(call: EthCall, registry: string) {
+export async function readRegistry(call: EthCall, registry: string, pinned: PinnedAddresses = {}) {
   const read = createContractReader({ registry }, call)
   const reading = Promise.all([read('registry', 'deployment'), read('registry', 'deploymentBlock')])
   const [{ addresses, chain, parameters }, deploymentBlock] = await reading.catch((error: unknown) => {
@@ -103,6 +121,11 @@ export async function readRegistry(call: EthCall, registry: string) {
     const message = `send no ETH to the deployment ${registry}: it names ${addresses.registry} as itself`
     throw new DeploymentError('NOT_A_REGISTRY', message, { registry })
   }
+
+  const published = findPublishedOrigin(registry)
+  if (published !== undefined) assertAddresses(addresses, deriveAddresses(published))
+  assertAddresses(addresses, pinned)
+
   return {
     addresses: toPlainObject(addresses),
     chain: toPlainObject(chain),
@@ -115,8 +138,12 @@ export async function readRegistry(call: EthCall, registry: string) {
  * Reads a deployment from its registry contract.
  * @throws Like `readRegistry`.
  */
-export async function readDeployment(call: EthCall, registry: Address): Promise<Deployment> {
-  const { addresses, chain, parameters, deploymentBlock } = await readRegistry(call, registry)
+export async function readDeployment(call: EthCall, registry: Address, pinned?: PinnedAddresses): Promise<Deployment> {
+  return toDeployment(await readRegistry(call, registry, pinned))
+}
+
+/** Converts what a registry lists into the operator's types. */
+export function toDeployment({ addresses, chain, parameters, deploymentBlock }: RegistryListing): Deployment {
   return {
     addresses: convertStruct('addresses', addresses) as ContractAddresses,
     chain: convertStruct('chain', chain) as ChainFacts,

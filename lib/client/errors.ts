@@ -7,6 +7,10 @@ const CLIENT_ERROR_MESSAGES = {
   NOT_PUBLISHED: ({ chainId }: ErrorData) =>
     `No Open Pools network is published for chain ${String(chainId)}. To use another, give the address of its registry.`,
   NO_ANSWER: () => 'The node gave no answer, or one that no deployment can give. Try again, or use another node.',
+  FALSE_ADDRESS: ({ contracts }: ErrorData) =>
+    `The node reports a false address for ${String(contracts)}. Use another node.`,
+  OTHER_CHAIN: ({ chainId, expected }: ErrorData) =>
+    `The node is on chain ${String(chainId)}, and not on chain ${String(expected)}. Use another node.`,
   FRESH_FORK: () =>
     'Hardhat runs no call on this fork until it has a block of its own. Send evm_mine once, or use openTestNetwork.',
 }
@@ -14,8 +18,8 @@ const CLIENT_ERROR_MESSAGES = {
 export type ClientErrorCode = keyof typeof CLIENT_ERROR_MESSAGES
 
 /**
- * A network could not be opened or read. `code` is `NOT_A_NODE`, `NO_NETWORK`, `NOT_PUBLISHED`, `NO_ANSWER` or
- * `FRESH_FORK`, and `data` has the details.
+ * A network could not be opened or read. `code` is `NOT_A_NODE`, `NO_NETWORK`, `NOT_PUBLISHED`, `NO_ANSWER`,
+ * `FALSE_ADDRESS`, `OTHER_CHAIN` or `FRESH_FORK`, and `data` has the details.
  * @example
  * await openNetwork(provider, registry).catch((error: unknown) => {
  *   if (error instanceof ClientError && error.code === 'NO_NETWORK') console.log('Is the wallet on the right chain?')

@@ -11,12 +11,13 @@ import {
   createWordReader,
   type ReadWords,
 } from './contracts.ts'
-import { DeploymentError, readRegistry } from './deployment.ts'
+import { DeploymentError, type RegistryListing, readRegistry } from './deployment.ts'
 import type { ModelParameters } from './economics/network.ts'
 import type { Genesis } from './epochs.ts'
 import { ClientError } from './errors.ts'
 import { splitIntoPages } from './network-state.ts'
-import { PUBLISHED_REGISTRIES } from './registries.ts'
+import type { PinnedAddresses } from './origin.ts'
+import { findPublishedRegistry } from './registries.ts'
 import type { ReadContract } from './typed-calls.ts'
 
 /** Hardhat's error for a call at the very block at which it has forked a chain that it does not know. */
@@ -89,12 +90,22 @@ async function toProvider(node: AbstractProvider | Eip1193Provider | string): Pr
   }
 }
 
+/** What the caller of `openNetwork` knows without asking the node. A node that says otherwise is refused. */
+export type Pins = {
+  readonly chainId?: bigint | number | undefined
+  /** Addresses by the name of their contract, as `openpools verify --json` prints them under `addresses`. */
+  readonly addresses?: PinnedAddresses | undefined
+}
+
 /**
  * Reads a deployment's addresses and parameters from its registry. It does not verify the deployment's code, so take
  * the address from a source that you trust, or check it with `openpools verify`.
  * @param node The http or https URL of a node, an EIP-1193 provider such as a wallet or a client of viem, or a provider
  *   of ethers.
  * @param registryAddress Without it, the published deployment of the node's chain is opened.
+ * @param pins Without pinned addresses, a lying node can direct your deposits and approvals to a thief. The addresses
+ *   of a published deployment are always pinned.
+ * @throws ClientError FALSE_ADDRESS or OTHER_CHAIN if the node contradicts a pin.
  * @throws ClientError NOT_A_NODE if `node` is none of these.
  * @throws ClientError NO_NETWORK if there is no registry at the address.
  * @throws ClientError NOT_PUBLISHED if an address is needed.
@@ -107,17 +118,41 @@ async function toProvider(node: AbstractProvider | Eip1193Provider | string): Pr
 export async function openNetwork(
   node: AbstractProvider | Eip1193Provider | string,
   registryAddress?: string,
+  pins: Pins = {},
 ): Promise<Network> {
   const provider = await toProvider(node)
   const { chainId } = await provider.getNetwork()
-  const registry = registryAddress ?? PUBLISHED_REGISTRIES[String(chainId)]
+  if (pins.chainId !== undefined && chainId !== BigInt(pins.chainId))
+    throw new ClientError('OTHER_CHAIN', { chainId, expected: pins.chainId })
+
+  const chain = { provider, chainId }
+  return toNetwork(chain, await readListing(chain, registryAddress ?? pins.addresses?.registry, pins.addresses))
+}
+
+type ConnectedChain = Pick<Network, 'provider' | 'chainId'>
+
+/**
+ * Reads a registry, by default the chain's published one.
+ * @throws Like `openNetwork`.
+ */
+export async function readListing(
+  { provider, chainId }: ConnectedChain,
+  registry = findPublishedRegistry(chainId),
+  pinned?: PinnedAddresses,
+): Promise<RegistryListing> {
   if (registry === undefined) throw new ClientError('NOT_PUBLISHED', { chainId })
-  const reading = readRegistry(createProviderCall(provider), registry)
-  const { addresses, chain, parameters, deploymentBlock } = await reading.catch((error: unknown) => {
+  return readRegistry(createProviderCall(provider), registry, pinned).catch((error: unknown) => {
+    if (error instanceof DeploymentError && error.code === 'FALSE_ADDRESS')
+      throw new ClientError(error.code, error.data)
     if (FRESH_FORK_MESSAGE.test(String(findRpcError(error)?.message))) throw new ClientError('FRESH_FORK', {})
     if (error instanceof DeploymentError) throw new ClientError('NO_NETWORK', { registry, chainId })
     throw isError(error, 'CALL_EXCEPTION') ? new ClientError('NO_ANSWER', {}) : error
   })
+}
+
+/** Converts what a registry lists into a `Network`. It sends no request. */
+export function toNetwork({ provider, chainId }: ConnectedChain, listing: RegistryListing): Network {
+  const { addresses, chain, parameters, deploymentBlock } = listing
   // The contracts convert these periods with the epoch length at genesis, so they stay the same if slots get shorter.
   const secondsPerEpoch = Number(chain.secondsPerSlot) * Number(chain.slotsPerEpoch)
   return {

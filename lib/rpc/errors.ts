@@ -23,3 +23,7 @@ export class ChainError extends OpenPoolsError<
   | 'HELD_BACK'
   | 'HISTORY_PRUNED'
 > {}
+
+/** Returns whether an error says that the client no longer has an old block. */
+export const isHistoryPruned = (error: unknown): boolean =>
+  error instanceof ChainError && error.code === 'HISTORY_PRUNED'

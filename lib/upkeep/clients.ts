@@ -1,27 +1,29 @@
 import { readDeployment } from '#client/deployment.ts'
-import type { Address } from '#common/ids.ts'
+import type { ContractName } from '#client/typed-calls.ts'
 import { silentLog } from '#common/log.ts'
+import { toAddress } from '#common/parse.ts'
 import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
 import { ExecutionClients } from '#ethereum/execution/clients.ts'
 import { parseHexData } from '#rpc/quantity.ts'
 import { createProofs, createProverThread } from './proofs/prover.ts'
 
-/** The URLs of one chain's nodes, in order of preference, and the registry of a deployment on that chain. */
+/** The URLs of one chain's nodes, in order of preference, and the addresses of a deployment on that chain. */
 export type Clients = {
   readonly rpcUrls: readonly string[]
   readonly beaconUrls: readonly string[]
-  readonly registry: Address
+  /** A node that reports other addresses is refused. */
+  readonly addresses: Readonly<Record<ContractName, string>>
 }
 
 /** Connects to the nodes, reads the deployment and creates a prover. The signal closes all of them. */
-export async function openClients({ rpcUrls, beaconUrls: urls, registry }: Clients, signal: AbortSignal) {
+export async function openClients({ rpcUrls, beaconUrls: urls, addresses }: Clients, signal: AbortSignal) {
   const [rpc, spec] = await Promise.all([
     ExecutionClients.connect({ urls: rpcUrls, log: silentLog }, signal),
     loadFirstSpec(urls, signal),
   ])
   const call = async (to: string, data: string) =>
     parseHexData('eth_call', await rpc.request('eth_call', [{ to, data }, 'latest']))
-  const deployment = await readDeployment(call, registry)
+  const deployment = await readDeployment(call, toAddress(addresses.registry), addresses)
   const beacon = await openBeaconNodes({ urls, spec, log: silentLog })
   return {
     rpc,

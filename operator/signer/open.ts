@@ -46,7 +46,7 @@ import { createShareTerms } from './protection/share-terms.ts'
 import { createSlashingProtection } from './protection/slashing-protection.ts'
 import { createValidatorKeys } from './protection/validator-keys.ts'
 import { createShareSigner } from './share-signer.ts'
-import { type DeploymentId, readVerification, VERIFICATION_FILE, writeVerification } from './verification.ts'
+import { readVerification, VERIFICATION_FILE, type VerificationRecord, writeVerification } from './verification.ts'
 
 /** The directory of the keys within the data directory. */
 export const SIGNER_DIR = 'signer'
@@ -91,9 +91,9 @@ export type Signer = LocalKeys & {
     owner: Address,
   ): { readonly signature: EcdsaSignature; readonly possession: BlsSignature }
   /** Returns the deployment that was verified for these keys, if there is one. */
-  readVerification(): DeploymentId | undefined
+  readVerification(): VerificationRecord | undefined
   /** Records that a deployment has passed a full verification. */
-  recordVerification(deployment: DeploymentId): Promise<void>
+  recordVerification(deployment: VerificationRecord): Promise<void>
   readonly interchange: Interchange
   readonly chainTracker: ChainTracker
   /** Marks the records as restored from a backup. Everything up to `upTo` is assumed to be signed. */
@@ -214,7 +214,7 @@ function decryptOperatorKey(signerDir: string, password: string, operatorAddress
 export async function recordVerificationWithPassword(
   dataDir: string,
   password: string,
-  deployment: DeploymentId,
+  deployment: VerificationRecord,
 ): Promise<void> {
   const signerDir = join(dataDir, SIGNER_DIR)
   const privateKey = decryptOperatorKey(signerDir, password, readManifest(signerDir).operatorAddress)

@@ -4,35 +4,44 @@
 import { join } from 'node:path'
 import type { Address, EcdsaSignature, Root } from '#common/ids.ts'
 import { toRoot } from '#common/parse.ts'
-import { hex, type Infer, record, text } from '#common/schema.ts'
+import { hex, type Infer, integer, record, text } from '#common/schema.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
 import { signEcdsa, verifyEcdsa } from '../protocol/messages/ecdsa.ts'
 import { readIfPresent, writeDurably } from './files.ts'
 
 export const VERIFICATION_FILE = 'verification.json'
 
-const recordFile = record({
-  chainId: text(78, /^\d+$/),
-  registry: hex<Address>(20),
-  signature: hex<EcdsaSignature>(65),
-})
-type VerificationRecord = Infer<typeof recordFile>
+const recordFile = record(
+  { chainId: text(78, /^\d+$/), registry: hex<Address>(20), signature: hex<EcdsaSignature>(65) },
+  { origin: record({ creator: hex<Address>(20), nonce: integer(0) }) },
+)
+type SignedRecord = Infer<typeof recordFile>
+
+/** All addresses of the deployment follow from `origin` (lib/client/origin.ts). Records of version 0.4.0 lack it. */
+export type VerificationRecord = Omit<SignedRecord, 'signature'>
 
 /** Names a deployment. `chainId` is decimal. */
-export type DeploymentId = Omit<VerificationRecord, 'signature'>
+export type DeploymentId = Omit<VerificationRecord, 'origin'>
 
 export const isSameDeployment = (first: DeploymentId | undefined, second: DeploymentId): boolean =>
   first?.chainId === second.chainId && first.registry === second.registry
 
 /** The key's other signatures are of transactions and EIP-712 messages, and neither begins with a letter. */
-const computeDigest = ({ chainId, registry }: DeploymentId): Root =>
-  toRoot(keccak256(Buffer.from(`Open Pools verified deployment ${chainId} ${registry}`)))
+function computeDigest({ chainId, registry, origin }: VerificationRecord): Root {
+  const suffix = origin === undefined ? '' : ` ${origin.creator} ${origin.nonce}`
+  return toRoot(keccak256(Buffer.from(`Open Pools verified deployment ${chainId} ${registry}${suffix}`)))
+}
+
+/** Returns whether a stored record says all that a new one says, so that nothing has to be written. */
+export const isRecorded = (stored: VerificationRecord | undefined, wanted: VerificationRecord): boolean =>
+  stored !== undefined &&
+  (wanted.origin === undefined ? isSameDeployment(stored, wanted) : computeDigest(stored) === computeDigest(wanted))
 
 /**
  * Reads the record in a directory of keys. Undefined if the record is missing, unreadable, or not signed by `operator`:
  * the deployment then has to be verified again.
  */
-export function readVerification(signerDir: string, operator: Address): VerificationRecord | undefined {
+export function readVerification(signerDir: string, operator: Address): SignedRecord | undefined {
   try {
     const content = readIfPresent(join(signerDir, VERIFICATION_FILE))
     if (content === undefined) return undefined
@@ -46,8 +55,8 @@ export function readVerification(signerDir: string, operator: Address): Verifica
 }
 
 /** Returns the content of the file. */
-export const formatVerification = (verification: VerificationRecord): string =>
-  `${JSON.stringify(verification, null, 2)}\n`
+export const formatVerification = ({ chainId, registry, origin, signature }: SignedRecord): string =>
+  `${JSON.stringify({ chainId, registry, origin, signature }, null, 2)}\n`
 
 /**
  * Signs and stores the record. Call it only after a full verification.
@@ -55,9 +64,10 @@ export const formatVerification = (verification: VerificationRecord): string =>
  */
 export function writeVerification(
   signerDir: string,
-  { chainId, registry }: DeploymentId,
+  { chainId, registry, origin }: VerificationRecord,
   operatorKey: Uint8Array,
 ): Promise<void> {
-  const signature = signEcdsa(computeDigest({ chainId, registry }), operatorKey)
-  return writeDurably(join(signerDir, VERIFICATION_FILE), formatVerification({ chainId, registry, signature }))
+  const content = { chainId, registry, ...(origin && { origin }) }
+  const signature = signEcdsa(computeDigest(content), operatorKey)
+  return writeDurably(join(signerDir, VERIFICATION_FILE), formatVerification({ signature, ...content }))
 }

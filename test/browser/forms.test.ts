@@ -7,7 +7,7 @@ import { getLatestView, openNetwork } from '#client/network.ts'
 import { formatAmount, formatPercent } from '#dapp/src/format.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
-import { misdirect } from '#test/support/browser/malicious-node.ts'
+import { misdirectWithServer } from '#test/support/browser/malicious-node.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { downloadTaxFile } from '#test/support/browser/tax-file.ts'
 import { openVisit, type TabOptions, type Visit } from '#test/support/browser/visit.ts'
@@ -323,9 +323,9 @@ describe('the page', {
       assert.equal(tab.wallet.transactionRequests, 0)
     })
 
-    it('asks for no permit if the page’s node names a false wbETH contract', async () => {
+    it('asks for no permit if only the wallet’s node knows the true wbETH contract', async () => {
       const tab = await createTab(3n * ETH, { hosting: 'server' })
-      await misdirect(tab.page, { real: chain.addresses.wrappedBondEther, other: `0x${'ba'.repeat(20)}` })
+      await misdirectWithServer(tab.page, chain, 'wrappedBondEther')
       await tab.to('wrap')
       await tab.connect()
       await tab.waitForText('You have')

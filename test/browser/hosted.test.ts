@@ -143,7 +143,7 @@ describe('the page on a web host', {
       tab.page.on('request', (request) => bodies.push(request.postData() ?? ''))
       if (isOnOtherChain) tab.wallet.chainId = OTHER_CHAIN
       await tab.to('stake')
-      await tab.waitForText('Total staked')
+      await tab.waitForText('false address for stakingPool')
       await tab.connect()
       await tab.page.getByLabel('Amount').fill('1')
       if (isOnOtherChain) await tab.button('Switch to').click()

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { type BaseWallet, parseEther, toQuantity } from 'ethers'
 import { openNetwork } from '#client/network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
-import { corruptResponses, misdirect } from '#test/support/browser/malicious-node.ts'
+import { corruptResponses, misdirectWithServer } from '#test/support/browser/malicious-node.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { REFRESH } from '#test/support/browser/screens.ts'
 import { downloadTaxFile, sumRewards } from '#test/support/browser/tax-file.ts'
@@ -298,7 +298,7 @@ describe('the page', {
 
   it('sends nothing to contracts that the wallet’s node does not know', async () => {
     const tab = await visit.tab({ hosting: 'server' })
-    await misdirect(tab.page, { real: chain.addresses.stakingPool, other: `0x${'ba'.repeat(20)}` })
+    await misdirectWithServer(tab.page, chain, 'stakingPool')
     await tab.to('stake')
     await tab.connect()
     await tab.waitForText('You have')

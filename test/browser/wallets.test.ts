@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { type BaseWallet, concat, keccak256, parseEther, type TransactionLike } from 'ethers'
 import type { Page } from 'playwright-core'
+import { toPageSettings } from '#dapp/server/handler.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { installMetaMask } from '#test/support/browser/metamask.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
@@ -57,7 +58,7 @@ describe('the page with real wallets', {
     await tab.button(`Stake ${amount} ETH`).click()
   }
   const listHostedFiles = () => {
-    const settings = { chainId: Number(chain.chainId), registry: chain.addresses.registry }
+    const settings = toPageSettings(chain)
     return [...visit.files, { name: 'network.json', content: JSON.stringify(settings) }]
   }
   const gain = async (amount: bigint) => {
@@ -321,7 +322,7 @@ describe('the page with real wallets', {
   it('offers only withdrawals from a deployment that is not verified', async () => {
     const tab = await newTab()
     await pool(tab.user).deposit({ value: ETH })
-    const json = { chainId: Number(chain.chainId), registry: chain.addresses.registry, isLeaveOnly: true }
+    const json = { ...toPageSettings(chain), isLeaveOnly: true }
     await tab.page.route('**/network.json', (route) => route.fulfill({ json }))
     await enter(tab, 'withdraw')
     for (const screen of ['stake', 'wrap', 'producer', 'cdt']) {

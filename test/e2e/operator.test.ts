@@ -23,6 +23,7 @@ import { connectContracts } from '#devnet/scenario/contracts.ts'
 import { until } from '#devnet/scenario/wait.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
+import { readChainId } from '#ethereum/execution/rpc.ts'
 import { transact } from '#ethereum/transactions/transact.ts'
 import { mapProducerDirs } from '#operator/app/producer-dirs.ts'
 import { getVersion } from '#operator/app/version.ts'
@@ -191,9 +192,10 @@ it('operator on a real chain', async (t) => {
   })
 
   await t.test('has a network whose balance proofs the page for stakers proves', async (test) => {
-    const source = { registry, rpcUrls: [chain.executionUrl], beaconUrls: [chain.prunedBeaconUrl] }
+    const source = { addresses, rpcUrls: [chain.executionUrl], beaconUrls: [chain.prunedBeaconUrl] }
     const page = await servePage({
       ...source,
+      chainId: await readChainId(chain.executionUrl),
       files: async () => [],
       buildProofCall: createProofCallBuilder(source, test.signal),
     })

@@ -5,6 +5,7 @@ import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { startHttp } from '#operator/app/http.ts'
 import type { NodeMetrics } from '#operator/app/metrics.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 import { rpcServer } from '../support/adapters/json-rpc.ts'
 import { waitForClose } from './resources.ts'
 import type { Target } from './target.ts'
@@ -28,7 +29,12 @@ export const REQUESTS: Target = {
     const client = rpcServer({ eth_chainId: () => '0x1' })
     await client.start()
     after(() => client.stop())
-    const source = { files: async () => [], registry: `0x${'ab'.repeat(20)}`, buildProofCall: async () => undefined }
+    const source = {
+      files: async () => [],
+      chainId: 1n,
+      addresses: DEPLOYMENT.addresses,
+      buildProofCall: async () => undefined,
+    }
     const page = createPageHandler({ ...source, rpcUrls: [`${client.url}/${SECRET}`] })
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const ready: Partial<OperatorStatus> = { state: 'running', ready: true, notReady: [] }

@@ -1,23 +1,28 @@
+import type { TestChainFlag } from '#cli/support/flags.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { ProducerId, Root } from '#common/ids.ts'
+import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { computeBondShortfall } from '#operator/app/account/bond.ts'
 import { AppError } from '#operator/app/errors.ts'
+import { findProducer } from '../shared/network.ts'
 import {
   type Approve,
-  buildProducersCall,
+  buildBondPayment,
   type Chain,
   type ProducerRequest,
   sendApproved,
   type UnsentTransaction,
-  withProducer,
+  verifyChain,
+  withDeployment,
 } from '../shared/producer.ts'
 
-type BondRequest = ProducerRequest & {
-  /** Refuses a bond that does not belong to this address. It is `onlyOwnBond` for an owner whose key is elsewhere. */
-  readonly owner?: string | undefined
-}
+type BondRequest = ProducerRequest &
+  TestChainFlag & {
+    /** Refuses a bond that does not belong to this address. It is `onlyOwnBond` for an owner whose key is elsewhere. */
+    readonly owner?: string | undefined
+  }
 
 export type RestoredBond = {
   readonly producerId: ProducerId
@@ -38,7 +43,9 @@ export function addBond(
   files: KeyFiles,
   approve: Approve,
 ): Promise<RestoredBond> {
-  return withProducer(request, async (chain, producerId) => {
+  return withDeployment(request, async (chain) => {
+    const verified = await verifyChain(chain, request)
+    const producerId = await findProducer(chain, request.producer)
     const wallet = openWallet(files, chain.provider)
     const owner = request.onlyOwnBond ? wallet.address : request.owner
     if (owner !== undefined) await assertOwner(chain, producerId, owner)
@@ -52,7 +59,7 @@ export function addBond(
     return {
       producerId,
       missing,
-      transaction: await sendApproved(wallet, buildAddBond(chain, producerId, missing), {
+      transaction: await sendApproved(wallet, buildAddBond(verified, producerId, missing), {
         summary,
         approve,
         maxGasPrice: request.maxGasPrice,
@@ -63,15 +70,17 @@ export function addBond(
 
 /** Returns the transaction that `addBond` would send. Undefined if nothing is missing. */
 export function buildAddBondTransaction(request: BondRequest): Promise<UnsentTransaction | undefined> {
-  return withProducer(request, async (chain, producerId) => {
+  return withDeployment(request, async (chain) => {
+    const verified = await verifyChain(chain, request)
+    const producerId = await findProducer(chain, request.producer)
     if (request.owner !== undefined) await assertOwner(chain, producerId, request.owner)
     const missing = await readShortfall(chain, producerId)
-    return missing === 0n ? undefined : buildAddBond(chain, producerId, missing)
+    return missing === 0n ? undefined : buildAddBond(verified, producerId, missing)
   })
 }
 
-const buildAddBond = (chain: Chain, producerId: ProducerId, missing: bigint): UnsentTransaction =>
-  buildProducersCall(chain, 'addBond', [producerId], missing)
+const buildAddBond = (deployment: VerifiedDeployment, producerId: ProducerId, missing: bigint): UnsentTransaction =>
+  buildBondPayment(deployment, 'addBond', [producerId], missing)
 
 async function assertOwner({ read }: Chain, producerId: ProducerId, expected: string): Promise<void> {
   const { owner } = await read('producers', 'producer', producerId)

@@ -68,10 +68,8 @@ export function addBondCommand(): Command {
     const { addBond, buildAddBondTransaction } = await import('./add-bond.ts')
     const owner = flags.producer === undefined ? flags.owner : undefined
     const producer = resolveProducer(flags, invoked)
-    const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice }
-    const { assertDeploymentTrusted } = await import('#cli/support/trust.ts')
+    const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice, testChain: flags.testChain }
     if (flags.print) {
-      await assertDeploymentTrusted(flags)
       const transaction = await buildAddBondTransaction(request)
       return print({
         // A transaction is always printed as JSON.
@@ -85,7 +83,6 @@ export function addBondCommand(): Command {
         'a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere',
       )
     }
-    await assertDeploymentTrusted(flags)
     const onlyOwnBond = usesOwnerKey && flags.producer === undefined
     const outcome = await addBond(
       { ...request, onlyOwnBond },

@@ -25,11 +25,11 @@ const MARKS = { ok: 'ok', 'not proven': '??', problem: '!!' } as const
 /** Verifies the deployment through the best execution client. Never rejects. */
 async function checkDeployment(request: DoctorOptions & TestChainFlag): Promise<Line> {
   const { assertDeploymentTrustedByBest } = await import('#cli/support/trust.ts')
-  const { wasVerified } = await import('../shared/verification.ts')
+  const { listVerifications } = await import('../shared/verification.ts')
   const what = 'deployment'
   try {
     const { description } = await assertDeploymentTrustedByBest({ ...request, beaconUrls: [] }, (deployment) =>
-      wasVerified({ dataDir: request.dataDir, deployment }),
+      listVerifications({ dataDir: request.dataDir, deployment }),
     )
     return { what, found: description }
   } catch (error) {

@@ -10,7 +10,7 @@ import { assertSafeForRoot } from '#cli/support/service-paths.ts'
 import { isSetExplicitly } from '#cli/support/settings.ts'
 import { assertDeploymentTrusted } from '#cli/support/trust.ts'
 import { formatError } from '#client/format-error.ts'
-import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { findPublishedRegistry } from '#client/registries.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { isLocalChain } from '#common/local-chain.ts'
@@ -22,10 +22,10 @@ import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import { isEncrypted, openWallet } from '#ethereum/keys/wallet.ts'
 import { assertSameChain, assertSameClock } from '#operator/app/node/execution.ts'
 import { getBeaconNetwork } from '#operator/signer/network.ts'
-import type { DeploymentId } from '#operator/signer/verification.ts'
+import type { DeploymentId, VerificationRecord } from '#operator/signer/verification.ts'
 import { checkDataDirNetwork } from '../shared/network.ts'
 import { withDeployment } from '../shared/producer.ts'
-import { wasVerified } from '../shared/verification.ts'
+import { listVerifications } from '../shared/verification.ts'
 import type { Answers, InitFlags } from './types.ts'
 
 const TIMEOUT_MS = 20_000
@@ -133,9 +133,9 @@ async function promptForNetwork(
     flags.beaconUrl,
     isInteractive,
   )
-  const published = PUBLISHED_REGISTRIES[String(chainId)]
+  const published = findPublishedRegistry(chainId)
   /** `needsRecord` is a deployment for which a recovery still has to find the verification record. */
-  let trust: { readonly fullyVerified?: DeploymentId; readonly needsRecord?: DeploymentId } = {}
+  let trust: { readonly fullyVerified?: VerificationRecord | undefined; readonly needsRecord?: DeploymentId } = {}
   const registry = await promptUntilValid(
     {
       text: 'Address of the network’s registry contract',
@@ -152,11 +152,11 @@ async function promptForNetwork(
         let needsRecord: DeploymentId | undefined
         const result = await assertDeploymentTrusted(
           { rpcUrl: url, registry: at, testChain: flags.testChain },
-          (deployment) => {
-            if (!flags.recover) return wasVerified({ dataDir: flags.dataDir, deployment })
+          async (deployment) => {
+            if (!flags.recover) return listVerifications({ dataDir: flags.dataDir, deployment })
             // The backup and the recovery phrase are not known yet, so `setUp` looks for the record.
             needsRecord = deployment
-            return true
+            return [deployment]
           },
         )
         trust = needsRecord === undefined ? result : { needsRecord }

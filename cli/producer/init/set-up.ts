@@ -23,7 +23,7 @@ import type { DeploymentId } from '#operator/signer/verification.ts'
 import { createDataDir, makeBackupReadable } from '../install/directories.ts'
 import { assertSamePhrase, findLastRegistered } from '../shared/keys.ts'
 import { isRegistered } from '../shared/producer.ts'
-import { recordVerification, wasVerified } from '../shared/verification.ts'
+import { listVerifications, recordVerification } from '../shared/verification.ts'
 import { formatStartHint } from '../start-hint.ts'
 import { completeKeys, inspectKeys } from './key-steps.ts'
 import { showAndConfirm } from './phrase.ts'
@@ -69,7 +69,7 @@ async function assertVerifiedBefore(
 ): Promise<void> {
   // The backup may still belong to a user id of the lost system.
   if (isInstalledDataDir(dataDir) && recovery.backupDir !== undefined) await makeBackupReadable(recovery.backupDir)
-  if (!(await wasVerified({ dataDir, deployment, recovery }))) throw createNoRecordError(deployment)
+  if ((await listVerifications({ dataDir, deployment, recovery })).length === 0) throw createNoRecordError(deployment)
 }
 
 /** Returns the lines that tell the user which commands to run next. */

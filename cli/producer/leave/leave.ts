@@ -13,6 +13,7 @@ import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 import { type GasCeiling, quoteGas, retryWhileHeldBack } from '#ethereum/transactions/quote.ts'
 import { isRevert } from '#rpc/revert.ts'
 import { getPeriodSeconds } from '#upkeep/state/periods.ts'
+import { findProducer } from '../shared/network.ts'
 import {
   type Approve,
   buildProducersCall,
@@ -20,7 +21,7 @@ import {
   type ProducerChoice,
   sendApproved,
   type UnsentTransaction,
-  withProducer,
+  withDeployment,
 } from '../shared/producer.ts'
 
 const POLL_INTERVAL_MS = 4_000
@@ -79,7 +80,8 @@ export async function leave(
     onError,
   }: LeaveListener & { readonly wallet?: KeyFiles; readonly wait: boolean },
 ): Promise<LeaveOutcome> {
-  return withProducer(request, async (chain, producerId) => {
+  return withDeployment(request, async (chain) => {
+    const producerId = await findProducer(chain, request.producer)
     const read = (): Promise<ExitStatus> => readExitStatus(chain, producerId)
     let lastMessage = ''
     const reportError = (error: unknown): void => {
@@ -137,7 +139,9 @@ export async function leave(
 
 /** Returns the transaction that `leave` would send. */
 export function buildLeaveTransaction(request: LeaveRequest): Promise<UnsentTransaction> {
-  return withProducer(request, async (chain, producerId) => buildTransaction(chain, producerId, request))
+  return withDeployment(request, async (chain) =>
+    buildTransaction(chain, await findProducer(chain, request.producer), request),
+  )
 }
 
 const buildTransaction = (chain: Chain, producerId: ProducerId, { withdrawBond }: LeaveRequest): UnsentTransaction =>

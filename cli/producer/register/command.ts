@@ -16,7 +16,6 @@ import {
   registry,
   rpcUrl,
   setting,
-  type TestChainFlag,
   testChain,
 } from '#cli/support/flags.ts'
 import { print } from '#cli/support/print.ts'
@@ -26,14 +25,13 @@ import { formatEth } from '#common/amounts.ts'
 import { formatStartHint } from '../start-hint.ts'
 import type { RegisteredProducer, RegisterRequest, RegistrationResult } from './register.ts'
 
-type Flags = Omit<RegisterRequest, 'wallet'> &
-  TestChainFlag & {
-    readonly ownerKeyFile?: string
-    readonly ownerPasswordFile?: string
-    readonly print?: true
-    readonly yes?: true
-    readonly json?: true
-  }
+type Flags = Omit<RegisterRequest, 'wallet'> & {
+  readonly ownerKeyFile?: string
+  readonly ownerPasswordFile?: string
+  readonly print?: true
+  readonly yes?: true
+  readonly json?: true
+}
 
 /** An operator without ETH does its duties, but its transactions fail. */
 function formatFunding({ payer, isPayerLow, funding, fundingFailure }: RegistrationResult): readonly string[] {
@@ -102,8 +100,6 @@ export function registerCommand(): Command {
     example: ['openpools register', 'openpools register --print --owner 0x…'],
   }).action(async (flags: Flags, invoked: Command) => {
     const { register, buildRegistrationTransactions } = await import('./register.ts')
-    const { assertDeploymentTrusted } = await import('#cli/support/trust.ts')
-    const { recordVerification } = await import('../shared/verification.ts')
     const { ownerKeyFile: keyFile, ownerPasswordFile } = flags
     // An explicit --owner-key-file overrides the owner in the settings file.
     const bondOwner =
@@ -111,7 +107,6 @@ export function registerCommand(): Command {
     if (flags.print || (keyFile === undefined && bondOwner !== undefined)) {
       if (bondOwner === undefined) throw new InvalidArgumentError('whose is the bond? Give --owner with --print')
       const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
-      await recordVerification(flags, (await assertDeploymentTrusted(flags)).fullyVerified)
       for (const data of transactions) print({ json: true, text: [], data })
       const advice =
         'Nothing was sent. Send each with the owner’s wallet, such as under "Run validators" of "openpools page".'
@@ -126,11 +121,7 @@ export function registerCommand(): Command {
     const asJson = flags.json === true
     const registered = await register(
       { ...flags, owner: bondOwner, wallet: await withPassword({ keyFile, passwordFile: ownerPasswordFile }) },
-      async (summary) => {
-        const { fullyVerified } = await assertDeploymentTrusted(flags)
-        await confirm(summary, flags)
-        await recordVerification(flags, fullyVerified)
-      },
+      (summary) => confirm(summary, flags),
       (producer) => {
         if (!asJson) print({ json: false, text: formatProducer(producer), data: {} })
       },

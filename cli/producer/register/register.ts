@@ -1,5 +1,7 @@
 import type { JsonRpcProvider, TransactionReceipt, Wallet } from 'ethers'
 import { approvePlan } from '#cli/support/approve.ts'
+import type { TestChainFlag } from '#cli/support/flags.ts'
+import { toVerificationRecord } from '#cli/support/trust.ts'
 import { decodeEvent, getEventTopic } from '#client/events.ts'
 import { formatError } from '#client/format-error.ts'
 import { REGISTRATION_GAS } from '#client/gas.ts'
@@ -9,6 +11,7 @@ import type { Address, ProducerId, PublicKey, Root } from '#common/ids.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { toAddress, toProducerId, toRoot } from '#common/parse.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
 import { type GasCeiling, readMarket } from '#ethereum/transactions/quote.ts'
@@ -24,16 +27,19 @@ import { describeExpectedCustody } from '../shared/custody.ts'
 import { bindDataDirToNetwork, checkDataDirNetwork, getChainNetwork, NETWORK_FLAGS } from '../shared/network.ts'
 import {
   type Approve,
+  buildBondPayment,
   buildProducersCall,
   type Chain,
   type LocalOperator,
   readOperators,
   type UnsentTransaction,
+  verifyChain,
   withDeployment,
 } from '../shared/producer.ts'
+import { recordVerification } from '../shared/verification.ts'
 import { type Consent, getConsents, getPeerAddresses } from './registration-keys.ts'
 
-type RegistrationOptions = {
+type RegistrationOptions = TestChainFlag & {
   readonly dataDir: string
   readonly passwordFile: string
   readonly rpcUrl: string
@@ -78,6 +84,7 @@ export type RegistrationResult = {
 }
 
 type RegistrationContext = Chain & {
+  readonly verified: VerifiedDeployment
   /** The operators of the data directory. */
   readonly operators: readonly LocalOperator[]
   /** The operators that are not registered yet. */
@@ -149,10 +156,11 @@ export async function register(
       ...(funding > 0n ? [`  operator ${formatEth(funding)} to ${payer}, for its gas`] : []),
     ]
     const approval = await approvePlan(
-      { provider, address: owner },
+      { provider, address: owner, contracts: context.verified.addresses },
       { summary, transactions },
       { maxGasPrice: request.maxGasPrice, ask: approve },
     )
+    await recordVerification(request, toVerificationRecord(context.verified))
     await bindDataDirToNetwork(request.dataDir, getChainNetwork(context))
     const producers: RegisteredProducer[] = []
     for (const { call, ...keys } of calls) {
@@ -189,6 +197,7 @@ export function buildRegistrationTransactions(
     const addressChanges = request.address === undefined ? [] : await buildAddressChanges(context)
     const { payer, funding: value } = await planFunding(request, context)
     if (addressChanges.length === 0 && value === 0n) await assertAnyUnregistered(context)
+    await recordVerification(request, toVerificationRecord(context.verified))
     const transfer = { chainId: context.chainId, to: payer, data: '0x', value } as const
     return [
       ...addressChanges,
@@ -236,14 +245,16 @@ async function withRegistrationContext<T>(
     parsePeerAddress(address, operator)
     return address
   }
-  const read = async (chain: Chain): Promise<RegistrationContext> => {
+  const read = async (chain: Chain, known?: VerifiedDeployment): Promise<RegistrationContext> => {
     const network = getChainNetwork(chain)
     await checkDataDirNetwork(request, network, NETWORK_FLAGS)
+    const verified = known ?? (await verifyChain(chain, request))
     const operators = await readOperators(request.dataDir, chain)
     const missing = operators.filter(({ producer }) => producer === undefined)
     const domain = { chainId: chain.chainId, contract: chain.deployment.addresses.producers }
     return {
       ...chain,
+      verified,
       operators,
       missing,
       async getConsents(owner) {
@@ -255,7 +266,7 @@ async function withRegistrationContext<T>(
         throw new AppError('REFUSED', message)
       },
       getPeerAddress,
-      reread: () => read(chain),
+      reread: () => read(chain, verified),
     }
   }
   const prepare = async (chain: Chain): Promise<T> => work(await read(chain))
@@ -319,7 +330,7 @@ function buildRegisterCall(
   const point = publicKeyToEip2537(signingKey)
   const proof = toG2Struct(signatureToEip2537(possession))
   const args = [owner, operator, signature, toG1Struct(point), proof, context.getPeerAddress(operator)] as const
-  return buildProducersCall(context, 'register', args, context.deployment.parameters.bond)
+  return buildBondPayment(context.verified, 'register', args, context.verified.parameters.bond)
 }
 
 function parseProducerId(receipt: TransactionReceipt): ProducerId {

@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
 import { createPageLoader } from '#cli/page/loader.ts'
+import { checkRecords } from '#cli/support/records.ts'
+import { assertAddresses, toDeployment } from '#client/deployment.ts'
 import type { Log } from '#common/log.ts'
 import { createStatusPageHandler } from '#dapp/server/handler.ts'
-import { findExemption } from '#deploy/verify/exemptions.ts'
+import { assertDeclaredChain, findExemption } from '#deploy/verify/exemptions.ts'
 import type { OperatorConfig } from '#operator/app/config.ts'
 import { createLog } from '#operator/app/log.ts'
 import { runService } from '#operator/app/node/lifecycle.ts'
@@ -15,20 +18,29 @@ import { ChainError } from '#rpc/errors.ts'
  */
 async function verifyDeployment(
   config: OperatorConfig,
-  { chainId, verification, hasRunBefore }: DeploymentCheck,
+  { chainId, deployment, verification, hasRunBefore }: DeploymentCheck,
   log: Log,
 ): Promise<void> {
   const { registry } = config
+  assertDeclaredChain(chainId, config)
   if (hasRunBefore && findExemption(chainId, config) !== undefined) return
-  if (await verification.has({ chainId: String(chainId), registry }))
+  if (checkRecords(await verification.list({ chainId: String(chainId), registry }), deployment.addresses))
     return log.info('the deployment was verified earlier for these keys', { registry })
   const { assertDeploymentTrustedByBest } = await import('#cli/support/trust.ts')
   // Another process of this operator may write the record meanwhile.
-  const trust = await assertDeploymentTrustedByBest(config, verification.has)
+  const trust = await assertDeploymentTrustedByBest(config, verification.list)
   if (trust.chainId !== chainId) {
     const message = `the execution client that checked the deployment is on chain ${trust.chainId}, not ${chainId}: check --rpc-url`
     throw new ChainError('OTHER_CHAIN', message)
   }
+  // The operator may have read its deployment from another client, and has to use the very one that was verified.
+  assertAddresses(deployment.addresses, trust.listing.addresses)
+  if (!isDeepStrictEqual(deployment, toDeployment(trust.listing)))
+    throw new ChainError(
+      'OTHER_CHAIN',
+      `the registry ${registry} was read twice, with different parameters: check each --rpc-url`,
+    )
+
   if (trust.fullyVerified !== undefined) await verification.record(trust.fullyVerified)
   log.info(`the deployment ${trust.description}`, { registry })
 }

@@ -1,5 +1,5 @@
 import { callAsKeysOwner } from '#cli/support/signer-user.ts'
-import type { Address } from '#common/ids.ts'
+import type { Address, ProducerId } from '#common/ids.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { listProducerDirs } from '#operator/app/producer-dirs.ts'
 import {
@@ -11,7 +11,7 @@ import {
   type KeysNetwork,
   UnknownNetworkError,
 } from '#operator/signer/network.ts'
-import { type Chain, readOperators, withDeployment } from './producer.ts'
+import { type Chain, type ProducerChoice, readOperators, resolveProducerId, withDeployment } from './producer.ts'
 
 export const NETWORK_FLAGS = '--rpc-url and --registry'
 
@@ -90,4 +90,15 @@ async function findRegistration(dir: string, { rpcUrl, registry }: RegistrationS
       `, and are not registered in ${registry} on chain ${chain.chainId}: check --rpc-url and --registry, and that the client is synced. If they never were registered, create new keys in another --data-dir`,
     )
   })
+}
+
+/**
+ * Returns the id of the chosen producer.
+ * @throws AppError NOT_REGISTERED or OTHER_PRODUCER
+ * @throws ChainError OTHER_CHAIN if the data directory's keys belong to another network.
+ */
+export async function findProducer(chain: Chain, choice: ProducerChoice): Promise<ProducerId> {
+  const { dataDir } = choice
+  if (dataDir !== undefined) await checkDataDirNetwork({ dataDir }, getChainNetwork(chain), NETWORK_FLAGS)
+  return resolveProducerId(chain, choice)
 }

@@ -2,10 +2,12 @@ import type { JsonRpcProvider, Wallet } from 'ethers'
 import { approvePlan } from '#cli/support/approve.ts'
 import { callAsKeysOwner } from '#cli/support/signer-user.ts'
 import { createContractReader, createProviderCall, encodeCall } from '#client/contracts.ts'
-import { type Deployment, readDeployment } from '#client/deployment.ts'
+import { type Deployment, type RegistryListing, readRegistry, toDeployment } from '#client/deployment.ts'
 import type { MethodArgs, MethodName, ReadContract } from '#client/typed-calls.ts'
 import type { Address, Hex, ProducerId, Root } from '#common/ids.ts'
-import { toProducerId, toRoot } from '#common/parse.ts'
+import { toAddress, toProducerId, toRoot } from '#common/parse.ts'
+import type { TrustRequest } from '#deploy/verify/exemptions.ts'
+import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
 import type { GasCeiling } from '#ethereum/transactions/quote.ts'
@@ -26,11 +28,27 @@ export type ProducerRequest = GasCeiling & {
   readonly producer: ProducerChoice
 }
 
+/** A deployment as the node reports it. It may be a fake, so ETH goes only to the result of `verifyChain`. */
 export type Chain = {
   readonly provider: JsonRpcProvider
   readonly chainId: bigint
   readonly deployment: Deployment
+  /** The registry's answer from which `deployment` was converted. */
+  readonly listing: RegistryListing
   readonly read: ReadContract
+}
+
+/**
+ * Verifies the deployment that was read for `chain`, without reading it again.
+ * @throws Like `assertTrusted`.
+ */
+export async function verifyChain(
+  { provider, listing }: Chain,
+  { testChain }: Pick<TrustRequest, 'testChain'>,
+): Promise<VerifiedDeployment> {
+  // Loaded only when needed, because it has the code of all contracts.
+  const { assertTrusted } = await import('#deploy/verify/trust.ts')
+  return assertTrusted(provider, { registry: listing.addresses.registry, testChain }, listing)
 }
 
 /**
@@ -51,7 +69,7 @@ export type UnsentTransaction = {
 export type Approve = (summary: readonly string[]) => Promise<void>
 
 /**
- * Simulates a transaction, asks for approval with its gas cost, and sends it. The user is not asked about a transaction
+ * Simulates a call of the producers' contract, asks for approval with its gas cost, and sends it. The user is not asked about a transaction
  * that would revert.
  * @throws Like `transact` and `approve`.
  */
@@ -62,26 +80,32 @@ export async function sendApproved(
 ): Promise<Root> {
   const provider = wallet.provider as JsonRpcProvider
   const approval = await approvePlan(
-    { provider, address: wallet.address },
+    { provider, address: wallet.address, contracts: { producers: transaction.to } },
     { summary, transactions: [transaction] },
     { maxGasPrice, ask: approve },
   )
   return toRoot((await approval.send(wallet, transaction)).hash)
 }
 
-/** Returns a call of the producers' contract. */
-export function buildProducersCall<M extends MethodName<'producers'>>(
+type PayableMethod = 'register' | 'addBond'
+
+/** Returns a call of the producers' contract that sends no ETH. */
+export function buildProducersCall<M extends Exclude<MethodName<'producers'>, PayableMethod>>(
   { chainId, deployment }: Chain,
   method: M,
   args: MethodArgs<'producers', M>,
-  value = 0n,
 ): UnsentTransaction {
-  return {
-    chainId,
-    to: deployment.addresses.producers,
-    data: encodeCall('producers', method, args),
-    value,
-  }
+  return { chainId, to: deployment.addresses.producers, data: encodeCall('producers', method, args), value: 0n }
+}
+
+/** Returns a call that pays `value` (wei) into a bond. */
+export function buildBondPayment<M extends PayableMethod>(
+  { chainId, addresses }: VerifiedDeployment,
+  method: M,
+  args: MethodArgs<'producers', M>,
+  value: bigint,
+): UnsentTransaction {
+  return { chainId, to: toAddress(addresses.producers), data: encodeCall('producers', method, args), value }
 }
 
 /**
@@ -100,23 +124,18 @@ export async function withDeployment<T>(
     await warnIfSyncing(provider)
     await check?.({ provider, chainId })
     const call = createProviderCall(provider)
-    const deployment = await readDeployment(call, registry)
-    return await work({ provider, chainId, deployment, read: createContractReader(deployment.addresses, call) })
+    const listing = await readRegistry(call, registry)
+    const deployment = toDeployment(listing)
+    return await work({
+      provider,
+      chainId,
+      deployment,
+      listing,
+      read: createContractReader(deployment.addresses, call),
+    })
   } finally {
     provider.destroy()
   }
-}
-
-/**
- * Like `withDeployment`, and resolves the producer first.
- * @throws Like `withDeployment`.
- * @throws AppError NOT_REGISTERED or OTHER_PRODUCER
- */
-export function withProducer<T>(
-  request: ProducerRequest,
-  work: (chain: Chain, producerId: ProducerId) => Promise<T>,
-): Promise<T> {
-  return withDeployment(request, async (chain) => work(chain, await resolveProducerId(chain, request.producer)))
 }
 
 /**
@@ -160,7 +179,8 @@ export async function readOperators(dataDir: string, { read }: Chain): Promise<r
   return found
 }
 
-async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerChoice): Promise<ProducerId> {
+/** @throws AppError NOT_REGISTERED or OTHER_PRODUCER */
+export async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerChoice): Promise<ProducerId> {
   if (dataDir === undefined) return toProducerId(id)
   const operators = await readOperators(dataDir, chain)
   const registered = operators.flatMap(({ producer }) => producer ?? [])

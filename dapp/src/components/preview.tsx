@@ -6,6 +6,7 @@ import { formatAmount, formatPeriod } from '../format.ts'
 import { store } from '../state.ts'
 import { Fact } from './fact.tsx'
 import { Notices } from './notices.tsx'
+import { Recipient } from './recipient.tsx'
 
 export const TEXT_STYLE: TextStyle = { ether: (wei) => `${formatAmount(wei, 6)} ETH`, period: formatPeriod }
 
@@ -60,6 +61,7 @@ export function Preview({ rows, details, calls }: Props) {
       <details>
         <summary>Details</summary>
         <Notices notices={details} />
+        <Recipient address={calls.at(-1)?.to} />
       </details>
     </div>
   )

@@ -21,6 +21,7 @@ import { Fact } from '../components/fact.tsx'
 import { Hero } from '../components/hero.tsx'
 import { DocumentLink } from '../components/links.tsx'
 import { ProducerOverview } from '../components/producer-overview.tsx'
+import { Recipient } from '../components/recipient.tsx'
 import { DrawStatus, PaidTerms, Penalties, readProducerHistory, Seats } from '../components/terms.tsx'
 import { formatAmount, formatDate } from '../format.ts'
 import { getOwnedProducers } from '../owned-producers.ts'
@@ -146,15 +147,18 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
         )}
         <Penalties penalties={history?.penalties} />
         {standing === 'active' && missing > GWEI && store.overview.value?.isWoundDown !== true && (
-          <Action
-            name="addBond"
-            figure={String(id)}
-            subject={id}
-            isSecondary={true}
-            calls={() => [addBond(network, id, missing)]}
-          >
-            Top up with {formatAmount(missing)} ETH
-          </Action>
+          <>
+            <Action
+              name="addBond"
+              figure={String(id)}
+              subject={id}
+              isSecondary={true}
+              calls={() => [addBond(network, id, missing)]}
+            >
+              Top up with {formatAmount(missing)} ETH
+            </Action>
+            <Recipient address={network.addresses.producers} />
+          </>
         )}
         <Leaving producer={producer} seats={seats ?? []} />
         <dl class="facts">
@@ -238,6 +242,7 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
             <p key={call.to}>{`The operator ${call.to} gets ${formatAmount(call.value)} ETH for gas`}</p>
           ),
       )}
+      {printed?.some(({ call }) => call.data !== '0x') && <Recipient address={network.addresses.producers} />}
       <Action
         name={getActionName(printed ?? [])}
         inputError={validate()}

@@ -25,11 +25,12 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
     })
     const contracts = connectContracts(addresses, provider)
     const { registry } = addresses
-    const sources = { registry, rpcUrls: [clients.rpcUrl], beaconUrls: [clients.beaconUrl] }
+    const sources = { addresses, rpcUrls: [clients.rpcUrl], beaconUrls: [clients.beaconUrl] }
     // Not the stage's `signal`: that aborts when this stage ends, and the page must prove balances afterwards too.
     const pageClosed = new AbortController()
     const pageSource = {
       ...sources,
+      chainId: (await provider.getNetwork()).chainId,
       files: createPageLoader(),
       buildProofCall: createProofCallBuilder(sources, pageClosed.signal),
     }

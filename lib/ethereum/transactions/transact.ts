@@ -22,9 +22,11 @@ export type GasApproval = GasCeiling & {
   readonly shownGas?: bigint | undefined
 }
 
-type TransactOptions = GasApproval & {
+export type TransactOptions = GasApproval & {
   /** Milliseconds between two checks of whether the fee has to rise. */
   readonly bumpAfterMs?: number
+  /** Called before the node gets the transaction. From then on it can take effect, whatever the node reports. */
+  readonly onSigned?: (transaction: Transaction) => void
   readonly notify?: (message: string) => void
   /** A user waits at a terminal, and is notified as soon as the transaction is sent. */
   readonly isInteractive?: boolean
@@ -46,6 +48,7 @@ export async function transact(
   const provider = wallet.provider as JsonRpcProvider
   const maxGasPrice = options.maxGasPrice ?? (await quoteGas(provider)).maxGasPrice
   let signed = await prepare(wallet, request, { ...options, maxGasPrice })
+  options.onSigned?.(Transaction.from(signed))
   let hash = await broadcast(provider, signed)
   let sentAt = Date.now()
   if (isInteractive) notify(`transaction ${hash} is sent: waiting for a block`)

@@ -8,6 +8,7 @@ import { createNetworkReader } from '#contracts/network-reader.ts'
 import type { Contracts, TransactionOutcome } from '#contracts/ports.ts'
 import type { TransactionSender } from '#contracts/transactions/sender.ts'
 import { parseQuantity } from '#rpc/quantity.ts'
+import { ReceiptError } from '#rpc/receipt.ts'
 import { isRevert } from '#rpc/revert.ts'
 import { Backoff } from '../backoff.ts'
 import { openClients } from '../clients.ts'
@@ -32,7 +33,7 @@ export async function openContext(
   const clients = {
     rpcUrls: [nodes.rpcUrl],
     beaconUrls: [nodes.beaconUrl],
-    registry: toAddress(account.network.addresses.registry),
+    addresses: account.network.addresses,
   }
   const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
   const contracts = createContracts({ rpc, deployment, sender: createWalletSender(account, progress.onSent) })
@@ -101,7 +102,12 @@ export function createWalletSender(
     },
     async send({ to, data, value, label }) {
       try {
-        const receipt = await account.send({ to, data, value })
+        // A step that has lost a race may be due again at once, so it gets a second try. Unlike a holder's own request,
+        // upkeep does no harm if it is done twice.
+        const receipt = await account.send({ to, data, value }).catch((error: unknown) => {
+          if (error instanceof ReceiptError && error.code === 'REVERTED') return account.send({ to, data, value })
+          throw error
+        })
         onSent(label, receipt)
         return {
           status: 'included',

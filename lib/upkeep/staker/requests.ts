@@ -1,5 +1,5 @@
 import type { TransactionReceipt } from 'ethers'
-import { type Call, claimInBatches, withdraw } from '#client/actions.ts'
+import { claimInBatches, type LeavingCall, withdraw } from '#client/actions.ts'
 import { getReceiptEvents } from '#client/events.ts'
 import { getLatestView, type Network } from '#client/network.ts'
 import {
@@ -20,7 +20,8 @@ import { type Account, type Progress, rethrowRevert, StakerError } from './accou
 /** Wei, or all that an account holds. */
 export type Amount = bigint | 'all'
 
-type Holder = Pick<Account, 'network' | 'address'>
+/** An account that is only read. */
+export type Holder = Pick<Account, 'network' | 'address'>
 
 /** What an account has at one block. `balance` is its bETH (wei), `wrapped` its wbETH. */
 export type Holdings = Position & {
@@ -54,7 +55,11 @@ export async function readOpenRequests(
  * is the request. If bETH alone is too little, a call before it unwraps wbETH.
  * @throws StakerError
  */
-export function buildRequestCalls({ network, address }: Holder, holdings: Holdings, amount: Amount): readonly Call[] {
+export function buildRequestCalls(
+  { network, address }: Holder,
+  holdings: Holdings,
+  amount: Amount,
+): readonly LeavingCall[] {
   const { overview } = holdings
   const stake = computeStakeValue(overview, holdings)
   if (stake < network.minRequest) {

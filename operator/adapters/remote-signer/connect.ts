@@ -1,8 +1,10 @@
 import { type Log, silentLog } from '#common/log.ts'
+import type { Infer } from '#common/schema.ts'
 import type { TaskState } from '#common/tasks.ts'
 import { trackTask } from '#ethereum/background.ts'
 import type { ProducerKeys } from '#operator/ports/keys.ts'
 import type { NetworkIdentity } from '../chain/network-store.ts'
+import type { verificationRecord } from './arguments.ts'
 import {
   type BackupStatus,
   CALLS,
@@ -39,9 +41,9 @@ export type RemoteSigner = Pick<Greeting, 'seed' | 'lost'> & {
   /** The keys' record that a deployment has passed a full verification. A standby can use it too. */
   readonly verification: {
     /** @throws RemoteSignerError */
-    has(deployment: Omit<NetworkIdentity, 'genesis'>): Promise<boolean>
+    list(deployment: Omit<NetworkIdentity, 'genesis'>): Promise<readonly Infer<typeof verificationRecord>[]>
     /** @throws RemoteSignerError, with the signer's code OTHER_CHAIN if the keys belong to another network. */
-    record(deployment: Omit<NetworkIdentity, 'genesis'>): Promise<unknown>
+    record(deployment: Infer<typeof verificationRecord>): Promise<unknown>
   }
   /** Returns the backup status from the signer's latest greeting. */
   backups(): BackupStatus
@@ -90,7 +92,8 @@ export async function connectSigner(signer: SignerEndpoint | ChildSigner, listen
         await connection.call({ call: 'claim', args: [fence, network] }).finally(() => end?.('skipped'))
       },
       verification: {
-        has: async (deployment) => (await callAsTask({ call: 'wasVerified', args: [deployment] })) === true,
+        list: (deployment) =>
+          callAsTask({ call: 'listVerifications', args: [deployment] }) as Promise<Infer<typeof verificationRecord>[]>,
         record: (deployment) => callAsTask({ call: 'recordVerification', args: [deployment] }),
       },
       listTasks: () => connection.call({ call: 'listTasks', args: [] }) as Promise<readonly TaskState[]>,

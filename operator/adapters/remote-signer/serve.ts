@@ -8,7 +8,7 @@ import type { TaskState } from '#common/tasks.ts'
 import { type TaskOptions, trackTask } from '#ethereum/background.ts'
 import { describeFileError } from '#ethereum/keys/file-errors.ts'
 import type { LocalKeys } from '#operator/ports/keys.ts'
-import { natural, network } from './arguments.ts'
+import { natural, network, verificationRecord } from './arguments.ts'
 import {
   type BackupStatus,
   CALLS,
@@ -48,8 +48,8 @@ export type SignerServerOptions = {
   readonly admit: (claimedNetwork: Infer<typeof network>) => void
   /** The keys' record that their deployment has passed a full verification. */
   readonly verification?: {
-    has(deployment: Infer<typeof network>): boolean
-    record(deployment: Infer<typeof network>): Promise<void>
+    list(deployment: Infer<typeof network>): readonly Infer<typeof verificationRecord>[]
+    record(deployment: Infer<typeof verificationRecord>): Promise<void>
   }
   /** Called with each error that a call throws. */
   readonly onError: (error: unknown) => void
@@ -126,8 +126,8 @@ export function serveKeys({
     if (producer === undefined && call === 'listTasks') return listTasks()
     // A process checks the deployment before it competes for the lease.
     if (producer === undefined && verification !== undefined) {
-      if (call === 'wasVerified') return verification.has(network(args[0], 'the deployment'))
-      if (call === 'recordVerification') return verification.record(network(args[0], 'the deployment'))
+      if (call === 'listVerifications') return verification.list(network(args[0], 'the deployment'))
+      if (call === 'recordVerification') return verification.record(verificationRecord(args[0], 'the deployment'))
     }
     const handler = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (handler === undefined)

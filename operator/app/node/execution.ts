@@ -5,14 +5,19 @@ import type { Address, Hex } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
 import { ExecutionClients } from '#ethereum/execution/clients.ts'
-import type { Rpc } from '#ethereum/execution/rpc.ts'
+import { ChainRpc, type Rpc } from '#ethereum/execution/rpc.ts'
 import { isSynced } from '#ethereum/execution/syncing.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import { readStoredChainIdentity } from '#operator/adapters/chain/network-store.ts'
 import { parseHexData } from '#rpc/quantity.ts'
 import { AppError } from '../errors.ts'
 
-export type Execution = { readonly rpc: ExecutionClients; readonly deployment: Deployment }
+export type Execution = {
+  readonly rpc: ExecutionClients
+  readonly deployment: Deployment
+  /** Stores the deployment for later starts. Call it after the verification, or one false answer would stay for good. */
+  readonly storeDeployment: () => void
+}
 
 type Connection = {
   /** The URLs of the execution clients, in the order of preference. */
@@ -43,7 +48,9 @@ export async function connectExecution(
   )
   const getCacheKey = (data: Hex): string => `${spec.genesisTimeMs}/${registry}/${data}`
   const responses = new Map<string, Hex>()
-  const ethCall = createEthCall(rpc, signal)
+  // `rpc` follows the highest head, which any client can claim. These answers are kept, so the order of trust counts.
+  const [url] = bestFirst ?? []
+  const ethCall = createEthCall(url === undefined ? rpc : ChainRpc.create({ url, identity: rpc.identity }), signal)
   const call: EthCall = async (to, data) => {
     const stored = store.get(STORE_NAMESPACE, getCacheKey(data))
     if (stored !== undefined) return stored as Hex
@@ -52,8 +59,10 @@ export async function connectExecution(
     return response
   }
   const deployment = await readCheckedDeployment({ rpc, call, registry, spec }, signal)
-  for (const [key, response] of responses) store.put(STORE_NAMESPACE, key, response)
-  return { rpc, deployment }
+  const storeDeployment = (): void => {
+    for (const [key, response] of responses) store.put(STORE_NAMESPACE, key, response)
+  }
+  return { rpc, deployment, storeDeployment }
 }
 
 /** Returns a function that does an `eth_call` at the latest block. */

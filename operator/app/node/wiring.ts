@@ -1,6 +1,7 @@
 import type { RequestListener } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
+import type { Deployment } from '#client/deployment.ts'
 import type { NetworkState } from '#client/network-state.ts'
 import type { Slot } from '#common/ids.ts'
 import { isPublicChain } from '#common/public-chains.ts'
@@ -52,6 +53,8 @@ import { startWorkflows } from './workflows.ts'
 /** What an operator knows when it has its deployment checked. */
 export type DeploymentCheck = Pick<KeySource, 'verification'> & {
   readonly chainId: bigint
+  /** The deployment that the operator will use. */
+  readonly deployment: Deployment
   /** Whether the operator's store is from an earlier run with this registry. Nothing authenticates the store. */
   readonly hasRunBefore: boolean
 }
@@ -135,12 +138,17 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
       { urls: rpcUrls, bestFirst: (await rankNodes(config)).rpcUrls, registry, spec, store, log },
       signal,
     )
-  const { rpc, deployment } = await waitFor({ what: 'the execution client', reporter, log }, connect, signal)
+  const { rpc, deployment, storeDeployment } = await waitFor(
+    { what: 'the execution client', reporter, log },
+    connect,
+    signal,
+  )
   // The operator sends ETH to the contracts, as fees for EIP-7002 withdrawal requests. So --registry has to name a
   // genuine deployment and not a thief's.
   const hasRunBefore = readStoredChainIdentity(store, registry) !== undefined
-  const check = { chainId: rpc.identity.chainId, verification, hasRunBefore }
+  const check = { chainId: rpc.identity.chainId, deployment, verification, hasRunBefore }
   await waitFor({ what: 'the verification of the deployment', reporter, log }, () => verifyDeployment(check), signal)
+  storeDeployment()
   const readBalance = async () =>
     parseQuantity('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
   const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)

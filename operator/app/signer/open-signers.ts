@@ -14,7 +14,12 @@ import {
   readKeysNetwork,
 } from '#operator/signer/network.ts'
 import { openSigner, type Signer } from '#operator/signer/open.ts'
-import { type DeploymentId, isSameDeployment } from '#operator/signer/verification.ts'
+import {
+  type DeploymentId,
+  isRecorded,
+  isSameDeployment,
+  type VerificationRecord,
+} from '#operator/signer/verification.ts'
 import { ChainError } from '#rpc/errors.ts'
 import type { Lifecycle } from '../node/lifecycle.ts'
 import { getProducerNumber, listProducerDirs, protectDataDir } from '../producer-dirs.ts'
@@ -101,16 +106,18 @@ export async function openSigners(
   // The first message is enough, because one `openpools restore` repairs all producers.
   if (producers.size === 0) throw new ProtectionLostError('PROTECTION_LOST', lost[0] ?? '')
   let recording: Promise<void> | undefined
-  const recordForAll = async (deployment: DeploymentId): Promise<void> => {
-    const lacking = [...producers.values()].filter((signer) => !isSameDeployment(signer.readVerification(), deployment))
+  const recordForAll = async (deployment: VerificationRecord): Promise<void> => {
+    const lacking = [...producers.values()].filter((signer) => !isRecorded(signer.readVerification(), deployment))
     for (const signer of lacking) await signer.recordVerification(deployment)
     if (lacking.length > 0) onBound()
   }
   const verification = {
-    has: (deployment: DeploymentId): boolean =>
-      [...producers.values()].some((signer) => isSameDeployment(signer.readVerification(), deployment)),
+    list: (deployment: DeploymentId): readonly VerificationRecord[] =>
+      [...producers.values()]
+        .flatMap((signer) => signer.readVerification() ?? [])
+        .filter((found) => isSameDeployment(found, deployment)),
     // The signer lacks the contracts' code, so it takes the operator's word, but only for its own --registry.
-    record(deployment: DeploymentId): Promise<void> {
+    record(deployment: VerificationRecord): Promise<void> {
       assertOwnDeployment(deployment)
       // Processes that start together share one write.
       recording ??= recordForAll(deployment).finally(() => {

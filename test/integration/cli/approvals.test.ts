@@ -1,7 +1,6 @@
 // What is shown is what is signed: compares each command's summary with what it then sends to the execution client.
 import assert from 'node:assert/strict'
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { after, afterEach, it } from 'node:test'
 import { parseEther, Transaction, toQuantity, Wallet } from 'ethers'
 import { approvePlan } from '#cli/support/approve.ts'
@@ -10,10 +9,9 @@ import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { ETH } from '#test/support/browser/active-network.ts'
 import { serveNetwork } from '#test/support/browser/network.ts'
 import { MAINNET_SPEC, specServer } from '#test/support/chain/spec-server.ts'
+import { createCommandCases } from '#test/support/command-cases.ts'
 import { listCommandsWith } from '#test/support/commands.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
-import { finalizeRequests } from '#test/support/network/fixtures.ts'
-import { openpoolsShared } from '#test/support/processes/operator-process.ts'
 
 const chain = await serveNetwork({ base: 'devnet', parameters: { cdtMinLock: 1n }, pools: 0, producers: 9 })
 const sent: Transaction[] = []
@@ -40,70 +38,11 @@ afterEach(() => {
   lie = undefined
 })
 
-async function createUser() {
-  const { address, privateKey } = await chain.createUser(100n * ETH)
-  const path = join(top, address)
-  writeFileSync(`${path}.key`, privateKey)
-  const env = {
-    HOME: path,
-    OPENPOOLS_RPC_URL: proxy.url,
-    OPENPOOLS_REGISTRY: chain.addresses.registry,
-    OPENPOOLS_KEY_FILE: `${path}.key`,
-    OPENPOOLS_OWNER_KEY_FILE: `${path}.key`,
-  }
-  const run = (line: string) => openpoolsShared(line.split(' '), env)
-  async function succeed(line: string) {
-    const ended = await run(`${line} --yes`)
-    assert.equal(ended.status, 0, ended.stderr)
-    return ended
-  }
-  return { address, path, run, succeed }
-}
-type User = Awaited<ReturnType<typeof createUser>>
-
-const init = (user: User, count: number) =>
-  user.succeed(`init --light-kdf --count ${count} --phrase-file ${user.path}.phrase`)
-
-async function lockCdt(user: User): Promise<string> {
-  await chain.giveCdt(user.address, ETH)
-  return JSON.parse((await user.succeed('cdt lock 1 --json')).stdout).positionId
-}
-
-/** Each case prepares a new user, and returns the command's arguments. */
-const CASES: Readonly<Record<string, (user: User) => Promise<string>>> = {
-  stake: async () => '1.5',
-  wrap: (user) => user.succeed('stake 1').then(() => '0.5'),
-  async unwrap(user) {
-    for (const line of ['stake 1', 'wrap 0.5']) await user.succeed(line)
-    return 'all'
-  },
-  withdraw: (user) => user.succeed('stake 1').then(() => '0.5'),
-  async claim(user) {
-    for (const line of ['stake 1', 'withdraw 0.5']) await user.succeed(line)
-    await chain.ethereum.mine()
-    await finalizeRequests(chain)
-    return ''
-  },
-  'cdt lock': (user) => chain.giveCdt(user.address, ETH).then(() => '1'),
-  'cdt claim': lockCdt,
-  async 'cdt unlock'(user) {
-    const position = await lockCdt(user)
-    await chain.networkHelpers.time.increase(400)
-    return `${position} 1`
-  },
-  register: (user) => init(user, 2).then(() => ''),
-  async 'add-bond'() {
-    await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([1], ETH / 10n, 2)
-    return '--producer 1'
-  },
-  async leave(user) {
-    await init(user, 1)
-    await user.succeed('register')
-    return ''
-  },
-  cancel: async () => '--nonce 0',
-  deploy: async ({ path }) => `--network mainnet --beacon-url ${beacon.url} --standard-json ${path}.json`,
-}
+const {
+  createUser,
+  init,
+  cases: CASES,
+} = createCommandCases(chain, { rpcUrl: proxy.url, beaconUrl: beacon.url, folder: top })
 /** Each step of these commands depends on a later state of the chain, so the user approves limits instead. */
 const OPEN_ENDED = ['rescue', 'prove-balances']
 
@@ -136,6 +75,12 @@ for (const [name, prepare] of Object.entries(CASES)) {
     assert.equal(/^ {2}sends +(.*)/m.exec(summary)?.[1] ?? '0 ETH', formatEth(value))
     for (const { from, chainId } of sent)
       assert.match(summary, new RegExp(`account +${from} on chain ${chainId}\n`, 'i'))
+    for (const [contract, address] of Object.entries(chain.addresses))
+      assert.equal(
+        summary.includes(`contract ${contract} at ${address}`),
+        sent.some(({ to }) => to === address),
+        contract,
+      )
     const priced = summary.includes('more for the second') ? sent.slice(0, 1) : sent
     const receipts = await Promise.all(priced.map(({ hash }) => chain.provider.getTransactionReceipt(String(hash))))
     const fees = receipts.reduce((sum, receipt) => sum + (receipt ?? assert.fail()).fee, 0n)

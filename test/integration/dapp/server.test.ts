@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, it } from 'node:test'
 import { forwardRpc } from '#dapp/server/forward.ts'
 import { servePage } from '#dapp/server/serve.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 /** An execution client that answers each question with its method. */
 const client = createServer((incoming, response) => {
@@ -16,13 +17,12 @@ const client = createServer((incoming, response) => {
     const answer = ({ id, method }: { id: number; method: string }) => ({
       jsonrpc: '2.0',
       id,
-      result: method === 'eth_chainId' ? chainId : method,
+      result: method,
     })
     const requests = JSON.parse(body)
     response.end(JSON.stringify(Array.isArray(requests) ? requests.map(answer) : answer(requests)))
   })
 })
-let chainId = '0x1'
 let page: Awaited<ReturnType<typeof servePage>>
 let rpcUrl: string
 
@@ -31,7 +31,7 @@ before(async () => {
   await once(client, 'listening')
   rpcUrl = `http://127.0.0.1:${(client.address() as AddressInfo).port}/with-a-key`
   const files = async () => [{ name: 'index.html', content: '<!doctype html>' }]
-  page = await servePage({ files, registry: `0x${'ab'.repeat(20)}`, rpcUrls: [rpcUrl] })
+  page = await servePage({ files, chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls: [rpcUrl] })
 })
 after(() => {
   page.close()
@@ -77,7 +77,7 @@ it('rejects text/plain, which another website can send without a preflight', asy
 
 it('fails over to the next execution client if the first is down', async () => {
   const rpcUrls = ['http://127.0.0.1:9/with-a-key', rpcUrl]
-  const other = await servePage({ files: async () => [], registry: `0x${'ab'.repeat(20)}`, rpcUrls })
+  const other = await servePage({ files: async () => [], chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls })
   assert.match(await callRpc('eth_call', other.url), /"result":"eth_call"/)
   other.close()
 })
@@ -88,8 +88,7 @@ it('lets a test account send, on a local chain alone', async () => {
     ['0x7e7e', /"result":"eth_sendRawTransaction"/],
     ['0x1', /use your wallet/],
   ] as const) {
-    chainId = id
-    const other = await servePage({ files, registry: `0x${'ab'.repeat(20)}`, rpcUrls: [rpcUrl] })
+    const other = await servePage({ files, chainId: BigInt(id), addresses: DEPLOYMENT.addresses, rpcUrls: [rpcUrl] })
     await fetch(`${other.url}network.json`)
     assert.match(await callRpc('eth_sendRawTransaction', other.url), answer)
     other.close()
@@ -103,8 +102,12 @@ it('offers wallets the RPC URL only of a local chain, and only if it cannot cont
     ['0x7e7e', rpcUrl, undefined],
     ['0x1', bareUrl, undefined],
   ] as const) {
-    chainId = id
-    const other = await servePage({ files: async () => [], registry: `0x${'ab'.repeat(20)}`, rpcUrls: [url] })
+    const other = await servePage({
+      files: async () => [],
+      chainId: BigInt(id),
+      addresses: DEPLOYMENT.addresses,
+      rpcUrls: [url],
+    })
     const settings = JSON.parse(await (await fetch(`${other.url}network.json`)).text())
     other.close()
     assert.equal(settings.walletRpcUrl, expected)
@@ -121,7 +124,8 @@ it('builds one balance proof at a time, and none for another website', async () 
   }
   const other = await servePage({
     files: async () => [],
-    registry: `0x${'ab'.repeat(20)}`,
+    chainId: 1n,
+    addresses: DEPLOYMENT.addresses,
     rpcUrls: [rpcUrl],
     buildProofCall,
   })
@@ -154,7 +158,8 @@ it('never reveals the URL of the execution client', async () => {
   const settings = await (await fetch(`${page.url}network.json`)).text()
   assert.deepEqual(JSON.parse(settings), {
     chainId: 1,
-    registry: `0x${'ab'.repeat(20)}`,
+    registry: DEPLOYMENT.addresses.registry,
+    addresses: DEPLOYMENT.addresses,
     rpc: 'rpc',
     canProveBalances: false,
   })

@@ -1,4 +1,5 @@
 import type { BaseWallet } from 'ethers'
+import { toPageSettings } from '#dapp/server/handler.ts'
 import type { ActionName } from '#dapp/src/actions.ts'
 import { type ActiveNetwork, buildRegistration, ETH, printCall } from './active-network.ts'
 import type { Tab } from './visit.ts'
@@ -72,7 +73,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
     arrange: async (scene) => {
       const { chain, tab } = scene
       await request(scene)
-      const settings = { chainId: Number(chain.chainId), registry: chain.addresses.registry, canProveBalances: true }
+      const settings = { ...toPageSettings(chain), canProveBalances: true }
       const { to, data } = await chain.accounting.takeSnapshot.populateTransaction()
       await tab.page.route('**/network.json', (route) => route.fulfill({ json: settings }))
       await tab.page.route('**/proof', (route) => route.fulfill({ json: { call: { to, data } } }))

@@ -1,4 +1,6 @@
 import type { Page } from 'playwright-core'
+import type { ContractName } from '#client/typed-calls.ts'
+import { type PageDeployment, toPageSettings } from '#dapp/server/handler.ts'
 import { untilClosed } from './forwarding.ts'
 
 type RpcRequest = {
@@ -64,4 +66,16 @@ export async function misdirect(
       await route.fulfill({ response, body: (await response.text()).replaceAll(right, wrong) })
     }),
   )
+}
+
+/** Like `misdirect`, and the page's server has believed the lie too, as it can on a test chain without old blocks. */
+export async function misdirectWithServer(
+  page: Page,
+  { chainId, addresses }: PageDeployment,
+  contract: ContractName,
+): Promise<void> {
+  const other = `0x${'ba'.repeat(20)}`
+  await misdirect(page, { real: addresses[contract], other })
+  const settings = toPageSettings({ chainId, addresses: { ...addresses, [contract]: other } })
+  await page.route('**/network.json', (route) => route.fulfill({ json: { ...settings, rpc: 'rpc' } }))
 }

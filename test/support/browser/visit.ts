@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type BaseWallet, toQuantity } from 'ethers'
 import type { FrameLocator } from 'playwright-core'
 import { writePage } from '#cli/page/write.ts'
+import { openNetwork } from '#client/network.ts'
 import { createProofCallBuilder } from '#dapp/server/proof-calls.ts'
 import { servePage } from '#dapp/server/serve.ts'
 import { until } from '../adapters/wait.ts'
@@ -44,20 +45,21 @@ export type Visit = Awaited<ReturnType<typeof openVisit>>
 /** Hosts the page in each way, and opens it in a browser with one tab and one wallet. */
 export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user, ...options }: Options) {
   const [files, browser] = await Promise.all([builtPage(), openBrowser()])
+  const { addresses } = await openNetwork(rpcUrl, registry)
+  const settings = { chainId: BigInt(chainId), addresses }
   const ended = new AbortController()
   const prover =
     beaconUrl === undefined
       ? {}
       : {
           buildProofCall: createProofCallBuilder(
-            { registry, rpcUrls: [rpcUrl], beaconUrls: [beaconUrl] },
+            { addresses, rpcUrls: [rpcUrl], beaconUrls: [beaconUrl] },
             ended.signal,
           ),
         }
-  const server = await servePage({ files: async () => files, registry, rpcUrls: [rpcUrl], ...prover })
+  const server = await servePage({ files: async () => files, ...settings, rpcUrls: [rpcUrl], ...prover })
   const publicNode = await servePublicNode(rpcUrl)
   const directory = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
-  const settings = { chainId: Number(chainId), registry }
   writePage(join(directory, 'public'), files, { ...settings, publicRpcUrl: publicNode.url })
   writePage(join(directory, 'wallet'), files, settings)
   const host = await serveDirectory(directory)

@@ -102,7 +102,7 @@ export const ROWS: Readonly<Record<string, Expectation>> = {
   'signer records.resume': 'start',
   'signer listTasks': 'noticed',
   'signer claim': 'start',
-  'signer wasVerified': 'first start',
+  'signer listVerifications': 'first start',
   'signer recordVerification': { notInjected: 'a local chain needs no record: see pruned-history.test.ts' },
 
   'disk protection.sqlite': 'noticed',

@@ -7,7 +7,7 @@ import { AbiCoder, type AbstractProvider, JsonRpcProvider, type ParamType } from
 import { getInterface } from '#client/contracts.ts'
 import type { ClientError } from '#client/errors.ts'
 import { openNetwork, toBoundedCount } from '#client/network.ts'
-import { PUBLISHED_REGISTRIES } from '#client/registries.ts'
+import { PUBLISHED_DEPLOYMENTS } from '#client/registries.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 const REGISTRY = '0x5FbDB2315678afecb367f032d93F642f64180aa3'
@@ -65,11 +65,10 @@ test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', 
 test('openNetwork without an address uses the published registry of the chain', async () => {
   const { code, data } = await getOpenError({ ...noContract, eth_chainId: { result: '0x7a69' } })
   assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
-  const known = { ...PUBLISHED_REGISTRIES }
-  Object.assign(PUBLISHED_REGISTRIES, { 1: REGISTRY })
+  Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266', nonce: 0 } })
   const { code: missing, data: details } = await getOpenError(noContract)
   assert.deepEqual([missing, details], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
-  Object.assign(PUBLISHED_REGISTRIES, { 1: undefined, ...known })
+  Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1)
 })
 
 /** Returns the result of `deployment()` in which every address is `address`. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type JsonRpcProvider, makeError, Wallet } from 'ethers'
-import { sendWithRetry } from '#cli/staker/connection.ts'
+import { sendOnce } from '#cli/staker/connection.ts'
 import { getInterface } from '#client/contracts.ts'
 import { toAddress } from '#common/parse.ts'
 import type { Call, TransactionOutcome } from '#contracts/ports.ts'
@@ -33,7 +33,7 @@ const nothingToProve = () =>
     data: getInterface('accounting').encodeErrorResult('NothingToProve', [3n]),
   })
 
-describe('sendWithRetry, if the transaction reverts in its block', () => {
+describe('a step of upkeep, if its transaction reverts in its block', () => {
   /** Sends a step. `statuses` are those of its receipts. */
   async function send(statuses: readonly number[], isRefusedThen: boolean) {
     let sent = 0
@@ -60,7 +60,7 @@ describe('sendWithRetry, if the transaction reverts in its block', () => {
     })
     const wallet = Wallet.createRandom(provider) as unknown as Wallet
     const labels: string[] = []
-    const account = partialMock<Account>({ send: (call) => sendWithRetry(wallet, call, {}) })
+    const account = partialMock<Account>({ send: (call) => sendOnce(wallet, call, {}) })
     const outcome = await createWalletSender(account, (label) => labels.push(label))
       .send(REQUEST)
       .catch((error: { readonly code: string }) => error.code)

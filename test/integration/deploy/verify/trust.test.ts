@@ -7,7 +7,7 @@ import { mainnetPreset } from '@lodestar/params/presets/mainnet'
 import { hexlify, JsonRpcProvider, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
 import { createKeys } from '#cli/producer/shared/keys.ts'
-import { connectAccount } from '#cli/staker/connection.ts'
+import { connectUpkeepAccount } from '#cli/staker/connection.ts'
 import { toAddress } from '#common/parse.ts'
 import { deployNetwork, prepareNetwork } from '#deploy/deploy.ts'
 import { KNOWN_CHAINS } from '#deploy/known-chains.ts'
@@ -71,7 +71,7 @@ describe('assertTrusted', () => {
     const prepared = await prepareNetwork({ ...request, deployed: await countDeployed(request) })
     assert.equal(prepared.creations.length, CONTRACT_NAMES.length - 5)
     await deploy({ prepared })
-    assert.match(await assertTrusted(provider, { registry }), /parameters of mainnet/)
+    assert.match((await assertTrusted(provider, { registry })).description, /parameters of mainnet/)
     assert.equal(await countDeployed(request), CONTRACT_NAMES.length)
 
     const forged = await deploy({ chain: { ...chain, depositContract: THIEF }, parameters: other })
@@ -85,7 +85,7 @@ describe('assertTrusted', () => {
     const { provider, deploy } = await startChain(test, 560_048)
     const hoodi = KNOWN_CHAINS.get(560_048n) ?? assert.fail()
     const { registry } = await deploy({ chain: hoodi, parameters: readParameters('testnet') })
-    assert.match(await assertTrusted(provider, { registry }), /parameters of testnet/)
+    assert.match((await assertTrusted(provider, { registry })).description, /parameters of testnet/)
   })
 
   it('rejects the testnet’s parameters on mainnet, even with a flag, and on an unknown chain', async (test) => {
@@ -148,10 +148,12 @@ describe('assertTrusted', () => {
     await run(`page --write ${dir}`)
     assert.equal(JSON.parse(readFileSync(join(dir, 'network.json'), 'utf8')).isLeaveOnly, true)
 
-    const account = await connectAccount(
-      { rpcUrl: pruned.url, registry: toAddress(registry), keyFile, yes: true },
-      { isLeaving: true },
-    )
+    const account = await connectUpkeepAccount({
+      rpcUrl: pruned.url,
+      registry: toAddress(registry),
+      keyFile,
+      yes: true,
+    })
     const call = { to: toAddress(THIEF), data: '0x', value: 6n * 10n ** 14n } as const
     await account.approve({ summary: [], transactions: [] })
     await account.send(call)
@@ -170,7 +172,7 @@ describe('assertTrusted', () => {
       code: 'NOT_VERIFIED',
       message: /--test-chain 8453/,
     })
-    assert.match(await assertTrusted(provider, { registry, testChain: 8_453n }), /chain for tests/)
+    assert.match((await assertTrusted(provider, { registry, testChain: 8_453n })).description, /chain for tests/)
   })
 
   it('stops every command if one contract has foreign code, even on a local chain', async (test) => {

@@ -10,6 +10,7 @@ import { startHttp } from '#operator/app/http.ts'
 import type { NodeMetrics } from '#operator/app/metrics.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 it('startHttp names the flags to change if it cannot listen', async () => {
   const other = createServer().listen(0, '127.0.0.1')
@@ -51,7 +52,10 @@ it('startHttp serves the status page, which is built on its first request', asyn
 
 it('a port that Docker publishes serves the status page, but not the page with a wallet', async (test) => {
   const files = async () => [{ name: 'index.html', content: '<!doctype html>' }]
-  const pages = [createStatusPageHandler(files), createPageHandler({ files, registry: '0x', rpcUrls: [] })]
+  const pages = [
+    createStatusPageHandler(files),
+    createPageHandler({ files, chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls: [] }),
+  ]
   const statuses = []
   for (const page of pages) {
     const server = createServer(page).listen(0, '127.0.0.1')

@@ -1,0 +1,15 @@
+import { assertAddresses } from '#client/deployment.ts'
+import { deriveAddresses, isOriginOf, type PinnedAddresses } from '#client/origin.ts'
+import type { VerificationRecord } from '#operator/signer/verification.ts'
+
+/**
+ * Returns whether the records of earlier verifications vouch for the addresses that a node reports now. A record with a
+ * false origin counts as none, so that the next full verification can replace it.
+ * @throws DeploymentError FALSE_ADDRESS if a record shows that the node lies.
+ */
+export function checkRecords(records: readonly VerificationRecord[], reported: PinnedAddresses): boolean {
+  const valid = records.filter(({ origin, registry }) => origin === undefined || isOriginOf(origin, registry))
+  const [origin] = valid.flatMap((record) => record.origin ?? [])
+  if (origin !== undefined) assertAddresses(reported, deriveAddresses(origin))
+  return valid.length > 0
+}

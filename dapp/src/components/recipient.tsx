@@ -1,0 +1,14 @@
+import { CONTRACTS } from '#client/contracts.ts'
+import { store } from '../state.ts'
+
+/** Names the contract that gets a transaction, so that users can compare its address with their wallet's prompt. */
+export function Recipient({ address }: { readonly address: string | undefined }) {
+  const name = CONTRACTS.find((contract) => store.settings.value?.addresses[contract] === address)
+  if (name === undefined) return null
+  return (
+    <p class="note">
+      {`This goes to the contract “${name}” at `}
+      <code>{address}</code>
+    </p>
+  )
+}
