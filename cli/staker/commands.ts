@@ -84,8 +84,16 @@ export const createStakerCommands = (): readonly Command[] => [
       'Requests a withdrawal of your stake, and then does the upkeep that your requests need: it withdraws ETH from the validators,',
       'proves their balances, and claims what is paid. You pay the gas. It runs until all open requests of the account are paid.',
       'You can stop it at any time, and the next start continues. With --print it prints the one step that is due.',
+      '',
+      'If the network no longer pays, the last resort is a wind-down, which ends it for all holders. This command declares one only with --declare-wind-down.',
+      'After a wind-down you can take out only your whole stake, so the amount has to be "all".',
     ],
-    flags: [flags.beaconUrl(), ...createSendFlags()],
+    flags: [
+      flags.beaconUrl(),
+      // It has no variable, so that no settings file or shell can give this consent.
+      new Option('--declare-wind-down', 'if the rescue is stuck, end the network for good, for all holders'),
+      ...createSendFlags(),
+    ],
     example: formatSendExample(`rescue ${EXAMPLE_BEACON}`),
   })
     .argument(

@@ -9,6 +9,7 @@ import { formatEth } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
 import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
+import { WIND_DOWN_EFFECT } from '#upkeep/rescue/last-resort.ts'
 import * as upkeep from '#upkeep/rescue/rescue.ts'
 import type { Account, Progress } from '#upkeep/staker/account.ts'
 import { type Amount, readHoldings, readOpenRequests } from '#upkeep/staker/requests.ts'
@@ -23,6 +24,9 @@ import {
 } from './connection.ts'
 
 type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
+type RescueFlags = BeaconFlags & { readonly declareWindDown?: true }
+
+const REDEMPTION = 'hands in all of your bETH for good, and takes your part of the ETH as it arrives'
 
 /** What each call has done, for the progress output. */
 const STEP_MESSAGES: Readonly<Record<string, string>> = {
@@ -62,7 +66,11 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 async function printStep(account: UpkeepPayer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
   const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
-  const summary = [`The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`]
+  const warning = name === 'declare' ? WIND_DOWN_EFFECT : `It ${REDEMPTION}.`
+  const summary = [
+    `The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`,
+    ...(call.to.toLowerCase() === account.network.addresses.windDown.toLowerCase() ? [warning] : []),
+  ]
   await account.approve({ summary, transactions: [call] })
 }
 
@@ -71,26 +79,50 @@ async function estimateProofGas({ network }: Account): Promise<bigint> {
   return estimateCurrentProofGas(await getLatestView(network))
 }
 
-export async function rescue(amount: Amount, flags: BeaconFlags): Promise<void> {
+/** Returns the summary's sentences on a wind-down that has not happened yet. */
+const describeWindDown = (amount: Amount, mayDeclareWindDown: boolean): readonly string[] => [
+  ...(mayDeclareWindDown
+    ? [`If the rescue is stuck, this command declares a wind-down (--declare-wind-down). ${WIND_DOWN_EFFECT}`]
+    : []),
+  `If the network is wound down meanwhile, this command ${amount === 'all' ? REDEMPTION : 'stops, and you keep the rest of your stake'}.`,
+]
+
+export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> {
   const account = await connectUpkeepAccount(flags)
   const { network, address } = account
-  const options = { ...createRunOptions(flags, flags.json || flags.print ? console.error : console.log), amount }
+  const mayDeclareWindDown = flags.declareWindDown === true
+  const options = {
+    ...createRunOptions(flags, flags.json || flags.print ? console.error : console.log),
+    amount,
+    mayDeclareWindDown,
+  }
   if (flags.print && amount !== 'all')
     console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
   const { overview, balance, wrapped } = await readHoldings(account)
+  if (overview.isWoundDown && amount !== 'all') throw upkeep.createWoundDownError()
+
   const open = await readOpenRequests(account)
   const queued = dropDust(network, open).reduce((sum, request) => sum + sumRequest(request), 0n)
   const isContinuing = amount !== 'all' && !upkeep.needsNewRequest(network, { amount, held: balance, open })
   const requested = isContinuing ? 0n : amount === 'all' ? balance + convertToAssets(overview, wrapped) : amount
   const fee = computeExitFee(network, requested)
-  const summary = [
+  const redemption = [
+    `The network is wound down. This command turns your wbETH and your unpaid requests into bETH, about ${formatEth(requested + queued)} with your balance. It then ${REDEMPTION}.`,
+  ]
+  const withdrawal = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
     ...(isContinuing
       ? ['This continues your open requests, and makes no new one. To take out more, run "openpools withdraw" first.']
       : []),
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
-    `That can take hours, or months if Ethereum’s queues are long. A request cannot be cancelled. Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}.`,
+    'A request cannot be cancelled.',
+    ...describeWindDown(amount, mayDeclareWindDown),
+  ]
+  const summary = [
+    ...(overview.isWoundDown ? redemption : withdrawal),
+    'The rescue can take hours, or months if Ethereum’s queues are long.',
+    `Each validator that has to return ETH costs more gas, and Ethereum’s request fee of at most ${formatEth(MAX_REQUEST_FEE)}. The fees go through the contract poolWithdrawals at ${network.addresses.poolWithdrawals}.`,
   ]
   await account.approve({
     summary,

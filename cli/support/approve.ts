@@ -96,18 +96,23 @@ export async function approvePlan(
   const gas = estimates.reduce((sum, estimate) => sum + estimate, plan.gas ?? 0n)
   const [{ chainId }, quote] = await Promise.all([provider.getNetwork(), quoteGas(provider, options, plan.minCeiling)])
   const isOpenEnded = unsent.length === 0
-  // The gas of unknown transactions is a guess, so the user has to see the limit that does hold.
-  const ceiling = isOpenEnded ? `, at no more than ${formatGwei(quote.maxGasPrice)}` : ''
   // With --print, the other wallet chooses the fees.
-  const cost = options.print
-    ? `about ${formatEth(gas * quote.gasPrice)}`
-    : `up to about ${formatEth(gas * quote.maxGasPrice)}${ceiling} (--max-gas-price)`
+  const cost =
+    options.print || isOpenEnded
+      ? `about ${formatEth(gas * quote.gasPrice)}`
+      : `up to about ${formatEth(gas * quote.maxGasPrice)} (--max-gas-price)`
+  // The gas of unknown transactions is a guess, so the user has to see which limit does hold.
+  const openEnd = [
+    '           That is an estimate, and no limit: your nodes decide how many steps are due.',
+    `           Each step is sent at no more than ${formatGwei(quote.maxGasPrice)} (--max-gas-price)`,
+  ]
   await options.ask([
     ...plan.summary,
     `  account  ${from} on chain ${chainId}`,
     ...formatContracts(payer, transactions),
     ...(value > 0n ? [`  sends    ${formatEth(value)}`] : []),
     `  gas      ${cost}${hasDependentTransaction ? ', and more for the second transaction' : ''}`,
+    ...(isOpenEnded ? openEnd : []),
   ])
   return {
     ...quote,

@@ -217,7 +217,7 @@ export const passwordFile = (): Option =>
     .argParser(parsePath)
     .makeOptionMandatory()
 export const rpcUrl = (): Option =>
-  setting('--rpc-url <url>', 'JSON-RPC of an execution client; of several, the best is used')
+  setting('--rpc-url <url>', 'JSON-RPC of an execution client; of several, the first that works is used')
     .argParser(createCandidatesParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrl = (): Option =>

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
+import { createLastResort } from '#upkeep/rescue/last-resort.ts'
 import { exitAll } from '#upkeep/tasks/wind-down.ts'
 import { type Network, type Period, SMALL, startNetwork } from '../support/network/network.ts'
 import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
@@ -28,7 +29,7 @@ describe('The rescue of a staker without any operator', function () {
 
   async function begin(): Promise<void> {
     upkeep = await createUpkeep(net)
-    keeper = new Keeper()
+    keeper = new Keeper(createLastResort({ mayDeclareWindDown: true, progress: { onWaiting: assert.fail } }))
   }
 
   /** Lets time pass, and then looks at the network until nothing more is sent. Returns what was sent, and the last sentence. */
@@ -138,7 +139,7 @@ describe('The rescue of a staker without any operator', function () {
       await expect(
         { days: 199 },
         [],
-        /fee for one more is too high; if no ETH is on its way by 20.* UTC, this command ends the network/,
+        /fee for one more is too high; if no ETH is on its way by 20.* UTC, anybody can wind the network down/,
       )
       assert.deepEqual((await rescue({ days: 1 })).methods, ['declare'])
       await exitAll(await work())

@@ -225,7 +225,13 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       forwardToBeaconNode(request, response, body)
     })
     await node.start()
-    const { code, stdout, stderr } = await stake('rescue', '--beacon-url', node.url, '--json').end
+    const stuck = stake('rescue', '--beacon-url', node.url)
+    stuck.child.stdout?.on('data', (text: string) => /--declare-wind-down/.test(text) && stuck.child.kill())
+    assert.match((await stuck.end).stdout, /asked for .*took a snapshot.*is stuck: no proof/s)
+    assert.equal(await stakingPool.isWoundDown(), false)
+
+    const { code, stdout, stderr } = await stake('rescue', '--beacon-url', node.url, '--json', '--declare-wind-down')
+      .end
     await node.stop()
     assert.equal(code, 0, stdout + stderr)
     const { paid, steps } = JSON.parse(stdout) as {
@@ -234,14 +240,11 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     }
     // Only the proof of a snapshot shows that the node gives no states.
     assert.deepEqual(
-      steps.slice(0, 5).map(({ call }) => call),
-      [
-        'withdrawalQueue.requestWithdrawal',
-        'accounting.takeSnapshot',
-        'windDown.declare',
-        'withdrawalQueue.reclaimShares',
-        'withdrawalQueue.reclaimShares',
-      ],
+      steps
+        .map(({ call }) => call)
+        .filter((call) => call !== 'accounting.takeSnapshot')
+        .slice(0, 3),
+      ['windDown.declare', 'withdrawalQueue.reclaimShares', 'withdrawalQueue.reclaimShares'],
     )
     assert.equal(steps.at(-1)?.call, 'windDown.redeem')
     assert.ok(Number(paid) > MIN_PART * Number(held), `${paid} of ${held}`)

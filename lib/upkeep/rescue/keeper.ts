@@ -8,7 +8,7 @@ import { getSlotTimestamp, type PoolTaskContext, read } from '../task.ts'
 import { type ProofTarget, proveAllBalances, readLastProofTime } from '../tasks/balance-proofs.ts'
 import { expirePools, filterLivePools, report, type StakedPool, withValidators } from '../tasks/pools.ts'
 import { isSlashingPaused, predictPauseEnd } from '../tasks/slashing-pause.ts'
-import { declareWindDown, hasOverdueRequest } from '../tasks/wind-down.ts'
+import { hasOverdueRequest } from '../tasks/wind-down.ts'
 import {
   canWithdrawFrom,
   confirmWithdrawals,
@@ -18,6 +18,7 @@ import {
   readWithdrawalRequest,
   withdraw,
 } from '../tasks/withdrawals.ts'
+import type { LastResort } from './last-resort.ts'
 import { describeWait } from './waiting-reason.ts'
 
 /** How many pools at the front of the withdrawal order are examined. `withdraw` examines at least as many. */
@@ -41,6 +42,11 @@ export class Keeper {
   #emptySince: number | undefined
   /** Why the last `withdrawFromPools` reverted, if it did. */
   #refusal: Refusal | undefined
+  readonly #lastResort: LastResort
+
+  constructor(lastResort: LastResort) {
+    this.#lastResort = lastResort
+  }
 
   /**
    * Sends what is due now. Returns a description of what the requests wait for, or undefined if the next step can
@@ -61,10 +67,12 @@ export class Keeper {
     const payableFrom =
       Number((await readWithdrawalRequest(context, last)).requestedAt) + getPeriodSeconds(context, 'minRequestAge')
     const target = await this.#findProofTarget(context, first, payableFrom)
-    if (target !== undefined && target.since <= getSlotTimestamp(context)) await proveOrWindDown(context, target)
+    if (target !== undefined && target.since <= getSlotTimestamp(context))
+      await sendProof(context, target, this.#lastResort)
     // If no pool can provide the missing ETH, the user is paid only by a wind-down: the permanent end of the network,
     // after which all holders share whatever ETH there is.
-    if (isEmpty || (free < 0n && (await hasOverdueRequest(context)))) await declareWindDown(context)
+    if (isEmpty) await this.#lastResort(context, 'poolsEmpty')
+    else if (free < 0n && (await hasOverdueRequest(context))) await this.#lastResort(context, 'overdue')
     return describeWait(context, {
       free: await this.#readFreeEtherAfter(context, last),
       payableFrom,
@@ -141,7 +149,7 @@ const LAYOUT_ERRORS: readonly string[] = [
  * Sends a balance proof. After a fork that changes the beacon state, the contracts reject such proofs for good, and only
  * a wind-down gets the ETH out. The contracts allow it once no proof has succeeded for `windDownAfter`.
  */
-async function proveOrWindDown(context: PoolTaskContext, target: ProofTarget): Promise<void> {
+async function sendProof(context: PoolTaskContext, target: ProofTarget, lastResort: LastResort): Promise<void> {
   let isRejected = false
   const send = async (call: Call): Promise<TransactionOutcome> => {
     const outcome = await context.send(call)
@@ -149,7 +157,7 @@ async function proveOrWindDown(context: PoolTaskContext, target: ProofTarget): P
     return outcome
   }
   await proveAllBalances({ ...context, send }, target)
-  if (isRejected) await declareWindDown(context)
+  if (isRejected) await lastResort(context, 'proofRejected')
 }
 
 /** Returns whether no pool holds ETH: none allocated, none in the deposit queue and none in a validator. */

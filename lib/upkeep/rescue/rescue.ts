@@ -13,18 +13,21 @@ import {
   type Amount,
   buildRequestCalls,
   claimAll,
+  type Holdings,
   parseWithdrawalRequest,
   readHoldings,
   readOpenRequests,
 } from '../staker/requests.ts'
 import { isWoundDown, type PoolTaskContext } from '../task.ts'
-import { declareWindDown } from '../tasks/wind-down.ts'
 import { type Nodes, openContext } from './context.ts'
 import { Keeper } from './keeper.ts'
+import { createLastResort, type LastResort } from './last-resort.ts'
 import { redeemAfterWindDown } from './wind-down.ts'
 
 export type RescueRequest = {
+  /** Only "all" consents to a redemption after a wind-down, which takes the account's whole balance. */
   readonly amount: Amount
+  readonly mayDeclareWindDown: boolean
   /**
    * Whether the user has approved a new withdrawal request. It is not decided again, because the account can get or lose
    * a request during the prompt. By default `needsNewRequest` decides.
@@ -68,16 +71,12 @@ export const getNextRescueCall = (account: Account, request: RescueRequest): Pro
   dryRun(account, async (dry) => (await startRescue(dry, request)).round())
 
 /** Requests the withdrawal if necessary. Returns a function that runs one round of the remaining steps. */
-async function startRescue(account: Account, { amount, shouldRequest, nodes, progress, signal }: RescueRequest) {
-  const { network, address, send } = account
+async function startRescue(account: Account, rescueRequest: RescueRequest) {
+  const { amount, shouldRequest, nodes, progress, signal } = rescueRequest
+  const { network, send } = account
   const getContext = await openContext(account, { nodes, progress, signal })
   const first = await getContext()
-  const { wrapped } = await readHoldings(account)
-  if (amount === 'all' && wrapped > 0n) {
-    const receipt = await send(unwrap(network, wrapped, address)).catch(rethrowRevert)
-    progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
-  }
-  const holdings = await readHoldings(account)
+  const holdings = await unwrapForRescue(account, rescueRequest)
   const open = await readOpenRequests(account)
   const createdIds: bigint[] = []
   const isRequesting = shouldRequest ?? needsNewRequest(network, { amount, held: holdings.balance, open })
@@ -100,10 +99,30 @@ async function startRescue(account: Account, { amount, shouldRequest, nodes, pro
   const continued =
     createdIds.length > 0 ? open.filter((request) => !isDust(network, request)) : dropDust(network, open)
   const ids = new Set([...continued.map(({ id }) => id), ...createdIds])
-  const options = { ids, keeper: new Keeper(), progress }
+  const lastResort = createLastResort(rescueRequest)
+  const options = { amount, ids, keeper: new Keeper(lastResort), lastResort, progress }
   const round = async (): Promise<Round> => runRound(account, await getContext(), options)
   return { round, slotMs: getSlotDurationMs(first.beacon.spec, Date.now()) }
 }
+
+/** Unwraps all wbETH if the whole stake is to be rescued. Returns what the account holds afterwards. */
+async function unwrapForRescue(account: Account, { amount, progress }: RescueRequest): Promise<Holdings> {
+  const holdings = await readHoldings(account)
+  const { wrapped } = holdings
+  if (amount !== 'all' || wrapped === 0n) return holdings
+
+  const receipt = await account.send(unwrap(account.network, wrapped, account.address)).catch(rethrowRevert)
+  progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
+  // A node that still reports the wbETH must not get a second transaction.
+  return { ...(await readHoldings(account)), wrapped: 0n }
+}
+
+/** Creates the error that ends the rescue of a fixed amount after a wind-down. */
+export const createWoundDownError = (): StakerError =>
+  new StakerError(
+    'WOUND_DOWN',
+    'the network is wound down, so you can no longer take out a part of your stake. "openpools rescue all" hands in all of your bETH and wbETH, for your part of all ETH',
+  )
 
 type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: readonly WithdrawalRequest[] }
 
@@ -129,7 +148,7 @@ export function needsNewRequest(
 export const isFatal = (error: unknown, last: string): boolean =>
   error instanceof WalletError ||
   error instanceof ReceiptError ||
-  (error instanceof StakerError && formatError(error) === last)
+  (error instanceof StakerError && (error.code === 'WOUND_DOWN' || formatError(error) === last))
 
 type AdvanceOptions = {
   readonly ids: ReadonlySet<bigint>
@@ -137,12 +156,24 @@ type AdvanceOptions = {
   readonly progress: Progress
 }
 
-/** Runs one round of a rescue, before or after the wind-down. */
-export async function runRound(account: Account, context: PoolTaskContext, options: AdvanceOptions): Promise<Round> {
-  if (await isWoundDown(context)) return redeemAfterWindDown(account, context, options.progress)
+type RoundOptions = AdvanceOptions & { readonly amount: Amount; readonly lastResort: LastResort }
+
+/**
+ * Runs one round of a rescue, before or after the wind-down.
+ * @throws StakerError WOUND_DOWN after a wind-down, unless the amount is "all" or has been paid in full.
+ */
+export async function runRound(account: Account, context: PoolTaskContext, options: RoundOptions): Promise<Round> {
+  if (await isWoundDown(context)) {
+    if (options.amount === 'all') return redeemAfterWindDown(account, context, options.progress)
+    const open = await readOpenRequests(account, options.ids)
+    const paid = await claimAll(account, open, options.progress)
+    if (open.length > 0 && open.every(({ stage }) => stage === 'ready')) return { paid, isOver: true }
+    throw createWoundDownError()
+  }
+
   return advance(account, context, options).catch(async (error: unknown) => {
     // If proofs keep failing for `windDownAfter`, the contract allows a wind-down, which needs none.
-    if (error instanceof ProofsError) await declareWindDown(context)
+    if (error instanceof ProofsError) await options.lastResort(context, 'noProof')
     throw error
   })
 }

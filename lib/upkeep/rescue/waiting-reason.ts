@@ -90,11 +90,11 @@ function describeEarliestEther(context: PoolTaskContext, staked: readonly Staked
   return `waiting for ETH that is set aside for a new pool; it is free again unless the pool deposits: ${formatEpoch(context, expiryEpoch)}`
 }
 
-/** For a wait without a known end, names the time from which the rescue can wind the network down. */
+/** For a wait without a known end, names the time from which anybody can wind the network down. */
 async function describeWindDownDeadline(context: PoolTaskContext): Promise<string> {
   const from = await readUnpaidDeadline(context)
   if (from === undefined) return ''
-  return `; if no ETH is on its way by ${formatTime(from * 1_000)}, this command ends the network, and takes your part of all that arrives`
+  return `; if no ETH is on its way by ${formatTime(from * 1_000)}, anybody can wind the network down`
 }
 
 const formatWait = (context: PoolTaskContext, time: number): string =>

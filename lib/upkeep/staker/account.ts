@@ -10,10 +10,11 @@ import { OpenPoolsError } from '#common/errors.ts'
  * - NO_NETWORK: no network at the address of --registry, or none is published for the chain
  * - INSUFFICIENT_BALANCE: the account holds less than the command needs
  * - NOTHING_TO_CLAIM: no request is paid yet
+ * - WOUND_DOWN: the network has ended, so only the whole stake can be taken out: run "openpools rescue all"
  * - NO_ACCOUNT: the command needs an address or a key file
  */
 export class StakerError extends OpenPoolsError<
-  'REFUSED' | 'NO_NETWORK' | 'INSUFFICIENT_BALANCE' | 'NOTHING_TO_CLAIM' | 'NO_ACCOUNT'
+  'REFUSED' | 'NO_NETWORK' | 'INSUFFICIENT_BALANCE' | 'NOTHING_TO_CLAIM' | 'WOUND_DOWN' | 'NO_ACCOUNT'
 > {}
 
 /** A staker's account in a network. */

@@ -65,9 +65,13 @@ export async function readUnpaidDeadline(context: TaskContext): Promise<number |
   )
 }
 
+/** Returns whether the contract allows a wind-down now. */
+export const canDeclareWindDown = async (context: TaskContext): Promise<boolean> =>
+  (await read(context, 'windDown', 'declarableFrom')) <= getSlotTimestamp(context)
+
 /** Declares the wind-down, if the contract allows it. */
 export async function declareWindDown(context: TaskContext): Promise<void> {
-  if ((await read(context, 'windDown', 'declarableFrom')) > getSlotTimestamp(context)) return
+  if (!(await canDeclareWindDown(context))) return
   await context.send({ contract: 'windDown', method: 'declare', args: [] })
 }
 

@@ -64,6 +64,13 @@ export const MAINNET_NETWORK: KeysNetwork = {
 export const slotNow = (genesisTime = MAINNET_NETWORK.genesisTime): number =>
   Math.max(0, Math.floor((Date.now() / 1_000 - genesisTime) / 12))
 
+/** Starts a beacon node for Hardhat's chain id, which serves its head but no state. */
+export async function presentWithoutStates(): Promise<TestServer> {
+  const node = presentMainnet({ ...MAINNET_NETWORK, chainId: '31337' })
+  await node.start()
+  return node
+}
+
 /** A beacon node of mainnet that is synced: it knows the present head and finality. It can pose as another chain. */
 export function presentMainnet({ chainId, genesisTime, genesisValidatorsRoot } = MAINNET_NETWORK): TestServer {
   const checkpoint = (behind: number) => ({
@@ -101,7 +108,7 @@ export function presentMainnet({ chainId, genesisTime, genesisValidatorsRoot } =
     }),
   }
   return new TestServer(({ url = '' }, response) => {
-    const answer = answers[url]
+    const answer = answers[url.replace(/headers\/0x(02|05){32}$/, 'headers/head')]
     const meta = { execution_optimistic: false, finalized: false }
     sendJson(
       response,

@@ -1,10 +1,12 @@
 // A staker who uses the shipped client and the shipped rescue, on the simulated Ethereum.
+
 import assert from 'node:assert/strict'
 import type { AbstractProvider, Signer } from 'ethers'
 import { getLatestView, openNetwork } from '#client/network.ts'
 import { getOverview } from '#client/queries.ts'
 import { ProofsError } from '#upkeep/ports/proofs.ts'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
+import { createLastResort } from '#upkeep/rescue/last-resort.ts'
 import { runRound } from '#upkeep/rescue/rescue.ts'
 import type { Account } from '#upkeep/staker/account.ts'
 import { readOpenRequests } from '#upkeep/staker/requests.ts'
@@ -28,18 +30,19 @@ export async function openAccount(net: Network, signer: Signer): Promise<Account
 }
 
 /**
- * Starts `openpools rescue` for the open requests of an account. Returns a function that runs its rounds until one
+ * Starts `openpools rescue all --declare-wind-down` for the open requests of an account. Returns a function that runs its rounds until one
  * sends nothing, and tells whether the rescue is over and what it waits for.
  */
 export async function startRescue(account: Account, upkeep: Upkeep) {
   const ids = new Set((await readOpenRequests(account)).map(({ id }) => id))
-  const keeper = new Keeper()
+  const lastResort = createLastResort({ mayDeclareWindDown: true, progress: { onWaiting: assert.fail } })
+  const keeper = new Keeper(lastResort)
   return async () => {
     let reason = ''
     const progress = { onSent: () => {}, onWaiting: (text: string) => (reason = text) }
     for (;;) {
       const sentBefore = upkeep.sent.length
-      const round = runRound(account, await upkeep.work(), { ids, keeper, progress })
+      const round = runRound(account, await upkeep.work(), { amount: 'all', ids, keeper, lastResort, progress })
       // The command tries again in the next slot if a proof cannot be built.
       const { isOver } = await round.catch((error: unknown) => {
         if (!(error instanceof ProofsError)) throw error

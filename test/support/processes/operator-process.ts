@@ -41,9 +41,14 @@ let lastTurn: Promise<unknown> = Promise.resolve()
 /**
  * Runs `openpools` in a process that is reused for the next command, because loading the libraries is most of a
  * command's cost. Commands that open an operator's keys or follow a beacon node leave locks and threads behind, so use
- * `openpools` for those.
+ * `openpools` for those, or give `stopAt`, which always ends the process.
+ * @param options stop the command when its output matches, or when the signal aborts. Its status is then null.
  */
-export function openpoolsShared(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
+export function openpoolsShared(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+  { stopAt, signal }: { readonly stopAt?: RegExp | undefined; readonly signal?: AbortSignal } = {},
+): Promise<Ended> {
   const turn = lastTurn.then(async () => {
     if (runner?.connected !== true)
       runner = spawn(process.execPath, [...NODE_FLAGS, RUNNER], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
@@ -52,8 +57,15 @@ export function openpoolsShared(args: readonly string[], env: Readonly<Record<st
     const onExit = () => exited.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
     child.once('exit', onExit).ref()
     child.channel?.ref()
-    child.send({ args, env: { ...createCleanEnv(), ...env } } satisfies Order)
+    child.send({ args, env: { ...createCleanEnv(), ...env }, stopAt: stopAt?.source } satisfies Order)
+    const stop = () => child.send('stop', () => {})
+    signal?.addEventListener('abort', stop)
     const [ended] = await once(child, 'message', { signal: exited.signal })
+    signal?.removeEventListener('abort', stop)
+    if (ended.status === null || stopAt !== undefined) {
+      runner = undefined
+      child.kill('SIGKILL')
+    }
     // It ends with this process.
     child.off('exit', onExit).unref()
     child.channel?.unref()

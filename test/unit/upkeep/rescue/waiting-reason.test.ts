@@ -70,7 +70,7 @@ describe('describeWait, for a request that lacks 40 ETH, names', () => {
     [
       'new deposits or the wind-down, if all pools are empty',
       { validator: { exitEpoch: 9, withdrawableEpoch: 265, balance: 0n as never } },
-      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, this command ends the network/,
+      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anybody can wind the network down/,
     ],
   ]
   for (const [name, scenario, expected] of cases) {

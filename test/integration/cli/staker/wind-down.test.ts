@@ -1,0 +1,111 @@
+// What `rescue` may do about a wind-down. Its beacon node serves no states, so it can build no proof.
+import assert from 'node:assert/strict'
+import { globSync, readFileSync, rmSync } from 'node:fs'
+import { after, it, type TestContext } from 'node:test'
+import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { ETH } from '#test/support/browser/active-network.ts'
+import { serveNetwork } from '#test/support/browser/network.ts'
+import { presentWithoutStates } from '#test/support/chain/spec-server.ts'
+import { createCommandCases } from '#test/support/command-cases.ts'
+import { memoryFolder } from '#test/support/memory-folder.ts'
+import { openpoolsShared } from '#test/support/processes/operator-process.ts'
+
+const DAY = 86_400
+// The beacon node tells today's time, so the chain starts early enough to be unproven for a long time by now.
+const initialDate = new Date(Date.now() - 500 * DAY * 1_000).toISOString()
+const chain = await serveNetwork({ base: 'devnet', pools: 0, producers: 9, initialDate })
+const beacon = await presentWithoutStates()
+const folder = memoryFolder('open-pools-wind-down-')
+const user = await createCommandCases(chain, { ...chain, beaconUrl: beacon.url, folder }).createUser()
+await user.succeed('stake 10')
+await user.succeed('withdraw 1')
+await chain.networkHelpers.time.increaseTo(Math.floor(Date.now() / 1_000) - 60)
+await chain.accounting.takeSnapshot()
+const restore = await chain.save()
+after(async () => {
+  chain.close()
+  await beacon.stop()
+  rmSync(folder, { recursive: true })
+})
+
+function rescue(t: TestContext, line: string, { url } = beacon) {
+  t.after(restore)
+  const args = `rescue ${line} --yes --beacon-url ${url}`.split(' ')
+  return openpoolsShared(args, user.env, { stopAt: /trying again/ })
+}
+const assertStakeKept = async () => assert.ok((await chain.stakingPool.balanceOf(user.address)) > 8n * ETH)
+
+it('only one module of the rescue can declare a wind-down', () => {
+  const declaring = globSync('{lib/upkeep/rescue,lib/upkeep/staker,cli}/**/*.ts').filter((file) =>
+    /\bdeclareWindDown\(|windDownTask|method: 'declare'/.test(readFileSync(file, 'utf8')),
+  )
+  assert.deepEqual(declaring, ['lib/upkeep/rescue/last-resort.ts'])
+})
+
+it('a stuck rescue names the flag instead of declaring a wind-down', async (t) => {
+  const { stdout } = await rescue(t, '1')
+
+  assert.equal(await chain.stakingPool.isWoundDown(), false)
+  assert.match(stdout, /is stuck: no proof.*--beacon-url.*--declare-wind-down.*all holders.*trying again/s)
+})
+
+it('a stuck rescue declares a wind-down with the flag, as its summary says', async (t) => {
+  const { stderr } = await rescue(t, '1 --declare-wind-down')
+
+  assert.equal(await chain.stakingPool.isWoundDown(), true)
+  assert.match(stderr, /declares a wind-down.*all holders/)
+})
+
+it('--print prints no declaration without the flag', async (t) => {
+  const { stdout, stderr } = await rescue(t, '1 --print')
+
+  assert.equal(stdout, '')
+  assert.match(stderr, /--declare-wind-down/)
+})
+
+it('--print prints the declaration with the flag, under a warning', async (t) => {
+  const { stdout, stderr } = await rescue(t, '1 --print --declare-wind-down')
+
+  assert.equal(JSON.parse(stdout).to, chain.addresses.windDown.toLowerCase())
+  assert.match(stderr, /all holders/)
+})
+
+for (const line of ['1', '1 --print']) {
+  it(`rescue ${line} surrenders nothing after a wind-down`, async (t) => {
+    await chain.windDown.declare()
+
+    const { status, stdout, stderr } = await rescue(t, line)
+
+    assert.deepEqual([status, stdout], [1, ''])
+    assert.match(stderr, /rescue all/)
+    await assertStakeKept()
+  })
+}
+
+it('rescue 1 surrenders nothing if the wind-down comes after its summary', async (t) => {
+  // The beacon node is first asked after the approval.
+  let declared: Promise<unknown> | undefined
+  const node = new TestServer(({ url }, response) => {
+    declared ??= chain.windDown.declare()
+    declared
+      .then(() => fetch(`${beacon.url}${url}`))
+      .then(async (answer) => sendJson(response, await answer.json(), answer.status))
+      .catch(() => response.destroy())
+  })
+  await node.start()
+  t.after(() => node.stop())
+
+  const { stderr } = await rescue(t, '1', node)
+
+  assert.match(stderr, /^Rescue .*is wound down, so/s)
+  await assertStakeKept()
+})
+
+it('rescue all redeems the whole stake after a wind-down, as its summary says', async (t) => {
+  await chain.windDown.declare()
+
+  const { stderr } = await rescue(t, 'all')
+
+  assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
+  assert.match(stderr, /is wound down.*hands in all of your bETH/)
+})
