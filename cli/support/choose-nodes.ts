@@ -15,6 +15,7 @@ type Flags = {
   readonly rpcUrl?: unknown
   readonly beaconUrl?: unknown
   readonly registry?: Address
+  readonly testChain?: bigint
   readonly dataDir?: string
   readonly from?: string
 }
@@ -34,6 +35,7 @@ export async function chooseNodes(command: Command): Promise<void> {
     const ranked = await rankNodes({
       ...nodes,
       registry: flags.registry,
+      testChain: flags.testChain,
       expected: await findKeysNetwork(flags.dataDir, backup),
     })
     for (const note of ranked.notes) console.error(`Note: ${escapeControls(note)}.`)

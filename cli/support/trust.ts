@@ -79,6 +79,6 @@ export async function assertDeploymentTrustedByBest(
 ): Promise<Trust> {
   const {
     rpcUrls: [rpcUrl = ''],
-  } = await rankNodes({ rpcUrls, beaconUrls, registry: toAddress(request.registry) })
+  } = await rankNodes({ ...request, rpcUrls, beaconUrls, registry: toAddress(request.registry) })
   return assertDeploymentTrusted({ ...request, rpcUrl }, listRecords)
 }

@@ -39,7 +39,15 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
     const rpc = rpcServer({
       eth_chainId: () => chain.id,
       eth_getBlockByNumber: (id: string) =>
-        id === 'latest' ? { ...chain.block, number: `0x${head.toString(16)}` } : id === '0x0' ? chain.block : null,
+        id === 'latest'
+          ? {
+              ...chain.block,
+              timestamp: head === 0 ? '0x1' : Object(chain.block).timestamp,
+              number: `0x${head.toString(16)}`,
+            }
+          : id === '0x0'
+            ? chain.block
+            : null,
       eth_syncing: () => false,
       eth_call: () => '0x',
     })

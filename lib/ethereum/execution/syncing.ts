@@ -1,10 +1,10 @@
 import type { JsonRpcProvider } from 'ethers'
+import { isStaleHead } from '#common/order-of-trust.ts'
 import { isPublicChain } from '#common/public-chains.ts'
 import { formatDuration } from '#common/text.ts'
 
 /** How many slots or blocks a syncing node may be behind and still be healthy. */
 export const MAX_SYNC_DISTANCE = 4
-const MAX_HEAD_AGE_SECONDS = 600
 
 /** Returns whether an answer to `eth_syncing` shows a client at the head of the chain. */
 export function isSynced(syncing: unknown): boolean {
@@ -19,7 +19,7 @@ export function isSynced(syncing: unknown): boolean {
 /** Describes a head that is too old for a synced client. `timestamp` is in seconds since 1970. */
 export function describeOldHead(timestamp: number): string | undefined {
   const ageMs = Date.now() - timestamp * 1_000
-  return ageMs > MAX_HEAD_AGE_SECONDS * 1_000 ? `has a head that is ${formatDuration(ageMs)} old` : undefined
+  return isStaleHead(timestamp, Date.now()) ? `has a head that is ${formatDuration(ageMs)} old` : undefined
 }
 
 /** Warns the user of a command on stderr if the client is behind. Never rejects: hosted nodes may lack the method. */

@@ -112,8 +112,9 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   for (const reason of lost)
     log.error('cannot run one of the producers in this process: the other producers keep running', { reason })
 
+  const rank = () => rankNodes({ ...config, hasQuickFailover: true })
   // Lodestar's preset is chosen by the chain's spec, so no module that depends on it may be loaded before this.
-  const loadSpec = async () => loadFirstSpec((await rankNodes(config)).beaconUrls, signal)
+  const loadSpec = async () => loadFirstSpec((await rank()).beaconUrls, signal)
   const spec = await waitFor({ what: 'the beacon node', reporter, log }, loadSpec, signal)
   assertTwoUsers(config, spec.depositChainId)
   const faults = watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal)
@@ -134,10 +135,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // Read the deployment, and this operator's producers and pools. An earlier run has stored both, in case no execution
   // client responds.
   const connect = async () =>
-    connectExecution(
-      { urls: rpcUrls, bestFirst: (await rankNodes(config)).rpcUrls, registry, spec, store, log },
-      signal,
-    )
+    connectExecution({ urls: rpcUrls, bestFirst: (await rank()).rpcUrls, registry, spec, store, log }, signal)
   const { rpc, deployment, storeDeployment } = await waitFor(
     { what: 'the execution client', reporter, log },
     connect,

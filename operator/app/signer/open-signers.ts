@@ -2,7 +2,6 @@ import { type Log, silentLog } from '#common/log.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { trackSignerTask } from '#operator/adapters/remote-signer/serve.ts'
 import { createJsonRpcChain } from '#operator/signer/chain/json-rpc-chain.ts'
-import type { SignerChain } from '#operator/signer/chain/port.ts'
 import { ProtectionLostError } from '#operator/signer/errors.ts'
 import { openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
 import {
@@ -48,14 +47,12 @@ export async function openSigners(
   const assertKeysNetwork = (found: Partial<KeysNetwork>, flags: string): void => {
     if (keysNetwork !== undefined) assertNetworkMatches({ dir: dataDir, network: keysNetwork }, found, flags)
   }
-  const clients = createJsonRpcChain({ urls: rpcUrls, registry, log })
-  // Each sync begins with this call, so nothing of another network reaches the shares.
-  const getDeployment: SignerChain['getDeployment'] = async () => {
-    const deployment = await clients.getDeployment()
-    assertKeysNetwork(getDeploymentNetwork(deployment), 'the signer’s --rpc-url')
-    return deployment
-  }
-  const chain = { ...clients, getDeployment }
+  const chain = createJsonRpcChain({
+    urls: rpcUrls,
+    registry,
+    log,
+    assertNetwork: (deployment) => assertKeysNetwork(getDeploymentNetwork(deployment), 'the signer’s --rpc-url'),
+  })
   const unboundDirs = new Set(producerDirs.filter((dir) => readKeysNetwork(dir) === undefined))
   let claimedChainId: string | undefined
   /** @throws ChainError OTHER_CHAIN unless an operator is in the network of the keys. */

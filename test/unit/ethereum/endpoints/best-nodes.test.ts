@@ -7,8 +7,13 @@ import '#test/support/steady-time.ts'
 const HASH = `0x${'11'.repeat(32)}`
 
 /** Starts an execution client that takes `delayMs` to serve its head. Returns its URL. */
-async function startClient(t: TestContext, { chainId = 1, head = 100, ageSeconds = 0, delayMs = 0 }): Promise<string> {
+async function startClient(
+  t: TestContext,
+  { chainId = 1, head = 100, ageSeconds = 0, delayMs = 0, failures = 0 },
+): Promise<string> {
+  let requests = 0
   const server = new TestServer((_, response, body) => {
+    if (++requests <= failures) return void response.destroy()
     const { id, method, params = [] } = JSON.parse(body)
     const timestamp = `0x${(Math.floor(Date.now() / 1_000) - ageSeconds).toString(16)}`
     const answers: Record<string, unknown> = {
@@ -36,6 +41,28 @@ describe('rankNodes waits for a slow healthy client', { concurrency: true }, () 
       const rpcUrls = [await startClient(t, fault), await startClient(t, { delayMs: 4_000 })]
       const ranked = await rankNodes({ rpcUrls, beaconUrls: [], expected: { chainId: '1', genesisTime: 0 } })
       assert.deepEqual(ranked.rpcUrls, rpcUrls.toReversed())
+    })
+  }
+})
+
+describe('rankNodes', { concurrency: true }, () => {
+  const cases = [
+    ['keeps', 'the second claims a higher head', {}, { head: 1_000 }],
+    ['keeps', 'the second claims a newer head', { ageSeconds: 300 }, { head: 125 }],
+    ['keeps', 'the second is much faster', { delayMs: 4_000 }, {}],
+    ['keeps', 'it fails once', { failures: 1 }, {}],
+    ['keeps', 'both are stale', { ageSeconds: 9_000 }, { ageSeconds: 900, head: 1_000 }],
+    ['leaves', 'it keeps failing', { failures: 100 }, {}],
+    ['leaves', 'it is stale, although it claims the higher head', { ageSeconds: 900, head: 1_000 }, {}],
+    ['leaves', 'it is not on the chain of --test-chain', { chainId: 5 }, {}],
+  ] as const
+  for (const [verdict, condition, first, second] of cases) {
+    it(`${verdict} the first execution client if ${condition}`, async (t) => {
+      const rpcUrls = [await startClient(t, first), await startClient(t, second)]
+
+      const ranked = await rankNodes({ rpcUrls, beaconUrls: [], testChain: 1n })
+
+      assert.deepEqual(ranked.rpcUrls, verdict === 'keeps' ? rpcUrls : rpcUrls.toReversed())
     })
   }
 })

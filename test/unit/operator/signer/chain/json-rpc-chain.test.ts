@@ -7,7 +7,9 @@ import { parsePool } from '#client/views.ts'
 import type { PoolId, ProducerId } from '#common/ids.ts'
 import { decodeOperators, decodePools, parseNonce, prepareDrawView } from '#operator/signer/chain/abi.ts'
 import { createJsonRpcChain, DEPLOYMENT_TTL_MS } from '#operator/signer/chain/json-rpc-chain.ts'
+import type { SignerChain } from '#operator/signer/chain/port.ts'
 import { RpcRefusal, rpcServer } from '#test/support/adapters/json-rpc.ts'
+import { until } from '#test/support/adapters/wait.ts'
 import { filledRoot, withCode } from '#test/support/operator/signer.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
@@ -119,15 +121,9 @@ describe('createJsonRpcChain', () => {
     )
   })
 
-  it('follows the client that is furthest ahead, and none that is down or on another chain', async (test) => {
-    const at = (number: number) => ({ eth_getBlockByNumber: () => ({ ...header(number), slotNumber: '0x7' }) })
-    const urls = ['http://127.0.0.1:1', await client(test), await client(test, { ...at(99), eth_chainId: () => '0x2' })]
-    const chain = createJsonRpcChain({ urls: [...urls, await client(test, at(30))], registry })
-    await chain.getDeployment()
-    // The others are waited for only a moment, which a busy machine may miss.
-    let { finalized } = await chain.getBlocks()
-    while (finalized?.number === 10) ({ finalized } = await chain.getBlocks())
-    assert.deepEqual([finalized?.number, finalized?.slot], [30, 7])
+  it('takes the slot from a header that names it', async (test) => {
+    const url = await client(test, { eth_getBlockByNumber: () => ({ ...header(30), slotNumber: '0x7' }) })
+    assert.equal((await createJsonRpcChain({ urls: [url], registry }).getBlocks()).head.slot, 7)
   })
 
   it('never uses a single false answer about the deployment', async (test) => {
@@ -224,6 +220,106 @@ describe('createJsonRpcChain', () => {
     const chain = createJsonRpcChain({ urls: [await client(test)], registry })
     test.mock.method(AbortSignal, 'timeout', () => AbortSignal.abort())
     await assert.rejects(chain.getDeployment(), withCode('TIMEOUT'))
+  })
+})
+
+describe('a signer with two execution clients', { concurrency: true }, () => {
+  type Answers = Parameters<typeof rpcServer>[0]
+  const syncedHeader = (number: number) => ({ ...header(number), timestamp: toBeHex(Math.floor(Date.now() / 1_000)) })
+  const HEALTHY: Answers = {
+    eth_chainId: () => '0x1',
+    eth_call: call,
+    eth_getBlockByNumber: (tag: string) => syncedHeader({ finalized: 10, latest: 20 }[tag] ?? Number(tag)),
+    eth_getTransactionCount: () => '0x0',
+  }
+  const SECOND_HEAD = 99
+  const BUSY = new RpcRefusal(-32_005, 'busy')
+
+  /** Returns answers in which `replace` can put its own result in place of each healthy one. */
+  const intercept = (replace: (method: string, params: readonly unknown[]) => unknown): Answers =>
+    Object.fromEntries(
+      Object.entries(HEALTHY).map(([method, answer]) => [
+        method,
+        (...params: never[]) => replace(method, params) ?? answer(...params),
+      ]),
+    )
+
+  async function connect(test: TestContext, first: Answers, secondChainId = '0x1') {
+    const secondRequests: string[] = []
+    const second = intercept((method) => {
+      secondRequests.push(method)
+      return { eth_getBlockByNumber: syncedHeader(SECOND_HEAD), eth_chainId: secondChainId }[method]
+    })
+    const urls = [await client(test, { ...HEALTHY, ...first }), await client(test, second)]
+    const chain = createJsonRpcChain({ urls, registry, assertNetwork: ({ chainId }) => assert.notEqual(chainId, 5n) })
+    return { chain, secondRequests, readHead: async () => (await chain.getBlocks()).head.number }
+  }
+
+  /** A new function of the signer's port does not compile without its case. */
+  const READINGS: Readonly<Record<keyof SignerChain, (chain: SignerChain) => Promise<unknown>>> = {
+    getDeployment: (chain) => chain.getDeployment(),
+    getBlocks: (chain) => chain.getBlocks(),
+    getPools: async (chain) => chain.getPools([1 as PoolId], (await chain.getBlocks()).finalized ?? assert.fail()),
+    getOperators: (chain) => chain.getOperators([1, 2] as ProducerId[]),
+    getNonce: (chain) => chain.getNonce(registry),
+    read: (chain) => chain.read({ contract: 'clusters', method: 'getDraw', args: [7] }),
+  }
+  const isViewCall = (method: string, [request]: readonly unknown[]) =>
+    method === 'eth_call' && Object(request).to !== registry
+
+  for (const [name, read] of Object.entries(READINGS)) {
+    it(`does not ask the second for ${name} after one failure and a revert of the first`, async (test) => {
+      const failures = [BUSY]
+      const revert = new RpcRefusal(3, 'execution reverted')
+      const first = intercept((...request) => failures.pop() ?? (isViewCall(...request) ? revert : undefined))
+      const { chain, secondRequests } = await connect(test, first)
+
+      await read(chain).catch(({ message }: Error) => assert.match(message, /reverted/))
+
+      assert.deepEqual(secondRequests, [])
+    })
+  }
+
+  it('does not ask the second for a state that the first has pruned', async (test) => {
+    const pruned = new RpcRefusal(-32_000, 'missing trie node')
+    const { chain, secondRequests } = await connect(
+      test,
+      intercept((...request) => (isViewCall(...request) ? pruned : undefined)),
+    )
+
+    assert.equal(await READINGS.getPools(chain), undefined)
+    assert.deepEqual(secondRequests, [])
+  })
+
+  const FAULTS: Readonly<Record<string, Answers>> = {
+    'keeps failing': intercept(() => BUSY),
+    'lacks the deployment': { eth_call: () => '0x' },
+    'is not on the keys’ chain': { eth_chainId: () => '0x5' },
+    'is stale, although it claims the higher head': { eth_getBlockByNumber: () => header(200) },
+  }
+  for (const [fault, answers] of Object.entries(FAULTS)) {
+    it(`follows the second if the first ${fault}`, async (test) => {
+      assert.equal(await (await connect(test, answers)).readHead(), SECOND_HEAD)
+    })
+  }
+
+  it('returns to the first after its outage, even if the second has claimed another chain', async (test) => {
+    let isDown = true
+    const { readHead } = await connect(
+      test,
+      intercept(() => (isDown ? BUSY : undefined)),
+      '0x2',
+    )
+    assert.equal(await readHead(), SECOND_HEAD)
+
+    isDown = false
+
+    await until('the first client is followed', async () => (await readHead()) === 20)
+  })
+
+  it('stays with a stale first client if the second is on another chain', async (test) => {
+    const { readHead } = await connect(test, { eth_getBlockByNumber: () => header(20) }, '0x2')
+    assert.equal(await readHead(), 20)
   })
 })
 
