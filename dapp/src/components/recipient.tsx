@@ -8,7 +8,7 @@ export function Recipient({ address }: { readonly address: string | undefined })
   return (
     <p class="note">
       {`This goes to the contract “${name}” at `}
-      <code>{address}</code>
+      <code class="address">{address}</code>
     </p>
   )
 }

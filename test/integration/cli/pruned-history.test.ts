@@ -1,4 +1,5 @@
 // Which commands accept a deployment on mainnet once the execution client has pruned its blocks.
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,10 +8,14 @@ import { join } from 'node:path'
 import { after, it, type TestContext } from 'node:test'
 import { getBytes, JsonRpcProvider, toQuantity, Wallet } from 'ethers'
 import { network } from 'hardhat'
+import { openNetwork } from '#client/network.ts'
+import { PUBLISHED_DEPLOYMENTS } from '#client/registries.ts'
 import { toAddress } from '#common/parse.ts'
 import { deployNetwork } from '#deploy/deploy.ts'
 import { readParameters } from '#deploy/parameters.ts'
+import { assertTrusted } from '#deploy/verify/trust.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
+import { connectProvider } from '#ethereum/execution/provider.ts'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
 import { mapProducerDirs } from '#operator/app/producer-dirs.ts'
 import { backUp } from '#operator/signer/backup.ts'
@@ -22,6 +27,7 @@ import { until } from '#test/support/adapters/wait.ts'
 import { serveRpc } from '#test/support/chain/rpc-server.ts'
 import { MAINNET_FACTS, MAINNET_NETWORK, presentMainnet } from '#test/support/chain/spec-server.ts'
 import { listCommandsWith } from '#test/support/commands.ts'
+import { type Lie, startLyingNode } from '#test/support/lying-node/node.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
 import { createTempDir } from '#test/support/operator/signer.ts'
 import { OperatorProcess, openpools, openpoolsShared } from '#test/support/processes/operator-process.ts'
@@ -224,5 +230,85 @@ for (const [name, forge] of Object.entries(FORGERIES)) {
     await forge(backup)
     assert.match((await run(`${INIT} --recover --backup-dir ${backup}`, dataDir)).stderr, NO_RECORD)
     assert.ok(!existsSync(dataDir))
+  })
+}
+
+const FALSE_ADDRESSES: Lie = { name: 'a thief’s addresses' }
+const NO_OLD_BLOCKS: Lie = { name: 'no old blocks' }
+
+async function tellLies(test: TestContext, ...lies: readonly Lie[]): Promise<string> {
+  const node = await startLyingNode(archive.url, addresses)
+  test.after(node.stop)
+  node.begin(lies)
+  return node.url
+}
+
+for (const line of [
+  ...Object.entries(REFUSING).map((words) => words.join(' ')),
+  'verify',
+  `page --write ${top}/page`,
+]) {
+  it(`${line.split(/ [-\d]/)[0]} refuses a node that forges the code and the creations of a thief’s addresses`, async (test) => {
+    const { status, stderr } = await run(`${line} --rpc-url ${await tellLies(test, FALSE_ADDRESSES)}`, verified)
+
+    assert.equal(status, 1)
+    assert.match(stderr, /false address for|address does not follow/)
+  })
+}
+
+it('run refuses addresses that contradict its record, and does not keep them for its next start', async (test) => {
+  const dataDir = join(createTempDir(test), 'data')
+  cpSync(verified, dataDir, { recursive: true })
+
+  assert.match(await startOperator(dataDir, await tellLies(test, FALSE_ADDRESSES, NO_OLD_BLOCKS)), /false address for/)
+  assert.match(await startOperator(dataDir, pruned.url), VERIFIED_EARLIER)
+})
+
+it('a record without an origin stays valid, until a full verification adds the origin', async (test) => {
+  const dataDir = copyWithoutRecords(test)
+  await recordOther(dataDir, {})
+  await succeed('init', dataDir)
+
+  await succeed(`init --rpc-url ${archive.url}`, dataDir)
+
+  assert.deepEqual(JSON.parse(readFileSync(join(dataDir, RECORD), 'utf8')).origin, {
+    creator: toAddress(owner.address),
+    nonce: 0,
+  })
+})
+
+it('a built-in deployment passes without old blocks, but only with its own addresses', async (test) => {
+  Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: owner.address, nonce: 0 } })
+  test.after(() => Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1))
+  const lying = await tellLies(test, FALSE_ADDRESSES, NO_OLD_BLOCKS)
+
+  assert.deepEqual((await assertTrusted(await connectProvider(pruned.url), addresses)).addresses, addresses)
+  await assert.rejects(assertTrusted(await connectProvider(lying), addresses), /false address for/)
+  await assert.rejects(openNetwork(lying), { code: 'FALSE_ADDRESS' })
+})
+
+it('a test chain passes without old blocks', async (test) => {
+  const node = await connectProvider(await tellLies(test, { name: 'another local chain id' }, NO_OLD_BLOCKS))
+  assert.match((await assertTrusted(node, addresses)).description, /chain for tests/)
+})
+
+it('openNetwork refuses a node that contradicts its caller’s pins', async (test) => {
+  const open = (url: string) => openNetwork(url, addresses.registry, { chainId: 1, addresses })
+
+  await open(pruned.url)
+  await assert.rejects(open(await tellLies(test, FALSE_ADDRESSES)), { code: 'FALSE_ADDRESS' })
+  await assert.rejects(open(await tellLies(test, { name: 'another local chain id' })), { code: 'OTHER_CHAIN' })
+})
+
+for (const line of ['register', 'add-bond', 'leave']) {
+  it(`${line} refuses a node that is not on the keys’ chain`, async (test) => {
+    const url = await tellLies(test, { name: 'another local chain id' })
+    assert.match((await run(`${line} --rpc-url ${url}`, verified)).stderr, /belong to the chain 1, not 32382/)
+  })
+}
+
+for (const line of ['stake 1', 'withdraw 1', 'register']) {
+  it(`${line} refuses a node of mainnet if the settings name a test chain`, async () => {
+    assert.match((await run(`${line} --test-chain 560048`, verified)).stderr, /--test-chain is 560048, but/)
   })
 }

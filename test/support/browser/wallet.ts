@@ -34,6 +34,10 @@ export type TestWallet = {
   relayer?: { readonly send: (call: Transaction) => Promise<string>; readonly getStatus: () => unknown }
   /** Returns the error that its node gives instead of an answer. */
   nodeError?: (method: string, params: readonly unknown[]) => RpcError | undefined
+  /** The node that answers the page's reads, if that is not the user's. */
+  node?: JsonRpcProvider
+  /** Is called with each transaction and each piece of typed data that the page wants signed. */
+  onPrompt?: (method: string, params: readonly unknown[]) => void
   /** The hashes of the transactions that the page has looked up, and that the wallet's node knew. */
   readonly servedTransactions: Set<string>
   /** A locked wallet shares no account. */
@@ -121,6 +125,7 @@ export async function installWallet(
     return { result: { id: '0x01' } }
   }
   const answer = async (method: string, params: unknown[]): Promise<RpcResponse> => {
+    if (/^(eth_send|eth_sign|wallet_send)/.test(method)) wallet.onPrompt?.(method, params)
     const failure = wallet.errors[method]
     if (failure !== undefined) return { error: failure }
     switch (method) {
@@ -167,7 +172,7 @@ export async function installWallet(
       default: {
         const error = wallet.nodeError?.(method, params)
         if (error !== undefined) return toInternalError(error)
-        const result = await node.send(method, params)
+        const result = await (wallet.node ?? node).send(method, params)
         if (method === 'eth_getTransactionByHash' && result !== null) wallet.servedTransactions.add(result.hash)
         return { result }
       }
