@@ -8,7 +8,7 @@ import { listTurnCandidates, TURN_BLOCKS } from './state/turns.ts'
 import { capRequestFee, getProvableSlot, type Task, type TaskContext, type UpkeepPorts } from './task.ts'
 import { balanceProofTask } from './tasks/balance-proofs.ts'
 import { choreTasks } from './tasks/chores.ts'
-import { clusterTasks } from './tasks/clusters.ts'
+import { drawTask, requestPoolTask } from './tasks/clusters.ts'
 import { createLaneTasks } from './tasks/lanes.ts'
 import { createUpkeepPayTask } from './tasks/upkeep-pay.ts'
 import { windDownTask } from './tasks/wind-down.ts'
@@ -82,10 +82,11 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
   await Promise.all(due.map(runInTurn))
 }
 
-/** Lists all tasks. Each task checks for itself whether it is due. */
-function listTasks({ lastIds }: NetworkReader, { payer }: Pick<UpkeepPorts, 'payer'>): readonly Task[] {
+/** Lists the tasks that this operator may do. Each task checks for itself whether it is due. */
+function listTasks({ lastIds }: NetworkReader, { payer, mayDeposit }: UpkeepPorts): readonly Task[] {
   return [
-    ...clusterTasks,
+    ...(mayDeposit() ? [requestPoolTask] : []),
+    drawTask,
     ...createLaneTasks(lastIds.poolId),
     balanceProofTask,
     ...withdrawalTasks,

@@ -41,6 +41,8 @@ export type UpkeepPorts = {
   readonly getGasPrice: () => Promise<bigint>
   /** The maximum fee in wei for one withdrawal request to the beacon chain (EIP-7002). The excess is refunded. */
   readonly maxExitFee: bigint
+  /** Returns whether the beacon nodes' fork schedules allow deposits (`allowsDeposits`). */
+  readonly mayDeposit: () => boolean
   readonly log: Log
   /** Is called with the label of each transaction that was included. */
   readonly onSent?: (label: string) => void
@@ -56,7 +58,7 @@ export type ProvableSlot = {
 
 /** Everything that a task needs for one run. */
 export type TaskContext = ProvableSlot &
-  Omit<UpkeepPorts, 'ownProducerIds' | 'chain' | 'onSent'> & {
+  Omit<UpkeepPorts, 'ownProducerIds' | 'chain' | 'mayDeposit' | 'onSent'> & {
     readonly networkReader: NetworkReader
     readonly backoff: Backoff
     readonly snapshots: SnapshotSelector

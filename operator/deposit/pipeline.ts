@@ -38,6 +38,7 @@ export const DEPOSIT_GAS_LIMIT = 1_500_000n
 export const DEPOSIT_OUTCOMES = {
   'no block': "the slot's block did not come in time",
   'price not current': 'the price is stale, a slashing pause is active, or the network has wound down',
+  'unsafe fork': 'a beacon node schedules a fork that may ignore the deposit, or no fork schedule has been read yet',
   'too few partials': 'too few members have signed in time',
   signed: 'this member has signed, and another one sends',
   'too late': 'the next block came before the transaction could leave',
@@ -57,6 +58,8 @@ export type DepositPorts = {
   readonly network: Peers
   readonly signer: DepositSigner & Pick<ShareSigner, 'pools'>
   readonly scheme: ThresholdScheme
+  /** Returns whether the beacon nodes' fork schedules allow deposits (`allowsDeposits`). */
+  readonly mayDeposit: () => boolean
   readonly log: Log
   /** Called with the outcome of each try. */
   readonly onTurn: (outcome: DepositOutcome) => void
@@ -86,13 +89,14 @@ export async function waitForBlock(ports: DepositPorts, slot: number, signal: Ab
 
 /**
  * Reads the anchor for a deposit in the block after `parent`. Returns a reason instead if the contracts would refuse
- * the deposit. It reads the pool's stage again, because the chain follower may lag behind `parent`.
+ * the deposit, or if the beacon chain might ignore it. It reads the pool's stage again, because the chain follower may
+ * lag behind `parent`.
  */
 export async function readAnchor(
-  { contracts, execution, beacon }: DepositPorts,
+  { contracts, execution, beacon, mayDeposit }: DepositPorts,
   { poolId, parent, slot }: { readonly poolId: PoolId; readonly parent: ParentBlock; readonly slot: number },
   signal: AbortSignal,
-): Promise<DepositAnchor | 'not waiting' | 'price not current'> {
+): Promise<DepositAnchor | 'not waiting' | 'unsafe fork' | 'price not current'> {
   const [{ root, count }, pool, isEnded, isSlashingPaused, lastProofAt] = await Promise.all([
     execution.getDepositState(parent, signal),
     contracts.read({ contract: 'pools', method: 'pool', args: [poolId] }, parent),
@@ -101,6 +105,8 @@ export async function readAnchor(
     contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] }, parent),
   ])
   if (POOL_STAGES[Number(pool.stage)] !== 'requested') return 'not waiting'
+  if (!mayDeposit()) return 'unsafe fork'
+
   const staleAfter = getPeriodSeconds({ contracts }, 'staleAfter')
   // The contract refuses deposits if the last balance proof, which sets the price of bETH, is too old at the next slot.
   const isStale = getSlotStartTime(beacon.spec, slot + 1) / 1_000 > Number(lastProofAt) + staleAfter

@@ -37,7 +37,7 @@ type WaitingPool = DepositSeat & {
 }
 
 /** Outcomes that are logged as a warning. */
-const WARNED_OUTCOMES: ReadonlySet<DepositOutcome> = new Set(['price not current', 'too few partials'])
+const WARNED_OUTCOMES: ReadonlySet<DepositOutcome> = new Set(['unsafe fork', 'price not current', 'too few partials'])
 
 /**
  * Makes the beacon chain deposit of each new pool in which this producer is a member, from `start` until the signal

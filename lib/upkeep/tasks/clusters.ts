@@ -27,15 +27,15 @@ const NO_OPEN_DRAW = 2n ** 256n - 1n
  */
 const MAX_DRAW_CANDIDATES = 128
 
+/** The task that creates pools. */
+export const requestPoolTask: Task = { id: 'requestPool', run: requestPool }
+
 /**
- * The tasks that create pools and select their clusters. A cluster is the group of producers that runs a pool's
+ * The task that selects the clusters of pools. A cluster is the group of producers that runs a pool's
  * validator for one term. It is selected by a draw in two steps: somebody requests the draw, and later proves the
  * RANDAO mix that seeds it. The steps that concern an existing pool, `requestDraw` and `exitPools`, run in lanes.ts.
  */
-export const clusterTasks: readonly Task[] = [
-  { id: 'requestPool', run: requestPool },
-  { id: 'draw', needsBeaconState: true, run: draw },
-]
+export const drawTask: Task = { id: 'draw', needsBeaconState: true, run: draw }
 
 const getTermEnd = ({ termStart }: Pool, { term }: DeploymentParameters): number =>
   (termStart ?? Number.POSITIVE_INFINITY) + term

@@ -341,10 +341,11 @@ export const FINDINGS = {
   UNKNOWN_FORK: {
     subject: 'operator',
     stops: NOTHING,
-    meaning: 'A beacon node schedules a fork that this release does not know.',
+    meaning: 'A beacon node schedules a fork that this release does not know. New pools wait for an update.',
     advice: 'install a newer release before that day',
     find: ({ unknownFork: fork }) =>
-      fork && `this release does not know the fork ${fork.name} of ${new Date(fork.at).toISOString().slice(0, 10)}`,
+      fork &&
+      `this release does not know the fork ${fork.name} of ${new Date(fork.at).toISOString().slice(0, 10)}, which the beacon node ${fork.node} schedules, so new pools wait for an update`,
   },
 } as const satisfies Readonly<Record<string, Row>>
 

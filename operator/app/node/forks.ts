@@ -1,8 +1,15 @@
 import type { Log } from '#common/log.ts'
 import { loadSchedule, type Schedule } from '#ethereum/beacon/api/spec.ts'
-import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { chooseSlotChanges, findUnknownFork, type UnknownFork } from '#ethereum/spec/forks.ts'
+import { BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
+import {
+  allowsDeposits,
+  chooseSlotChanges,
+  findUnknownFork,
+  listForks,
+  type UnknownFork,
+} from '#ethereum/spec/forks.ts'
 import { getEpochStartTime } from '#ethereum/spec/slots.ts'
+import { redactUrl } from '#rpc/url.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import type { Fault } from '../health/checks.ts'
 
@@ -13,28 +20,43 @@ type Source = { readonly urls: readonly string[]; readonly spec: ChainSpec; read
 /**
  * Polls the fork schedules of all beacon nodes, and keeps `spec.slotChanges` up to date. Returns a getter for the next
  * fork that this release does not know. Warns once of each such fork. `getScheduleFaults` compares the node at an index
- * with the others.
+ * with the others. `mayDeposit` applies `allowsDeposits` to all schedules, and is false until each node has answered or
+ * failed once.
  */
 export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
   let warnedFork = ''
+  let mayDeposit = false
   // The last schedule of each node. It is kept while the node is down, so that an outage neither hides a fork nor
   // changes which slot durations most nodes agree on.
   const latest: (Schedule | undefined)[] = urls.map(() => undefined)
   const read = async (): Promise<UnknownFork | undefined> => {
     const requests = urls.map(async (url, index) => {
-      latest[index] = await loadSchedule({ url, timeoutMs: TIMEOUT_MS })
+      const schedule = await loadSchedule({ url, timeoutMs: TIMEOUT_MS })
+      // A node that is starting up may serve an empty spec, which must not erase a fork that it has named before.
+      if (listForks(schedule.forks).length === 0)
+        throw new BeaconError('MALFORMED', `the spec of the beacon node ${redactUrl(url)} names no fork`)
+      latest[index] = schedule
     })
     // If all nodes have failed, rethrow the first one's error.
     if ((await Promise.allSettled(requests)).every(({ status }) => status === 'rejected')) await requests[0]
     const schedules = latest.filter((schedule) => schedule !== undefined)
+    mayDeposit = allowsDeposits(schedules.map(({ forks }) => forks))
     applySlotChanges({ spec, log }, schedules)
+
     // Warn if any node schedules an unknown fork, because the other nodes may not have been updated yet.
-    const fork = schedules
-      .map(({ forks }) => findUnknownFork({ ...spec, values: forks }))
-      .find((candidate) => candidate !== undefined)
+    const [fork] = urls
+      .flatMap((url, index) => {
+        const found = findUnknownFork({ ...spec, values: latest[index]?.forks ?? {} })
+        return found === undefined ? [] : [{ ...found, node: redactUrl(url) }]
+      })
+      .toSorted((a, b) => a.at - b.at)
     if (fork !== undefined && fork.name !== warnedFork) {
       warnedFork = fork.name
-      log.warn('install a newer release before this fork', { fork: fork.name, at: new Date(fork.at).toISOString() })
+      log.warn('install a newer release before this fork', {
+        fork: fork.name,
+        at: new Date(fork.at).toISOString(),
+        node: fork.node,
+      })
     }
     return fork
   }
@@ -48,7 +70,11 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
     const found = `does not have ${missing[0]} = ${missing[1]}, as another node does`
     return [{ weight: 'minor', found, advice: 'update the node that is out of date before that fork' }]
   }
-  return { unknownFork: pollEachMinute({ what: 'the fork schedule', read, log }, signal), getScheduleFaults }
+  return {
+    unknownFork: pollEachMinute({ what: 'the fork schedule', read, log }, signal),
+    getScheduleFaults,
+    mayDeposit: () => mayDeposit,
+  }
 }
 
 function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly Schedule[]): void {

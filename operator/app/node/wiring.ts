@@ -124,7 +124,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     signal,
   )
   const versions = watchVersions({ beaconUrls, rpcUrls, log }, signal)
-  const { unknownFork, getScheduleFaults } = watchForks({ urls: beaconUrls, spec, log }, signal)
+  const { unknownFork, getScheduleFaults, mayDeposit } = watchForks({ urls: beaconUrls, spec, log }, signal)
   const getBeaconFaults = (index: number) => [...faults.beacon(index), ...getScheduleFaults(index)]
   reporter.add({ beacon, versions, unknownFork, faults: { ...faults, beacon: getBeaconFaults } })
   // This is no rule of health, which `takeOver` gets from `health`. Until the clock and the head roughly agree,
@@ -297,6 +297,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     metrics,
     lifecycle,
     health,
+    mayDeposit,
   }
   reporter.add({
     parameters: deployment.parameters,

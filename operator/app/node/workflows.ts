@@ -61,6 +61,8 @@ export type NodeResources = {
   readonly metrics: NodeMetrics
   readonly lifecycle: Lifecycle
   readonly health: Pick<Health, 'findObstacles'>
+  /** Returns whether the beacon nodes' fork schedules allow deposits (`allowsDeposits`). */
+  readonly mayDeposit: () => boolean
 }
 
 /**
@@ -91,6 +93,7 @@ export function startWorkflows(
     getGasPrice,
     log,
     maxExitFee: config.maxExitFee,
+    mayDeposit: resources.mayDeposit,
     onSent: metrics.upkeepSent,
   }
   startUpkeep({ ...upkeep, ownProducerIds: producers.map(({ self }) => self), payer: payer.address }, signal)
@@ -155,6 +158,7 @@ function startProducer(
     execution: payer.deposits,
     signer: shares,
     scheme: bls,
+    mayDeposit: resources.mayDeposit,
     onTurn: metrics.depositTurn,
   })
   deposits.start(signal)

@@ -4,6 +4,7 @@ import type { Gwei, MemberIndex, PoolId, ProducerId, PublicKey, Root } from '#co
 import { silentLog } from '#common/log.ts'
 import { createReader } from '#contracts/contracts.ts'
 import type { TransactionSender } from '#contracts/transactions/sender.ts'
+import { allowsDeposits } from '#ethereum/spec/forks.ts'
 import { createDepositChain } from '#operator/adapters/chain/deposit-chain.ts'
 import { DepositPartials } from '#operator/deposit/partials.ts'
 import {
@@ -69,6 +70,7 @@ async function waiting() {
     self,
     signer,
     log: silentLog,
+    mayDeposit: () => allowsDeposits([net.beacon.forkSchedule]),
     scheme: { combine: combinePartials, verify: verifySignature },
     beacon: { spec: { genesisTimeMs: genesisTime * 1_000, slotDurationMs: secondsPerSlot * 1_000, slotsPerEpoch } },
     contracts: {
@@ -102,6 +104,14 @@ describe('An operator’s deposit, on the real contracts', () => {
     assert.equal(await read(), 'not waiting')
     await net.wait({ epochs: 12 })
     assert.equal((await net.getValidator(poolId)).withdrawalCredentials, await net.stakingPool.withdrawalCredentials())
+  })
+
+  it('is not tried after a fork that this release does not know', async () => {
+    const { net, read } = await waiting()
+
+    net.beacon.removeBls({ delay: 16_384, dropsDeposits: true })
+
+    assert.equal(await read(), 'unsafe fork')
   })
 
   it('is not tried from the block on in which the contract finds the price out of date', async () => {

@@ -96,6 +96,24 @@ describe('pools that wait for their deposit', () => {
     })
   }
 
+  it('sign nothing once an unknown fork is scheduled', async () => {
+    const { signatures, outcomes } = await runDeposits({ seed: 1, conditions: QUIET, slots: 3, warnedOfFork: 16 })
+
+    assert.equal(signatures, 0)
+    assert.ok(outcomes.includes('unsafe fork'))
+  })
+
+  for (const [warnedOfFork, expected] of [
+    [5, 1],
+    [6, 0],
+  ] as const) {
+    it(`make ${expected} deposits if the nodes of ${warnedOfFork} of 16 members schedule an unknown fork`, async () => {
+      const { deposits } = await runDeposits({ seed: 1, conditions: QUIET, slots: 6, warnedOfFork })
+
+      assert.equal(deposits.length, expected)
+    })
+  }
+
   it('deposit in the last epoch before their deadline', async () => {
     assert.equal(
       (await runDeposits({ seed: 1, size: 4, conditions: QUIET, deadline: FIRST_SLOT / 32 })).deposits.length,

@@ -9,6 +9,7 @@ import { GasBudget } from '#contracts/transactions/gas-budget.ts'
 import { TransactionSender } from '#contracts/transactions/sender.ts'
 import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
+import { allowsDeposits } from '#ethereum/spec/forks.ts'
 import { hexToBytes } from '#ethereum/spec/hex.ts'
 import { startFollower } from '#operator/adapters/chain/follower.ts'
 import { openDerivedStore } from '#operator/adapters/store/sqlite.ts'
@@ -113,6 +114,7 @@ export async function startOperators(
       proofs,
       getGasPrice: gasPrice,
       maxExitFee: GWEI,
+      mayDeposit: () => allowsDeposits([spec.values]),
       log,
       onSent,
     }

@@ -14,6 +14,7 @@ import { readLastIds } from '#contracts/views.ts'
 import type { Rpc } from '#ethereum/execution/rpc.ts'
 import type { BeaconHeaderInfo, BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
+import { allowsDeposits } from '#ethereum/spec/forks.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { toQuantity } from '#rpc/quantity.ts'
 import { Backoff } from '#upkeep/backoff.ts'
@@ -44,7 +45,10 @@ export type Upkeep = Awaited<ReturnType<typeof createUpkeep>>
  * Lets the shipped upkeep work on the real contracts. One operator has the turns of all producers.
  * A transaction fails the test if a client would not take it, or if it reverts.
  */
-export async function createUpkeep(net: Network) {
+export async function createUpkeep(
+  net: Network,
+  { mayDeposit = () => allowsDeposits([net.beacon.forkSchedule]) } = {},
+) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []
@@ -71,6 +75,7 @@ export async function createUpkeep(net: Network) {
     },
     getGasPrice: async () => GAS_PRICE,
     maxExitFee: REQUEST_FEE,
+    mayDeposit,
     log: silentLog,
   }
 

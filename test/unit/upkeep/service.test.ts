@@ -28,6 +28,16 @@ describe('startUpkeep', () => {
     assert.deepEqual(fixture.labels(), ['pools.requestPool'])
   })
 
+  it('requests no pool while the fork schedules allow no deposit', async () => {
+    fixture = new UpkeepFixture(network).start(...all)
+    fixture.mayDeposit = false
+
+    requestOnce()
+    await fixture.blocks(3)
+
+    assert.deepEqual(fixture.labels(), [])
+  })
+
   it('passes a task to the next operator if one is down', async () => {
     fixture = new UpkeepFixture(network).start(...all)
     requestOnce()

@@ -156,6 +156,7 @@ export class UpkeepFixture {
   /** The fee of a withdrawal request (EIP-7002), in wei. */
   requestFee = 1n
   maxExitFee = 7n
+  mayDeposit = true
   /** The size of calls. */
   getCalldataSize = (_: Call): number => 1_000
   estimateGas = (_: Call): bigint | undefined => 120_000n
@@ -295,6 +296,7 @@ export class UpkeepFixture {
       },
       getGasPrice: async () => 10n ** 9n,
       maxExitFee: this.maxExitFee,
+      mayDeposit: () => this.mayDeposit,
       log: this.log,
     }
   }

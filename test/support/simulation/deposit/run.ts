@@ -47,6 +47,8 @@ export type Plan = {
     readonly lastProofAt?: bigint
   }
   readonly deadline?: number
+  /** How many members have a beacon node that schedules an unknown fork. */
+  readonly warnedOfFork?: number
 }
 
 /** The slot in which the keys are final, and the epochs after which a price is out of date. */
@@ -169,6 +171,7 @@ export async function runDeposits(plan: Plan) {
       contracts,
       log,
       beacon: { spec: SPEC },
+      mayDeposit: () => self > (plan.warnedOfFork ?? 0),
       scheme: { combine: combinePartials, verify: verifySignature },
       clock: new ProcessClock(scheduler, random.int(-250, 250)),
       chain: {

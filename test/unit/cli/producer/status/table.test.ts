@@ -254,7 +254,7 @@ describe('readStatus', () => {
     const full = createStatus({
       findings: [FINDING],
       networkWaitsFor: 'producers',
-      unknownFork: { name: 'heze', at: NOW },
+      unknownFork: { name: 'heze', at: NOW, node: 'http://beacon:5052' },
       gas: { spent: '1', dailyGasBudget: '2', maxGasPrice: '3', heldBack: [{ label: 'draw', at: 0, reason: 'dear' }] },
       endpoints: { beacon: [node, { ...node, state: 'up', version: 'v1' }], execution: [node] },
       pools: [{ ...POOL, deposit: { tries: 1, last: 'missed' }, stall: { code: 'BLOCKED', reason: 'no proof' } }],

@@ -101,7 +101,11 @@ const CASES: Readonly<
   NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /^2 shares are in no backup/],
   BACKUP_ON_KEYS_DISK: [{ backups: { ...backups, isBackupOnKeysDisk: true } }, /disk of the keys/],
   LOW_BALANCE: [{ gas: { account: '0xab', balance: 0n } }, /^0xab has only 0 ETH/, 'others'],
-  UNKNOWN_FORK: [{ unknownFork: { name: 'heze', at: 0 } }, /fork heze of 1970-01-01/, 'others'],
+  UNKNOWN_FORK: [
+    { unknownFork: { name: 'heze', at: 0, node: 'http://b' } },
+    /fork heze of 1970-01-01.*http:..b .*new pools wait/,
+    'others',
+  ],
 }
 
 describe('listFindings', () => {

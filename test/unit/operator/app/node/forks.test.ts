@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { it, type TestContext } from 'node:test'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { watchForks } from '#operator/app/node/forks.ts'
 import { SlotClock } from '#operator/duties/time.ts'
@@ -16,11 +16,14 @@ it('watchForks warns of an unknown fork that only the last beacon node reports, 
   t.after(() => Promise.all([stop.abort(), old.stop(), updated.stop()]))
   const spec = await loadBeaconSpec(old.url)
   const log = recordingLog()
-  const { unknownFork: fork, getScheduleFaults } = watchForks(
-    { urls: ['http://127.0.0.1:9', old.url, updated.url], spec, log },
-    stop.signal,
-  )
+  const {
+    unknownFork: fork,
+    getScheduleFaults,
+    mayDeposit,
+  } = watchForks({ urls: ['http://127.0.0.1:9', old.url, updated.url], spec, log }, stop.signal)
   await until('the fork', () => fork()?.name === 'heze')
+  assert.equal(fork()?.node, updated.url)
+  assert.equal(mayDeposit(), false)
   assert.match(log.lines.join('\n'), /^install a newer release before this fork \{"fork":"heze"/)
   assert.deepEqual(
     [0, 1, 2].map((index) => getScheduleFaults(index).map(({ found }) => found)),
@@ -44,4 +47,36 @@ it('watchForks applies a new slot schedule, which a running clock then follows',
   await until('shorter slots', () => getSlotLength(600_000 * 32) === 10_000)
   assert.equal(getSlotLength(600_000 * 32 - 1), 12_000)
   assert.match(log.lines.join('\n'), /another slot schedule.*10000 ms from epoch 600000, 2028-03-/)
+})
+
+/** Watches a node that is down, and one that serves mainnet's spec as `change` leaves it. */
+async function watchTwoNodes(t: TestContext, change: (served: Record<string, unknown>) => void) {
+  const served = { ...MAINNET_SPEC }
+  const server = specServer(served)
+  await server.start()
+  t.after(() => server.stop())
+  const spec = await loadBeaconSpec(server.url)
+
+  change(served)
+  const log = recordingLog()
+  return { log, ...watchForks({ urls: [server.url, 'http://127.0.0.1:9'], spec, log }, t.signal) }
+}
+
+it('watchForks allows deposits once it has read a schedule, although another node is down', async (t) => {
+  const { mayDeposit } = await watchTwoNodes(t, (served) => {
+    served.BLOB_SCHEDULE = [{ EPOCH: '600000', MAX_BLOBS_PER_BLOCK: '48' }]
+  })
+
+  assert.equal(mayDeposit(), false)
+  await until('deposits are allowed', mayDeposit)
+})
+
+it('watchForks does not take a spec without forks for a schedule', async (t) => {
+  const { mayDeposit, log } = await watchTwoNodes(t, (served) => {
+    served.ELECTRA_FORK_EPOCH = undefined
+    served.FULU_FORK_EPOCH = undefined
+  })
+
+  await until('the warning', () => log.lines.some((line) => line.includes('names no fork')))
+  assert.equal(mayDeposit(), false)
 })
