@@ -144,6 +144,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const account = await connectUpkeepAccount(flags)
   const { network } = account
   const options = createRunOptions(flags, () => undefined)
+  options.progress.onWaiting = skipRepeats(console.error)
   if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
   const before = await getOverview(network, await getLatestView(network))
   const summary = [
@@ -155,7 +156,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
     gas: await estimateProofGas(account),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  await proveBalancesNow(await openContext(account, options), skipRepeats(console.error))
+  await proveBalancesNow(await openContext(account, options), options.progress.onWaiting)
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)
   const cost = sumGasFees(receipts)

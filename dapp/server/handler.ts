@@ -79,16 +79,26 @@ export function createPageHandler({ files, rpcUrls, buildProofCall, ...deploymen
     response: ServerResponse,
     buildCall: BuildProofCall,
   ): Promise<void> => {
-    const respond = (status: number, payload: object) =>
-      void response.writeHead(status, { ...HEADERS, 'content-type': 'application/json' }).end(JSON.stringify(payload))
+    // The response has one JSON object per line: the progress of a slow download, if there is one, and then the result.
+    // The early lines also keep the browser from giving up on the request.
+    const writeLine = (status: number, payload: object): void => {
+      if (!response.headersSent) response.writeHead(status, { ...HEADERS, 'content-type': 'application/x-ndjson' })
+      response.write(`${JSON.stringify(payload)}\n`)
+    }
+    const respond = (status: number, payload: object): void => {
+      writeLine(status, payload)
+      response.end()
+    }
+
     const proofRequest = parseJson((await readBody(request)) ?? '', proofRequestSchema)
     if (proofRequest === undefined)
       return respond(400, { error: 'the body does not name a withdrawal request by its id' })
     // One proof at a time: a beacon state needs gigabytes of memory.
-    if (isProving) return respond(429, { error: 'Another proof is being made. Try again in a minute.' })
+    if (isProving) return respond(429, { error: 'Another proof is being made. Try again in a few minutes.' })
     isProving = true
     try {
-      respond(200, { call: (await buildCall(BigInt(proofRequest.request))) ?? null })
+      const call = await buildCall(BigInt(proofRequest.request), (progress) => writeLine(200, { progress }))
+      respond(200, { call: call ?? null })
     } catch (error) {
       respond(503, { error: `The balances cannot be proven now: ${getErrorMessage(error)}` })
     } finally {

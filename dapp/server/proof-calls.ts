@@ -1,8 +1,9 @@
+import type { OnProgress } from '#ethereum/beacon/api/download.ts'
 import { openThread } from '#ethereum/worker-thread.ts'
 import type { Clients } from '#upkeep/clients.ts'
 
 /** Returns the next call of a balance proof that covers a withdrawal request. Undefined when the proof is complete. */
-export type BuildProofCall = (requestId: bigint) => Promise<ProofCall | undefined>
+export type BuildProofCall = (requestId: bigint, onProgress: OnProgress) => Promise<ProofCall | undefined>
 export type ProofCall = { readonly to: string; readonly data: string }
 
 /** The call, or why there is none. */
@@ -20,7 +21,7 @@ export function createProofCallBuilder(
   { rpcUrls, beaconUrls, addresses }: Clients,
   signal: AbortSignal,
 ): BuildProofCall {
-  const thread = openThread<bigint, ProofResponse>({
+  const thread = openThread<bigint, ProofResponse, string>({
     task: 'build a balance proof',
     module: new URL('./proof-thread.ts', import.meta.url),
     data: { rpcUrls, beaconUrls, addresses } satisfies Clients,
@@ -28,8 +29,8 @@ export function createProofCallBuilder(
     idleMs: IDLE_MS,
   })
   signal.addEventListener('abort', () => thread.close(), { once: true })
-  return async (requestId) => {
-    const response = await thread.request(requestId)
+  return async (requestId, onProgress) => {
+    const response = await thread.request(requestId, onProgress)
     if ('reason' in response) throw new Error(response.reason)
     return response.call
   }

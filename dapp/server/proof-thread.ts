@@ -20,9 +20,11 @@ const { signal } = new AbortController()
 const snapshots = new SnapshotSelector()
 let clients: ReturnType<typeof openClients> | undefined
 
+const reportProgress = (notice: string): void => port.postMessage({ notice })
+
 /** Connects at the first call, and again after a failed attempt. */
 function connect(): ReturnType<typeof openClients> {
-  clients ??= openClients(config, signal).catch((error: unknown) => {
+  clients ??= openClients(config, reportProgress, signal).catch((error: unknown) => {
     clients = undefined
     throw error
   })

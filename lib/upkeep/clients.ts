@@ -2,6 +2,7 @@ import { readDeployment } from '#client/deployment.ts'
 import type { ContractName } from '#client/typed-calls.ts'
 import { silentLog } from '#common/log.ts'
 import { toAddress } from '#common/parse.ts'
+import type { OnProgress } from '#ethereum/beacon/api/download.ts'
 import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
 import { ExecutionClients } from '#ethereum/execution/clients.ts'
 import { parseHexData } from '#rpc/quantity.ts'
@@ -15,8 +16,12 @@ export type Clients = {
   readonly addresses: Readonly<Record<ContractName, string>>
 }
 
-/** Connects to the nodes, reads the deployment and creates a prover. The signal closes all of them. */
-export async function openClients({ rpcUrls, beaconUrls: urls, addresses }: Clients, signal: AbortSignal) {
+/** Connects to the nodes, reads the deployment and creates a prover for a person. The signal closes them all. */
+export async function openClients(
+  { rpcUrls, beaconUrls: urls, addresses }: Clients,
+  onProgress: OnProgress,
+  signal: AbortSignal,
+) {
   const [rpc, spec] = await Promise.all([
     ExecutionClients.connect({ urls: rpcUrls, log: silentLog }, signal),
     loadFirstSpec(urls, signal),
@@ -29,6 +34,6 @@ export async function openClients({ rpcUrls, beaconUrls: urls, addresses }: Clie
     rpc,
     deployment,
     beacon,
-    proofs: createProofs({ beacon, requestProof: createProverThread({ urls, spec }, signal) }),
+    proofs: createProofs({ beacon, requestProof: createProverThread({ urls, spec, onProgress }, signal) }),
   }
 }

@@ -229,7 +229,7 @@ export async function sendBatch(
   if (hasSent?.() || backoff.isDelayed(id, epoch)) return undefined
   // Begin the backoff first, so that an attempt that throws is not repeated in this epoch either.
   backoff.begin(id, epoch)
-  const fitted = await fitBatch(context, batch)
+  const fitted = await context.proofs.runStep(() => fitBatch(context, batch))
   const outcome = fitted && (await send(fitted.call))
   if (outcome?.status === 'included') backoff.end(id)
   return outcome

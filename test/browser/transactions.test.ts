@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { keccak256, toQuantity } from 'ethers'
 import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
+import { TestServer } from '#test/support/adapters/http.ts'
 import { ACTION_CASES, type Scene } from '#test/support/browser/action-cases.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
@@ -162,6 +163,20 @@ describe('a transaction on the page', {
     await scene.tab.page.route('**/proof', (route) => route.fulfill({ json: { call: null } }))
     await include()
     await scene.tab.waitForTextFast('Done. All balances are proven.')
+  })
+
+  it('shows how far the page’s server has come with a beacon state', async (t) => {
+    const { tab } = await prepare(t, 'proveBalances')
+    const server = new TestServer((_, response) =>
+      response.write('{"progress":"downloading a beacon state: 7.0 MB"}\n'),
+    )
+    await server.start()
+    t.after(() => server.stop())
+    await tab.page.route('**/proof', (route) => route.continue({ url: server.url }))
+
+    await tab.page.getByRole('button', { name: 'Prove balances' }).click()
+
+    await tab.waitForTextFast('The page’s server is downloading a beacon state: 7.0 MB.')
   })
 
   it('says that only the approval is done if the page is reloaded before the second call', async (t) => {

@@ -1,6 +1,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import PQueue from 'p-queue'
 import { readDeployment } from '#client/deployment.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import { formatEth } from '#common/amounts.ts'
@@ -9,11 +10,20 @@ import type { Address } from '#common/ids.ts'
 import { formatTime } from '#common/text.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
 import { createReader } from '#contracts/contracts.ts'
+import type { OnProgress } from '#ethereum/beacon/api/download.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { withFailover } from '#ethereum/endpoints/failover.ts'
 import { ChainRpc } from '#ethereum/execution/rpc.ts'
 import type { ChainSpec } from '#ethereum/ports/beacon.ts'
-import { BEACON_CHECKS, type Check, EXECUTION_CHECKS, runCheck } from '#operator/app/health/checks.ts'
+import {
+  BEACON_CHECKS,
+  type Check,
+  type CheckedBeaconNode,
+  checkWholeState,
+  EXECUTION_CHECKS,
+  runCheck,
+  STATE_CHECK,
+} from '#operator/app/health/checks.ts'
 import { readFreeBytes } from '#operator/app/health/disk-space.ts'
 import { LOW_BALANCE } from '#operator/app/health/limits.ts'
 import { createEthCall, readCheckedDeployment } from '#operator/app/node/execution.ts'
@@ -64,7 +74,7 @@ const GIB = 2 ** 30
  * Checks everything that an operator needs, whether or not it is running. Changes nothing. Never rejects: a check that
  * throws becomes a finding.
  */
-export async function runDoctor(options: DoctorOptions): Promise<readonly Line[]> {
+export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress): Promise<readonly Line[]> {
   const { address, registry } = options
   const own = readOperatorAddress(options.dataDir)
   const probe = await probeOperator(options, own)
@@ -79,12 +89,17 @@ export async function runDoctor(options: DoctorOptions): Promise<readonly Line[]
   const signal = AbortSignal.timeout(60_000)
   const beacons = probeAll('beacon node', beaconUrls, (url) => loadBeaconSpec(url, signal))
   const clients = probeAll('execution client', rpcUrls, (url) => ChainRpc.connect({ url }, signal))
-  const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) =>
-    checkNode(
-      { what, node: { url, spec: await response, isThorough: true }, summary: 'synced, gives events and full states' },
-      BEACON_CHECKS,
+  // States are downloaded one at a time, so that each has the whole line. They may take longer than `signal` allows.
+  const downloads = new PQueue({ concurrency: 1 })
+  const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) => {
+    const run = (node: CheckedBeaconNode) =>
+      downloads.add(() => checkWholeState(node, (sentence) => onProgress?.(`${what}: ${sentence}`)))
+    return checkNode(
+      { what, node: { url, spec: await response }, summary: 'synced, gives events and full states' },
+      BEACON_CHECKS.map((check) => (check === STATE_CHECK ? { ...check, run } : check)),
       signal,
     )
+  }
   const checkExecutionClient = async ({ what, response }: Probe<ChainRpc>) => {
     const rpc = await response
     return checkNode(

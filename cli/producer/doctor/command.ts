@@ -68,7 +68,7 @@ export function doctorCommand(): Command {
   }).action(async ({ rpcUrl, beaconUrl, ...flags }: Flags) => {
     const { getVerdict, runDoctor } = await import('./checks.ts')
     const checkup = { ...flags, rpcUrls: rpcUrl, beaconUrls: beaconUrl }
-    const lines = (await Promise.all([runDoctor(checkup), checkDeployment(checkup)])).flat()
+    const lines = (await Promise.all([runDoctor(checkup, console.error), checkDeployment(checkup)])).flat()
     const results = lines.map((line) => ({ ...line, verdict: getVerdict(line) }))
     const rows = results.map(({ what, verdict, found, advice }) => [
       MARKS[verdict],

@@ -1,12 +1,19 @@
+import { signal } from '@preact/signals'
 import type { Call } from '#client/actions.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
 import { dropDust, type WithdrawalRequest } from '#client/queries.ts'
 import { formatAmount, formatDateTime } from '../format.ts'
+import { readProofCall } from '../proof-response.ts'
 import { store, useChainRead } from '../state.ts'
 import { Action } from './action.tsx'
 import { Command } from './command.tsx'
 
-type ProofResponse = { readonly call?: Omit<Call, 'value'> | null; readonly error?: string }
+/** How far the server has come with a slow download of a beacon state. */
+const progress = signal<string | undefined>(undefined)
+
+function showProgress(sentence?: string): void {
+  progress.value = sentence
+}
 
 /**
  * Yields the calls of a balance proof that covers a withdrawal request. The page's server builds each one after the
@@ -19,10 +26,9 @@ async function* fetchProofCalls(requestId: bigint): AsyncGenerator<Call> {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ request: String(requestId) }),
     })
-    const { call, error } = (await response.json()) as ProofResponse
-    if (error !== undefined) throw new Error(error)
-    if (!call) return
-    yield { ...call, value: 0n }
+    const call = await readProofCall(response, showProgress).finally(showProgress)
+    if (call === undefined) return
+    yield call
   }
 }
 
@@ -63,6 +69,11 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
           <Action name="proveBalances" isDisabled={isTooEarly} calls={() => fetchProofCalls(request.id)}>
             Prove balances
           </Action>
+          {progress.value !== undefined && (
+            <p class="note" role="status">
+              The page’s server is {progress.value}.
+            </p>
+          )}
         </>
       ) : (
         <>

@@ -19,7 +19,8 @@ import type { EndpointHealth } from '../ports/health.ts'
 import { hasProposerLookahead } from '../spec/forks.ts'
 import { bytesToHex, hexToBytes } from '../spec/hex.ts'
 import { createAttestationAggregation, createContributionAggregation } from './aggregation.ts'
-import { withFallback } from './api/client.ts'
+import { createClient, withFallback } from './api/client.ts'
+import { type DownloadOptions, limitDownload } from './api/download.ts'
 import { follow } from './api/follow.ts'
 import { BeaconSession } from './api/session.ts'
 import { attestationDataFromSsz, attestationDataToSsz } from './attestations.ts'
@@ -30,10 +31,12 @@ import { hasSeparatePayload, toSignedGloasBlock } from './blocks/separate-payloa
 import { type BlockSummarizer, createBlockSummarizer, type EncodedBlock } from './blocks/summarizer.ts'
 import { createSyncCommitteeCalls } from './sync-committee.ts'
 
-/** A state of a large network takes long to serve. */
-const STATE_TIMEOUT_MS = 120_000
+/** The longest time that a timer takes. Lodestar's client needs a timeout even where `limitDownload` replaces it. */
+const NO_TIMEOUT_MS = 2 ** 31 - 1
 /** A validator that exists on every chain. */
 const FIRST_VALIDATOR = toValidatorIndex(0)
+
+export type ServedState = { readonly fork: string; readonly bytes: Uint8Array }
 
 /** The beacon node, with the state of its connection. */
 export type BeaconNodeClient = BeaconNode & {
@@ -44,6 +47,12 @@ export type BeaconNodeClient = BeaconNode & {
    * @throws BeaconError if the node does not answer, or answers for another chain.
    */
   checkChain(signal?: AbortSignal): Promise<void>
+  /**
+   * Returns a whole beacon state as SSZ, with the name of its fork. Undefined if the node lacks it. Only a single node
+   * has this method, because a hedged request would download two states at once.
+   * @throws BeaconError, also like `limitDownload`.
+   */
+  getStateSsz(stateId: string, options?: DownloadOptions): Promise<ServedState | undefined>
 }
 
 type NodeOptions = {
@@ -257,13 +266,17 @@ export function createBeaconNode({
     getExecutionPayload: (blockId) => blocks.getPayload(blockId),
     getPayloadHash: (blockId) => blocks.getPayloadHash(blockId),
 
-    getStateSsz(stateId, signal) {
+    getStateSsz(stateId, options) {
       return session.find({
         name: `state ${stateId}`,
-        request: (client, init) => client.debug.getStateV2({ stateId }, init),
+        request: (_, init) =>
+          limitDownload(
+            (meter, signal) =>
+              createClient(url, session.config, meter).debug.getStateV2({ stateId }, { ...init, signal }),
+            options,
+          ),
         read: (answer) => ({ fork: answer.meta().version, bytes: answer.ssz() }),
-        timeoutMs: STATE_TIMEOUT_MS,
-        signal,
+        timeoutMs: NO_TIMEOUT_MS,
       })
     },
 

@@ -262,11 +262,6 @@ export type BeaconNode = {
   ): Promise<{ readonly hash: Root; readonly timestamp: number } | undefined>
   /** Returns the hash of that payload. It needs no older block, which a node lacks after a checkpoint sync. */
   getPayloadHash(blockId: string, signal?: AbortSignal): Promise<Root | undefined>
-  /** Returns a whole beacon state as SSZ, with the name of its fork. */
-  getStateSsz(
-    stateId: string,
-    signal?: AbortSignal,
-  ): Promise<{ readonly fork: string; readonly bytes: Uint8Array } | undefined>
   /** Returns the attestations that a block includes. */
   getIncludedAttesters(blockId: string, signal?: AbortSignal): Promise<readonly IncludedCommittee[]>
   /** Returns the positions of the sync committee whose signatures a block includes. */

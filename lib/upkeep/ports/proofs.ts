@@ -74,6 +74,12 @@ export class ProofsError extends OpenPoolsError<'NO_STATE' | 'FAILED'> {}
  */
 export type Proofs = {
   /**
+   * Runs work that proves one call several times, such as to find a size that fits. One download serves all of it: the
+   * work stays with its state, and other proofs wait so that they do not displace that state. So the work must not wait
+   * for a transaction.
+   */
+  runStep<T>(work: () => Promise<T>): Promise<T>
+  /**
    * Returns the call with its proof. Undefined if the state does not yet show what the contract
    * needs.
    */

@@ -3,12 +3,13 @@ import { readlinkSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'
 import { getErrorMessage } from '#common/errors.ts'
-import type { Root } from '#common/ids.ts'
-import type { Log } from '#common/log.ts'
+import { silentLog } from '#common/log.ts'
 import { encodeCalldata } from '#contracts/contracts.ts'
-import { openBeaconNodes } from '#ethereum/beacon/connect.ts'
+import { applyPreset } from '#ethereum/beacon/api/preset.ts'
+import type { ChainSpec } from '#ethereum/ports/beacon.ts'
 import type { ProvableState } from '#ethereum/proofs/provable-state.ts'
-import type { ProverRequest, ProverResponse, StateSource } from './prover.ts'
+import { loadState } from './load-state.ts'
+import type { ProverNotice, ProverResponse, ThreadRequest } from './prover.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
 const port = parentPort
@@ -21,39 +22,36 @@ try {
   // On other systems the thread keeps the normal priority.
 }
 
-const { urls, spec }: StateSource = workerData
-// Only the main thread logs.
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent }
-const beacon = await openBeaconNodes({ urls, spec, log: silent })
-// These modules need Lodestar's preset, which `openBeaconNodes` has just set.
+const spec: ChainSpec = workerData
+applyPreset(spec)
+// These modules need Lodestar's preset.
+const { createBeaconNode } = await import('#ethereum/beacon/node.ts')
 const { openState } = await import('#ethereum/proofs/provable-state.ts')
 const { proveValidatorBalance } = await import('#ethereum/proofs/anchored-state.ts')
 const { buildProvenCall } = await import('./calls.ts')
 
 /** Only the last state is kept. */
-let cached: { readonly root: Root; readonly state: ProvableState } | undefined
+let cached: ProvableState | undefined
 
-async function open({ stateRoot: root, slot }: ProverRequest): Promise<ProvableState | undefined> {
-  if (cached?.root === root) return cached.state
+const notify = (notice: ProverNotice): void => port.postMessage({ notice })
+
+async function open(request: ThreadRequest): Promise<ProvableState | undefined> {
+  if (cached?.root === request.stateRoot) return cached
+
   // Release the old state first: two states would double the memory.
   cached = undefined
-  // Some nodes find a finalized state only by its slot, not by its root (Teku issue 11050, Lodestar issue 7780). They
-  // signal that with different HTTP statuses, so any failure leads to a request by slot.
-  const byRoot = fetchState(root, root)
-  // If that finds nothing either, awaiting `byRoot` again rethrows the first error.
-  const state = (await byRoot.catch(() => undefined)) ?? (await fetchState(root, String(slot))) ?? (await byRoot)
-  cached = state && { root, state }
-  return state
+  cached = await loadState(request, {
+    // The state's root is checked, so the nodes' chains need no check. Only the main thread logs.
+    nodes: request.urls.map((url) => ({ ...createBeaconNode({ url, spec, log: silentLog }), url })),
+    open: (served) => openState({ ...served, slotsPerEpoch: spec.slotsPerEpoch }),
+    timeLimitMs: request.timeLimitMs,
+    onProgress: (progress) => notify({ progress }),
+    onSlow: (slowUrl) => notify({ slowUrl }),
+  })
+  return cached
 }
 
-/** Downloads and opens a state. Returns undefined if no node has it, or if its root is not `root`. */
-async function fetchState(root: Root, stateId: string): Promise<ProvableState | undefined> {
-  const served = await beacon.getStateSsz(stateId)
-  const state = served && openState({ ...served, slotsPerEpoch: spec.slotsPerEpoch })
-  return state?.root === root ? state : undefined
-}
-
-async function handleRequest(request: ProverRequest): Promise<ProverResponse> {
+async function handleRequest(request: ThreadRequest): Promise<ProverResponse> {
   const state = await open(request)
   if (state === undefined) return { isMissing: true }
   const anchored = { ...request.anchor, state }
@@ -65,7 +63,7 @@ async function handleRequest(request: ProverRequest): Promise<ProverResponse> {
 }
 
 const post = (response: ProverResponse): void => port.postMessage(response)
-port.on('message', (request: ProverRequest) => {
+port.on('message', (request: ThreadRequest) => {
   handleRequest(request).then(post, (error: unknown) => post({ reason: getErrorMessage(error) }))
 })
 port.postMessage('ready')

@@ -35,7 +35,7 @@ export async function openContext(
     beaconUrls: [nodes.beaconUrl],
     addresses: account.network.addresses,
   }
-  const { rpc, deployment, beacon, proofs } = await openClients(clients, signal)
+  const { rpc, deployment, beacon, proofs } = await openClients(clients, progress.onWaiting, signal)
   const contracts = createContracts({ rpc, deployment, sender: createWalletSender(account, progress.onSent) })
   const common = {
     payer: toAddress(account.address),

@@ -333,7 +333,7 @@ async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, la
       context.signal,
     )
   }
-  const fitted = await fitBatch(context, { items, buildCall })
+  const fitted = await context.proofs.runStep(() => fitBatch(context, { items, buildCall }))
   if (fitted === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
   return fitted.call
 }

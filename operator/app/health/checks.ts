@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Address } from '#common/ids.ts'
+import { getOperatorTimeLimitMs, limitDownload, type OnProgress } from '#ethereum/beacon/api/download.ts'
 import { isHead, readEvents } from '#ethereum/beacon/api/event-stream.ts'
 import { buildUrl, getData, toHttpError, toUnreachableError } from '#ethereum/beacon/api/rest.ts'
 import { readBlock } from '#ethereum/execution/rpc.ts'
@@ -58,18 +59,18 @@ const SLOT_DURATION_HINT = 'If the time is right, slots may have a new length: u
 export type CheckedBeaconNode = {
   readonly url: string
   readonly spec: SlotSchedule
-  /** Whether to download a whole state, which is hundreds of megabytes. Only `doctor` does. */
-  readonly isThorough?: boolean
 }
 export type CheckedClient = { readonly rpc: Pick<JsonRpc, 'request'>; readonly registry: Address }
 
 const twoEpochs = ({ slotsPerEpoch }: SlotSchedule): number => 2 * slotsPerEpoch
 
+/** This check runs rarely, because a node may serialize the whole state before it answers. */
+export const STATE_CHECK: Check<CheckedBeaconNode> = { getIntervalSlots: () => 1_800, run: checkStates }
+
 export const BEACON_CHECKS: readonly Check<CheckedBeaconNode>[] = [
   { getIntervalSlots: () => 1, run: checkSync },
   { getIntervalSlots: twoEpochs, run: checkEvents },
-  // This check runs rarely, because a node may serialize the whole state before it answers.
-  { getIntervalSlots: () => 1_800, run: checkStates },
+  STATE_CHECK,
 ]
 
 export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
@@ -79,6 +80,8 @@ export const EXECUTION_CHECKS: readonly Check<CheckedClient>[] = [
 ]
 
 const REQUEST_TIMEOUT_MS = 5_000
+const STATE_PATH = '/eth/v2/debug/beacon/states/head'
+/** How long `checkStates` waits for the headers. */
 const STATE_TIMEOUT_MS = 50_000
 /** How many slots `checkEvents` waits for a new head. Without one, the check is inconclusive. */
 const HEAD_WAIT_SLOTS = 3
@@ -197,21 +200,40 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
  * Checks that the node serves full beacon states. The operator builds Merkle proofs of validator balances from them,
  * which the contracts need for the token price and for the producers' pay.
  */
-async function checkStates({ url, isThorough }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
-  const path = '/eth/v2/debug/beacon/states/head'
-  const response = await fetch(buildUrl(url, path), {
-    headers: { accept: 'application/octet-stream' },
-    redirect: 'manual',
-    signal: AbortSignal.any([signal, AbortSignal.timeout(STATE_TIMEOUT_MS)]),
-  }).catch((error: unknown) => {
-    throw toUnreachableError(path, error)
+async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
+  const response = await requestState(url, AbortSignal.any([signal, AbortSignal.timeout(STATE_TIMEOUT_MS)]))
+  if (!response.ok) return toStateRefusal(response)
+  await response.body?.cancel()
+  return PASSED
+}
+
+/**
+ * Like `STATE_CHECK`, but downloads the whole state within an operator's limits. A proxy may pass the headers and then
+ * cut a large body off, or the line may be too slow.
+ * @throws BeaconError if the node does not respond, or like `limitDownload`.
+ */
+export function checkWholeState({ url, spec }: CheckedBeaconNode, onProgress: OnProgress): Promise<CheckResult> {
+  return limitDownload(
+    async (meter, signal) => {
+      const response = meter(await requestState(url, signal))
+      if (!response.ok) return toStateRefusal(response)
+      await response.body?.pipeTo(new WritableStream())
+      return PASSED
+    },
+    { timeLimitMs: getOperatorTimeLimitMs(spec), onProgress },
+  )
+}
+
+function requestState(url: string, signal: AbortSignal): Promise<Response> {
+  const headers = { accept: 'application/octet-stream' }
+  return fetch(buildUrl(url, STATE_PATH), { headers, redirect: 'manual', signal }).catch((error: unknown) => {
+    throw toUnreachableError(STATE_PATH, error)
   })
-  if (response.ok) {
-    // A proxy may pass the headers, and then cut a large body off.
-    await (isThorough ? response.body?.pipeTo(new WritableStream()) : response.body?.cancel())
-    return PASSED
-  }
-  const found = `does not serve full states: ${toHttpError({ path, response, detail: await readText(response) }).message}`
+}
+
+async function toStateRefusal(response: Response): Promise<CheckResult> {
+  const { message } = toHttpError({ path: STATE_PATH, response, detail: await readText(response) })
+  const found = `does not serve full states: ${message}`
   return toFailed(found, 'turn on its debug API, and let a proxy pass it: balance proofs and pay need it')
 }
 

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, it } from 'node:test'
 import { forwardRpc } from '#dapp/server/forward.ts'
 import { servePage } from '#dapp/server/serve.ts'
+import { readProofCall } from '#dapp/src/proof-response.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 /** An execution client that answers each question with its method. */
@@ -153,6 +154,32 @@ it('builds one balance proof at a time, and none for another website', async () 
   assert.deepEqual(requestedIds, [3n, 9n, 3n])
   other.close()
 })
+
+for (const [outcome, finish, expected] of [
+  ['its call', () => ({ to: '0x01', data: '0x02' }), { to: '0x01', data: '0x02', value: 0n }],
+  ['its failure', () => assert.fail('too slow'), 'Error: The balances cannot be proven now: too slow'],
+] as const) {
+  it(`tells the page the progress of a slow proof before ${outcome}`, async (t) => {
+    const shown = Promise.withResolvers<string>()
+    const slow = await servePage({
+      files: async () => [],
+      chainId: 1n,
+      addresses: DEPLOYMENT.addresses,
+      rpcUrls: [],
+      buildProofCall(_, onProgress) {
+        onProgress('halfway')
+        return shown.promise.then(finish)
+      },
+    })
+    t.after(() => slow.close())
+
+    const headers = { 'content-type': 'application/json' }
+    const response = await fetch(`${slow.url}proof`, { method: 'POST', body: '{"request":"3"}', headers })
+
+    assert.deepEqual(await readProofCall(response, shown.resolve).catch(String), expected)
+    assert.equal(await shown.promise, 'halfway')
+  })
+}
 
 it('never reveals the URL of the execution client', async () => {
   const settings = await (await fetch(`${page.url}network.json`)).text()

@@ -1,10 +1,10 @@
-import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
 import { openState } from '#ethereum/proofs/provable-state.ts'
 
 /** Returns the state before a block. Undefined when the node does not have all that this takes. */
 export async function captureState(
-  beacon: BeaconNode,
+  beacon: BeaconNodeClient,
   blockId: string,
 ): Promise<(AnchoredState & { bytes: Uint8Array }) | undefined> {
   const child = await beacon.getHeader(blockId)

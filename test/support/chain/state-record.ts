@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { BeaconNode } from '#ethereum/ports/beacon.ts'
+import type { BeaconNodeClient } from '#ethereum/beacon/node.ts'
 import { type AnchoredState, getStateEpoch } from '#ethereum/proofs/anchored-state.ts'
 import { captureState } from './captured-state.ts'
 
@@ -7,12 +7,12 @@ const PAUSE_MS = 50
 
 /** Keeps every state of a chain that runs: the local beacon node forgets them soon after they are final. */
 export class StateRecord {
-  readonly #beacon: BeaconNode
+  readonly #beacon: BeaconNodeClient
   /** By the time of the block after the state. */
   readonly #states = new Map<number, AnchoredState>()
   #newest: AnchoredState | undefined
 
-  constructor(beacon: BeaconNode, signal: AbortSignal) {
+  constructor(beacon: BeaconNodeClient, signal: AbortSignal) {
     this.#beacon = beacon
     void this.#follow(signal)
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { Transaction } from 'ethers'
 import { MAX_CALL_GAS } from '#client/batch.ts'
 import { readDeployment } from '#client/deployment.ts'
@@ -60,16 +61,21 @@ export async function createUpkeep(
   let headBlock = 0
   /** The newest state that the operator can prove. */
   let newest = await ethereum.stateAt()
+  const isInStep = new AsyncLocalStorage<true>()
   const ports = {
     payer: toAddress(at(net.signers, 5).address),
     contracts: await connectContracts(net, sent),
     beacon: createBeaconNode(net, () => newest),
     proofs: {
-      prove: async (call: ProofCall) =>
-        buildProvenCall(
+      async prove(call: ProofCall) {
+        // Outside a step, each try at a call's size could download a state. A report has only one size.
+        assert.ok(call.kind === 'report' || isInStep.getStore(), `${call.kind} is proven outside a step`)
+        return buildProvenCall(
           toAnchoredState(net, 'snapshotId' in call ? await ethereum.stateAt(call.timestamp) : newest),
           call,
-        ),
+        )
+      },
+      runStep: <T>(work: () => Promise<T>) => isInStep.run(true, work),
       getSlashedStake: async () => newest.state.slashedStake,
       proveValidatorBalance: () => assert.fail('upkeep needs no such proof'),
     },

@@ -273,7 +273,6 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
     getValidators: missing('getValidators'),
     getPayloadHash: missing('getPayloadHash'),
     getExecutionPayload: missing('getExecutionPayload'),
-    getStateSsz: missing('getStateSsz'),
     getFinality: () => answer(() => chain.finality(view)),
   }
 }

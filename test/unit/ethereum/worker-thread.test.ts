@@ -49,3 +49,33 @@ describe('openThread', () => {
     await assert.rejects(thread.request(1), { code: 'THREAD_ENDED' })
   })
 })
+
+/** Posts a notice, and answers with the number of requests that this thread has had. */
+const COUNTING = `
+  import { parentPort } from 'node:worker_threads'
+  let count = 0
+  parentPort.on('message', () => {
+    parentPort.postMessage({ notice: 'halfway' })
+    parentPort.postMessage(++count)
+  })
+  parentPort.postMessage('ready')`
+
+describe('a thread whose request took seven minutes', () => {
+  for (const [idleMinutes, outcome, count] of [
+    [6, 'still runs', 2],
+    [7, 'has ended', 1],
+  ] as const) {
+    it(`${outcome} after ${idleMinutes} idle minutes`, async (t) => {
+      t.mock.timers.enable({ apis: ['setTimeout', 'Date'] })
+      t.mock.method(performance, 'now', () => Date.now())
+      const module = new URL(`data:text/javascript,${encodeURIComponent(COUNTING)}`)
+      const thread = openThread<null, number, string>({ task: 'count', module, data: null, heapMb: 64, idleMs: 60_000 })
+      t.after(() => thread.close())
+
+      await thread.request(null, () => t.mock.timers.tick(7 * 60_000))
+      t.mock.timers.tick(idleMinutes * 60_000)
+
+      assert.equal(await thread.request(null), count)
+    })
+  }
+})

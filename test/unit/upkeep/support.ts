@@ -292,6 +292,7 @@ export class UpkeepFixture {
           this.proven.push('slashedStake')
           throw new ProofsError('NO_STATE', 'the beacon node has no provable state yet')
         },
+        runStep: (work) => work(),
         proveValidatorBalance: async () => undefined,
       },
       getGasPrice: async () => 10n ** 9n,

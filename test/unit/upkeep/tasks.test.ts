@@ -226,7 +226,10 @@ it('reportChanges reports a slashing even if this turn has already sent a transa
       getValidators: async () => [createValidator(1, { slashed: true, exitEpoch: 1_009, withdrawableEpoch: 9_000 })],
     },
     backoff: { isDelayed: () => false, begin() {} },
-    proofs: { prove: async ({ kind }: { readonly kind: string }) => void proven.push(kind) },
+    proofs: {
+      runStep: (work) => work(),
+      prove: async ({ kind }: { readonly kind: string }) => void proven.push(kind),
+    },
   })
   await reportChanges(context)
   assert.deepEqual(proven, ['report'])

@@ -181,6 +181,8 @@ export class BeaconSession {
       return await this.#attempt(call)
     } catch (error) {
       if (!(error instanceof BeaconError) || error.code !== 'UNREACHABLE') throw error
+      // A download that has broken off did get a connection, and repeating it would take minutes.
+      if (error.data.receivedBytes) throw error
     }
     try {
       return await this.#attempt(call)
@@ -200,6 +202,11 @@ export class BeaconSession {
       return await request(this.#client, { timeoutMs, redirect: 'manual', ...(signal === undefined ? {} : { signal }) })
     } catch (error) {
       signal?.throwIfAborted()
+      // `limitDownload` gives its own reason for ending a request.
+      if (error instanceof BeaconError) {
+        if (error.code === 'TIMEOUT') this.health.set('down', error.message)
+        throw error
+      }
       const aborted = isErrorAborted(error) || (error instanceof DOMException && error.name === 'AbortError')
       if (error instanceof TimeoutError || aborted) {
         this.health.set('down', `${name}: no answer within ${timeoutMs} ms`)

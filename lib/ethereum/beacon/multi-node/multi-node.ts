@@ -55,7 +55,6 @@ const STRATEGIES: Readonly<Record<RequestMethod, Strategy>> = {
   getHeader: 'any',
   getExecutionPayload: 'any',
   getPayloadHash: 'any',
-  getStateSsz: 'any',
   getIncludedAttesters: 'any',
   getIncludedSyncPositions: 'any',
   getFinality: 'first',
@@ -67,8 +66,6 @@ const STRATEGIES: Readonly<Record<RequestMethod, Strategy>> = {
  */
 const HEDGE_DELAY_SLOTS = 1 / 12
 const MIN_HEDGE_DELAY_MS = 250
-/** The same delay for a beacon state. It is long, because two concurrent downloads would double the memory. */
-const STATE_HEDGE_DELAY_MS = 120_000
 
 /** One or several beacon nodes that work as one. */
 export type BeaconNodes = BeaconNode & {
@@ -105,12 +102,12 @@ export function joinBeaconNodes({ nodes, spec, log, getSyncFault }: MultiNodeOpt
     if (strategy === 'best')
       return getAttestationByMajority(args[0] as Slot, request as (node: BeaconNode) => Promise<AttestationDataValue>)
     // Try other nodes for a missing object only if it is identified by root: a node on another branch has another block
-    // in the same slot. States are the exception, because the prover checks their root afterwards.
-    const isByRoot = strategy === 'any' && (name === 'getStateSsz' || String(args[0]).startsWith('0x'))
+    // in the same slot.
+    const isByRoot = strategy === 'any' && String(args[0]).startsWith('0x')
     return withFailover({
       servers: ranking.getTrusted(),
       request,
-      hedgeAfterMs: name === 'getStateSsz' ? STATE_HEDGE_DELAY_MS : getHedgeDelayMs(),
+      hedgeAfterMs: getHedgeDelayMs(),
       isEnough: (answer) => !isByRoot || !isMissing(answer),
       onLate: (node) => ranking.markLate(node),
     })

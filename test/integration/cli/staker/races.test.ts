@@ -117,6 +117,7 @@ describe('a balance proof that a staker sends', () => {
         estimate: async () => 1n,
       },
       proofs: {
+        runStep: <T>(work: () => Promise<T>) => work(),
         prove: async ({ snapshotId, first, size }: Extract<ProofCall, { kind: 'proveBalances' }>) => ({
           contract: 'accounting',
           method: 'proveBalances',

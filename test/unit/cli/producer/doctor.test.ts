@@ -73,6 +73,27 @@ describe('runDoctor', () => {
     }
   })
 
+  it('downloads the states of two beacon nodes one after the other', async (t) => {
+    const events: string[] = []
+    const beacon = new TestServer(({ url = '' }, response) => {
+      if (url.endsWith('/spec')) return sendJson(response, { data: MAINNET_SPEC })
+      if (url.endsWith('/genesis')) return sendJson(response, { data: MAINNET_GENESIS })
+      if (!url.includes('/debug/')) return sendJson(response, {}, 404)
+      events.push('begins')
+      response.write('a state')
+      setTimeout(() => {
+        events.push('ends')
+        response.end()
+      }, 100)
+    })
+    await beacon.start()
+    t.after(() => beacon.stop())
+
+    await runChecks(t, {}, { beaconUrls: [`${beacon.url}/a`, `${beacon.url}/b`] })
+
+    assert.deepEqual(events, ['begins', 'ends', 'begins', 'ends'])
+  })
+
   it('runs the other checks when one cannot be run', async (t) => {
     const findings = await runChecks(t, { head_slot: slotNow() })
     assert.deepEqual(

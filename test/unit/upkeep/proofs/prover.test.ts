@@ -152,6 +152,9 @@ describe('createProofs', () => {
   let empty: Set<number>
   /** Slots of the requested states, in order. */
   let requestedSlots: number[]
+  /** The fake time, and how far the download of a state advances it, in milliseconds. */
+  let now: number
+  let downloadMs: number
   /** What the thread says of the state of a slot. */
   let respond: (slot: number) => Awaited<ReturnType<RequestProof>>
 
@@ -175,7 +178,9 @@ describe('createProofs', () => {
     createProofs({
       log,
       beacon,
+      stopwatch: () => now,
       async requestProof({ slot }) {
+        if (requestedSlots.at(-1) !== slot) now += downloadMs
         requestedSlots.push(slot)
         return respond(slot)
       },
@@ -186,6 +191,8 @@ describe('createProofs', () => {
     blocks = new Map([16, 17, 18, 20, 21].map((slot, at, all) => [slot, createBlock(slot, all[at - 1] ?? 15)]))
     empty = new Set()
     requestedSlots = []
+    now = 0
+    downloadMs = 0
     respond = () => found
   })
 
@@ -199,6 +206,66 @@ describe('createProofs', () => {
     blocks.set(25, createBlock(25, 24))
     await proofs.prove(call)
     assert.deepEqual(requestedSlots, [18, 18, 18, 22])
+  })
+
+  /** Lets the chain move on to a later epoch, whose provable state is that of slot 55. */
+  function passEpochs(): typeof found {
+    for (const slot of [55, 56, 57]) blocks.set(slot, createBlock(slot, slot === 55 ? 21 : slot - 1))
+    return found
+  }
+  const ofSnapshot: ProofCall = { kind: 'proveSlashings', snapshotId: 3, timestamp: 1_000 + 17 * SLOT_SECONDS }
+
+  it('serves all waiting proofs from a state that took seven minutes, although its epoch is over', async () => {
+    const proofs = createTested()
+    downloadMs = 420_000
+    respond = passEpochs
+
+    await Promise.all([proofs.prove(call), proofs.proveValidatorBalance(VALIDATOR)])
+    await proofs.prove(call)
+
+    assert.deepEqual(requestedSlots, [18, 18, 18])
+  })
+
+  it('drops a slowly downloaded state one epoch after its arrival', async () => {
+    const proofs = createTested()
+    downloadMs = 420_000
+    respond = passEpochs
+
+    await proofs.prove(call)
+    now += SLOTS_PER_EPOCH * SLOT_SECONDS * 1_000
+    await proofs.prove(call)
+
+    assert.deepEqual(requestedSlots, [18, 55])
+  })
+
+  it('does not take the slowly downloaded state of an old snapshot for a recent one', async () => {
+    const proofs = createTested()
+    downloadMs = 420_000
+    passEpochs()
+
+    await proofs.prove(ofSnapshot)
+    await proofs.prove(call)
+
+    assert.deepEqual(requestedSlots, [16, 55])
+  })
+
+  it('stays with one state throughout a step', async () => {
+    const proofs = createTested()
+    respond = passEpochs
+
+    await proofs.runStep(() => proofs.prove(call).then(() => proofs.prove(call)))
+
+    assert.deepEqual(requestedSlots, [18, 18])
+  })
+
+  it('lets no other step displace the state of a step', async () => {
+    const proofs = createTested()
+    const proveTwice = (subject: ProofCall) =>
+      proofs.runStep(() => proofs.prove(subject).then(() => proofs.prove(subject)))
+
+    await Promise.all([proveTwice(call), proveTwice(ofSnapshot)])
+
+    assert.deepEqual(requestedSlots, [18, 18, 16, 16])
   })
 
   it('reports a recent state that it cannot get as the failure of a task that seats need, until a proof succeeds', async () => {

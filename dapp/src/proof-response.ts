@@ -1,0 +1,29 @@
+import type { Call } from '#client/actions.ts'
+
+type Line = { readonly call?: Omit<Call, 'value'> | null; readonly error?: string; readonly progress?: string }
+
+/**
+ * Reads the server's response to a request for the next call of a balance proof. It has one JSON object per line: any
+ * number with progress, and then the result. Returns undefined if the proof is complete.
+ * @throws Error with the server's reason, or if the response ends without a result.
+ */
+export async function readProofCall(
+  response: Response,
+  onProgress: (sentence: string) => void,
+): Promise<Call | undefined> {
+  // Not every browser can iterate over a stream.
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
+  let text = ''
+  for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
+    text += chunk.value
+    // What follows the last line break is not a whole line yet.
+    const { progress } = parseLastLine(text.slice(0, text.lastIndexOf('\n') + 1))
+    if (progress !== undefined) onProgress(progress)
+  }
+
+  const { call, error = 'The page’s server has stopped before the proof was ready.' } = parseLastLine(text)
+  if (call === undefined) throw new Error(error)
+  return call === null ? undefined : { ...call, value: 0n }
+}
+
+const parseLastLine = (text: string): Line => JSON.parse(text.trimEnd().split('\n').at(-1) || '{}')
