@@ -181,7 +181,7 @@ describe('the staker’s commands on a real chain', () => {
       env,
     )
     for (const args of [['rescue'], ['prove-balances'], ['cancel', '--nonce', '0']])
-      await assertFails(args, / {2}gas +up to about .*\n.*add --yes/, env)
+      await assertFails(args, / {2}gas +(up to about .*|about .*\n.*no limit.*\n.*)\n.*add --yes/, env)
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
 
