@@ -13,7 +13,10 @@ type LoadOptions<State> = DownloadOptions & {
   /** The nodes in the order in which they are tried. `timeLimitMs` is for all of them together. */
   readonly nodes: readonly StateNode[]
   readonly open: (served: ServedState) => State
-  /** Is called with the URL of each node that has taken long and has not delivered the state. */
+  /**
+   * Is called with the URL of the first node that has taken long and has not delivered the state. Later nodes are not
+   * blamed, because the first may have left them too little time.
+   */
   readonly onSlow: (url: string) => void
 }
 
@@ -28,6 +31,7 @@ export async function loadState<State extends { readonly root: Root }>(
 ): Promise<State | undefined> {
   const deadline = performance.now() + timeLimitMs
   const errors: unknown[] = []
+  let hasBlamed = false
 
   for (const node of nodes) {
     const startedAt = performance.now()
@@ -49,7 +53,9 @@ export async function loadState<State extends { readonly root: Root }>(
       }
     }
 
-    if (performance.now() - startedAt >= WASTED_MS) onSlow(node.url)
+    if (hasBlamed || performance.now() - startedAt < WASTED_MS) continue
+    hasBlamed = true
+    onSlow(node.url)
   }
 
   if (errors.length > 0) throw pickMostInformative(errors)

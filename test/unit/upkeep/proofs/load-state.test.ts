@@ -131,6 +131,12 @@ describe('loadState, on a fake clock', () => {
     assert.ok(Date.now() < 3 * 32 * 12_000)
   })
 
+  it('does not blame a node to which an earlier one has left too little time', async (t) => {
+    const { slowUrls } = await load(t, { a: { minutes: 14, fault: 'ends early' }, b: { minutes: 14 } })
+
+    assert.deepEqual(slowUrls, ['http://a'])
+  })
+
   it('lets a person wait for as long as 1 Mbit/s takes', async (t) => {
     const { loading } = await load(t, { a: { minutes: 38 } }, Number.POSITIVE_INFINITY)
 
