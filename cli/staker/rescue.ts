@@ -130,7 +130,11 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
     gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  const paid = await upkeep.rescue(account, amount === 'all' ? options : { ...options, shouldRequest: !isContinuing })
+  // The node may tell another story from now on, so the rescue is held to what the summary has shown.
+  const approved = overview.isWoundDown
+    ? { shouldRequest: false, mayDeclareWindDown: false }
+    : amount !== 'all' && { shouldRequest: !isContinuing }
+  const paid = await upkeep.rescue(account, { ...options, ...approved })
   const cost = sumGasFees(options.steps.map(({ receipt }) => receipt))
   const steps = options.steps.map(({ call, receipt }) => ({ call, ...toReceiptJson(receipt) }))
   printResult(flags, `${formatEth(paid)} paid to ${address}; all steps together cost ${formatEth(cost)} of gas`, {

@@ -31,9 +31,25 @@ after(async () => {
 function rescue(t: TestContext, line: string, { url } = beacon) {
   t.after(restore)
   const args = `rescue ${line} --yes --beacon-url ${url}`.split(' ')
-  return openpoolsShared(args, user.env, { stopAt: /trying again/ })
+  return openpoolsShared(args, user.env, { stopAt: /trying again|asked for/ })
 }
 const assertStakeKept = async () => assert.ok((await chain.stakingPool.balanceOf(user.address)) > 8n * ETH)
+
+/** Returns a beacon node that changes the chain before its first answer, which the command needs after the approval. */
+async function changeAfterApproval(t: TestContext, change: () => Promise<unknown>): Promise<TestServer> {
+  let changed: Promise<unknown> | undefined
+  const node = new TestServer(({ url }, response) => {
+    changed ??= change()
+    changed
+      .then(() => fetch(`${beacon.url}${url}`))
+      .then(async (answer) => sendJson(response, await answer.json(), answer.status))
+      .catch(() => response.destroy())
+  })
+  await node.start()
+  t.after(() => node.stop())
+
+  return node
+}
 
 it('only one module of the rescue can declare a wind-down', () => {
   const declaring = globSync('{lib/upkeep/rescue,lib/upkeep/staker,cli}/**/*.ts').filter((file) =>
@@ -83,17 +99,7 @@ for (const line of ['1', '1 --print']) {
 }
 
 it('rescue 1 surrenders nothing if the wind-down comes after its summary', async (t) => {
-  // The beacon node is first asked after the approval.
-  let declared: Promise<unknown> | undefined
-  const node = new TestServer(({ url }, response) => {
-    declared ??= chain.windDown.declare()
-    declared
-      .then(() => fetch(`${beacon.url}${url}`))
-      .then(async (answer) => sendJson(response, await answer.json(), answer.status))
-      .catch(() => response.destroy())
-  })
-  await node.start()
-  t.after(() => node.stop())
+  const node = await changeAfterApproval(t, () => chain.windDown.declare())
 
   const { stderr } = await rescue(t, '1', node)
 
@@ -108,4 +114,13 @@ it('rescue all redeems the whole stake after a wind-down, as its summary says', 
 
   assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
   assert.match(stderr, /is wound down.*hands in all of your bETH/)
+})
+
+it('rescue all neither requests nor declares if its summary has shown a redemption', async (t) => {
+  await chain.windDown.declare()
+
+  await rescue(t, 'all --declare-wind-down', await changeAfterApproval(t, restore))
+
+  assert.equal(await chain.stakingPool.isWoundDown(), false)
+  await assertStakeKept()
 })
