@@ -112,7 +112,9 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   for (const reason of lost)
     log.error('cannot run one of the producers in this process: the other producers keep running', { reason })
 
-  const rank = () => rankNodes({ ...config, hasQuickFailover: true })
+  const hasRunBefore = readStoredChainIdentity(store, registry) !== undefined
+  // The first start stores the deployment for good, so it waits for the most trusted client.
+  const rank = () => rankNodes({ ...config, hasQuickFailover: hasRunBefore })
   // Lodestar's preset is chosen by the chain's spec, so no module that depends on it may be loaded before this.
   const loadSpec = async () => loadFirstSpec((await rank()).beaconUrls, signal)
   const spec = await waitFor({ what: 'the beacon node', reporter, log }, loadSpec, signal)
@@ -143,7 +145,6 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   )
   // The operator sends ETH to the contracts, as fees for EIP-7002 withdrawal requests. So --registry has to name a
   // genuine deployment and not a thief's.
-  const hasRunBefore = readStoredChainIdentity(store, registry) !== undefined
   const check = { chainId: rpc.identity.chainId, deployment, verification, hasRunBefore }
   await waitFor({ what: 'the verification of the deployment', reporter, log }, () => verifyDeployment(check), signal)
   storeDeployment()

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
+import { PUBLISHED_DEPLOYMENTS } from '#client/registries.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import '#test/support/steady-time.ts'
@@ -65,4 +66,12 @@ describe('rankNodes', { concurrency: true }, () => {
       assert.deepEqual(ranked.rpcUrls, verdict === 'keeps' ? rpcUrls : rpcUrls.toReversed())
     })
   }
+})
+
+it('rankNodes ignores a later client of another chain if a deployment is published for the first one’s', async (t) => {
+  Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: `0x${'11'.repeat(20)}`, nonce: 0 } })
+  t.after(() => Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1))
+  const rpcUrls = [await startClient(t, {}), await startClient(t, { chainId: 5 })]
+
+  assert.deepEqual((await rankNodes({ rpcUrls, beaconUrls: [] })).rpcUrls, rpcUrls)
 })
