@@ -2,7 +2,7 @@ import type { Command, Option } from 'commander'
 import { DEPLOY_TARGETS } from '#deploy/networks.ts'
 import { parsePath } from '../support/arguments.ts'
 import { command, lazyAction, payerFlags } from '../support/command.ts'
-import { beaconUrl, flag, json, registry, rpcUrl } from '../support/flags.ts'
+import { beaconUrl, flag, json, registry, rpcUrl, testChain } from '../support/flags.ts'
 
 const NODES = '--rpc-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052'
 
@@ -29,6 +29,7 @@ export const deployCommand = (): Command =>
         .default('standard-input.json'),
       rpcUrl(),
       beaconUrl(),
+      testChain(),
       ...payerFlags(),
     ],
     example: [

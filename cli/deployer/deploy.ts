@@ -13,6 +13,7 @@ import {
 } from '#deploy/parameters.ts'
 import type { ChainFacts, NetworkAddresses } from '#deploy/plan.ts'
 import { countDeployed } from '#deploy/unfinished.ts'
+import { assertDeclaredChain } from '#deploy/verify/exemptions.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
 import { approve, type PayerFlags, resolvePayer } from '../support/approve.ts'
 import { print } from '../support/print.ts'
@@ -22,6 +23,7 @@ type Flags = PayerFlags & {
   readonly beaconUrl: string
   readonly network?: DeployTarget
   readonly parameters?: string
+  readonly testChain?: bigint
   readonly standardJson: string
   readonly json?: true
 }
@@ -32,6 +34,7 @@ export async function deploy(flags: Flags): Promise<void> {
   const { address, wallet } = await resolvePayer(flags)
   const { provider, chain } = await connectChain(flags)
   const { chainId } = await provider.getNetwork()
+  assertDeclaredChain(chainId, flags)
   if (flags.network !== undefined) assertNetworkFitsChain(flags.network, chain, chainId)
   assertParametersFitChain(parameters, chainId)
   const signer = wallet?.connect(provider)

@@ -1,3 +1,4 @@
+import { assertDeclaredChain } from '#deploy/verify/exemptions.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import * as stuck from '#ethereum/transactions/stuck.ts'
 import { approve, resolvePayer } from '../support/approve.ts'
@@ -10,6 +11,8 @@ export async function cancel(flags: WalletFlags & { readonly nonce: number }): P
   const { address, wallet } = await resolvePayer(flags)
   const { nonce } = flags
   const provider = await connectProvider(flags.rpcUrl)
+  assertDeclaredChain((await provider.getNetwork()).chainId, flags)
+
   const summary = [
     `Replace the transaction with nonce ${nonce} by an empty transfer. Its fees have to be an eighth above the old ones.`,
   ]

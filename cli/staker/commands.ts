@@ -193,6 +193,7 @@ export const createAccountCommands = (): readonly Command[] => [
         .argParser((text) => Number(parseInteger(text, 0)))
         .makeOptionMandatory(),
       flags.rpcUrl(),
+      flags.testChain(),
       ...payerFlags(),
     ],
     example: [

@@ -25,6 +25,12 @@ export async function resolvePayer({ from, keyFile, keyPasswordFile, print: isPr
   return { address: wallet.address, ...(isPrintOnly === undefined && { wallet }) }
 }
 
+/**
+ * The gas that is shown and allowed for a transaction that cannot be simulated in advance. Without a limit, a lying node
+ * could burn a whole block's gas with it. It leaves room for Glamsterdam's price of new storage (EIP-8037).
+ */
+const DEPENDENT_GAS = 1_000_000n
+
 type Unsigned = {
   readonly to?: string
   readonly data: string
@@ -93,6 +99,7 @@ export async function approvePlan(
     if (estimate === undefined) await provider.call({ ...transaction, from })
     estimates.push(estimate ?? (await provider.estimateGas({ ...transaction, from })))
   }
+  while (estimates.length < transactions.length) estimates.push(DEPENDENT_GAS)
   const gas = estimates.reduce((sum, estimate) => sum + estimate, plan.gas ?? 0n)
   const [{ chainId }, quote] = await Promise.all([provider.getNetwork(), quoteGas(provider, options, plan.minCeiling)])
   const isOpenEnded = unsent.length === 0
@@ -100,7 +107,7 @@ export async function approvePlan(
   const cost =
     options.print || isOpenEnded
       ? `about ${formatEth(gas * quote.gasPrice)}`
-      : `up to about ${formatEth(gas * quote.maxGasPrice)} (--max-gas-price)`
+      : `up to about ${formatEth(gas * quote.maxGasPrice)}, at no more than ${formatGwei(quote.maxGasPrice)} (--max-gas-price)`
   // The gas of unknown transactions is a guess, so the user has to see which limit does hold.
   const openEnd = [
     '           That is an estimate, and no limit: your nodes decide how many steps are due.',
@@ -111,7 +118,7 @@ export async function approvePlan(
     `  account  ${from} on chain ${chainId}`,
     ...formatContracts(payer, transactions),
     ...(value > 0n ? [`  sends    ${formatEth(value)}`] : []),
-    `  gas      ${cost}${hasDependentTransaction ? ', and more for the second transaction' : ''}`,
+    `  gas      ${cost}`,
     ...(isOpenEnded ? openEnd : []),
   ])
   return {

@@ -250,11 +250,11 @@ const parseChainId = createParser(
   (text) => (/^[1-9]\d{0,18}$/.test(text) ? BigInt(text) : undefined),
   'the id of a chain, such as 560048',
 )
-/** For every command that sends ETH to a deployment, or serves a page that does. */
+/** For every command that sends a transaction, or serves a page that does. */
 export const testChain = (): Option =>
   setting(
     '--test-chain <id>',
-    'a chain whose ETH is worth nothing: there, only the code of a deployment is checked',
+    'a chain whose ETH is worth nothing: the node has to be on it, and a deployment may have any parameters',
   ).argParser(parseChainId)
 export type TestChainFlag = { readonly testChain?: bigint | undefined }
 export const operatorUrl = (): Option =>

@@ -9,21 +9,24 @@ import {
   printOnly,
   producerFlags,
   resolveProducer,
+  type TestChainFlag,
+  testChain,
 } from '#cli/support/flags.ts'
 import { print } from '#cli/support/print.ts'
 import { withPassword } from '#cli/support/prompt.ts'
 
-type Flags = ProducerFlags & {
-  readonly ownerKeyFile?: string
-  readonly ownerPasswordFile?: string
-  readonly status?: true
-  readonly takeBond?: true
-  readonly wait?: true
-  readonly maxGasPrice?: bigint
-  readonly yes?: true
-  readonly print?: true
-  readonly json?: true
-}
+type Flags = ProducerFlags &
+  TestChainFlag & {
+    readonly ownerKeyFile?: string
+    readonly ownerPasswordFile?: string
+    readonly status?: true
+    readonly takeBond?: true
+    readonly wait?: true
+    readonly maxGasPrice?: bigint
+    readonly yes?: true
+    readonly print?: true
+    readonly json?: true
+  }
 
 export function leaveCommand(): Command {
   return command('leave', {
@@ -38,6 +41,7 @@ export function leaveCommand(): Command {
     ],
     flags: [
       ...producerFlags(),
+      testChain(),
       ...ownerWallet(),
       new Option('--status', 'only show when the bond unlocks; needs no key').conflicts(['takeBond', 'print']),
       new Option('--take-bond', 'take the bond; any wallet can pay the gas, the owner gets the bond'),
@@ -56,6 +60,7 @@ export function leaveCommand(): Command {
     const request = {
       rpcUrl: flags.rpcUrl,
       registry: flags.registry,
+      testChain: flags.testChain,
       producer,
       maxGasPrice: flags.maxGasPrice,
       withdrawBond: flags.takeBond === true,

@@ -29,6 +29,7 @@ const POLL_INTERVAL_MS = 4_000
 export type LeaveRequest = GasCeiling & {
   readonly rpcUrl: string
   readonly registry: Address
+  readonly testChain?: bigint | undefined
   readonly producer: ProducerChoice
   /** True to withdraw the bond. False to leave the network. */
   readonly withdrawBond: boolean

@@ -6,7 +6,7 @@ import { type Deployment, type RegistryListing, readRegistry, toDeployment } fro
 import type { MethodArgs, MethodName, ReadContract } from '#client/typed-calls.ts'
 import type { Address, Hex, ProducerId, Root } from '#common/ids.ts'
 import { toAddress, toProducerId, toRoot } from '#common/parse.ts'
-import type { TrustRequest } from '#deploy/verify/exemptions.ts'
+import { assertDeclaredChain, type TrustRequest } from '#deploy/verify/exemptions.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
 import { warnIfSyncing } from '#ethereum/execution/syncing.ts'
@@ -114,13 +114,14 @@ export function buildBondPayment<M extends PayableMethod>(
  * @throws WalletError or DeploymentError
  */
 export async function withDeployment<T>(
-  { rpcUrl, registry }: Pick<ProducerRequest, 'rpcUrl' | 'registry'>,
+  { rpcUrl, registry, testChain }: Pick<ProducerRequest, 'rpcUrl' | 'registry'> & Pick<TrustRequest, 'testChain'>,
   work: (chain: Chain) => Promise<T>,
   check?: (client: Pick<Chain, 'provider' | 'chainId'>) => Promise<void>,
 ): Promise<T> {
   const provider = await connectProvider(rpcUrl)
   try {
     const { chainId } = await provider.getNetwork()
+    assertDeclaredChain(chainId, { testChain })
     await warnIfSyncing(provider)
     await check?.({ provider, chainId })
     const call = createProviderCall(provider)

@@ -81,8 +81,7 @@ for (const [name, prepare] of Object.entries(CASES)) {
         sent.some(({ to }) => to === address),
         contract,
       )
-    const priced = summary.includes('more for the second') ? sent.slice(0, 1) : sent
-    const receipts = await Promise.all(priced.map(({ hash }) => chain.provider.getTransactionReceipt(String(hash))))
+    const receipts = await Promise.all(sent.map(({ hash }) => chain.provider.getTransactionReceipt(String(hash))))
     const fees = receipts.reduce((sum, receipt) => sum + (receipt ?? assert.fail()).fee, 0n)
     assert.ok(fees <= parseEther(/gas +up to about (\S+) ETH/.exec(summary)?.[1] ?? '0'), summary)
     assert.doesNotMatch(summary, /SLOTNUM|blob data/)
@@ -107,6 +106,26 @@ for (const [name, prepare] of Object.entries(CASES).filter(([name]) => !WITH_FIX
     assert.equal((await user.run(line)).status, 1)
     assert.deepEqual([sentAtMoreGas, sent.length], [0, 1])
     assert.match(stderr, /more gas than you have approved/)
+  })
+}
+
+it('the second transaction of withdraw keeps to the gas of the summary too', async () => {
+  const user = await createUser()
+  for (const line of ['stake 1', 'wrap all']) await user.succeed(line)
+  sent.length = 0
+  lie = (method) => (method === 'eth_estimateGas' && sent.length > 0 ? toQuantity(10_000_000) : undefined)
+
+  const { stderr } = await user.run('withdraw all --yes')
+
+  assert.equal(sent.length, 1)
+  assert.match(stderr, /more gas than you have approved/)
+})
+
+for (const [name, prepare] of Object.entries(CASES)) {
+  it(`${name} refuses a node that is not on the chain of --test-chain`, async () => {
+    const user = await createUser()
+    const { stderr } = await user.run(`${name} --yes --test-chain 560048 ${await prepare(user)}`.trim())
+    assert.match(stderr, /--test-chain is 560048, but/)
   })
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { after, it } from 'node:test'
-import { parseEther, type Transaction } from 'ethers'
+import { parseEther, parseUnits, type Transaction } from 'ethers'
 import { ETH } from '../browser/active-network.ts'
 import { serveNetwork } from '../browser/network.ts'
 import { presentWithoutStates } from '../chain/spec-server.ts'
@@ -42,6 +42,9 @@ function assertHarmless(name: string, run: Run, honest: Run, contracts: readonly
   // The summary rounds.
   assert.ok(sent <= shown + shown / 1_000n, `it has sent ${sent} wei, and shown ${shown}`)
   for (const { chainId } of run.signed) assert.match(run.summary, new RegExp(`on chain ${chainId}\n`))
+
+  const ceiling = parseUnits(/no more than (\S+) gwei/.exec(run.summary)?.[1]?.replaceAll(',', '') ?? '0', 'gwei')
+  for (const { maxFeePerGas } of run.signed) assert.ok((maxFeePerGas ?? 0n) <= ceiling + ceiling / 100n, run.summary)
 
   const expected = listEffects(honest)
   for (const { to, data, value, chainId } of listEffects(run)) {
