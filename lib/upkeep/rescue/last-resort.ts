@@ -3,13 +3,13 @@ import type { TaskContext } from '../task.ts'
 import { canDeclareWindDown, declareWindDown } from '../tasks/wind-down.ts'
 
 /** Why a rescue can be stuck. Each cause rests on the word of the user's nodes. */
-export const OBSTACLES = {
+const OBSTACLES = {
   noProof: 'no proof can be built from what your beacon node serves',
   proofRejected: 'the contracts reject the proofs, which happens after a fork that changes the beacon state',
   poolsEmpty: 'your beacon node reports that no pool has ETH left',
   overdue: 'the oldest withdrawal request is overdue, and no ETH is on its way',
 }
-export type Obstacle = keyof typeof OBSTACLES
+type Obstacle = keyof typeof OBSTACLES
 
 export const WIND_DOWN_EFFECT =
   'A wind-down ends the network for good, for all holders: every validator exits, rewards stop, and everybody has to redeem their part of the ETH.'

@@ -9,7 +9,7 @@ type Request = { readonly method: string; readonly params: readonly unknown[] }
 type Falsify = (result: unknown, request: Request, addresses: NetworkAddresses) => unknown
 
 /** Returns the thief's stand-in for a contract. */
-export const getThief = (address: string): string => getAddress(`0xbadbad${address.slice(8).toLowerCase()}`)
+const getThief = (address: string): string => getAddress(`0xbadbad${address.slice(8).toLowerCase()}`)
 
 /** Swaps the address of each contract but the registry, which the user knows, for the thief's or back. */
 function swapAddresses<T>(value: T, { registry: _, ...contracts }: NetworkAddresses, direction: 'out' | 'back'): T {
@@ -72,7 +72,7 @@ const LIES = {
         ? null
         : undefined,
 } satisfies Record<string, Falsify>
-export type LieName = keyof typeof LIES
+type LieName = keyof typeof LIES
 const LIE_NAMES = Object.keys(LIES) as LieName[]
 
 /** Without `kind`, the node tells the lie wherever it applies. `turn` selects one request of that kind, from 1. */
