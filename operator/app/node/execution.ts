@@ -60,6 +60,8 @@ export async function connectExecution(
   }
   const deployment = await readCheckedDeployment({ rpc, call, registry, spec }, signal)
   const storeDeployment = (): void => {
+    // A record fixes only the addresses. Parameters from a less trusted client must not outlast this run.
+    if (url !== undefined && url !== urls[0]) return
     for (const [key, response] of responses) store.put(STORE_NAMESPACE, key, response)
   }
   return { rpc, deployment, storeDeployment }

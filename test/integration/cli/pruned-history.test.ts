@@ -312,3 +312,12 @@ for (const line of ['stake 1', 'withdraw 1', 'register']) {
     assert.match((await run(`${line} --test-chain 560048`, verified)).stderr, /--test-chain is 560048, but/)
   })
 }
+
+it('run does not keep the deployment that a fallback client has reported', async (test) => {
+  const dataDir = join(createTempDir(test), 'data')
+  cpSync(verified, dataDir, { recursive: true })
+  assert.match(await startOperator(dataDir, `http://127.0.0.1:2,${pruned.url}`), VERIFIED_EARLIER)
+
+  // The operator notices this lie only if it reads the registry again.
+  assert.match(await startOperator(dataDir, await tellLies(test, FALSE_ADDRESSES)), /false address for/)
+})
