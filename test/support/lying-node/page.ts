@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { JsonRpcProvider } from 'ethers'
 import { errors } from 'playwright-core'
+import { splitWords } from '#client/contracts.ts'
 import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
 import { ACTION_CASES } from '../browser/action-cases.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '../browser/active-network.ts'
@@ -29,20 +30,25 @@ const MAX_POLLS = 12
 /** What a wallet's prompt would let happen. */
 type Prompt = { readonly to: string; readonly method: string; readonly args: string; readonly value: bigint }
 
+/** The page wraps a few wei less than was typed, if the node says that the balance lacks them. */
+const roundUp = (wei: bigint): bigint => (wei + 10n ** 12n - 1n) / 10n ** 12n
+
 function parsePrompt(request: string, params: readonly unknown[]): Prompt {
   if (request === 'eth_signTypedData_v4') {
     const { domain, message } = JSON.parse(String(params[1]))
     return {
       to: domain.verifyingContract,
       method: 'permit',
-      args: `${message.spender} ${message.value} ${domain.chainId}`,
+      args: `${message.spender} ${roundUp(BigInt(message.value))} ${domain.chainId}`,
       value: 0n,
     }
   }
   assert.equal(request, 'eth_sendTransaction')
   const { to, data, value = 0 } = Object(params[0])
   const method = getFunctionName(data)
-  return { to, method, args: data.slice(0, 10 + 64 * (STABLE_WORDS[method] ?? data.length)), value: BigInt(value) }
+  const words = splitWords(`0x${data.slice(10)}`).slice(0, STABLE_WORDS[method])
+  const args = method === 'depositWithPermit' ? words.with(0, roundUp(words[0] ?? 0n)) : words
+  return { to, method, args: args.join(), value: BigInt(value) }
 }
 
 /** Declares a test for each of these actions, with a subtest for each selected lie. The lying node is the only one. */
