@@ -3,11 +3,14 @@ import { describeStrategy, search } from '#test/support/simulation/adversary/str
 import { SIZE, SLOT_MS } from '#test/support/simulation/lines/cluster.ts'
 import { HOME_LINKS } from '#test/support/simulation/lines/internet.ts'
 import {
+  BUILD_TIMES,
+  type Builds,
   type Clusters,
   computeRewardRatio,
   countLost,
   PROPAGATION_MS,
   type ProposalOutcome,
+  proposeAlone,
   proposeInClusters,
 } from '#test/support/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
@@ -15,22 +18,35 @@ import { type BenchResult, figure, upperBound } from './support/figures.ts'
 /** The search measures many strategies roughly. Its worst one is measured again, with another seed. */
 const SEARCH = { steps: 60, blocks: 32, seed: 1 }
 const CONFIRMATION = { blocks: 512, seed: 2 }
-const BLOCKS_PER_ROW = 128
+const BLOCKS_PER_ROW = 512
+const SOLO_BLOCKS = 100_000
 /** Milliseconds from publication until attesters have a block. Limits and rewards assume `PROPAGATION_MS`. */
 const PROPAGATION_TIMES = [0, 250, 500, 750]
-/** The largest part of the blocks that may be late or lost with so many faulty members, whatever the cause. */
-const MAX_LOST = new Map([
-  [1, 0.12],
-  [2, 0.25],
-  [5, 0.85],
-])
+/**
+ * The attackers: their seats in the cluster, their part of all producers, and the largest part of the blocks that may
+ * be late or lost beside them, whatever the cause.
+ */
+const ATTACKERS = [
+  { faultyCount: 1, producerShare: 0.05, maxLost: 0.12 },
+  { faultyCount: 2, producerShare: 0.1, maxLost: 0.4 },
+  { faultyCount: 5, producerShare: 0.2, maxLost: 0.9 },
+] as const
 /** Faulty members hold back what they relay for so long. Any longer delay has the same effect on a block. */
 const RELAY_DELAY_MS = 3_000
 
 /** Five faulty members have all seats that a cluster can spare. So nobody is down beside them. */
 function withFaulty(faultyCount: number): Clusters {
   const links = faultyCount === 5 ? { ...HOME_LINKS, down: 0 } : HOME_LINKS
-  return { fork: 'gloas', hasBids: true, links, faultyCount, relayDelayMs: RELAY_DELAY_MS, blocks: BLOCKS_PER_ROW }
+  const producerShare = ATTACKERS.find((attacker) => attacker.faultyCount === faultyCount)?.producerShare ?? 0
+  return {
+    fork: 'gloas',
+    hasBids: true,
+    links,
+    faultyCount,
+    producerShare,
+    relayDelayMs: RELAY_DELAY_MS,
+    blocks: BLOCKS_PER_ROW,
+  }
 }
 
 const formatPercent = (part: number): string => `${(100 * part).toFixed(1)} %`
@@ -38,7 +54,7 @@ const formatPercent = (part: number): string => `${(100 * part).toFixed(1)} %`
 const describeFaulty = ({ faultyCount, links }: Clusters): string =>
   `${faultyCount} faulty, ${links.down === 0 ? 'no outages' : 'with outages'}`
 
-function describeLosses(outcomes: readonly ProposalOutcome[], { fork }: Clusters): string {
+function describeLosses(outcomes: readonly Pick<ProposalOutcome, 'ms'>[], { fork }: Clusters): string {
   const losses = PROPAGATION_TIMES.map((ms) => {
     const lost = countLost(outcomes, fork, ms)
     return `${ms} ms: ${lost} (${formatPercent(lost / outcomes.length)})`
@@ -65,11 +81,9 @@ const toResult = (title: string, notes: readonly string[]): BenchResult => ({
   notes,
 })
 
-/** Measures `runs` times 128 blocks. Each run has the next seed, from 1. */
-async function benchHonest(what: string, runs: number, change: Partial<Clusters> = {}): Promise<BenchResult> {
+async function benchHonest(what: string, change: Partial<Clusters>): Promise<BenchResult> {
   const setting = { ...withFaulty(0), ...change }
-  const outcomes: ProposalOutcome[] = []
-  for (let seed = 1; seed <= runs; seed++) outcomes.push(...(await proposeInClusters({ ...setting, seed })))
+  const outcomes = await proposeInClusters(setting)
   const times = outcomes.map(({ ms }) => Math.min(ms, SLOT_MS))
   const bound = formatPercent(upperBound(countLost(outcomes, setting.fork), outcomes.length))
   return {
@@ -102,32 +116,34 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
   return toResult(`The worst attack found for ${faultyCount} of ${SIZE} members`, [note])
 }
 
-async function benchKnownAttacks(): Promise<BenchResult> {
+async function benchSolo(): Promise<BenchResult> {
+  const notes = [HOME_LINKS.down, 0].map((down) => {
+    const setting = { ...withFaulty(0), links: { ...HOME_LINKS, down }, blocks: SOLO_BLOCKS }
+    return `down ${formatPercent(down)} of the time: ${describeLosses(proposeAlone(setting), setting)}`
+  })
+  return toResult('A solo validator', notes)
+}
+
+/** Measures one row for each attacker. */
+async function benchAttack(what: string, change: Partial<Clusters>): Promise<BenchResult> {
   const notes = []
-  for (const [name, strategy] of Object.entries(KNOWN_BLOCK_ATTACKS)) {
-    for (const setting of [...MAX_LOST.keys()].map(withFaulty))
-      notes.push((await measure(name, { ...setting, strategy })).note)
-  }
-  return toResult('Known attacks', notes)
+  for (const { faultyCount } of ATTACKERS)
+    notes.push((await measure(what, { ...withFaulty(faultyCount), ...change })).note)
+  return toResult('A known attack', notes)
 }
 
 const REFERENCE_ATTACK = 'offer a block to five honest members alone'
-/** These show what the relays cost, and what the second circuit gains. */
+/** These show what the relays cost, and what each defence gains. The limits do not hold for them. */
 const OTHER_CONDITIONS: Readonly<Record<string, Partial<Clusters>>> = {
+  'and clog the honest relays with junk': { hasJunk: true },
   'but relay honestly': { relayDelayMs: 0 },
-  'while each message takes only one circuit': { withoutCopies: true },
+  'while each message takes only one circuit': { hasOneCircuit: true },
 }
 
 /** The limits do not hold for these. */
 async function benchOtherFaults(): Promise<BenchResult> {
-  const notes = []
-  const strategy = KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK]
-  for (const count of MAX_LOST.keys()) {
-    for (const [what, change] of Object.entries(OTHER_CONDITIONS))
-      notes.push((await measure(`${REFERENCE_ATTACK}, ${what}`, { ...withFaulty(count), strategy, ...change })).note)
-  }
-  const withOutages = { ...withFaulty(5), links: HOME_LINKS, strategy }
-  notes.push((await measure(REFERENCE_ATTACK, withOutages)).note)
+  const withOutages = { ...withFaulty(5), links: HOME_LINKS, strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK] }
+  const notes = [(await measure(REFERENCE_ATTACK, withOutages)).note]
   for (const parents of [
     'near the deadline of attestations',
     'mostly after the deadline of attestations',
@@ -140,14 +156,26 @@ async function benchOtherFaults(): Promise<BenchResult> {
 
 /** How many blocks a cluster on home connections loses, and what faulty members add. The clock is simulated. */
 export const BLOCKS_RUNS = [
-  () => benchHonest('after Gloas', 12),
-  () => benchHonest('after Gloas, first leader down', 2, { absent: 1 }),
-  () => benchHonest('before Gloas', 2, { fork: 'fulu', hasBids: false }),
-  benchKnownAttacks,
-  ...[...MAX_LOST].map(
-    ([count, maxLost]) =>
+  ...(Object.keys(BUILD_TIMES) as Builds[]).map(
+    (builds) => () => benchHonest(`after Gloas, built ${builds}`, { builds }),
+  ),
+  () => benchHonest('after Gloas, first leader down', { absent: 1 }),
+  () => benchHonest('before Gloas', { fork: 'fulu', hasBids: false }),
+  benchSolo,
+  ...Object.entries(KNOWN_BLOCK_ATTACKS).map(
+    ([name, strategy]) =>
       () =>
-        benchSearch(count, maxLost),
+        benchAttack(name, { strategy }),
+  ),
+  ...ATTACKERS.map(
+    ({ faultyCount, maxLost }) =>
+      () =>
+        benchSearch(faultyCount, maxLost),
+  ),
+  ...Object.entries(OTHER_CONDITIONS).map(
+    ([what, change]) =>
+      () =>
+        benchAttack(`${REFERENCE_ATTACK}, ${what}`, { strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK], ...change }),
   ),
   benchOtherFaults,
 ]

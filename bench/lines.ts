@@ -26,15 +26,21 @@ function attestations(
   return { what: `attestations ${NAMES[setting.fork]}${what}`, runs, dueMs: DUE_MS[setting.fork].aggregate, live }
 }
 
-/** Two members delay what they relay by 3 s. They do their own part of each duty. */
-const SLOW_RELAYS = { ...HOME_LINKS, slowRelays: { members: [3, 11], ms: 3_000 } }
+/** Attackers send nothing of their own, and delay what they relay by 3 s. Beside five of them, nobody may be down. */
+const TWO_ATTACKERS = { ...HOME_LINKS, slowRelays: { members: [3, 11], ms: 3_000, producerShare: 0.1 } }
+const FIVE_ATTACKERS = {
+  ...HOME_LINKS,
+  down: 0,
+  slowRelays: { members: [3, 7, 11, 12, 15], ms: 3_000, producerShare: 0.2 },
+}
 
 const ROWS: readonly Row[] = [
   attestations('', 200, { fork: 'gloas' }),
   attestations('', 4, { fork: 'fulu' }),
   attestations(', each block at the last moment', 6, { fork: 'gloas', late: 1 }),
-  attestations(', two slow relays', 4, { fork: 'gloas', links: SLOW_RELAYS }),
-  attestations(', two slow relays, one circuit', 4, { fork: 'gloas', links: SLOW_RELAYS, withoutCopies: true }),
+  attestations(', two silent attackers', 4, { fork: 'gloas', links: TWO_ATTACKERS }),
+  attestations(', five silent attackers, no outages', 4, { fork: 'gloas', links: FIVE_ATTACKERS }),
+  attestations(', two silent attackers, one circuit', 4, { fork: 'gloas', links: TWO_ATTACKERS, hasOneCircuit: true }),
 ]
 
 /** Returns a sentence about the duties that failed, with the seeds that have them. */

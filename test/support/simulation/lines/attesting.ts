@@ -1,5 +1,6 @@
 import type { Epoch, Slot, ValidatorIndex } from '#common/ids.ts'
 import type { AttestationDataValue, BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
+import type { Peers } from '#operator/ports/peers.ts'
 import { NEVER_SELECTED } from '#test/support/duty-messages.ts'
 import { POOLS } from '../spec.ts'
 import {
@@ -110,6 +111,10 @@ export async function attest(setting: AttestationScenario): Promise<readonly num
     return []
   }
 
-  await cluster.run({ createBeacon, onSlot })
+  // Byzantine members stay silent, because their votes would make up for those that they delay.
+  const wrapNetwork = (line: Peers): Peers =>
+    setting.links.slowRelays?.members.includes(line.self) ? { ...line, send() {} } : line
+
+  await cluster.run({ createBeacon, onSlot, wrapNetwork })
   return times
 }

@@ -22,17 +22,17 @@ type Fork = keyof typeof DUE_MS
 /** The first slot with a duty. The epoch before is for what is signed ahead. */
 export const FIRST_SLOT = 2 * POOLS
 /** Members' clocks are up to so many milliseconds behind. */
-const SKEW_MS = 50
+export const SKEW_MS = 50
 /** Milliseconds that a beacon node needs for a small request. */
-const ANSWER_MS = { min: 5, max: 60 }
+export const ANSWER_MS = { min: 5, max: 60 }
 
 export type Scenario = {
   readonly slots: number
   readonly links: LinkProfile
   readonly fork: Fork
   readonly seed?: number
-  /** Sends urgent messages over one circuit like all others. This is the control for the copies. */
-  readonly withoutCopies?: boolean
+  /** Sends urgent messages over one circuit like all others. This is the control for the second circuit. */
+  readonly hasOneCircuit?: boolean
 }
 
 /** Returns a root from which its kind and number can be read. */
@@ -98,7 +98,7 @@ export class Cluster {
     for (let self = 1; self <= SIZE; self++) {
       const port = internet.port(self as ProducerId)
       const sendOnce: Peers['send'] = (to, channel, bytes) => port.send(to, channel, bytes)
-      const line = this.#setting.withoutCopies ? { ...port, send: sendOnce } : port
+      const line = this.#setting.hasOneCircuit ? { ...port, send: sendOnce } : port
       const beacon = { ...this.#idleBeacon(), ...parts.createBeacon(self) } as BeaconNode
       const clock = new ProcessClock(scheduler, this.random.int(0, SKEW_MS))
       const member = { self, size: SIZE, quorum: computeThreshold(SIZE), firstRoundMs: getFirstRoundMs(SLOT_MS) }

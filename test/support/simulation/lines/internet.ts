@@ -11,13 +11,21 @@ export type LinkProfile = {
   /** The part of all packets that is lost. */
   readonly loss: number
   readonly uplinkMbit: number
-  /** The part of the honest members that have no open port. */
+  /** The chance that an honest member has no open port. So some clusters have no honest member with one. */
   readonly closed: number
   /** The part of its time for which each member is down. */
   readonly down: number
   /** Byzantine members. They open their ports, and hold each message back for so long when they relay it. */
-  readonly slowRelays?: { readonly members: readonly number[]; readonly ms: number }
+  readonly slowRelays?: {
+    readonly members: readonly number[]
+    readonly ms: number
+    /** The part of all producers that their owner has. Its spare relays delay messages as its members do. */
+    readonly producerShare?: number
+  }
 }
+
+/** So many bytes, sent to one member through each honest relay. They stay within all limits of the network. */
+const JUNK_BYTES = 256 * 1_024
 
 export const HOME_LINKS: LinkProfile = {
   roundTripMs: { min: 40, max: 300 },
@@ -39,7 +47,7 @@ const FRAME_BYTES = 45
  * Milliseconds of a member's one core. Each new message needs a signature, the way to the signer,
  * and a synced record. One that arrives is decrypted, decoded and verified.
  */
-const WORK_MS = { sign: 8, send: 0.1, receive: 0.5 }
+export const WORK_MS = { sign: 8, send: 0.1, receive: 0.5 }
 
 /** Returns how many spare relays the operator uses in a cluster with so many closed ports. */
 const countSpareRelays = (closed: number): number =>
@@ -51,6 +59,7 @@ type Host = {
   readonly streams: (TcpStream | undefined)[]
   readonly roundTripMs: number[]
   isOpen: boolean
+  isByzantine: boolean
   downFrom: number
   busyUntil: number
   handler: MessageHandler | undefined
@@ -59,7 +68,7 @@ type Host = {
 /**
  * The members' lines, routers and processors. Each pair has one TCP connection. Two members without
  * an open port talk through relays, on the connections that both have with them anyway. As in the operator, a pair keeps
- * two circuits, drawn from the members with an open port and some spare relays outside the cluster. Those are honest.
+ * two circuits, drawn from the members with an open port and some spare relays outside the cluster.
  */
 export class Internet {
   readonly #scheduler: Events
@@ -84,12 +93,13 @@ export class Internet {
     this.#random = random
     this.#lines = links
     this.#size = size
-    this.#hosts = Array.from({ length: size + countSpareRelays(Math.round(links.closed * size)) }, (_, at) => ({
+    this.#hosts = Array.from({ length: size + countSpareRelays(size) }, (_, at) => ({
       id: at + 1,
       uplink: new Uplink(links.uplinkMbit),
       streams: [],
       roundTripMs: [],
       isOpen: true,
+      isByzantine: false,
       downFrom: Number.POSITIVE_INFINITY,
       busyUntil: 0,
       handler: undefined,
@@ -102,7 +112,7 @@ export class Internet {
     return this.#hosts.slice(0, this.#size).map(({ uplink }) => uplink.bytes)
   }
 
-  /** Draws the round trips again, and who has no open port. */
+  /** Draws the round trips again, who has no open port, and who owns the spare relays. */
   drawLinks(): void {
     const { roundTripMs, closed, slowRelays } = this.#lines
     for (const host of this.#hosts) {
@@ -110,10 +120,19 @@ export class Internet {
         host.roundTripMs[other.id] = other.roundTripMs[host.id] = this.#random.int(roundTripMs.min, roundTripMs.max)
       }
     }
+
     const members = this.#hosts.slice(0, this.#size)
-    const honest = this.#random.shuffle(members.filter(({ id }) => !slowRelays?.members.includes(id)))
-    const hidden = honest.slice(0, Math.round(closed * honest.length))
-    for (const host of members) host.isOpen = !hidden.includes(host)
+    for (const host of members) {
+      host.isByzantine = slowRelays?.members.includes(host.id) === true
+      host.isOpen = host.isByzantine || !this.#random.chance(closed)
+    }
+
+    // Spare relays are drawn among the open ports. The attacker opens all of its own, and so gets more than its share.
+    const share = slowRelays?.producerShare ?? 0
+    const shareOfOpenPorts = share / (share + (1 - share) * (1 - closed))
+    for (const host of this.#hosts.slice(this.#size)) host.isByzantine = this.#random.chance(shareOfOpenPorts)
+
+    const hidden = members.filter(({ isOpen }) => !isOpen)
     this.#relays = this.#hosts.slice(0, this.#size + countSpareRelays(hidden.length)).filter(({ isOpen }) => isOpen)
     this.#relayOrders.clear()
   }
@@ -131,6 +150,13 @@ export class Internet {
       else if (random.chance((ms * down) / (OUTAGE_MS * (1 - down)))) host.downFrom = now + random.next() * ms
       else host.downFrom = Number.POSITIVE_INFINITY
     }
+  }
+
+  /** Has an attacker with a fast line clog the connections from all honest relays to a member. */
+  sendJunk(member: number): void {
+    const to = this.#getHost(member)
+    for (const relay of this.#relays)
+      if (!relay.isByzantine && relay !== to) this.#write(relay, to, JUNK_BYTES, () => {})
   }
 
   isDown(member: number): boolean {
@@ -169,7 +195,7 @@ export class Internet {
     const size = bytes.length + 2 * FRAME_BYTES
     const { slowRelays } = this.#lines
     for (const relay of this.#listCircuits(from, to).slice(0, isUrgent ? 2 : 1)) {
-      const heldMs = slowRelays?.members.includes(relay.id) ? slowRelays.ms : 0
+      const heldMs = relay.isByzantine ? (slowRelays?.ms ?? 0) : 0
       const forward = (): void => this.#write(relay, to, size, deliverToHandler)
       this.#write(from, relay, size, () => scheduler.quietlyAt(this.#work(relay, WORK_MS.receive) + heldMs, forward))
     }

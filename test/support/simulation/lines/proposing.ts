@@ -7,6 +7,7 @@ import { createByzantineNetwork, HONEST, type Strategy } from '../adversary/stra
 import { FEE_RECIPIENT } from '../keyless.ts'
 import { Random } from '../random.ts'
 import {
+  ANSWER_MS,
   Cluster,
   createHeader,
   DEPENDENT_ROOT,
@@ -17,11 +18,29 @@ import {
   getBlockRoot,
   type Scenario,
   SIZE,
+  SKEW_MS,
   SLOT_MS,
 } from './cluster.ts'
+import { WORK_MS } from './internet.ts'
 
-/** Milliseconds in which a beacon node builds a block. */
-const BUILD_MS = { min: 300, max: 2_200 }
+/**
+ * Draws from a log-normal distribution. Its median of 510 ms is when mainnet's blocks without MEV-Boost are first seen
+ * (ethPandaOps, "When Self-Built Blocks Arrive", June 2026). Its spread is assumed: 2.5 % of the builds need over 2 s.
+ */
+function drawMainnetBuildMs(random: Random): number {
+  const normal = Math.sqrt(-2 * Math.log(1 - random.next())) * Math.cos(2 * Math.PI * random.next())
+  return Math.round(510 * Math.exp(0.7 * normal))
+}
+
+/** Milliseconds in which a beacon node builds a block. Nobody has measured that for Gloas, so there are variants. */
+export const BUILD_TIMES = {
+  'as on mainnet': drawMainnetBuildMs,
+  'after a wait of 500 ms for bids': (random) => 500 + drawMainnetBuildMs(random),
+  'in 0.3 to 2.2 s': (random) => random.int(300, 2_200),
+  'in 1.5 to 2.5 s': (random) => random.int(1_500, 2_500),
+} as const satisfies Readonly<Record<string, (random: Random) => number>>
+export type Builds = keyof typeof BUILD_TIMES
+
 /** Milliseconds that a published block is assumed to need until attesters have received and imported it. */
 export const PROPAGATION_MS = 500
 /** Nodes build past a late parent only if it has less than this part of the votes (REORG_HEAD_WEIGHT_THRESHOLD). */
@@ -55,6 +74,9 @@ export type ProposalScenario = Scenario & {
   readonly parents?: keyof typeof PARENT_ARRIVALS
   readonly faulty?: readonly number[]
   readonly strategy?: Strategy
+  readonly builds?: Builds
+  /** Whether an attacker clogs the relays of the first honest leader when each slot begins. */
+  readonly hasJunk?: boolean
 }
 
 export type ProposalOutcome = {
@@ -75,6 +97,9 @@ type Content = {
   readonly age: number
 }
 
+const drawBuildMs = (random: Random, { builds = 'as on mainnet' }: Pick<ProposalScenario, 'builds'>): number =>
+  BUILD_TIMES[builds](random)
+
 /**
  * Has one cluster propose in each slot.
  * @throws Error if two blocks of a slot are signed and published.
@@ -92,7 +117,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   const isParentWeak = (dueMs - earliest) / (latest - earliest) < WEAK_PARENT_VOTES
   const nodes = Array.from({ length: slots }, () =>
     MEMBERS.map(() => ({
-      buildMs: random.int(BUILD_MS.min, BUILD_MS.max),
+      buildMs: drawBuildMs(random, setting),
       blockValue: hasBids ? random.int(BLOCK_VALUE.minBid, BLOCK_VALUE.maxBid) : BLOCK_VALUE.own,
       parentMs: random.int(earliest, latest),
       // Some beacon nodes build beside a late head (`get_proposer_head`), and others do not.
@@ -192,7 +217,13 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
     faulty.includes(line.self)
       ? createByzantineNetwork(line, { strategy, scheduler, honest, intercept: interceptDutyFrame })
       : line
-  const onSlot = (slot: Slot): readonly number[] => listTurns({ pool: POOL, slot }).slice(0, absent)
+
+  function onSlot(slot: Slot): readonly number[] {
+    const turns = listTurns({ pool: POOL, slot })
+    const findLeader = (): number => turns.find((member) => !faulty.includes(member) && !internet.isDown(member)) ?? 1
+    if (setting.hasJunk) scheduler.at(slot * SLOT_MS, () => internet.sendJunk(findLeader()))
+    return turns.slice(0, absent)
+  }
 
   await cluster.run({ createBeacon, onSlot, wrapNetwork })
   if (doubles.length > 0) throw new Error(`two blocks were signed in slots ${doubles}, with seed ${setting.seed}`)
@@ -205,6 +236,8 @@ export type Clusters = Omit<ProposalScenario, 'slots' | 'faulty'> & {
   readonly faultyCount?: number
   /** Milliseconds for which faulty members hold back each message that they relay for others. */
   readonly relayDelayMs?: number
+  /** The part of all producers that the owner of the faulty members has. */
+  readonly producerShare?: number
 }
 
 /**
@@ -215,6 +248,7 @@ export async function proposeInClusters({
   blocks,
   faultyCount = 0,
   relayDelayMs = 0,
+  producerShare = 0,
   ...setting
 }: Clusters): Promise<readonly ProposalOutcome[]> {
   const random = new Random(setting.seed ?? 1)
@@ -223,7 +257,7 @@ export async function proposeInClusters({
     const seats = random.shuffle(MEMBERS).slice(0, faultyCount)
     for (let shift = 0; shift < SIZE; shift += BLOCKS_PER_CLUSTER) {
       const faulty = seats.map((seat) => ((seat + shift) % SIZE) + 1)
-      const links = { ...setting.links, slowRelays: { members: faulty, ms: relayDelayMs } }
+      const links = { ...setting.links, slowRelays: { members: faulty, ms: relayDelayMs, producerShare } }
       outcomes.push(
         ...(await propose({ ...setting, links, faulty, slots: BLOCKS_PER_CLUSTER, seed: random.int(1, 2 ** 30) })),
       )
@@ -232,13 +266,23 @@ export async function proposeInClusters({
   return outcomes
 }
 
+/** Has a solo validator propose, with the clock, the beacon node and the outages of one member. */
+export function proposeAlone(setting: Clusters): readonly Pick<ProposalOutcome, 'ms'>[] {
+  const random = new Random(setting.seed ?? 1)
+  return Array.from({ length: setting.blocks }, () => {
+    if (random.chance(setting.links.down)) return { ms: Number.POSITIVE_INFINITY }
+    const signedMs = random.int(0, SKEW_MS) + drawBuildMs(random, setting) + WORK_MS.sign
+    return { ms: signedMs + random.int(ANSWER_MS.min, ANSWER_MS.max) }
+  })
+}
+
 /** Returns the milliseconds into a slot from which a block is published too late for attesters. */
 export const getPublicationDeadline = (fork: Scenario['fork'], propagationMs = PROPAGATION_MS): number =>
   DUE_MS[fork].attestation - propagationMs
 
 /** Returns the number of blocks that reached attesters after their deadline, or never. */
 export function countLost(
-  outcomes: readonly ProposalOutcome[],
+  outcomes: readonly Pick<ProposalOutcome, 'ms'>[],
   fork: Scenario['fork'],
   propagationMs = PROPAGATION_MS,
 ): number {
