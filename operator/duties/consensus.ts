@@ -51,6 +51,11 @@ const RETRY_DELAY = { first: 1 / 8, max: 4 } as const
  * collect the slot's attestations.
  */
 const ATTESTATION_ROUND_MS = 800
+/**
+ * The highest round of a duty. A Byzantine member can make this node check two signatures for each round, so this
+ * bounds its cost. An attestation expires after about 30 rounds, or 45 if a third of the leaders are skipped.
+ */
+export const MAX_DUTY_ROUND = 56
 /** The last round whose timeout is not doubled. By round 3 the leader has the slot's head. */
 const ROUNDS_BEFORE_BACKOFF: Partial<Record<ConsensusType, number>> = { attestation: 3 }
 
@@ -320,6 +325,7 @@ export class Consensus {
       getLeader: createLeaderSchedule(instance, size),
       isAway: callbacks.isAway,
       firstRoundMs: settings.firstRoundMs,
+      maxRound: MAX_DUTY_ROUND,
       roundsBeforeBackoff: ROUNDS_BEFORE_BACKOFF[duty.type] ?? 1,
       ...(duty.type === 'attestation' && { laterRoundMs: Math.min(settings.firstRoundMs, ATTESTATION_ROUND_MS) }),
       allPropose: ALL_PROPOSE.has(duty.type),

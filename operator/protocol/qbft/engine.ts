@@ -56,6 +56,7 @@ export class QbftEngine {
   readonly #messages: MessageLog
   readonly #decidedReplies: DecidedReplies
   readonly #firstRound: FirstRound
+  readonly #maxRound: number
   /** The current round, from 1. It is 0 until `start`. */
   #round = 0
   #input: Uint8Array | undefined
@@ -72,6 +73,7 @@ export class QbftEngine {
 
   constructor(settings: QbftSettings) {
     this.#settings = settings
+    this.#maxRound = settings.maxRound ?? MAX_ROUND
     this.#effects = new Effects(settings)
     this.#messages = new MessageLog(settings, this.#effects)
     this.#decidedReplies = new DecidedReplies(this.#effects)
@@ -137,7 +139,7 @@ export class QbftEngine {
    * A member that is ahead of the quorum repeats its ROUND-CHANGE instead.
    */
   timeout(round: number): readonly QbftEffect[] {
-    if (this.#decision !== undefined || round !== this.#round || round >= MAX_ROUND) return []
+    if (this.#decision !== undefined || round !== this.#round || round >= this.#maxRound) return []
     const ownRoundChange = this.#messages.roundChanges.get(this.#settings.self)
     if (ownRoundChange?.signed.round === round && this.#isAhead()) {
       this.#effects.broadcastRoundChange(ownRoundChange)
@@ -174,7 +176,7 @@ export class QbftEngine {
     if (signed.sender !== from) return 'bad-signature'
     // Algorithm 3:17: a member that has decided answers a ROUND-CHANGE with the quorum of commits.
     if (this.#decision !== undefined) return this.#decidedReplies.reply(signed, this.#decision)
-    if (signed.round < 1 || signed.round > MAX_ROUND) return undefined
+    if (signed.round < 1 || signed.round > this.#maxRound) return undefined
     switch (signed.type) {
       case 'prepare':
         return message.value === undefined ? this.#onPrepare(signed) : this.#onProposal(message, message.value)

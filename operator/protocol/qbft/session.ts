@@ -13,6 +13,7 @@ export type QbftSessionOptions = Pick<
   | 'getLeader'
   | 'isAway'
   | 'firstRoundMs'
+  | 'maxRound'
   | 'roundsBeforeBackoff'
   | 'laterRoundMs'
   | 'allPropose'

@@ -103,6 +103,8 @@ export type QbftSettings = {
   isAway?(member: MemberIndex): boolean
   /** Timeout of round 1 in milliseconds. It doubles with each round, up to `MAX_TIMEOUT_FACTOR` times this value. */
   readonly firstRoundMs: number
+  /** The highest round, if it is below `MAX_ROUND`. All members must have the same. */
+  readonly maxRound?: number
   /** The last round whose timeout is not doubled. Defaults to 1. */
   readonly roundsBeforeBackoff?: number
   /** Base timeout of the rounds after the first, in milliseconds. Defaults to `firstRoundMs`. */

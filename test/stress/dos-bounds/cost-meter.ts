@@ -1,11 +1,17 @@
 import crypto from 'node:crypto'
-import { syncBuiltinESMExports } from 'node:module'
+import { registerHooks, syncBuiltinESMExports } from 'node:module'
 import type { TestContext } from 'node:test'
 import { Type } from '@chainsafe/ssz'
 import { keccak256 } from 'ethers/crypto'
 import { createKeccak } from 'hash-wasm'
-import secp256k1 from 'secp256k1'
 import { blst, herumi } from '#operator/protocol/bls/backend.ts'
+import { calls as ecdsaCalls } from './counted-secp256k1.ts'
+
+// The exports of an ES module cannot be mocked. So code that is loaded after this module gets a counting wrapper.
+const COUNTED_SECP256K1 = import.meta.resolve('./counted-secp256k1.ts')
+registerHooks({
+  resolve: (specifier, context, next) => next(specifier === 'tiny-secp256k1' ? COUNTED_SECP256K1 : specifier, context),
+})
 
 /** Expensive operations, counted at the libraries' entry points, so that every path to them is included. */
 export type Work = {
@@ -14,7 +20,7 @@ export type Work = {
   /** Bytes given to keccak256 and SHA-256, and how often. */
   hashed: number
   hashes: number
-  /** Recoveries of secp256k1. */
+  /** Recoveries and signatures of secp256k1. */
   ecdsa: number
   /** Pairings. */
   pairings: number
@@ -32,7 +38,7 @@ const WEIGHTS: Readonly<Record<keyof Work, number>> = {
   decoded: 0.002,
   hashed: 0.005,
   hashes: 2,
-  ecdsa: 50,
+  ecdsa: 250,
   pairings: 1_000,
   points: 60,
   multiplications: 100,
@@ -81,7 +87,7 @@ export function countWork(test: TestContext): () => Work {
       work[kind] += 1
       return real(...args)
     }
-  test.mock.method(secp256k1, 'ecdsaRecover', counting('ecdsa', secp256k1.ecdsaRecover))
+  ecdsaCalls.count = 0
   for (const name of ['verify', 'fastAggregateVerify'] as const) {
     test.mock.method(blst, name, counting<never, boolean>('pairings', blst[name]))
   }
@@ -102,7 +108,8 @@ export function countWork(test: TestContext): () => Work {
     },
   )
   return () => {
-    const done = work
+    const done = { ...work, ecdsa: ecdsaCalls.count }
+    ecdsaCalls.count = 0
     work = none()
     return done
   }

@@ -2,13 +2,16 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { CHANNEL_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import type { Channel } from '#operator/ports/peers.ts'
-import { settle } from '#test/support/operator/duties.ts'
-import { ceremonyFloods, openCeremony, openRotation, rotationFloods } from './ceremonies.ts'
 import { countWork, estimateMicroseconds } from './cost-meter.ts'
-import { depositFloods, openDeposit } from './deposit.ts'
-import { dutyFloods, openDuties } from './duties.ts'
-import { openPay, payFloods } from './pay.ts'
 import type { Flood } from './qbft.ts'
+
+// The cost meter counts ECDSA only in code that is loaded after it.
+const { privateKeyToAddress, signEcdsa, verifyEcdsa } = await import('#operator/protocol/messages/ecdsa.ts')
+const { root, settle } = await import('#test/support/operator/duties.ts')
+const { ceremonyFloods, openCeremony, openRotation, rotationFloods } = await import('./ceremonies.ts')
+const { depositFloods, openDeposit } = await import('./deposit.ts')
+const { dutyFloods, openDuties } = await import('./duties.ts')
+const { openPay, payFloods } = await import('./pay.ts')
 
 /** An eighth of a processor, in microseconds a second: what one peer may take. */
 const MAX_MICROSECONDS = 125_000
@@ -54,6 +57,15 @@ const ROWS: readonly (readonly [string, Row])[] = [
   ...listRows('deposit', 'deposit', openDeposit, depositFloods()),
   ...listRows('pay', 'participation', openPay, payFloods()),
 ]
+
+it('countWork counts the signatures that the operator makes or checks', (test) => {
+  const [key, digest] = [Buffer.alloc(32, 1), root('digest')]
+  const work = countWork(test)
+
+  verifyEcdsa({ digest, signature: signEcdsa(digest, key), address: privateKeyToAddress(key) })
+
+  assert.equal(work().ecdsa, 2)
+})
 
 describe('the CPU work that one peer can cause is bounded, whatever it sends', () => {
   for (const [name, row] of ROWS) {

@@ -4,7 +4,7 @@ import type { BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { BlockOffers } from '#operator/duties/block-offers.ts'
-import { Consensus } from '#operator/duties/consensus.ts'
+import { Consensus, MAX_DUTY_ROUND } from '#operator/duties/consensus.ts'
 import { DroppedMessages } from '#operator/duties/dropped-messages.ts'
 import { HeadChoice } from '#operator/duties/head-choice.ts'
 import { Partials } from '#operator/duties/partials.ts'
@@ -170,7 +170,7 @@ export async function openDuties() {
 
 const instanceAt = (at: number, duty: number) => ({ poolId: 1 + (at % POOLS), height: SLOT, duty, protocol: 1 })
 
-type DutyKind = `attestation: ${QbftKind}` | 'offer' | 'presence' | 'partial' | 'heads'
+type DutyKind = `attestation: ${QbftKind | 'commit and round-change'}` | 'offer' | 'presence' | 'partial' | 'heads'
 
 /** What a member can send on the duty channel. */
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
@@ -190,6 +190,10 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
     'attestation: proposal': of(attestations, DUTY_CODES.attestation, 'proposal'),
     'attestation: commit': of(attestations, DUTY_CODES.attestation, 'commit'),
     'attestation: round-change': of(attestations, DUTY_CODES.attestation, 'round-change'),
+    'attestation: commit and round-change': (at) => {
+      const commits = POOLS * MAX_DUTY_ROUND
+      return of(attestations, DUTY_CODES.attestation, at < commits ? 'commit' : 'round-change')(at % commits)
+    },
     'attestation: decided': of(attestations, DUTY_CODES.attestation, 'decided'),
     offer: (at) => {
       const block = { fork: 'gloas', blinded: false, ssz: new Uint8Array(MAX_OFFER_BYTES - 64).fill(at) }

@@ -1,6 +1,6 @@
 import { aggregatePublicKeys, type PublicKey, SecretKey, type Signature } from '@chainsafe/blst'
 import { Signature as EcdsaSignature, getBytes, hexlify, TypedDataEncoder } from 'ethers'
-import secp256k1 from 'secp256k1'
+import { signRecoverable } from 'tiny-secp256k1'
 import { randomBytes } from '../randomness.ts'
 import { type G1Words, type G2Words, g1FromBlst, g2FromBlst } from './eip2537.ts'
 
@@ -25,10 +25,10 @@ export function hashTypedData(
   return getBytes(TypedDataEncoder.hash({ name: 'Open Pools', version: '1', ...verifier }, types, value))
 }
 
-/** Signs as ethers does, but with native code. */
+/** Signs as ethers does, but faster. */
 export function signEcdsa(privateKey: string, digest: Uint8Array): EcdsaSignature {
-  const { signature, recid } = secp256k1.ecdsaSign(digest, getBytes(privateKey))
-  return EcdsaSignature.from(hexlify(Uint8Array.of(...signature, 27 + recid)))
+  const { signature, recoveryId } = signRecoverable(digest, getBytes(privateKey))
+  return EcdsaSignature.from(hexlify(Uint8Array.of(...signature, 27 + recoveryId)))
 }
 
 type Registration = { readonly owner: string; readonly operator: string; readonly key: SecretKey }
