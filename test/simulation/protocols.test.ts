@@ -7,10 +7,10 @@ import { runSeed } from '#test/support/simulation/run.ts'
 /** What a member has registered, and the newest protocol of the release that it runs. */
 type Member = { readonly registered: string; readonly newest: number }
 
-const OLD: Member = { registered: '/ip4/203.0.113.7/tcp/9000#proof', newest: 2 }
-const NEW: Member = { registered: `${OLD.registered}#2,3@9`, newest: 3 }
-/** Speaks protocol 3 from the second epoch of the simulation on. */
-const LATE: Member = { registered: `${OLD.registered}#2,3@11`, newest: 3 }
+const OLD: Member = { registered: '/ip4/203.0.113.7/tcp/9000#proof', newest: 3 }
+const NEW: Member = { registered: `${OLD.registered}#3,4@9`, newest: 4 }
+/** Speaks protocol 4 from the second epoch of the simulation on. */
+const LATE: Member = { registered: `${OLD.registered}#3,4@11`, newest: 4 }
 
 /** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
 async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
@@ -41,14 +41,14 @@ describe('a cluster whose members run two releases', () => {
     const members = [OLD, NEW, OLD, NEW]
     const { violations, usedProtocols } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(usedProtocols, ['epoch 10: 2', 'epoch 11: 2'])
+    assert.deepEqual(usedProtocols, ['epoch 10: 3', 'epoch 11: 3'])
   })
 
   it('switches to the newer protocol in the first epoch that all have announced, and misses no duty', async () => {
     const members = [LATE, NEW, NEW, NEW]
     const { violations, usedProtocols } = await run(members, ruled(members))
     assert.deepEqual(violations, [])
-    assert.deepEqual(usedProtocols, ['epoch 10: 2', 'epoch 11: 3'])
+    assert.deepEqual(usedProtocols, ['epoch 10: 3', 'epoch 11: 4'])
   })
 
   it('would miss its duties if each member used its own newest protocol', async () => {

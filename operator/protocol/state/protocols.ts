@@ -1,15 +1,15 @@
 import type { Epoch } from '#common/ids.ts'
 
 /**
- * The oldest version of the peer protocol that this release supports. Members of version 1 did not announce their
- * presence in a proposal, so they would choose other blocks than the rest.
+ * The oldest version of the peer protocol that this release supports. Members of earlier versions had other rounds
+ * in a proposal, so they would choose other blocks than the rest.
  */
-const OLDEST_PROTOCOL = 2
+const OLDEST_PROTOCOL = 3
 /**
  * The newest version that this release supports. Each producer announces its newest version on chain, as a suffix of
  * the peer address that it registers.
  */
-export const NEWEST_PROTOCOL = 2
+export const NEWEST_PROTOCOL = 3
 /** Epochs until an announced upgrade takes effect. By then the announcement is finalized, so all members see it. */
 export const NOTICE_EPOCHS = 8
 
@@ -20,7 +20,7 @@ const SUPPORT_PATTERN = /^([1-9]\d?),([1-9]\d?)@(\d{1,12})$/
 
 /**
  * Parses the version suffix of a registered peer address, which is its third `#`-separated part.
- * "address#proof#2,3@4711" means version 2 before epoch 4711, and version 3 from then on. No suffix means the oldest.
+ * "address#proof#3,4@4711" means version 3 before epoch 4711, and version 4 from then on. No suffix means the oldest.
  */
 function parseProtocolSupport(registered: string): ProtocolSupport {
   const match = SUPPORT_PATTERN.exec(registered.split('#', 3)[2] ?? '')

@@ -47,9 +47,9 @@ it('updatePeerAddresses registers a new endpoint and protocol version once', asy
   await start(newAddress)
   assert.equal(addresses[0], await createPeerAddress({ address: newAddress, seed, operator }))
   // A newer release has run here before. This one takes back what it does not speak.
-  addresses[0] += '#2,9@10'
+  addresses[0] += '#3,9@10'
   await start()
-  assert.equal(getClusterProtocol(addresses, 60 as Epoch, 9), 2)
+  assert.equal(getClusterProtocol(addresses, 60 as Epoch, 9), 3)
   await start(newAddress)
   assert.equal(sent.length, 2)
 })

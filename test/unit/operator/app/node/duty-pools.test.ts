@@ -98,7 +98,7 @@ describe('createDutyPools', () => {
         operators: MEMBERS.map(operator),
         self: 2,
         quorum: 3,
-        protocol: 2,
+        protocol: 3,
         publicKey: boundKey(1),
         publicShares: [boundKey(2), boundKey(3)],
         validatorIndex: 17,
