@@ -1,4 +1,4 @@
-import { BLOCK_SPACE, KNOWN_BLOCK_ATTACKS } from '#test/support/simulation/adversary/blocks.ts'
+import { BLOCK_SPACE, COPY_ATTACKS, KNOWN_BLOCK_ATTACKS } from '#test/support/simulation/adversary/blocks.ts'
 import { describeStrategy, search } from '#test/support/simulation/adversary/strategy.ts'
 import { SIZE, SLOT_MS } from '#test/support/simulation/lines/cluster.ts'
 import { HOME_LINKS } from '#test/support/simulation/lines/internet.ts'
@@ -99,7 +99,7 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
   const setting = withFaulty(faultyCount)
   const [worst] = await search({
     space: BLOCK_SPACE,
-    known: Object.values(KNOWN_BLOCK_ATTACKS),
+    known: Object.values({ ...KNOWN_BLOCK_ATTACKS, ...COPY_ATTACKS }),
     steps: SEARCH.steps,
     seed: SEARCH.seed,
     measure: async (strategy) =>
@@ -136,7 +136,7 @@ const REFERENCE_ATTACK = 'offer a block to five honest members alone'
 /** These show what the relays cost, and what each defence gains. The limits do not hold for them. */
 const OTHER_CONDITIONS: Readonly<Record<string, Partial<Clusters>>> = {
   'and clog the honest relays with junk': { hasJunk: true },
-  'but relay honestly': { relayDelayMs: 0 },
+  'while nobody forwards': { withoutForwarding: true },
   'while each message takes only one circuit': { hasOneCircuit: true },
 }
 
@@ -178,4 +178,9 @@ export const BLOCKS_RUNS = [
         benchAttack(`${REFERENCE_ATTACK}, ${what}`, { strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK], ...change }),
   ),
   benchOtherFaults,
+  ...Object.entries(COPY_ATTACKS).map(
+    ([what, strategy]) =>
+      () =>
+        benchAttack(`${REFERENCE_ATTACK}, and send ${what}`, { strategy }),
+  ),
 ]

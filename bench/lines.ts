@@ -41,6 +41,11 @@ const ROWS: readonly Row[] = [
   attestations(', two silent attackers', 4, { fork: 'gloas', links: TWO_ATTACKERS }),
   attestations(', five silent attackers, no outages', 4, { fork: 'gloas', links: FIVE_ATTACKERS }),
   attestations(', two silent attackers, one circuit', 4, { fork: 'gloas', links: TWO_ATTACKERS, hasOneCircuit: true }),
+  attestations(', two silent attackers, no forwarding', 4, {
+    fork: 'gloas',
+    links: TWO_ATTACKERS,
+    withoutForwarding: true,
+  }),
 ]
 
 /** Returns a sentence about the duties that failed, with the seeds that have them. */

@@ -82,6 +82,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
       if (OWN.includes(to)) messages.push({ from: self, to, bytes, ms })
       scheduler.at(ms, () => handlers.get(to)?.(self, bytes))
     },
+    isDirect: () => true,
     onMessage(_, handler) {
       handlers.set(self, handler)
       return noop

@@ -13,8 +13,9 @@ import { QbftSession } from '../protocol/qbft/session.ts'
 import type { Decision, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
 import { INSTANCE_CODES, isSuspected } from '../protocol/qbft/types.ts'
 import { createSignerTimeoutError, DutyError } from './reasons.ts'
+import type { DutySender } from './sender.ts'
 import type { AggregateDuty, AttestationDuty, DutyPool, PayloadAttestationDuty, SyncContributionDuty } from './types.ts'
-import { getDutyId, isUrgent } from './types.ts'
+import { getDutyId } from './types.ts'
 
 /**
  * The largest value that members accept from each other, in bytes. An attestation is an SSZ
@@ -73,7 +74,8 @@ export type ConsensusType = keyof typeof MAX_VALUE_BYTES
 
 export type ConsensusPorts = {
   readonly clock: Clock
-  readonly network: Peers
+  readonly network: Pick<Peers, 'self'>
+  readonly sender: DutySender
   readonly operatorKey: OperatorKey
   readonly verifyEcdsa: EcdsaVerifier
   readonly log: Log
@@ -307,17 +309,12 @@ export class Consensus {
       readonly isAway: (member: MemberIndex) => boolean
     },
   ): QbftSession {
-    const { clock, network, log, settings } = this.#ports
+    const { clock, sender, log, settings } = this.#ports
     const { pool } = duty
     const instance = toQbftInstance(duty)
     const address = { ...instance, protocol: pool.protocol }
     const id = getDutyId(duty)
     const size = pool.members.length
-    const sendFrame = (to: MemberIndex, frame: Uint8Array): void => {
-      const producer = pool.members[to - 1]
-      if (producer !== undefined && to !== pool.self)
-        network.send(producer, 'duty', frame, { isUrgent: isUrgent(duty.type) })
-    }
     return new QbftSession({
       size,
       quorum: pool.quorum,
@@ -332,11 +329,8 @@ export class Consensus {
       isValid: callbacks.isValid,
       identity,
       clock,
-      broadcast: (message) => {
-        const frame = encodeQbftFrame(address, message)
-        for (let to = 1; to <= size; to++) sendFrame(to as MemberIndex, frame)
-      },
-      send: (to: MemberIndex, message: QbftMessage) => sendFrame(to, encodeQbftFrame(address, message)),
+      broadcast: (message) => sender.broadcast(duty, encodeQbftFrame(address, message)),
+      send: (to, message) => sender.reply(duty, to, encodeQbftFrame(address, message)),
       onDecided: callbacks.onDecided,
       onFault: ({ member, fault }) => {
         const producer = pool.members[member - 1]

@@ -20,6 +20,15 @@ export class DroppedMessages {
     this.#ports = ports
   }
 
+  /**
+   * Like `record`, but blames the sender of a copy only for what an honest forwarder has checked. A Byzantine author
+   * can bring about the other reasons, for example by sending a copy just before it expires.
+   */
+  recordCopy(sender: ProducerId, reason: DropReason): void {
+    if (reason === 'malformed' || reason === 'forged-copy') this.record(sender, reason)
+    else this.#ports.metrics.messageDropped(reason)
+  }
+
   record(producer: ProducerId, reason: DropReason): void {
     const { metrics, log } = this.#ports
     metrics.messageDropped(reason)

@@ -6,6 +6,7 @@ import type { DutyType } from './types.ts'
 /**
  * Why a peer's message was dropped. `not-now`: its slot is too old or too far ahead. `other-protocol`: it has another
  * protocol version than the cluster. `no-such-duty`: this node never started the duty that it is about.
+ * `forged-copy`: its sender has sent a copy with a bad signature. `too-many-copies`: its author's budget is used up.
  */
 export const DROP_REASONS = [
   'malformed',
@@ -14,6 +15,8 @@ export const DROP_REASONS = [
   'not-now',
   'other-protocol',
   'no-such-duty',
+  'forged-copy',
+  'too-many-copies',
 ] as const
 export type DropReason = (typeof DROP_REASONS)[number]
 

@@ -4,21 +4,21 @@ import type { BlsSignature, MemberIndex, Milliseconds } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { raceAbort } from '#common/time.ts'
 import type { ParticipationObserver } from '../ports/participation.ts'
-import type { Peers } from '../ports/peers.ts'
 import { combineChecked } from '../protocol/bls/combine-checked.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import type { DutyMetrics } from './metrics.ts'
 import { DutyError } from './reasons.ts'
+import type { DutySender } from './sender.ts'
 import type { DutyKey, DutyScheme, DutyType, Signed } from './types.ts'
-import { DUTY_CODES, getDutyId, isUrgent, toObservedDuty } from './types.ts'
+import { DUTY_CODES, getDutyId, toObservedDuty } from './types.ts'
 
 /** How often one member can request the same partial signature. */
 const MAX_REPLIES = 64
 
 export type PartialsPorts = {
   readonly clock: Clock
-  readonly network: Peers
+  readonly sender: DutySender
   readonly scheme: DutyScheme
   readonly participationObserver: Pick<ParticipationObserver, 'onSigned'>
   readonly metrics: Pick<DutyMetrics, 'doubleVoteSuspected'>
@@ -240,18 +240,11 @@ export class Partials {
     const times = answered.get(to) ?? 0
     if (own === undefined || times >= MAX_REPLIES) return
     answered.set(to, times + 1)
-    this.#send(collection, to, encodeFrame(collection.key, own, false))
+    this.#ports.sender.reply(collection.key, to, encodeFrame(collection.key, own, false))
   }
 
-  #broadcast(collection: Collection, signed: Signed, wanted: boolean): void {
-    const frame = encodeFrame(collection.key, signed, wanted)
-    for (let to = 1; to <= collection.key.pool.members.length; to++) this.#send(collection, to as MemberIndex, frame)
-  }
-
-  #send({ key: { pool, type } }: Collection, to: MemberIndex, frame: Uint8Array): void {
-    const producer = pool.members[to - 1]
-    if (producer !== undefined && to !== pool.self)
-      this.#ports.network.send(producer, 'duty', frame, { isUrgent: isUrgent(type) })
+  #broadcast({ key }: Collection, signed: Signed, wanted: boolean): void {
+    this.#ports.sender.broadcast(key, encodeFrame(key, signed, wanted))
   }
 
   #getCollection(key: DutyKey): Collection {

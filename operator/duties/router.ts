@@ -1,4 +1,4 @@
-import type { Epoch, ProducerId, Slot } from '#common/ids.ts'
+import type { Epoch, MemberIndex, ProducerId, Slot } from '#common/ids.ts'
 import { decodeOffer } from '../protocol/messages/block.ts'
 import { CodecError } from '../protocol/messages/bytes.ts'
 import type { DutyFrame } from '../protocol/messages/duty.ts'
@@ -7,10 +7,11 @@ import type { BlockOffers } from './block-offers.ts'
 import type { Consensus, ConsensusType } from './consensus.ts'
 import { MAX_VALUE_BYTES } from './consensus.ts'
 import type { DroppedMessages } from './dropped-messages.ts'
+import type { Forwarding } from './forwarding.ts'
 import type { HeadChoice } from './head-choice.ts'
 import type { DropReason } from './metrics.ts'
 import type { Partials } from './partials.ts'
-import type { DutyPool, DutyPools, DutyType } from './types.ts'
+import type { DutyKey, DutyPool, DutyPools, DutyType } from './types.ts'
 import { DUTY_CODES } from './types.ts'
 
 const TYPES = new Map<number, DutyType>(Object.entries(DUTY_CODES).map(([type, code]) => [code, type as DutyType]))
@@ -23,6 +24,7 @@ export type RouterPorts = {
   readonly partials: Partials
   readonly offers: BlockOffers
   readonly heads: HeadChoice
+  readonly forwarding: Forwarding
   readonly droppedMessages: DroppedMessages
   /** Returns whether an honest member could be working on a duty of this slot now. */
   readonly isCurrent: (type: DutyType, slot: Slot) => boolean
@@ -39,21 +41,27 @@ export function createDutyRouter({
   partials,
   heads,
   offers,
+  forwarding,
   droppedMessages,
   isCurrent,
   getEpoch,
 }: RouterPorts) {
-  return (from: ProducerId, bytes: Uint8Array): void => {
+  return route
+
+  function route(from: ProducerId, bytes: Uint8Array): void {
     try {
-      const dropped = deliver(from, decodeDutyFrame(bytes))
-      if (dropped !== undefined) droppedMessages.record(from, dropped)
+      const frame = decodeDutyFrame(bytes)
+      const dropped = deliver(from, frame, bytes)
+      if (dropped === undefined) return
+      if (frame.kind === 'copy') droppedMessages.recordCopy(from, dropped)
+      else droppedMessages.record(from, dropped)
     } catch (failure) {
       if (!(failure instanceof CodecError)) throw failure
       droppedMessages.record(from, 'malformed')
     }
   }
 
-  function deliver(from: ProducerId, { kind, instance, body }: DutyFrame): DropReason | undefined {
+  function deliver(from: ProducerId, { kind, instance, body }: DutyFrame, bytes: Uint8Array): DropReason | undefined {
     const type = TYPES.get(instance.duty)
     if (type === undefined) return 'malformed'
     const slot = instance.height as Slot
@@ -65,11 +73,22 @@ export function createDutyRouter({
     if (index === 0 || index === pool.self) return 'not-a-member'
     if (instance.protocol !== pool.protocol) return 'other-protocol'
     const member = index as DutyPool['self']
+    if (kind === 'copy') return deliverCopy({ type, pool, slot }, member, bytes)
+    forwarding.noteOriginal({ type, pool, slot }, member, bytes)
     const signatures = type === 'sync-message' ? heads : partials
     if (kind === 'partial') signatures.receive({ type, pool, slot }, member, decodePartialBody(body))
     else if (kind === 'offer' && type === 'proposal') offers.receive({ type, pool, slot }, member, decodeOffer(body))
     else if (kind === 'qbft' && usesQbft(type)) consensus.receive({ type, pool, slot }, member, body)
     else return 'malformed'
+    return undefined
+  }
+
+  /** Routes the frame in a copy as its author's own, so that bad content never counts against the forwarder. */
+  function deliverCopy(duty: DutyKey, from: MemberIndex, bytes: Uint8Array): DropReason | undefined {
+    const outcome = forwarding.receive(duty, from, bytes)
+    if (typeof outcome !== 'object') return outcome
+    const author = duty.pool.members[outcome.author - 1]
+    if (author !== undefined) route(author, outcome.frame)
     return undefined
   }
 }

@@ -16,6 +16,7 @@ import { Consensus } from './consensus.ts'
 import { isCurrent, SELECTION_LOOKAHEAD_SLOTS } from './deadlines.ts'
 import { DroppedMessages } from './dropped-messages.ts'
 import { DutyTable } from './duty-table.ts'
+import { Forwarding } from './forwarding.ts'
 import { HeadChoice } from './head-choice.ts'
 import type { Stopwatch } from './instrument.ts'
 import { instrumentStages } from './instrument.ts'
@@ -25,6 +26,7 @@ import type { DutyStages } from './pipeline.ts'
 import { performDuty } from './pipeline.ts'
 import { DutyError } from './reasons.ts'
 import { createDutyRouter } from './router.ts'
+import { createDutySender } from './sender.ts'
 import {
   createAggregateStages,
   createSelectionStages,
@@ -50,6 +52,7 @@ import type { DutyRecord } from './tracker.ts'
 import { DutyTracker } from './tracker.ts'
 import type {
   Duty,
+  DutyKey,
   DutyPools,
   DutyScheme,
   DutyType,
@@ -102,6 +105,7 @@ export class DutyService {
   readonly #view: BeaconView
   readonly #table: DutyTable
   readonly #syncPeriods: SyncPeriods
+  readonly #forwarding: Forwarding
   readonly #consensus: Consensus
   readonly #partials: Partials
   readonly #offers: BlockOffers
@@ -125,13 +129,16 @@ export class DutyService {
     this.#view = new BeaconView({ beacon, time: this.#time })
     this.#table = new DutyTable(ports)
     this.#syncPeriods = new SyncPeriods(ports)
+    this.#forwarding = new Forwarding({ ...ports, hasDuty: (duty) => this.#hasDuty(duty), signal: this.#end.signal })
+    const sender = createDutySender(network, this.#forwarding)
     this.#consensus = new Consensus({
       ...ports,
+      sender,
       awayAfterMs: AWAY_EPOCHS * this.#time.slotsPerEpoch * this.#time.slotMs,
     })
     const timeouts = { resendMs: settings.firstRoundMs, maxResendMs: this.#time.slotMs, graceMs: this.#time.slotMs }
-    this.#partials = new Partials({ ...ports, ...timeouts })
-    this.#offers = new BlockOffers({ beacon, network, log, view: this.#view, time: this.#time })
+    this.#partials = new Partials({ ...ports, ...timeouts, sender })
+    this.#offers = new BlockOffers({ beacon, sender, log, view: this.#view, time: this.#time })
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#preferences = new PublishedPreferences(ports)
@@ -163,6 +170,7 @@ export class DutyService {
       pools,
       droppedMessages: this.#droppedMessages,
       ...handlers,
+      forwarding: this.#forwarding,
       isCurrent: (type, slot) => isCurrent(type, slot, this.#time),
       getEpoch,
     })
@@ -337,6 +345,14 @@ export class DutyService {
     this.#startPayloadAttestations(signal)
   }
 
+  /** Returns whether the beacon node has announced an urgent duty. RANDAO reveals and payloads belong to proposals. */
+  #hasDuty({ type, pool, slot }: DutyKey): boolean {
+    const isSame = (duty: Duty): boolean => duty.slot === slot && duty.pool.poolId === pool.poolId
+    const epoch = this.#time.getEpoch(slot)
+    if (type === 'sync-message') return this.#syncPeriods.getMessageDuties(slot).some(isSame)
+    return (type === 'attestation' ? this.#table.getAttestations(epoch) : this.#table.getProposals(epoch)).some(isSame)
+  }
+
   #listUpcomingPreferences(): readonly PreferencesDuty[] {
     const now = this.#time.now() as Slot
     const epoch = this.#time.getEpoch(now)
@@ -407,6 +423,7 @@ export class DutyService {
     const before = (type: DutyType): number => (isValidForAnEpoch(type) ? now - slotsPerEpoch : now - 1)
     for (const producer of this.#consensus.prune(before)) this.#droppedMessages.record(producer, 'no-such-duty')
     this.#partials.prune(before)
+    this.#forwarding.prune(now - 1)
     this.#offers.prune(before('proposal'))
     this.#heads.prune(before('sync-message'))
     this.#view.prune(now - slotsPerEpoch)

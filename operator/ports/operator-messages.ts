@@ -1,4 +1,4 @@
-import type { Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
+import type { Epoch, Hex, MemberIndex, PoolId, Root, Slot } from '#common/ids.ts'
 import type { AttemptId, Complaint, Dealing } from './ceremony.ts'
 
 /**
@@ -37,6 +37,7 @@ export type QbftStatement = {
  * - `SeenParticipation`: one member's own report of how many of a term's duties each member signed in time.
  * - `Participation`: the figures that the cluster derives from those reports, and by which it splits its pay.
  * - `CheckIn`: a statement that the operator is running, which keeps the producer eligible for new clusters.
+ * - `DutyCopy`: a message of a duty that other members may forward. No contract and no ceremony accepts this type.
  */
 export type OperatorMessage =
   | {
@@ -54,6 +55,14 @@ export type OperatorMessage =
     }
   /** `timestamp` is in seconds since 1970. */
   | { readonly kind: 'CheckIn'; readonly domainSeparator: Root; readonly timestamp: number }
+  | {
+      readonly kind: 'DutyCopy'
+      readonly domainSeparator: Root
+      readonly slot: Slot
+      readonly recipients: readonly MemberIndex[]
+      readonly repetition: number
+      readonly frameHash: Root
+    }
   | { readonly kind: 'ceremony'; readonly context: AttemptId; readonly statement: CeremonyStatement }
   /** `about` is the hash of the dealing. */
   | { readonly kind: 'complaint'; readonly context: AttemptId; readonly complaint: Complaint; readonly about: Root }

@@ -15,6 +15,11 @@ export type SendOptions = {
    * sent through two of them, so it may arrive twice.
    */
   readonly isUrgent?: boolean
+  /**
+   * For the signed copy of a message that is also on its way otherwise. The copy is dropped unless it can take a direct
+   * connection, and stays within a small part of the peer's rate limits.
+   */
+  readonly isCopy?: boolean
 }
 
 /**
@@ -25,6 +30,8 @@ export type Peers = {
   readonly self: ProducerId
   /** Sends to one other producer. Never throws and never waits: if the peer is offline, the message is lost. */
   send(to: ProducerId, channel: Channel, bytes: Uint8Array, options?: SendOptions): void
+  /** Returns whether a producer is connected now, and without a relay. */
+  isDirect(producer: ProducerId): boolean
   /** Sets the only handler of a channel. Returns a function that removes it. */
   onMessage(channel: Channel, handler: MessageHandler): () => void
 }

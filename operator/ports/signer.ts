@@ -47,7 +47,7 @@ export type RecordedMessage = {
 }
 
 /**
- * Signs messages to other members with the producer's secp256k1 key. Records each message first.
+ * Signs messages to other members with the producer's secp256k1 key. Records each message first, but no `DutyCopy`.
  */
 export type OperatorKey = {
   /** The address of the operator key. */

@@ -27,9 +27,12 @@ import {
 } from '#operator/protocol/messages/ceremony-codec.ts'
 import { decodeDepositMessage, encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import {
+  type Copy,
+  decodeCopyFrame,
   decodeDutyFrame,
   decodePartialBody,
   decodeQbftBody,
+  encodeCopyFrame,
   encodePartialFrame,
   encodeQbftFrame,
 } from '#operator/protocol/messages/duty.ts'
@@ -161,6 +164,25 @@ export const DECODERS: readonly Decoder[] = [
       readonly instance: typeof instance
       readonly message: Parameters<typeof encodePartialFrame>[1]
     }) => encodePartialFrame(read.instance, read.message),
+    refusal: CodecError,
+  },
+  {
+    name: 'duties: signed copies',
+    samples: votes.map((message) =>
+      encodeCopyFrame(instance, {
+        author: 1 as MemberIndex,
+        to: [2, 3] as MemberIndex[],
+        repetition: 0,
+        signature: hex(65) as Copy['signature'],
+        frame: encodeQbftFrame(instance, message),
+      }),
+    ),
+    decode(bytes) {
+      const frame = decodeDutyFrame(bytes)
+      return frame.kind === 'copy' ? { instance: frame.instance, copy: decodeCopyFrame(bytes, LIMITS.size) } : undefined
+    },
+    encode: (read: { readonly instance: typeof instance; readonly copy: Copy }) =>
+      encodeCopyFrame(read.instance, read.copy),
     refusal: CodecError,
   },
   {

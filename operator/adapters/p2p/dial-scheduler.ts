@@ -22,7 +22,7 @@ const SECOND_DIALER_MS = 1_000
 const DIRECT_FIRST_MS = 1_500
 /**
  * How many circuits are kept to a cluster member without a direct connection. One carries all messages. The other is
- * a spare, and carries copies of the urgent ones.
+ * a spare, and carries the urgent ones too.
  */
 export const CIRCUITS_PER_MEMBER = 2
 /** If a relay has not established the circuit within this time, the next relay is tried in parallel. */

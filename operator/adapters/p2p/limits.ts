@@ -40,6 +40,15 @@ export const CHANNEL_LIMITS: Readonly<Record<Channel, ChannelLimits>> = {
 }
 
 /**
+ * The signed copies that a node sends to one peer: a quarter of the duty channel. Other members decide how much a node
+ * forwards. Without this limit, they could make the peer drop the node's own votes, or ban the node.
+ */
+export const COPY_LIMITS: Pick<ChannelLimits, 'bytes' | 'messages'> = {
+  bytes: { burst: 1.5 * MIB, perSecond: 128 * KIB },
+  messages: { burst: 3_000, perSecond: 250 },
+}
+
+/**
  * How many of a peer's messages one channel may drop. Dropping costs CPU time too, so a peer above this rate is banned
  * for a while.
  */

@@ -5,10 +5,11 @@ import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
 import { decodeEnvelope, type Envelope } from './envelopes.ts'
 import { Inbox } from './inbox.ts'
-import { CHANNEL_LIMITS, CONNECTION_LIMITS } from './limits.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, COPY_LIMITS } from './limits.ts'
 import { getRelayId, Link, SLOW_MS } from './link.ts'
 import { Outbox } from './outbox.ts'
 import { createSpender, FloodError, type InboundPeerBudget, PeerBudget } from './peer-budget.ts'
+import { TokenBucket } from './token-bucket.ts'
 import type { Connection, Stream } from './types.ts'
 
 const BAN_MS = { first: 60_000, max: 600_000 }
@@ -65,8 +66,11 @@ export class Peer {
   isWanted = false
   readonly #host: PeerHost
   readonly #outboxes = new Map<Channel, Outbox>()
-  /** Sends copies of urgent duty messages over the spare circuit. */
+  /** Sends urgent duty messages a second time, over the spare circuit. */
   #spareOutbox = new Outbox('duty')
+  readonly #copyBytes = new TokenBucket(COPY_LIMITS.bytes, monotonicClock.now())
+  readonly #copyMessages = new TokenBucket(COPY_LIMITS.messages, monotonicClock.now())
+  #droppedCopies = 0
   readonly #inboxes = new Map<Channel, Inbox>()
   /** The connections, the newest first. */
   links: readonly Link[] = []
@@ -119,7 +123,10 @@ export class Peer {
       relays: this.relays,
       sent: outboxes.reduce((sum, { sent }) => sum + sent, 0),
       received: inboxes.reduce((sum, { received }) => sum + received, 0),
-      dropped: [...outboxes, ...inboxes].reduce((sum, { dropped }) => sum + dropped, this.#wrongSender),
+      dropped: [...outboxes, ...inboxes].reduce(
+        (sum, { dropped }) => sum + dropped,
+        this.#wrongSender + this.#droppedCopies,
+      ),
       bannedUntil: this.#bannedUntil === 0 ? 0 : Math.round(Date.now() + this.#bannedUntil - monotonicClock.now()),
     }
   }
@@ -157,13 +164,22 @@ export class Peer {
     return monotonicClock.now() < Math.max(this.#bannedUntil, this.isWanted ? 0 : this.#backoffUntil)
   }
 
-  send(channel: Channel, envelope: Envelope, { isUrgent = false }: SendOptions = {}): void {
+  send(channel: Channel, envelope: Envelope, { isUrgent = false, isCopy = false }: SendOptions = {}): void {
     if (this.isBanned) return
+    if (isCopy && !this.#admitCopy(envelope)) {
+      this.#droppedCopies++
+      return
+    }
     this.#activeLink?.markSent()
     this.#outboxes.get(channel)?.push(envelope)
     if (!isUrgent || channel !== 'duty' || this.#spareLink === undefined) return
     this.#spareLink.markSent()
     this.#spareOutbox.push(envelope)
+  }
+
+  #admitCopy({ bytes }: Envelope): boolean {
+    const now = monotonicClock.now()
+    return this.active?.direct === true && this.#copyMessages.take(1, now) && this.#copyBytes.take(bytes.length, now)
   }
 
   /** Checks the active connection within seconds, as if a message had been sent on it. */
@@ -282,7 +298,7 @@ export class Peer {
     this.#useLinks(best, best?.connection.direct === false ? this.#chooseSpare(best) : undefined)
   }
 
-  /** Chooses the circuit for the copies of urgent messages: a healthy one, and if possible one that is in use already. */
+  /** Chooses the circuit that carries urgent messages a second time: a healthy one, and if possible one that is in use already. */
   #chooseSpare(active: Link): Link | undefined {
     // If both sides have dialed, one relay can carry two circuits. It must not get both copies.
     const activeRelay = getRelayId(active.connection)

@@ -152,6 +152,14 @@ export const operatorMessage = tagged('kind', {
   }),
   Participation: record({ kind: oneOf('Participation'), ...participation }),
   SeenParticipation: record({ kind: oneOf('SeenParticipation'), ...participation }),
+  DutyCopy: record({
+    kind: oneOf('DutyCopy'),
+    domainSeparator: root,
+    slot,
+    recipients: list(integer<MemberIndex>(1, 255), MAX_MEMBERS),
+    repetition: natural,
+    frameHash: root,
+  }),
   CheckIn: record({ kind: oneOf('CheckIn'), domainSeparator: root, timestamp: natural }),
   ceremony: record({
     kind: oneOf('ceremony'),

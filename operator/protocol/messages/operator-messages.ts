@@ -1,4 +1,5 @@
 import type { Root, Slot } from '#common/ids.ts'
+import { bytesToHex } from '#ethereum/spec/hex.ts'
 import type { AttemptId } from '#operator/ports/ceremony.ts'
 import type { CeremonyStatement, OperatorMessage, QbftInstance } from '#operator/ports/operator-messages.ts'
 import type { SignOnceKey } from '#operator/ports/signer.ts'
@@ -6,8 +7,11 @@ import { attemptIdToHex } from '../dkg/context.ts'
 import { INSTANCE_CODES } from '../qbft/types.ts'
 import { computeCeremonyDigest, computeComplaintDigest } from './ceremony.ts'
 import { computeCheckInDigest } from './check-in.ts'
+import { computeTypedDigest, createStructHasher } from './eip712.ts'
 import { computeParticipationDigest } from './participation.ts'
 import { computeQbftDigest } from './qbft.ts'
+
+const hashDutyCopy = createStructHasher('DutyCopy(uint256 slot,bytes recipients,uint256 repetition,bytes32 frameHash)')
 
 /** Returns the EIP-712 digest that the operator key signs for a message. */
 export function computeMessageDigest(message: OperatorMessage): Root {
@@ -19,6 +23,11 @@ export function computeMessageDigest(message: OperatorMessage): Root {
       return computeParticipationDigest(message.kind, message.domainSeparator, message)
     case 'CheckIn':
       return computeCheckInDigest(message.domainSeparator, message.timestamp)
+    case 'DutyCopy': {
+      const { domainSeparator, slot, repetition, frameHash } = message
+      const recipients = bytesToHex(Uint8Array.from(message.recipients))
+      return computeTypedDigest(domainSeparator, hashDutyCopy([slot, recipients, repetition, frameHash]))
+    }
     case 'ceremony':
       return computeCeremonyDigest(message.context, message.statement)
     case 'complaint':

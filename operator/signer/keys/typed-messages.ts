@@ -9,7 +9,7 @@ import {
   getRecordScope,
   getSignOnceKey,
 } from '#operator/protocol/messages/operator-messages.ts'
-import { getNextEpoch } from '../chain/current-slot.ts'
+import { assertNotInFuture, getNextEpoch } from '../chain/current-slot.ts'
 import type { ChainState } from '../chain/tracker.ts'
 import { GateError, RecordError } from '../errors.ts'
 import type { GatedKey } from './operator-key.ts'
@@ -20,6 +20,7 @@ const VERIFYING_CONTRACTS = {
   Participation: 'payroll',
   SeenParticipation: 'payroll',
   CheckIn: 'producers',
+  DutyCopy: 'ceremonies',
 } as const
 
 /**
@@ -38,7 +39,7 @@ type Sources = {
 /**
  * Returns undefined if a message is about the present or the past, and otherwise the text for "expected a message about
  * …". A hostile operator could keep a signature about the future, and use it long after it was locked out. The slots of
- * duties are checked by `signOnce` instead.
+ * duties are checked by `assertNotInFuture` instead.
  */
 function checkNotInFuture(message: OperatorMessage, state: ChainState, { listAttempts }: Sources): string | undefined {
   if (message.kind === 'CheckIn') {
@@ -97,6 +98,12 @@ export function createTypedOperatorKey({ signOnce, ...key }: GatedKey, sources: 
       const expectedTime = state && checkNotInFuture(message, state, sources)
       if (expectedTime !== undefined)
         throw new RecordError('TOO_EARLY', `expected a message about ${expectedTime}, got another ${message.kind}`)
+      // A copy only says who has sent a message, as a connection does. A record would make it wait for the disk, and
+      // would use up the rate limit on records, which votes need.
+      if (message.kind === 'DutyCopy') {
+        assertNotInFuture({ slot: message.slot }, state)
+        return key.signWithoutRecord(digest)
+      }
       // A message that cannot conflict with others gets its own digest as its key, so it is recorded but never refused.
       const signOnceKey: SignOnceKey = getSignOnceKey(message) ?? {
         domain: message.kind,

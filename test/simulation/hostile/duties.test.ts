@@ -1,5 +1,6 @@
 // The operators of all members are hostile, and the signers are real. Starting 27 signers is slow, and their slashing
 // records only move forward in time. So the tests share them, and none goes back to an earlier epoch.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,6 +19,7 @@ import { computeBoundDeposit } from '#operator/protocol/bls/deposit.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { getDomainSeparator } from '#operator/protocol/messages/eip712.ts'
+import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { hashPublicShares } from '#operator/protocol/messages/public-shares.ts'
 import { BYTES_PER_SECOND, MAX_BURST_BYTES } from '#operator/signer/protection/record-rate-limit.ts'
 import {
@@ -419,6 +421,45 @@ describe('hostile operators on all machines of a cluster', () => {
         )
       }
     }
+  })
+
+  for (const [what, contract, epoch, code] of [
+    ['the next epoch', 'ceremonies', 128, undefined],
+    ['a later epoch', 'ceremonies', 129, 'TOO_EARLY'],
+    ['another domain', 'payroll', 127, 'FOREIGN_MESSAGE'],
+  ] as const) {
+    it(`get ${code === undefined ? 'a' : 'no'} copy of a message signed for ${what}`, async () => {
+      await begin(127)
+      const domainSeparator = getDomainSeparator({ chainId, contract: addresses[contract] })
+      const copy = {
+        kind: 'DutyCopy',
+        domainSeparator,
+        slot: epoch * 32,
+        recipients: [2],
+        repetition: 0,
+        frameHash: filledRoot(1),
+      }
+
+      assert.equal((await getOperator(1).call('operatorKey.sign', copy)).failure?.code, code)
+    })
+  }
+
+  it('make a signer store nothing for the copy of a message', async () => {
+    await begin(127)
+    const { sign, listSigned } = getOperator(1).signer.operatorKey
+    const domainSeparator = getDomainSeparator({ chainId, contract: addresses.ceremonies })
+    const copy = {
+      kind: 'DutyCopy',
+      domainSeparator,
+      slot: (127 * 32) as Slot,
+      recipients: [],
+      repetition: 0,
+      frameHash: filledRoot(1),
+    } as const
+
+    await sign(copy)
+
+    assert.deepEqual(await listSigned({ domain: copy.kind, instance: computeMessageDigest(copy) }), [])
   })
 
   it('are rate-limited in the bytes that they make a signer store', async () => {

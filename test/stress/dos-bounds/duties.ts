@@ -6,9 +6,11 @@ import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { BlockOffers } from '#operator/duties/block-offers.ts'
 import { Consensus, MAX_DUTY_ROUND } from '#operator/duties/consensus.ts'
 import { DroppedMessages } from '#operator/duties/dropped-messages.ts'
+import { Forwarding, toCopyMessage } from '#operator/duties/forwarding.ts'
 import { HeadChoice } from '#operator/duties/head-choice.ts'
 import { Partials } from '#operator/duties/partials.ts'
 import { createDutyRouter } from '#operator/duties/router.ts'
+import { createDutySender } from '#operator/duties/sender.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import type { AttestationDuty, DutyPool, SyncMessageDuty } from '#operator/duties/types.ts'
 import { DUTY_CODES } from '#operator/duties/types.ts'
@@ -20,7 +22,14 @@ import { evaluatePolynomial, scalarToBytes } from '#operator/protocol/bls/scalar
 import { verifyEach } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
 import { MAX_OFFER_BYTES } from '#operator/protocol/messages/block.ts'
-import { encodeOfferFrame, encodePartialFrame, encodeQbftFrame } from '#operator/protocol/messages/duty.ts'
+import {
+  type DutyFrame,
+  decodeDutyFrame,
+  encodeCopyFrame,
+  encodeOfferFrame,
+  encodePartialFrame,
+  encodeQbftFrame,
+} from '#operator/protocol/messages/duty.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
@@ -88,7 +97,17 @@ export async function openDuties() {
   const { metrics } = recordingMetrics()
   const { signal } = new AbortController()
   const settings = { domainSeparator: DOMAIN, firstRoundMs: 1_000 }
+  const forwarding = new Forwarding({
+    network,
+    operatorKey: operatorKey(SELF),
+    verifyEcdsa,
+    hasDuty: () => true,
+    log,
+    settings,
+  })
+  const sender = createDutySender(network, forwarding)
   const consensus = new Consensus({
+    sender,
     clock,
     network,
     operatorKey: operatorKey(SELF),
@@ -102,7 +121,7 @@ export async function openDuties() {
   const partials = new Partials({
     metrics: { doubleVoteSuspected() {} },
     clock,
-    network,
+    sender,
     scheme,
     participationObserver,
     log,
@@ -125,8 +144,9 @@ export async function openDuties() {
     pools: { at: () => pools },
     consensus,
     partials,
-    offers: new BlockOffers({ beacon, log, network, time, view }),
+    offers: new BlockOffers({ beacon, log, sender, time, view }),
     heads,
+    forwarding,
     droppedMessages: new DroppedMessages({ metrics, log }),
     getEpoch: () => 3 as Epoch,
     isCurrent: () => true,
@@ -170,7 +190,24 @@ export async function openDuties() {
 
 const instanceAt = (at: number, duty: number) => ({ poolId: 1 + (at % POOLS), height: SLOT, duty, protocol: 1 })
 
-type DutyKind = `attestation: ${QbftKind | 'commit and round-change'}` | 'offer' | 'presence' | 'partial' | 'heads'
+type DutyKind =
+  | `attestation: ${QbftKind | 'commit and round-change'}`
+  | Exclude<DutyFrame['kind'], 'qbft'>
+  | 'presence'
+  | 'heads'
+  | `copy: ${'forged' | 'replayed' | 'of an accomplice'}`
+
+/** Another member than this node and the flooding one. */
+const THIRD = PEER + 1
+
+function toCopy(
+  frame: Uint8Array,
+  { author, to, signer = author }: { author: number; to: number; signer?: number },
+): Uint8Array {
+  const copy = { author: author as MemberIndex, to: [to as MemberIndex], repetition: 0, frame }
+  const signature = signEcdsa(computeMessageDigest(toCopyMessage(DOMAIN, copy)), deriveFaultyKey(signer))
+  return encodeCopyFrame(decodeDutyFrame(frame).instance, { ...copy, signature })
+}
 
 /** What a member can send on the duty channel. */
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
@@ -185,8 +222,14 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
       return encodeQbftFrame(instanceAt(at, duty), message)
     }
   const message = root('agreed')
+  const prepare = of(attestations, DUTY_CODES.attestation, 'prepare')
   return {
-    'attestation: prepare': of(attestations, DUTY_CODES.attestation, 'prepare'),
+    // Each recipient has a budget of its own, so the flood names them in turn.
+    copy: (at) => toCopy(prepare(at), { author: PEER, to: THIRD + (at % (SIZE - THIRD)) }),
+    'copy: forged': (at) => toCopy(prepare(at), { author: THIRD, to: SELF, signer: PEER }),
+    'copy: replayed': (at) => toCopy(prepare(at % POOLS), { author: THIRD, to: SELF }),
+    'copy: of an accomplice': (at) => toCopy(prepare(at), { author: THIRD, to: SELF }),
+    'attestation: prepare': prepare,
     'attestation: proposal': of(attestations, DUTY_CODES.attestation, 'proposal'),
     'attestation: commit': of(attestations, DUTY_CODES.attestation, 'commit'),
     'attestation: round-change': of(attestations, DUTY_CODES.attestation, 'round-change'),

@@ -58,6 +58,7 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
       network: {
         self: SELF as ProducerId,
         send: () => {},
+        isDirect: () => true,
         onMessage(_, listener) {
           handler = listener
           return () => {}

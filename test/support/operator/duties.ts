@@ -3,6 +3,7 @@ import type { Address, MemberIndex, Milliseconds, PoolId, ProducerId, Root, Slot
 import type { Log, LogData } from '#common/log.ts'
 import type { AttestationDataValue } from '#ethereum/ports/beacon.ts'
 import type { DutyMetrics } from '#operator/duties/metrics.ts'
+import { createDutySender, type DutySender } from '#operator/duties/sender.ts'
 import type { AttestationDuty, DutyPool, ProposalDuty } from '#operator/duties/types.ts'
 import type { Peers } from '#operator/ports/peers.ts'
 import type { SimPoolKeys } from '../simulation/crypto.ts'
@@ -104,15 +105,23 @@ export function settle(): Promise<void> {
 
 export type Sent = { readonly to: ProducerId; readonly bytes: Uint8Array }
 
+/** Returns the sender of a member that reaches all others directly, and so sends no copies. */
+export const createDirectSender = (network: Peers): DutySender => createDutySender(network, { sendCopy() {} })
+
 /** A network that keeps what was sent. */
-export function recordingNetwork(self = 11): { readonly network: Peers; readonly sent: Sent[] } {
+export function recordingNetwork(self = 11): {
+  readonly network: Peers
+  readonly sender: DutySender
+  readonly sent: Sent[]
+} {
   const sent: Sent[] = []
   const network: Peers = {
     self: self as ProducerId,
     send: (to, _, bytes) => sent.push({ to, bytes }),
+    isDirect: () => true,
     onMessage: () => () => {},
   }
-  return { network, sent }
+  return { network, sender: createDirectSender(network), sent }
 }
 
 export type Line = { readonly level: string; readonly message: string; readonly data: LogData }

@@ -44,8 +44,7 @@ export function byzantineNetwork(ports: Pick<DutyServicePorts, 'network' | 'oper
     return kind === 'partial' ? byzantine.corruptPartial(instance, bytes) : [bytes]
   }
   return {
-    self: network.self,
-    onMessage: (channel, handler) => network.onMessage(channel, handler),
+    ...network,
     send(to, channel, bytes) {
       if (channel !== 'duty') return network.send(to, channel, bytes)
       void corrupt(bytes).then((frames) => {

@@ -17,6 +17,7 @@ import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { DutyMetrics } from '#operator/duties/metrics.ts'
 import { DutyService } from '#operator/duties/service.ts'
 import type { DutyPool } from '#operator/duties/types.ts'
+import type { OperatorMessage } from '#operator/ports/operator-messages.ts'
 import type { Peers } from '#operator/ports/peers.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
 import { getRequestRoot } from '../duty-messages.ts'
@@ -41,6 +42,10 @@ const mockPartial = (group: string, root: string): PartialSignature =>
   `${group}${root.slice(2)}`.padEnd(2 + 2 * 192, '0') as PartialSignature
 const toGroupSignature = (signature: string): BlsSignature => signature.slice(0, 2 + 2 * 96) as BlsSignature
 const mockGroupSignature = (group: string, root: string): BlsSignature => toGroupSignature(mockPartial(group, root))
+
+export const DOMAIN_SEPARATOR = sha('domain') as Root
+export const signAsMember = (member: number, message: OperatorMessage): EcdsaSignature =>
+  mockEcdsaSignature(getOperatorAddress(member), computeMessageDigest(message))
 
 export type KeylessMember = {
   /** Its member index, which is also its producer id. */
@@ -88,7 +93,7 @@ export function startKeyless(
     },
     operatorKey: {
       address: getOperatorAddress(self),
-      sign: async (message) => mockEcdsaSignature(getOperatorAddress(self), computeMessageDigest(message)),
+      sign: async (message) => signAsMember(self, message),
       reserveSlots: async () => {},
       listSigned: async () => [],
     },
@@ -121,6 +126,6 @@ export function startKeyless(
       completed: () => onDone?.(),
       ...metrics,
     },
-    settings: { domainSeparator: sha('domain') as Root, firstRoundMs },
+    settings: { domainSeparator: DOMAIN_SEPARATOR, firstRoundMs },
   }).start(signal)
 }

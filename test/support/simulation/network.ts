@@ -82,6 +82,7 @@ export class SimNetwork {
       send: (to, _, bytes) => {
         if (isAlive() && reaches(to)) this.send(self, to, bytes)
       },
+      isDirect: () => true,
       onMessage: (_, handler) => {
         const guarded: Handler = (from, bytes) => {
           if (isAlive()) handler(from, bytes)

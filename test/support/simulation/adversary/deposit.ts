@@ -26,8 +26,8 @@ export function interceptDeposit(bytes: Uint8Array, now: number): Intercepted {
     kind: 'partial',
     getTimerTime: (timer) => now - (now % SLOT_MS) + (TIMERS[timer] ?? 0),
     forge(name) {
-      if (name === 'another root') return encodeDepositMessage({ ...message, root: `0x${'11'.repeat(32)}` as Root })
-      return encodeDepositMessage({ ...message, signature: `0x${'11'.repeat(192)}` as typeof message.signature })
+      if (name === 'another root') return [encodeDepositMessage({ ...message, root: `0x${'11'.repeat(32)}` as Root })]
+      return [encodeDepositMessage({ ...message, signature: `0x${'11'.repeat(192)}` as typeof message.signature })]
     },
   }
 }

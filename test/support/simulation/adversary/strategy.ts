@@ -98,8 +98,8 @@ export type Intercepted = {
   readonly kind: string
   /** Returns when a timer of the message's duty fires, on the scheduler's clock. */
   getTimerTime(timer: string): number
-  /** Returns what is sent as a forgery. */
-  forge(name: string): Uint8Array
+  /** Returns the messages that are sent as a forgery. */
+  forge(name: string): readonly Uint8Array[]
 }
 
 /** Returns the network of a faulty member. The faulty members get each other's messages unchanged. */
@@ -119,9 +119,11 @@ export function createByzantineNetwork(
     if (rule === undefined || !honest.includes(to)) return network.send(to, channel, bytes, sendOptions)
     const { content, timer, offsetMs = 0 } = honest.indexOf(to) < rule.split ? rule.first : rule.others
     if (content === 'nothing') return
-    const sent = content === 'real' ? bytes : message.forge(content)
+    const sent = content === 'real' ? [bytes] : message.forge(content)
     const time = timer === undefined ? scheduler.now : message.getTimerTime(timer) + offsetMs
-    scheduler.at(Math.max(scheduler.now, time), () => network.send(to, channel, sent, sendOptions))
+    scheduler.at(Math.max(scheduler.now, time), () => {
+      for (const frame of sent) network.send(to, channel, frame, sendOptions)
+    })
   }
   return { ...network, send }
 }

@@ -161,6 +161,7 @@ export async function runDeposits(plan: Plan) {
           handlers.get(to)?.(self, bytes),
         )
       },
+      isDirect: () => true,
       onMessage(_, handler) {
         handlers.set(self, handler)
         return () => handlers.delete(self)

@@ -33,6 +33,8 @@ export type Scenario = {
   readonly seed?: number
   /** Sends urgent messages over one circuit like all others. This is the control for the second circuit. */
   readonly hasOneCircuit?: boolean
+  /** Tells members that all connections are direct, so that they send no copies. This is the control for forwarding. */
+  readonly withoutForwarding?: boolean
 }
 
 /** Returns a root from which its kind and number can be read. */
@@ -98,7 +100,12 @@ export class Cluster {
     for (let self = 1; self <= SIZE; self++) {
       const port = internet.port(self as ProducerId)
       const sendOnce: Peers['send'] = (to, channel, bytes) => port.send(to, channel, bytes)
-      const line = this.#setting.hasOneCircuit ? { ...port, send: sendOnce } : port
+      const { hasOneCircuit, withoutForwarding } = this.#setting
+      const line = {
+        ...port,
+        ...(hasOneCircuit && { send: sendOnce }),
+        ...(withoutForwarding && { isDirect: () => true }),
+      }
       const beacon = { ...this.#idleBeacon(), ...parts.createBeacon(self) } as BeaconNode
       const clock = new ProcessClock(scheduler, this.random.int(0, SKEW_MS))
       const member = { self, size: SIZE, quorum: computeThreshold(SIZE), firstRoundMs: getFirstRoundMs(SLOT_MS) }

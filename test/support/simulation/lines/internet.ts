@@ -168,12 +168,15 @@ export class Internet {
     const host = this.#getHost(self)
     return {
       self,
-      send: (to, _, bytes, { isUrgent = false } = {}) => {
+      send: (to, _, bytes, { isUrgent = false, isCopy = false } = {}) => {
         if (!isAlive() || this.isDown(self)) return
+        // An attacker can prepare its copies on other machines.
+        if (isCopy && host.isByzantine) return this.#route(host, this.#getHost(to), bytes, isUrgent)
         const readyAt = this.#work(host, WORK_MS.send + (this.#sentBefore.has(bytes) ? 0 : WORK_MS.sign))
         this.#sentBefore.add(bytes)
         this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes, isUrgent))
       },
+      isDirect: (to) => this.#seemsUp(this.#getHost(to)) && (host.isOpen || this.#getHost(to).isOpen),
       onMessage(_, handler) {
         const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))
         host.handler = guarded
@@ -208,9 +211,13 @@ export class Internet {
     this.#relayOrders.set(pair, order)
     const getPingMs = ({ roundTripMs }: Host): number => (roundTripMs[from.id] ?? 0) + (roundTripMs[to.id] ?? 0)
     return order
-      .filter(({ downFrom }) => this.#scheduler.now < downFrom + FAIL_OVER_MS)
+      .filter((relay) => this.#seemsUp(relay))
       .slice(0, CIRCUITS_PER_MEMBER)
       .sort((a, b) => getPingMs(a) - getPingMs(b))
+  }
+
+  #seemsUp({ downFrom }: Host): boolean {
+    return this.#scheduler.now < downFrom + FAIL_OVER_MS
   }
 
   #write(from: Host, to: Host, bytes: number, deliver: () => void): void {

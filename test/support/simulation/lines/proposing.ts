@@ -2,7 +2,7 @@ import type { PoolId, ProducerId, Root, Slot, ValidatorIndex } from '#common/ids
 import type { BeaconNode, HeadEvent, ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { listTurns } from '#operator/duties/block-offers.ts'
 import type { Peers } from '#operator/ports/peers.ts'
-import { interceptDutyFrame } from '../adversary/blocks.ts'
+import { createDutyInterceptor } from '../adversary/blocks.ts'
 import { createByzantineNetwork, HONEST, type Strategy } from '../adversary/strategy.ts'
 import { FEE_RECIPIENT } from '../keyless.ts'
 import { Random } from '../random.ts'
@@ -215,7 +215,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
 
   const wrapNetwork = (line: Peers): Peers =>
     faulty.includes(line.self)
-      ? createByzantineNetwork(line, { strategy, scheduler, honest, intercept: interceptDutyFrame })
+      ? createByzantineNetwork(line, { strategy, scheduler, honest, intercept: createDutyInterceptor(line) })
       : line
 
   function onSlot(slot: Slot): readonly number[] {

@@ -161,7 +161,7 @@ export async function runPay(options: {
     const fault = faults.get(port.self)
     if (strategy === undefined || fault === undefined) return createFaultyNetwork(port, { fault, random, payCase })
     const intercept = (bytes: Uint8Array) =>
-      interceptPay(bytes, start, (name) => forge(bytes, port, { fault: name as Fault, random, payCase }))
+      interceptPay(bytes, start, (name) => [forge(bytes, port, { fault: name as Fault, random, payCase })])
     return createByzantineNetwork(port, { strategy, scheduler, honest, intercept })
   }
 

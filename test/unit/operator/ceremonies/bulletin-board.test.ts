@@ -44,6 +44,7 @@ function open({ self = 12 }: { readonly self?: number } = {}) {
     network: {
       self: self as ProducerId,
       send: (to, _, bytes) => sent.push({ to, text: Buffer.from(bytes).toString() }),
+      isDirect: () => true,
       onMessage: () => () => {},
     },
     clock: new ProcessClock(scheduler),

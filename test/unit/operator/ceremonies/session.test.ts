@@ -41,6 +41,7 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
       network: {
         self: self as ProducerId,
         send: (to, _, bytes) => void sent.push({ to, message: decodeCeremony(bytes, context) }),
+        isDirect: () => true,
         onMessage: () => () => {},
       },
       clock: new ProcessClock(scheduler),

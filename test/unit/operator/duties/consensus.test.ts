@@ -14,6 +14,7 @@ import { INSTANCE_CODES, type SignedStatement, type Statement, ZERO_ROOT } from 
 import { GateError } from '#operator/signer/errors.ts'
 import {
   attestationDuty,
+  createDirectSender,
   crypto,
   member,
   recordingLog,
@@ -48,6 +49,7 @@ function setUp(
     const network: Peers = {
       self: (10 + self) as ProducerId,
       send: (to, _, bytes) => frames.push({ from: self, to: to - 10, bytes }),
+      isDirect: () => true,
       onMessage: () => () => {},
     }
     const operator = crypto.operator(`producer ${10 + self}`)
@@ -58,6 +60,7 @@ function setUp(
     return new Consensus({
       clock,
       network,
+      sender: createDirectSender(network),
       operatorKey: { ...operatorKey, ...keyChange },
       verifyEcdsa: crypto.verifyEcdsa,
       log,

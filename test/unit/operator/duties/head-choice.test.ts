@@ -13,7 +13,16 @@ import type { ShareSigner } from '#operator/ports/signer.ts'
 import { decodeDutyFrame, decodePartialBody, encodePartialFrame } from '#operator/protocol/messages/duty.ts'
 import { forkAt, getMessageRoot, getRequestRoot } from '#test/support/duty-messages.ts'
 import { partialMock } from '#test/support/mock.ts'
-import { crypto, member, recordingLog, root, slot, TestClock, testPool } from '#test/support/operator/duties.ts'
+import {
+  createDirectSender,
+  crypto,
+  member,
+  recordingLog,
+  root,
+  slot,
+  TestClock,
+  testPool,
+} from '#test/support/operator/duties.ts'
 import { Random } from '#test/support/simulation/random.ts'
 
 const SLOT_MS = 12_000
@@ -63,13 +72,14 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const network = {
       self: (10 + self) as ProducerId,
       send: (to: ProducerId, _: string, bytes: Uint8Array) => post(self, to - 10, bytes),
+      isDirect: () => true,
       onMessage: () => () => {},
     }
     const times = { resendMs: 1_000, maxResendMs: SLOT_MS, graceMs: SLOT_MS }
     const partials = new Partials({
       metrics: { doubleVoteSuspected() {} },
       clock,
-      network,
+      sender: createDirectSender(network),
       scheme: crypto.scheme,
       participationObserver: { onSigned() {} },
       log: recordingLog().log,

@@ -35,7 +35,7 @@ async function collect(t: TestContext, forged: Readonly<Record<number, string>> 
     clock,
     log,
     scheme,
-    network: recordingNetwork().network,
+    sender: recordingNetwork().sender,
     metrics: { doubleVoteSuspected() {} },
     resendMs: 100,
     maxResendMs: 100,

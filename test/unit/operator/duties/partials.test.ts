@@ -19,7 +19,7 @@ import {
 function setUp(size = 4) {
   const { pool, keys } = testPool(1, size)
   const clock = new TestClock()
-  const { network, sent } = recordingNetwork()
+  const { sender, sent } = recordingNetwork()
   const { log, lines } = recordingLog()
   let combinations = 0
   const counts = { verifications: 0, suspicions: 0 }
@@ -38,7 +38,7 @@ function setUp(size = 4) {
   const participationObserver = { onSigned: (_: unknown, members: readonly number[]) => void signers.push(members) }
   const partials = new Partials({
     clock,
-    network,
+    sender,
     scheme,
     participationObserver,
     metrics: { doubleVoteSuspected: () => void counts.suspicions++ },

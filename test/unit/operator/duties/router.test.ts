@@ -57,6 +57,7 @@ function setUp() {
     partials,
     offers,
     heads,
+    forwarding: partialMock({ noteOriginal() {} }),
     droppedMessages: new DroppedMessages({ metrics, log }),
     getEpoch: (slot) => Math.floor(slot / 32) as Epoch,
     isCurrent: (_, slot) => slot === 100,

@@ -112,6 +112,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
         network: {
           self,
           send: (to, _, bytes) => void messages.push({ ...decodePayMessage(bytes), to }),
+          isDirect: () => true,
           onMessage: (_, handler) => listen('message')(handler),
         },
         operatorKey: { sign: async (message) => signEcdsa(computeMessageDigest(message), getOperatorKey(self)) },

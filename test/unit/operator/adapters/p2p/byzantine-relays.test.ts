@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { toProducerId } from '#common/parse.ts'
 import { DialScheduler } from '#operator/adapters/p2p/dial-scheduler.ts'
-import { CONNECTION_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { CONNECTION_LIMITS, COPY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { TICK_MS } from '#operator/adapters/p2p/link.ts'
 import { Peer } from '#operator/adapters/p2p/peer.ts'
 import { InboundPeerBudget } from '#operator/adapters/p2p/peer-budget.ts'
@@ -13,6 +13,8 @@ import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from '#test/support/p2p/mock-clock.ts'
 
 const BYZANTINE_RELAYS = ['byzantine 1', 'byzantine 2', 'byzantine 3', 'byzantine 4', 'byzantine 5']
+/** Makes a direct connection instead of a circuit. */
+const NO_RELAY = 'none'
 const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(1) }
 
 /** Returns a member without an open port, as another one sees it. Time passes only by `pass`. */
@@ -45,7 +47,7 @@ function hiddenMember(t: TestContext) {
     }
     const connection = partialMock<Connection>({
       direction,
-      direct: false,
+      direct: relay === NO_RELAY,
       status: 'open',
       remoteAddr: { getComponents: () => [{ name: 'p2p', value: relay }] },
       newStream: (protocol: string) =>
@@ -178,5 +180,36 @@ describe('five Byzantine members as relays', () => {
       peer.connections.map(({ direction }) => direction),
       ['inbound', 'inbound', 'outbound'],
     )
+  })
+})
+
+describe('Peer.send of a signed copy', () => {
+  for (const [limit, size, allowed] of [
+    ['messages', 1, COPY_LIMITS.messages.burst],
+    ['bytes', 4_096, COPY_LIMITS.bytes.burst / 4_096],
+  ] as const) {
+    it(`drops only the copies beyond their limit of ${limit}`, async (t) => {
+      const { peer, circuit, pass } = hiddenMember(t)
+      circuit(NO_RELAY, 'outbound')
+      await pass(1, () => {})
+
+      for (let count = 0; count < allowed + 10; count++)
+        peer.send('duty', { ...VOTE, bytes: new Uint8Array(size) }, { isCopy: true })
+      peer.send('duty', VOTE)
+      await pass(1, () => {})
+
+      assert.deepEqual([peer.status.sent, peer.status.dropped], [allowed + 1, 10])
+    })
+  }
+
+  it('takes no circuit', async (t) => {
+    const { peer, circuit, pass, written } = hiddenMember(t)
+    circuit('honest', 'outbound')
+    await pass(1, () => {})
+
+    peer.send('duty', VOTE, { isCopy: true })
+    await pass(1, () => {})
+
+    assert.deepEqual(written, [])
   })
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { HEADER_BYTES } from '#operator/adapters/p2p/envelopes.ts'
-import { CHANNEL_LIMITS, CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, COPY_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
 import { type DutyType, isUrgent } from '#operator/duties/types.ts'
 import { CHANNELS, type Channel } from '#operator/ports/peers.ts'
@@ -112,6 +112,18 @@ describe('honest traffic', () => {
       assert.ok(
         eachSlot.length <= SLOT_SECONDS * messages.perSecond && getBytes(eachSlot) <= SLOT_SECONDS * bytes.perSecond,
       )
+    })
+  }
+
+  for (const [unit, own] of [
+    ['messages', busiestDuties().length],
+    ['bytes', getBytes(busiestDuties())],
+  ] as const) {
+    it(`of the busiest slot leaves room for all ${unit} that others can make a node forward`, () => {
+      const [channel, copies] = [CHANNEL_LIMITS.duty[unit], COPY_LIMITS[unit]]
+
+      assert.ok(own + copies.burst <= channel.burst)
+      assert.ok(own / SLOT_SECONDS + copies.perSecond <= channel.perSecond)
     })
   }
 

@@ -1,4 +1,5 @@
 // Builds the longest message of each kind that a member can send, with the shipped encoders.
+
 import { computeThreshold } from '#client/cluster.ts'
 import type { Epoch, Hex, MemberIndex, PoolId, Root } from '#common/ids.ts'
 import { type ConsensusType, MAX_VALUE_BYTES } from '#operator/duties/consensus.ts'
@@ -9,6 +10,7 @@ import { encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import type { DutyAddress } from '#operator/protocol/messages/duty.ts'
 import {
   type DutyFrame,
+  encodeCopyFrame,
   encodeOfferFrame,
   encodePartialFrame,
   encodeQbftFrame,
@@ -65,6 +67,13 @@ export function dutyMessages(size: number, type: ConsensusType) {
   const endpoint = partialMock<DutyAddress>({ poolId, height: 1, duty: 1, protocol: 1 })
   const value = new Uint8Array(MAX_VALUE_BYTES[type])
   const others: Record<Exclude<DutyFrame['kind'], 'qbft'>, Uint8Array> = {
+    copy: encodeCopyFrame(endpoint, {
+      author: member,
+      to: mapMembers(size - 1, (recipient) => recipient),
+      repetition: 0,
+      signature,
+      frame: encodeQbftFrame(endpoint, round(size, MAX_VALUE_BYTES.attestation).proposal),
+    }),
     partial: encodePartialFrame(endpoint, { root, signature: filled(2 * BLS), wanted: true }),
     offer: encodeOfferFrame(endpoint, {
       kind: 'block',

@@ -1,6 +1,7 @@
 // Changes each field of each signed message, one at a time, and gives the result to the code that receives it in the
 // operator. The changed message must have no effect, also on a receiver that has seen the original and could take it for
 // a repetition. A new kind of message does not compile without a case here.
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -10,6 +11,7 @@ import { silentLog } from '#common/log.ts'
 import { Endorsements } from '#operator/ceremonies/endorsements.ts'
 import { Session } from '#operator/ceremonies/session.ts'
 import { DepositPartials } from '#operator/deposit/partials.ts'
+import { Forwarding, toCopyMessage } from '#operator/duties/forwarding.ts'
 import { Partials } from '#operator/duties/partials.ts'
 import { TermEnd } from '#operator/pay/pipeline.ts'
 import type { Channel } from '#operator/ports/peers.ts'
@@ -22,10 +24,12 @@ import {
 } from '#operator/protocol/messages/ceremony-codec.ts'
 import { decodeDepositMessage, encodeDepositMessage } from '#operator/protocol/messages/deposit.ts'
 import {
+  type Copy,
   type DutyFrame,
   decodeDutyFrame,
   decodePartialBody,
   decodeQbftBody,
+  encodeCopyFrame,
   encodePartialFrame,
   encodeQbftFrame,
 } from '#operator/protocol/messages/duty.ts'
@@ -205,6 +209,27 @@ async function getCombined(combining: Promise<BlsSignature>): Promise<unknown> {
   return Promise.race([combining, nextTurn()])
 }
 
+/** The receiver is a forwarder if the sender is the author. */
+function createCopyCase(author: number, recipient: number): Case {
+  function receive(messages: readonly Uint8Array[]) {
+    const { network, sent } = recordingNetwork()
+    const duty = attestationDuty({ ...testPool(1, MEMBERS.length).pool, operators: OPERATORS })
+    const forwarding = new Forwarding(
+      partialMock({ network, verifyEcdsa, hasDuty: () => true, settings: { domainSeparator: DOMAIN } }),
+    )
+    const outcomes = messages.map((bytes) => forwarding.receive(duty, member(SENDER), bytes))
+    return [outcomes.filter((outcome) => typeof outcome === 'object'), sent]
+  }
+
+  const partial = { ...createPartial(author), wanted: false }
+  const fields = { author: member(author), to: [member(recipient)], repetition: 0 }
+  const copy = { ...fields, frame: encodePartialFrame(ADDRESS, partial) }
+  const signature = signEcdsa(computeMessageDigest(toCopyMessage(DOMAIN, copy)), getOperatorKey(author))
+  const message = { ...fields, signature, outer: ADDRESS, inner: ADDRESS, partial }
+  const toCopy = (sent: typeof message): Copy => ({ ...sent, frame: encodePartialFrame(sent.inner, sent.partial) })
+  return { message, encode: (sent: typeof message) => encodeCopyFrame(sent.outer, toCopy(sent)), receive }
+}
+
 function listDutyCases(): Cases<DutyFrame['kind']> {
   function receive(messages: readonly Uint8Array[]) {
     const { signal } = new AbortController()
@@ -222,7 +247,8 @@ function listDutyCases(): Cases<DutyFrame['kind']> {
     qbft: listQbftMessages().map(createQbftCase),
     // The header only selects a duty, and a partial signature counts only for the root that the receiver has signed.
     partial: [{ message, encode: (sent) => encodePartialFrame(ADDRESS, sent), receive, unsigned }],
-    offer: 'it is never forwarded, and the connection authenticates its sender',
+    offer: 'the connection authenticates its sender, or the copy around it does',
+    copy: [createCopyCase(SENDER, 2), createCopyCase(2, 1)],
   }
 }
 
