@@ -15,6 +15,8 @@ async function assertDuties(options: SeedsOptions, flags = ''): Promise<void> {
 describe('simulations on more schedules than `npm test` has time for', () => {
   it('of duties', () => assertDuties({ from: 1, to: 60 }))
 
+  it('of the duties of 16 members', () => assertDuties({ from: 1, to: 20, size: 16 }))
+
   it('of duties after storms over many slots', () => assertDuties({ from: 1, to: 6, storm: 'long' }, ' --storm'))
 
   it('of duties with real signatures', async () => {

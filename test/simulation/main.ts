@@ -20,7 +20,7 @@ const program = new ToolCommand('simulate')
   .option('--from <n>', 'the first schedule', integer(1), 1)
   .option('--seeds <n>', `the last schedule (default for duties: ${LAST_SEED.duties})`, integer(1))
   .option('--seed <n>', 'replay one schedule, with everything its members log', integer(1))
-  .option('--members <n>', '4 or 7 (default: both, in turn); with --rotation 4 or 16', integer(1))
+  .option('--members <n>', '4, 7 or 16 (default: 4 and 7, in turn); with --rotation 4 or 16', integer(1))
   .option(
     '--rotation',
     `rotations of a key between clusters of 4, instead of duties (${LAST_SEED.rotation} schedules). With --members ` +
@@ -47,8 +47,8 @@ function getLastSeed(standard: number): number {
 
 /** Returns `--members`, or exits if that size is not simulated. */
 function getClusterSize(): number | undefined {
-  const { members, ceremony, rotation, pay } = options
-  const sizes = ceremony ? [16] : rotation ? [4, 16] : pay ? [4, 7, 16] : [4, 7]
+  const { members, ceremony, rotation } = options
+  const sizes = ceremony ? [16] : rotation ? [4, 16] : [4, 7, 16]
   if (members === undefined || sizes.includes(members)) return members
   return program.error(`--members: expected one of ${sizes.join(', ')}, got ${members}`)
 }

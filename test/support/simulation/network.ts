@@ -35,6 +35,7 @@ export class SimNetwork {
   readonly #random: Random
   readonly #conditions: NetworkConditions
   readonly #healAt: number
+  readonly #size: number
   readonly #partitions: { readonly from: number; readonly to: number; readonly side: ReadonlySet<number> }[] = []
   readonly #handlers = new Map<number, Set<Handler>>()
 
@@ -50,6 +51,7 @@ export class SimNetwork {
     this.#random = options.random
     this.#conditions = options.networkConditions
     this.#healAt = options.healAt
+    this.#size = options.size
     const ids = Array.from({ length: options.size }, (_, i) => i + 1)
     for (let i = 0; i < options.networkConditions.partitions; i++) {
       const from = options.random.int(options.start, options.healAt)
@@ -82,7 +84,7 @@ export class SimNetwork {
       send: (to, _, bytes) => {
         if (isAlive() && reaches(to)) this.send(self, to, bytes)
       },
-      isDirect: () => true,
+      isDirect: (to) => this.#hasOpenPort(self) || this.#hasOpenPort(to),
       onMessage: (_, handler) => {
         const guarded: Handler = (from, bytes) => {
           if (isAlive()) handler(from, bytes)
@@ -92,6 +94,11 @@ export class SimNetwork {
         return () => handlers.delete(guarded)
       },
     }
+  }
+
+  /** In a cluster of 16, only three members have an open port, so that they forward the messages of the others. */
+  #hasOpenPort(producer: ProducerId): boolean {
+    return this.#size !== 16 || producer <= 3
   }
 
   #isPartitioned(from: number, to: number): boolean {

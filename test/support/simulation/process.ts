@@ -289,7 +289,7 @@ function createUsurpingNetwork(port: Peers, operator: ReturnType<SimCrypto['oper
   function usurped(bytes: Uint8Array): Uint8Array | undefined {
     const { kind, instance, body } = decodeDutyFrame(bytes)
     if (kind !== 'qbft') return undefined
-    const message = decodeQbftBody(body, { size: 7, maxValueBytes: 10_000 })
+    const message = decodeQbftBody(body, { size: 16, maxValueBytes: 10_000 })
     if (message.kind !== 'statement' || message.value === undefined) return undefined
     const name = JSON.stringify(instance)
     const value = own.get(name) ?? message.value

@@ -8,7 +8,7 @@ export type SeedFailure = { readonly seed: number; readonly size: number; readon
 export type SeedsOptions = {
   readonly from: number
   readonly to: number
-  /** 4 or 7; both in turn when not given. */
+  /** 4, 7 or 16; 4 and 7 in turn when not given. */
   readonly size?: number
   readonly crypto?: () => SimCrypto
   /** For the size; the protocol's when not given. */
