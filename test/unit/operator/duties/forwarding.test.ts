@@ -221,14 +221,14 @@ describe('the recipient of a copy', () => {
 
   for (const [what, attack] of [
     ['forged copies', createCopy({}, ATTACKER)],
-    ['replays', createCopy()],
+    ['replays', createCopy({ repetition: 1 })],
     ['replies that were meant for another member', createCopy({ to: [BYSTANDER], frame: createPass(3) })],
   ] as const) {
     it(`takes each message of an author once, after a flood of ${what}`, () => {
       const recipient = createMember(RECIPIENT)
       recipient.receive(ATTACKER, ...times(200, () => attack))
 
-      recipient.receive(FORWARDER, createCopy(), createCopy({ frame: createPass(2) }))
+      recipient.receive(FORWARDER, createCopy({ repetition: 1 }), createCopy({ frame: createPass(2) }))
 
       assert.deepEqual(
         [recipient.delivered, recipient.listBlamed().filter((id) => id !== ATTACKER)],
