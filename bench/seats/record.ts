@@ -83,6 +83,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
       scheduler.at(ms, () => handlers.get(to)?.(self, bytes))
     },
     isDirect: () => true,
+    hasOpenPort: () => true,
     onMessage(_, handler) {
       handlers.set(self, handler)
       return noop

@@ -1,7 +1,7 @@
 // How urgent messages get past Byzantine relays (docs/decisions/0066-peers-and-relays.md). Two members without an open
 // port talk through two relays, and both relays may be Byzantine. So the "author" of such a message also signs a "copy",
-// and gives the copy to each member that it reaches directly. These "forwarders" pass the copy on once, over their own
-// direct connections. One honest member with an open port then serves the whole cluster.
+// and gives the copy to each member that it reaches directly. Those with an open port are "forwarders", and pass the
+// copy on once. One honest member with an open port then serves the whole cluster.
 import { hash } from 'node:crypto'
 import type { MemberIndex, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
@@ -18,7 +18,7 @@ import type { DropReason } from './metrics.ts'
 import { type DutyKey, type DutyPool, getDutyId } from './types.ts'
 
 export type ForwardingPorts = {
-  readonly network: Pick<Peers, 'send' | 'isDirect'>
+  readonly network: Pick<Peers, 'send' | 'isDirect' | 'hasOpenPort'>
   readonly operatorKey: Pick<OperatorKey, 'sign'>
   readonly verifyEcdsa: EcdsaVerifier
   /** Returns whether this node's beacon node has announced the duty. Otherwise an attacker could invent budgets. */
@@ -96,6 +96,8 @@ export class Forwarding {
     const isFromAuthor = from === copy.author
     // A member is either a forwarder or a recipient of a copy, so no copy travels more than two hops.
     if (isFromAuthor === copy.to.includes(pool.self)) return 'malformed'
+    // A member without an open port needs its few direct connections for its own messages. Nobody else may fill them.
+    if (isFromAuthor && !this.#ports.network.hasOpenPort()) return undefined
 
     const [sender, author] = [this.#getState(duty, from), this.#getState(duty, copy.author)]
     if (sender === undefined || author === undefined) return 'no-such-duty'

@@ -107,6 +107,7 @@ async function attest(getNode: (turn: number) => Node, slot = FIRST + 5) {
       send: (to: number, _: string, bytes: Uint8Array) =>
         void scheduler.at(scheduler.now + random.int(20, 80), () => handlers.get(to)?.(self, bytes)),
       isDirect: () => true,
+      hasOpenPort: () => true,
       onMessage(_: string, handler: MessageHandler) {
         handlers.set(self, handler)
         return () => handlers.delete(self)

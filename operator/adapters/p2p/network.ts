@@ -272,6 +272,7 @@ export async function startNetwork(options: NetworkOptions) {
       send: (to, channel, bytes, sendOptions) => {
         if (to !== self) send({ from: self, to, bytes }, channel, sendOptions)
       },
+      hasOpenPort: dialer.hasEndpoint,
       isDirect: (to) => handlers.has(to) || peers.getRecipient(to, monotonicClock.now())?.active?.direct === true,
       onMessage(channel, handler) {
         handlers.get(self)?.set(channel, handler)

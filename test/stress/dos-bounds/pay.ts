@@ -59,6 +59,7 @@ export async function openPay(): Promise<{ readonly receive: (bytes: Uint8Array)
         self: SELF as ProducerId,
         send: () => {},
         isDirect: () => true,
+        hasOpenPort: () => true,
         onMessage(_, listener) {
           handler = listener
           return () => {}

@@ -119,6 +119,7 @@ export function recordingNetwork(self = 11): {
     self: self as ProducerId,
     send: (to, _, bytes) => sent.push({ to, bytes }),
     isDirect: () => true,
+    hasOpenPort: () => true,
     onMessage: () => () => {},
   }
   return { network, sender: createDirectSender(network), sent }

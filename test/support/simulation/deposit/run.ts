@@ -162,6 +162,7 @@ export async function runDeposits(plan: Plan) {
         )
       },
       isDirect: () => true,
+      hasOpenPort: () => true,
       onMessage(_, handler) {
         handlers.set(self, handler)
         return () => handlers.delete(self)

@@ -45,6 +45,7 @@ function open({ self = 12 }: { readonly self?: number } = {}) {
       self: self as ProducerId,
       send: (to, _, bytes) => sent.push({ to, text: Buffer.from(bytes).toString() }),
       isDirect: () => true,
+      hasOpenPort: () => true,
       onMessage: () => () => {},
     },
     clock: new ProcessClock(scheduler),

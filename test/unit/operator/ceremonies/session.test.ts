@@ -42,6 +42,7 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
         self: self as ProducerId,
         send: (to, _, bytes) => void sent.push({ to, message: decodeCeremony(bytes, context) }),
         isDirect: () => true,
+        hasOpenPort: () => true,
         onMessage: () => () => {},
       },
       clock: new ProcessClock(scheduler),

@@ -50,6 +50,7 @@ function setUp(
       self: (10 + self) as ProducerId,
       send: (to, _, bytes) => frames.push({ from: self, to: to - 10, bytes }),
       isDirect: () => true,
+      hasOpenPort: () => true,
       onMessage: () => () => {},
     }
     const operator = crypto.operator(`producer ${10 + self}`)

@@ -52,7 +52,7 @@ function createMember(self: MemberIndex, change: Partial<ForwardingPorts> = {}) 
   const { log, lines } = recordingLog()
   const { metrics, events } = recordingMetrics()
   const forwarding = new Forwarding({
-    network: { ...network, isDirect: (to) => isOpen(self) || isOpen(to) },
+    network: { ...network, hasOpenPort: () => isOpen(self), isDirect: (to) => isOpen(self) || isOpen(to) },
     operatorKey: { sign: async (message) => sign(self, message) },
     verifyEcdsa,
     hasDuty: () => true,
@@ -174,6 +174,14 @@ describe('a forwarder', () => {
       assert.deepEqual([forwarder.sent, forwarder.events], [[], [`messageDropped ${reason}`]])
     })
   }
+
+  it('forwards nothing without an open port', () => {
+    const member = createMember(BYSTANDER)
+
+    member.receive(ATTACKER, createCopy({ author: ATTACKER, to: [FORWARDER] }))
+
+    assert.deepEqual(member.sent, [])
+  })
 
   it('drops a copy for a duty that it does not have', () => {
     const forwarder = createMember(FORWARDER, { hasDuty: () => false })

@@ -73,6 +73,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
       self: (10 + self) as ProducerId,
       send: (to: ProducerId, _: string, bytes: Uint8Array) => post(self, to - 10, bytes),
       isDirect: () => true,
+      hasOpenPort: () => true,
       onMessage: () => () => {},
     }
     const times = { resendMs: 1_000, maxResendMs: SLOT_MS, graceMs: SLOT_MS }

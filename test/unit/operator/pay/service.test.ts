@@ -113,6 +113,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
           self,
           send: (to, _, bytes) => void messages.push({ ...decodePayMessage(bytes), to }),
           isDirect: () => true,
+          hasOpenPort: () => true,
           onMessage: (_, handler) => listen('message')(handler),
         },
         operatorKey: { sign: async (message) => signEcdsa(computeMessageDigest(message), getOperatorKey(self)) },
