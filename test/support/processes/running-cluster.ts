@@ -44,6 +44,8 @@ type Options = {
   readonly slotSeconds?: number
   /** The address at which the chain listens, and at which the operators listen for peers. */
   readonly host?: string
+  /** How many of the first operators in `producers` have no open port. */
+  readonly closedPorts?: number
   /** How many validators the chain runs itself. */
   readonly chainValidators?: number
   /** Recent blocks whose states the execution client serves. */
@@ -140,6 +142,7 @@ export class RunningCluster {
     pools: poolCount = 1,
     slotSeconds,
     host = '127.0.0.1',
+    closedPorts = 0,
     chainValidators,
     stateHistory = GETH_STATE_HISTORY,
     choices = {},
@@ -191,10 +194,22 @@ export class RunningCluster {
 
     const person = (name: string, index: number) => createAccount({ name, mnemonic, index, dataDir: folder })
     const owners = await Promise.all(producers.map((_, at) => person(`new-owner-${at}`, at + 1)))
-    const createHome = () => ({ host: '127.0.0.1', listenHost: host, publicHost: host, launcher: [] })
+    const createHome = (at: number) => ({
+      host: '127.0.0.1',
+      listenHost: host,
+      publicHost: at < closedPorts ? undefined : host,
+      launcher: [],
+    })
     const operators = await Promise.all(
       owners.map((owner, at) =>
-        createOperator({ name: `new-${at}`, owner, dataDir: folder, processes, producers: producers[at], createHome }),
+        createOperator({
+          name: `new-${at}`,
+          owner,
+          dataDir: folder,
+          processes,
+          producers: producers[at],
+          createHome: () => createHome(at),
+        }),
       ),
     )
     await Promise.all(operators.map((operator) => registerOperator(operator, network, processes)))
