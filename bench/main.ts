@@ -22,13 +22,18 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   // This takes half an hour.
   lines: () => LINES_RUNS,
   blocks: () => BLOCKS_RUNS,
+  // This takes 9 minutes.
+  forwarding: () =>
+    (['attestation', 'sync-message', 'none'] as const).map(
+      (duty) => async () => (await import('./forwarding.ts')).benchForwarding(duty),
+    ),
   ceremonies: () => [benchCeremonies],
   // This takes 8 minutes for each epoch, and 2 minutes to start.
   seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],
   state: () => [() => benchState()],
 }
 
-const ON_REQUEST: readonly string[] = ['blocks', 'crowd', 'lines', 'page', 'peers', 'seats']
+const ON_REQUEST: readonly string[] = ['blocks', 'crowd', 'forwarding', 'lines', 'page', 'peers', 'seats']
 
 function parseCount(text: string): number {
   const count = Number(text)

@@ -6,7 +6,7 @@ const TICK_MS = 10
 const readProcFile = (pid: number, file: string): string => readFileSync(`/proc/${pid}/${file}`, 'utf8')
 
 /** Returns a process and its children. */
-function listProcessTree(pid: number): readonly number[] {
+export function listProcessTree(pid: number): readonly number[] {
   const getStat = (other: string): string => {
     try {
       return readProcFile(Number(other), 'stat')

@@ -32,7 +32,7 @@ export const createBlock = (chain: BenchChain, number: number) => ({
   hash: encodeRoot('executionBlock', number),
   parentHash: encodeRoot('executionBlock', Math.max(0, number - 1)),
   gasLimit: hex(60_000_000),
-  timestamp: hex(chain.genesisTimeMs / 1_000 + number * 12),
+  timestamp: hex((chain.genesisTimeMs + number * chain.slotMs) / 1_000),
   baseFeePerGas: hex(10n ** 9n),
   logsBloom: `0x${'ff'.repeat(256)}`,
   transactions: Array.from({ length: TRANSACTIONS_PER_BLOCK }, (_, at) => encodeRoot('transaction', at)),
@@ -75,7 +75,7 @@ export function createMockExecutionClient(
 ) {
   const someKey = publicKeyToEip2537(pools[0]?.publicKey ?? '0x').slice(2)
   const [xHi, xLo, yHi, yLo] = [0, 64, 128, 192].map((from) => `0x${someKey.slice(from, from + 64)}`)
-  const now = (): number => chain.genesisTimeMs / 1_000 + chain.head() * 12
+  const now = (): number => (chain.genesisTimeMs + chain.head() * chain.slotMs) / 1_000
   const producers = peers.map(({ operator, address }) => ({
     owner: operator,
     operator,
@@ -101,6 +101,7 @@ export function createMockExecutionClient(
   const byIds = (all: readonly unknown[]) => (ids: readonly bigint[]) => [ids.map((id) => all[Number(id) - 1])]
   const facts = {
     ...MAINNET_CONSTANTS,
+    secondsPerSlot: chain.slotMs / 1_000,
     genesisTime: chain.genesisTimeMs / 1_000,
     genesisValidatorsRoot: chain.genesisValidatorsRoot,
   }

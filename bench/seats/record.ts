@@ -1,6 +1,6 @@
 import { computeThreshold } from '#client/cluster.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
-import type { BlsSignature, MemberIndex, PartialSignature, ProducerId, ValidatorIndex } from '#common/ids.ts'
+import type { Address, BlsSignature, MemberIndex, PartialSignature, ProducerId, ValidatorIndex } from '#common/ids.ts'
 import { type Log, silentLog } from '#common/log.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { createBeaconNode } from '#ethereum/beacon/node.ts'
@@ -90,18 +90,7 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
     },
   })
   const operatorAddresses = new Map([...keys].map(([producer, key]) => [producer, privateKeyToAddress(key)]))
-  const dutyPools = pools.map(({ id, members, publicKey, publicShares }, at) => ({
-    poolId: id,
-    drawId: DRAW_ID,
-    members,
-    operators: members.flatMap((member) => operatorAddresses.get(member) ?? []),
-    protocol: NEWEST_PROTOCOL,
-    quorum: computeThreshold(members.length),
-    publicKey,
-    publicShares,
-    feeRecipient: ADDRESSES.feeRecipient,
-    validatorIndex: chain.validatorAt(at) as ValidatorIndex,
-  }))
+  const dutyPools = toDutyPools(pools, chain, operatorAddresses)
   const shutdown = new AbortController()
   const publicKeys = pools.map(({ publicKey }) => publicKey)
   const server = benchBeaconServer(chain, publicKeys, noop)
@@ -122,10 +111,33 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   }
 }
 
-type Sharing = { readonly chain: BenchChain; readonly scheduler: Scheduler; readonly all: readonly ValidatorIndex[] }
+export function toDutyPools(
+  pools: readonly BenchPool[],
+  chain: BenchChain,
+  operatorAddresses: ReadonlyMap<ProducerId, Address>,
+): readonly Omit<DutyPool, 'self'>[] {
+  return pools.map(({ id, members, publicKey, publicShares }, at) => ({
+    poolId: id,
+    drawId: DRAW_ID,
+    members,
+    operators: members.flatMap((member) => operatorAddresses.get(member) ?? []),
+    protocol: NEWEST_PROTOCOL,
+    quorum: computeThreshold(members.length),
+    publicKey,
+    publicShares,
+    feeRecipient: ADDRESSES.feeRecipient,
+    validatorIndex: chain.validatorAt(at) as ValidatorIndex,
+  }))
+}
+
+type Sharing = {
+  readonly chain: BenchChain
+  readonly scheduler: Pick<Scheduler, 'hold'>
+  readonly all: readonly ValidatorIndex[]
+}
 
 /** Returns one beacon node for all producers. The simulated time stands still while it answers. */
-function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
+export function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
   // One request serves all members.
   const answers = new BoundedMap<string, Promise<unknown>>(64)
   const once = <T>(name: string, ask: () => Promise<T>): Promise<T> => {
@@ -167,12 +179,16 @@ function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): B
 
 type Seats = Pick<DutyServicePorts, 'clock' | 'beacon' | 'network' | 'log'> & {
   readonly key: Uint8Array
+  readonly chainId?: number
   readonly pools: readonly BenchPool[]
   readonly dutyPools: readonly Omit<DutyPool, 'self'>[]
 }
 
 /** Starts the shipped duties of a producer. It signs all, verifies nothing and keeps no records. */
-function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: Seats, signal: AbortSignal): void {
+export function startProducer(
+  { key, clock, beacon, network, log, pools, dutyPools, chainId = 1 }: Seats,
+  signal: AbortSignal,
+): void {
   const own = dutyPools.flatMap((pool) => {
     const memberIndex = pool.members.indexOf(network.self) + 1
     return memberIndex === 0 ? [] : [{ ...pool, self: memberIndex as MemberIndex }]
@@ -219,7 +235,7 @@ function startProducer({ key, clock, beacon, network, log, pools, dutyPools }: S
       completed: noop,
     },
     settings: {
-      domainSeparator: getDomainSeparator({ chainId: 1n, contract: ADDRESSES.ceremonies }),
+      domainSeparator: getDomainSeparator({ chainId: BigInt(chainId), contract: ADDRESSES.ceremonies }),
       firstRoundMs: 2_000,
     },
   }).start(signal)

@@ -1,4 +1,4 @@
-export type Unit = 'ms' | 'MB' | 'requests'
+export type Unit = 'ms' | 'kB' | 'MB' | 'requests'
 
 /** What was measured of one thing: every sample, or its percentiles. */
 export type Figure = {

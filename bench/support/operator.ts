@@ -32,7 +32,11 @@ export class OperatorFiles {
   }
 
   /** Reserves the operator's ports. Returns them, and what each of its producers would register. */
-  async reserveAddress(keys: readonly { readonly operator: Address }[], producers: readonly ProducerId[]) {
+  async reserveAddress(
+    keys: readonly { readonly operator: Address }[],
+    producers: readonly ProducerId[],
+    { isOpen = true } = {},
+  ) {
     const [port = 0, httpPort = 0] = await reserveFreePorts({ host: HOST, count: 2 })
     const listen = `/ip4/${HOST}/tcp/${port}`
     const seed = openPeerIdentity({ dataDir: this.dataDir, password: PASSWORD })
@@ -40,7 +44,7 @@ export class OperatorFiles {
       keys.map(async ({ operator }, index) => ({
         producer: producers[index] as ProducerId,
         operator,
-        address: await createPeerAddress({ address: listen, seed, operator }),
+        address: await createPeerAddress({ address: isOpen ? listen : '', seed, operator }),
       })),
     )
     return { listen, httpPort, ownCards }
