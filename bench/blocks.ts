@@ -28,8 +28,8 @@ const PROPAGATION_TIMES = [0, 250, 500, 750]
  */
 const ATTACKERS = [
   { faultyCount: 1, producerShare: 0.05, maxLost: 0.12 },
-  { faultyCount: 2, producerShare: 0.1, maxLost: 0.4 },
-  { faultyCount: 5, producerShare: 0.2, maxLost: 0.9 },
+  { faultyCount: 2, producerShare: 0.1, maxLost: 0.25 },
+  { faultyCount: 5, producerShare: 0.2, maxLost: 0.6 },
 ] as const
 /** Faulty members hold back what they relay for so long. Any longer delay has the same effect on a block. */
 const RELAY_DELAY_MS = 3_000

@@ -19,7 +19,7 @@ const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Pro
   page: () => [async () => (await import('./page.ts')).benchPage()],
   // This measures for 3 minutes, once all peers are connected.
   peers: ({ peers }) => [async () => (await import('./peers.ts')).benchPeers({ peers })],
-  // This takes half an hour.
+  // This takes about an hour.
   lines: () => LINES_RUNS,
   blocks: () => BLOCKS_RUNS,
   // This takes 9 minutes.
@@ -46,7 +46,7 @@ const program = configureOutput(new Command('bench'))
     [
       'Measures clusters of 16 on simulated lines, and what an operator and the web page need of this machine.',
       'Nothing else should run meanwhile: the load when it began is printed with the figures.',
-      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" 30.',
+      'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" and "blocks" an hour or more.',
     ].join('\n'),
   )
   .addArgument(
