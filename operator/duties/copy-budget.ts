@@ -4,6 +4,7 @@ import type { DutyType } from './types.ts'
 /**
  * The duties whose messages are forwarded, each with the bytes that one author's copies may bring one recipient. A
  * proposal needs about 2,000. An attestation needs about 1,000, and up to 4,000 more for each further round.
+ * The budget of a RANDAO reveal is renewed in each slot.
  * The limits are tight, because a Byzantine author can make each forwarder send that much junk to each member.
  */
 export const MAX_COPIED_BYTES: Readonly<Partial<Record<DutyType, number>>> = {
@@ -31,6 +32,7 @@ export class CopyBudget {
   readonly #maxBytes: number
   /** Bytes are counted by recipient, so that replies to one member take nothing from the others. */
   readonly #bytes = new Map<MemberIndex, number>()
+  readonly #replies = new Set<string>()
   #copies = 0
 
   constructor(type: DutyType) {
@@ -41,6 +43,13 @@ export class CopyBudget {
   listAllowed(recipients: readonly MemberIndex[], frame: Uint8Array): readonly MemberIndex[] {
     if (this.#copies >= MAX_COPIES) return []
     return recipients.filter((member) => this.#getBytesWith(member, frame) <= this.#maxBytes)
+  }
+
+  /** Returns true once for each reply. Otherwise an attacker could use up the budget by asking again and again. */
+  takeReply(id: string): boolean {
+    if (this.#replies.has(id)) return false
+    this.#replies.add(id)
+    return true
   }
 
   spend(recipients: readonly MemberIndex[], frame: Uint8Array): void {

@@ -31,17 +31,19 @@ export type ForwardingPorts = {
 
 /** What this node knows about one member's copies for one duty. */
 type MemberState = {
-  readonly budget: CopyBudget
+  budget: CopyBudget
   /** The messages that this member has sent, by `getMessageId`. */
   readonly messages: Set<string>
   /** Whether the member has sent a bad signature. An honest forwarder never does, because it verifies first. */
   hasForged: boolean
 }
 
+type DutyState = Pick<DutyKey, 'type' | 'slot'> & { readonly members: readonly MemberState[] }
+
 /** Signs, forwards and accepts the copies of urgent messages. */
 export class Forwarding {
   readonly #ports: ForwardingPorts
-  readonly #duties = new Map<string, { readonly slot: number; readonly members: readonly MemberState[] }>()
+  readonly #duties = new Map<string, DutyState>()
   #firstSlot = 0
 
   constructor(ports: ForwardingPorts) {
@@ -62,11 +64,10 @@ export class Forwarding {
     const relayed = (replyTo === undefined ? others : [replyTo]).filter((member) => !forwarders.includes(member))
     const to = state.budget.listAllowed(relayed, frame)
     if (to.length === 0 || forwarders.length === 0) return
+    if (replyTo !== undefined && !state.budget.takeReply(getMessageId(frame, 0, replyTo))) return
 
     let repetition = 0
     while (state.messages.has(getMessageId(frame, repetition, replyTo))) repetition++
-    // Each reply is copied once. Otherwise an attacker could use up this member's budget by asking again and again.
-    if (replyTo !== undefined && repetition > 0) return
     state.messages.add(getMessageId(frame, repetition, replyTo))
     state.budget.spend(to, frame)
 
@@ -122,10 +123,14 @@ export class Forwarding {
     return copy
   }
 
-  /** Forgets the duties of earlier slots, and ends their forwarding. They are no longer urgent. */
-  prune(before: number): void {
-    this.#firstSlot = before
-    for (const [id, { slot }] of this.#duties) if (slot < before) this.#duties.delete(id)
+  /** Call it when a slot begins. Forgets the duties before the previous slot, which are no longer urgent. */
+  onSlot(now: number): void {
+    this.#firstSlot = now - 1
+    for (const [id, { type, slot, members }] of this.#duties) {
+      if (slot < this.#firstSlot) this.#duties.delete(id)
+      // Members repeat their requests for a RANDAO reveal for many slots, so one budget would not last until the block.
+      else if (type === 'randao') for (const member of members) member.budget = new CopyBudget(type)
+    }
   }
 
   #isAuthentic({ operators }: DutyPool, copy: Copy): boolean {
@@ -155,7 +160,7 @@ export class Forwarding {
     const id = `${getDutyId(duty)}@${pool.drawId}`
     if (!this.#duties.has(id) && this.#ports.hasDuty(duty)) {
       const createState = (): MemberState => ({ budget: new CopyBudget(type), messages: new Set(), hasForged: false })
-      this.#duties.set(id, { slot, members: pool.members.map(createState) })
+      this.#duties.set(id, { type, slot, members: pool.members.map(createState) })
     }
     return this.#duties.get(id)?.members[member - 1]
   }

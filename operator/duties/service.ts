@@ -423,7 +423,7 @@ export class DutyService {
     const before = (type: DutyType): number => (isValidForAnEpoch(type) ? now - slotsPerEpoch : now - 1)
     for (const producer of this.#consensus.prune(before)) this.#droppedMessages.record(producer, 'no-such-duty')
     this.#partials.prune(before)
-    this.#forwarding.prune(now - 1)
+    this.#forwarding.onSlot(now)
     this.#offers.prune(before('proposal'))
     this.#heads.prune(before('sync-message'))
     this.#view.prune(now - slotsPerEpoch)

@@ -248,7 +248,7 @@ describe('the recipient of a copy', () => {
   it('takes no replay once it has forgotten the duty', () => {
     const recipient = createMember(RECIPIENT)
     recipient.receive(FORWARDER, createCopy())
-    recipient.forwarding.prune(ADDRESS.height + 1)
+    recipient.forwarding.onSlot(ADDRESS.height + 2)
 
     recipient.receive(ATTACKER, createCopy())
 
@@ -265,4 +265,35 @@ describe('the recipient of a copy', () => {
 
     assert.deepEqual(recipient.listBlamed(), [ATTACKER])
   })
+})
+
+describe('a new slot before the duty', () => {
+  for (const [type, kind, expected] of [
+    ['randao', 'broadcast', 1],
+    ['randao', 'reply', 1],
+    ['proposal', 'broadcast', 0],
+  ] as const) {
+    it(`${expected ? 'renews' : 'does not renew'} the budget for a ${kind} of the duty "${type}"`, async () => {
+      const [author, forwarder, recipient] = [createMember(AUTHOR), createMember(FORWARDER), createMember(RECIPIENT)]
+      const duty = { ...author.duty, type }
+      const frame = encodeOfferFrame({ ...ADDRESS, duty: DUTY_CODES[type] }, { kind: 'present' })
+      const send = () => (kind === 'reply' ? author.reply(duty, RECIPIENT, frame) : author.broadcast(duty, frame))
+      async function countAccepted(): Promise<number> {
+        forwarder.receive(AUTHOR, ...(await author.listCopiesTo(FORWARDER)))
+        author.sent.length = 0
+        const outcomes = forwarder.sent
+          .splice(0)
+          .filter(({ to }) => to === Number(RECIPIENT))
+          .map(({ bytes }) => recipient.forwarding.receive({ ...recipient.duty, type }, FORWARDER, bytes))
+        return outcomes.filter((outcome) => typeof outcome === 'object').length
+      }
+      times(MAX_COPIES, send)
+      await countAccepted()
+
+      for (const { forwarding } of [author, forwarder, recipient]) forwarding.onSlot(ADDRESS.height)
+      send()
+
+      assert.equal(await countAccepted(), expected)
+    })
+  }
 })
