@@ -3,7 +3,7 @@ import type { DutyType } from './types.ts'
 
 /**
  * The duties whose messages are forwarded, each with the bytes that one author's copies may bring one recipient. A
- * proposal needs about 2,000. An attestation needs about 1,000, and up to 4,000 more for each further round.
+ * proposal needs about 2,000. An attestation needs about 1,000, but its budget must outlast five Byzantine leaders.
  * The budget of a RANDAO reveal is renewed in each slot.
  * The limits are tight, because a Byzantine author can make each forwarder send that much junk to each member.
  */
@@ -11,7 +11,7 @@ export const MAX_COPIED_BYTES: Readonly<Partial<Record<DutyType, number>>> = {
   proposal: 3_072,
   randao: 1_536,
   payload: 1_536,
-  attestation: 8_192,
+  attestation: 16_384,
   'sync-message': 4_096,
 }
 

@@ -21,6 +21,7 @@ import {
   settle,
   testPool,
 } from '#test/support/operator/duties.ts'
+import { dutyMessages } from '../adapters/p2p/largest-messages.ts'
 
 // Each member's producer id is its index. Only the forwarder and the attacker have an open port.
 const MEMBERS = Array.from({ length: 16 }, (_, at) => (at + 1) as MemberIndex)
@@ -141,6 +142,17 @@ describe('the author of a message', () => {
     author.reply(author.duty, RECIPIENT, createPass())
 
     assert.deepEqual([await forwardTo(RECIPIENT, author), await forwardTo(BYSTANDER, author)], [[AUTHOR], []])
+  })
+
+  it('copies all its messages for an attestation that it leads after five Byzantine leaders', async () => {
+    const author = createMember(AUTHOR)
+    // Here each certificate has the signatures of a quorum.
+    const { vote, change, proposal, partial } = dutyMessages(author.duty.pool.quorum, 'attestation')
+    const frames = [vote, vote, ...times(5, () => [change, vote, vote]).flat(), change, proposal, vote, partial]
+
+    for (const frame of frames) author.broadcast({ ...author.duty, type: 'attestation' }, frame)
+
+    assert.equal((await author.listCopiesTo(FORWARDER)).length, frames.length)
   })
 
   it('keeps its budget while five members ask for three replies again and again', async () => {
