@@ -54,7 +54,7 @@ const RETRY_DELAY = { first: 1 / 8, max: 4 } as const
 const ATTESTATION_ROUND_MS = 800
 /**
  * The highest round of a duty. A Byzantine member can make this node check two signatures for each round, so this
- * bounds its cost. An attestation expires after about 30 rounds, or 45 if a third of the leaders are skipped.
+ * bounds its cost. An attestation expires after about 30 rounds, or about 40 if all 16 leaders are skipped.
  */
 export const MAX_DUTY_ROUND = 56
 /** The last round whose timeout is not doubled. By round 3 the leader has the slot's head. */
@@ -80,7 +80,7 @@ export type ConsensusPorts = {
   readonly verifyEcdsa: EcdsaVerifier
   readonly log: Log
   readonly settings: { readonly domainSeparator: Root; readonly firstRoundMs: number }
-  /** Milliseconds without a message after which a member counts as offline. Rounds that it leads are skipped. */
+  /** Milliseconds without a message after which a member counts as offline. Its first turn to lead is skipped. */
   readonly awayAfterMs: number
 }
 

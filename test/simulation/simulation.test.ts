@@ -16,11 +16,14 @@ describe('clusters of 4 and 7 under simulation', () => {
     assert.equal(failures.length, 0, failures.map((failure) => describeFailure(failure, ' --storm')).join('\n'))
   })
 
-  it('violate an invariant within 200 schedules if the quorum is only f + 1', async () => {
+  it('violate an invariant within 1,000 schedules if the quorum is only f + 1', async () => {
     const getQuorum = (size: number) => computeMaxFaulty(size) + 1
+    // Few schedules show the fault, and any change of timing picks other ones. Small clusters show it soonest.
     let found = ''
-    for (let from = 1; from <= 200 && !/agreement|slashable/.test(found); from += 10) {
-      found = (await runSeeds({ from, to: from + 9, getQuorum })).flatMap(({ violations }) => violations).join()
+    for (let from = 1; from <= 1_000 && !/agreement|slashable/.test(found); from += 10) {
+      found = (await runSeeds({ from, to: from + 9, size: 4, getQuorum }))
+        .flatMap(({ violations }) => violations)
+        .join()
     }
     assert.match(found, /agreement|slashable/)
   })

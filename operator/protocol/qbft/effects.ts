@@ -3,7 +3,10 @@ import type { RoundChange } from './round-changes.ts'
 import type { QbftEffect, QbftMessage, QbftSettings, SignedStatement } from './types.ts'
 import { MAX_TIMEOUT_FACTOR } from './types.ts'
 
-type Settings = Pick<QbftSettings, 'firstRoundMs' | 'roundsBeforeBackoff' | 'laterRoundMs' | 'getLeader' | 'isAway'>
+type Settings = Pick<
+  QbftSettings,
+  'size' | 'firstRoundMs' | 'roundsBeforeBackoff' | 'laterRoundMs' | 'getLeader' | 'isAway'
+>
 
 /** Collects the engine's effects (messages, timers, signing requests) in order. */
 export class Effects {
@@ -27,8 +30,10 @@ export class Effects {
 
   /** Like `startTimer`, but the round times out at once if its leader seems to be offline. */
   startLeaderTimer(round: number): void {
-    const { isAway, getLeader } = this.#settings
-    if (isAway?.(getLeader(round))) this.push({ kind: 'timer', round, afterMs: 0 })
+    const { isAway, getLeader, size } = this.#settings
+    // Each leader is skipped only once. Otherwise Byzantine members that cut a few honest pairs could rush the cluster
+    // through all rounds within seconds, and the last round never ends.
+    if (round <= size && isAway?.(getLeader(round))) this.push({ kind: 'timer', round, afterMs: 0 })
     else this.startTimer(round)
   }
 

@@ -44,7 +44,7 @@ type PendingSignature = { readonly statement: Statement; readonly onSigned: (sig
  * - A justified proposal for a later round moves this member to that round.
  * - The validity predicate β (`isValid`) depends on the local beacon node, so it can be evaluated again.
  * - A member does not time out of a round that no quorum has reached (see `#isAhead`). Round timeouts are capped, and a
- *   round whose leader is offline ends at once (see `Effects`).
+ *   round whose leader is offline may end at once (see `Effects`).
  * - A member can restart: it resumes its last round with its prepared certificate.
  * - Signing is asynchronous. While a statement waits for its signature, the engine receives messages, follows rounds
  *   and may decide, but starts no other statement. So a ROUND-CHANGE always names the value of the last COMMIT that

@@ -97,8 +97,8 @@ export type QbftSettings = {
   readonly self: MemberIndex
   getLeader(round: number): MemberIndex
   /**
-   * Returns whether a member seems to be offline. Rounds that it leads time out at once. This only affects timing, so
-   * members need not agree on it.
+   * Returns whether a member seems to be offline. The first round that it leads times out at once. This only affects
+   * timing, so members need not agree on it.
    */
   isAway?(member: MemberIndex): boolean
   /** Timeout of round 1 in milliseconds. It doubles with each round, up to `MAX_TIMEOUT_FACTOR` times this value. */

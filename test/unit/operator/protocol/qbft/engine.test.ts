@@ -53,6 +53,25 @@ describe('QbftEngine', () => {
     assert.deepEqual(lengths, [100, 200, 400, 800, 800, 800])
   })
 
+  for (const [round, afterMs] of [
+    [4, 0],
+    [5, 800],
+  ] as const) {
+    it(`gives an offline leader ${afterMs} ms in round ${round} of a cluster of four`, () => {
+      const engine = new SigningEngine(settings(2, 4, { isAway: () => true }))
+      engine.start()
+
+      const effects = [1, 3, 4].flatMap((from) =>
+        engine.receive(member(from), toMessage(signed(from, { type: 'round-change', round, value: ZERO_ROOT }))),
+      )
+
+      assert.deepEqual(
+        effects.findLast(({ kind }) => kind === 'timer'),
+        { kind: 'timer', round, afterMs },
+      )
+    })
+  }
+
   it('waits in its round for a quorum and repeats its round change, however late the others start', () => {
     const cluster = new Cluster()
     const isHere = new Set([2])
