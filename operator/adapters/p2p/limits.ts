@@ -66,11 +66,11 @@ export type ConnectionLimits = Readonly<Record<'bytes' | 'pieces' | 'requests', 
 
 /**
  * The limits of a wanted peer, shared by all its connections. They are above the sum of its channels and of the
- * circuits that it may relay. A peer that exceeds them is banned for a while.
+ * circuits and copies that it may pass on. A peer that exceeds them is banned for a while.
  */
 export const CONNECTION_LIMITS: ConnectionLimits = {
   bytes: { burst: 36 * MIB, perSecond: 4 * MIB },
-  pieces: { burst: 12_000, perSecond: 2_000 },
+  pieces: { burst: 15_000, perSecond: 2_000 },
   requests: { burst: 256, perSecond: 8 },
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { CONNECTION_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
+import { CONNECTION_LIMITS, COPY_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
 import { limitSending, Relay, type RelayedPeer } from '#operator/adapters/p2p/patches/relay.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from '#test/support/p2p/mock-clock.ts'
@@ -42,11 +42,14 @@ describe('limitSending', () => {
     )
   })
 
-  it("keeps the total below the connection's limits, even if circuits are recreated constantly", () => {
+  it("keeps circuits and copies below the connection's limits, even if circuits are recreated constantly", () => {
     const guaranteed = guaranteedPerCircuit.pieces
     const { requests, pieces, bytes } = toPeer
-    const atOnce = pieces.burst + bytes.burst / NOISE_BYTES + requests.burst * guaranteed.burst
+    // Other members decide when a relay forwards a copy, so each copy can be a piece of its own.
+    const copies = COPY_LIMITS.messages
+    const atOnce = copies.burst + pieces.burst + bytes.burst / NOISE_BYTES + requests.burst * guaranteed.burst
     const steady =
+      copies.perSecond +
       pieces.perSecond +
       bytes.perSecond / NOISE_BYTES +
       circuitsPerPeer * guaranteed.perSecond +
