@@ -1,4 +1,4 @@
-import type { Channel } from '#operator/ports/peers.ts'
+import type { Channel, SendOptions } from '#operator/ports/peers.ts'
 import { monotonicClock } from '../clock.ts'
 import { type Envelope, encodeEnvelopeHeader, getChannelProtocol, HEADER_BYTES } from './envelopes.ts'
 import { encodeFrameHeader } from './frames.ts'
@@ -23,6 +23,8 @@ export class Outbox {
   readonly #limits: ChannelLimits
   readonly #protocol: string
   readonly #queue: QueuedMessage[] = []
+  /** Signed copies wait for all other messages, because other members decide how many copies there are. */
+  readonly #copies: QueuedMessage[] = []
   #queuedBytes = 0
   #connection: Connection | undefined
   #stream: Stream | undefined
@@ -39,20 +41,25 @@ export class Outbox {
 
   /** Whether `flush` has nothing to do: no message waits, and the last one has not blocked the stream. */
   get isIdle(): boolean {
-    return this.#queue.length === 0 && this.#blockedSince === undefined
+    return this.#length === 0 && this.#blockedSince === undefined
   }
 
-  /** Queues a message. Never throws or waits. If the queue is full, the oldest message is dropped. */
-  push(envelope: Envelope): void {
+  get #length(): number {
+    return this.#queue.length + this.#copies.length
+  }
+
+  /** Queues a message. Never throws or waits. If the queue is full, the oldest copy or else message is dropped. */
+  push(envelope: Envelope, { isCopy }: Pick<SendOptions, 'isCopy'> = {}): void {
     const { bytes } = envelope
     if (bytes.byteLength === 0 || bytes.byteLength > this.#limits.message) {
       this.dropped++
       return
     }
-    this.#queue.push({ envelope, at: monotonicClock.now() })
+    const queue = isCopy ? this.#copies : this.#queue
+    queue.push({ envelope, at: monotonicClock.now() })
     this.#queuedBytes += bytes.byteLength
-    while (this.#queuedBytes > this.#limits.bytes.burst || this.#queue.length > this.#limits.messages.burst)
-      this.#drop()
+    while (this.#queuedBytes > this.#limits.bytes.burst || this.#length > this.#limits.messages.burst)
+      this.#drop(this.#copies.length > 0 ? this.#copies : this.#queue)
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
     // Flush at the end of this turn of the event loop, so that messages queued together leave in one write.
@@ -67,11 +74,11 @@ export class Outbox {
     this.#dropStale()
     const stream = this.#stream
     if (stream === undefined || stream.writeStatus !== 'writable') {
-      if (this.#queue.length > 0) this.openStream()
+      if (this.#length > 0) this.openStream()
       return
     }
     try {
-      while (this.#queue.length > 0 && !stream.writableNeedsDrain) this.#sendNext(stream)
+      while (this.#length > 0 && !stream.writableNeedsDrain) this.#sendNext(stream)
     } catch {
       // The stream has closed. The next call opens a new one.
     }
@@ -82,11 +89,12 @@ export class Outbox {
   #sendNext(stream: Stream): void {
     const pieces: Uint8Array[] = []
     let size = 0
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+    const getQueue = (): QueuedMessage[] => (this.#queue.length > 0 ? this.#queue : this.#copies)
+    for (let next = getQueue()[0]; next !== undefined; next = getQueue()[0]) {
       const { envelope } = next
       const { bytes } = envelope
       if (size + bytes.byteLength > STREAM_WINDOW) break
-      this.#queue.shift()
+      getQueue().shift()
       this.#queuedBytes -= bytes.byteLength
       this.sent++
       pieces.push(encodeFrameHeader(HEADER_BYTES + bytes.byteLength), encodeEnvelopeHeader(envelope), bytes)
@@ -149,11 +157,12 @@ export class Outbox {
 
   #dropStale(): void {
     const cutoff = monotonicClock.now() - STALE_MS
-    while (this.#queue[0] !== undefined && this.#queue[0].at < cutoff) this.#drop()
+    for (const queue of [this.#queue, this.#copies])
+      while (queue[0] !== undefined && queue[0].at < cutoff) this.#drop(queue)
   }
 
-  #drop(): void {
-    const oldest = this.#queue.shift()
+  #drop(queue: QueuedMessage[]): void {
+    const oldest = queue.shift()
     if (oldest === undefined) return
     this.#queuedBytes -= oldest.envelope.bytes.byteLength
     this.dropped++

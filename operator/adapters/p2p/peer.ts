@@ -171,7 +171,7 @@ export class Peer {
       return
     }
     this.#activeLink?.markSent()
-    this.#outboxes.get(channel)?.push(envelope)
+    this.#outboxes.get(channel)?.push(envelope, { isCopy })
     if (!isUrgent || channel !== 'duty' || this.#spareLink === undefined) return
     this.#spareLink.markSent()
     this.#spareOutbox.push(envelope)

@@ -34,3 +34,21 @@ it('Outbox does not throw if the connection has just ended, and tries again', as
   outbox.openStream()
   assert.equal(newStream.mock.callCount(), 2)
 })
+
+it('Outbox sends a vote before the copies that were queued earlier', async (t) => {
+  stopClock(t)
+  const writes: Uint8Array[] = []
+  const stream = Object.assign(new EventTarget(), {
+    writeStatus: 'writable' as const,
+    send: (bytes: Uint8Array) => writes.push(bytes) > 0,
+  })
+  const outbox = new Outbox('duty')
+  const toEnvelope = (text: string) => ({ from: toProducerId(1), to: toProducerId(2), bytes: Buffer.from(text) })
+
+  for (const text of ['copy 1', 'vote 1', 'copy 2', 'vote 2'])
+    outbox.push(toEnvelope(text), { isCopy: text.startsWith('copy') })
+  outbox.switchTo(partialMock({ newStream: async () => partialMock(stream) }))
+  await nextTurn()
+
+  assert.match(Buffer.concat(writes).toString(), /vote 1.*vote 2.*copy 1.*copy 2/s)
+})
