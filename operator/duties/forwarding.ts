@@ -1,6 +1,6 @@
 // How urgent messages get past Byzantine relays (docs/decisions/0066-peers-and-relays.md). Two members without an open
 // port talk through two relays, and both relays may be Byzantine. So the "author" of such a message also signs a "copy",
-// and gives the copy to each member that it reaches directly. Those with an open port are "forwarders", and pass the
+// and gives the copy to each member with an open port that it reaches directly. These "forwarders" pass the
 // copy on once. One honest member with an open port then serves the whole cluster.
 import { hash } from 'node:crypto'
 import type { MemberIndex, Root, Slot } from '#common/ids.ts'
@@ -60,8 +60,8 @@ export class Forwarding {
     if (state === undefined) return
 
     const others = pool.members.map((_, index) => (index + 1) as MemberIndex).filter((member) => member !== pool.self)
-    const forwarders = others.filter((member) => this.#isDirect(pool, member))
-    const relayed = (replyTo === undefined ? others : [replyTo]).filter((member) => !forwarders.includes(member))
+    const forwarders = others.filter((member) => this.#isDirect(pool, member) && this.#hasOpenPort(pool, member))
+    const relayed = (replyTo === undefined ? others : [replyTo]).filter((member) => !this.#isDirect(pool, member))
     const to = state.budget.listAllowed(relayed, frame)
     if (to.length === 0 || forwarders.length === 0) return
     if (replyTo !== undefined && !state.budget.takeReply(getMessageId(frame, 0, replyTo))) return
@@ -98,7 +98,7 @@ export class Forwarding {
     // A member is either a forwarder or a recipient of a copy, so no copy travels more than two hops.
     if (isFromAuthor === copy.to.includes(pool.self)) return 'malformed'
     // A member without an open port needs its few direct connections for its own messages. Nobody else may fill them.
-    if (isFromAuthor && !this.#ports.network.hasOpenPort()) return undefined
+    if (isFromAuthor && !this.#hasOpenPort(pool, pool.self)) return undefined
 
     const [sender, author] = [this.#getState(duty, from), this.#getState(duty, copy.author)]
     if (sender === undefined || author === undefined) return 'no-such-duty'
@@ -150,6 +150,11 @@ export class Forwarding {
   #isDirect({ members }: DutyPool, member: MemberIndex): boolean {
     const producer = members[member - 1]
     return producer !== undefined && this.#ports.network.isDirect(producer)
+  }
+
+  #hasOpenPort({ members }: DutyPool, member: MemberIndex): boolean {
+    const producer = members[member - 1]
+    return producer !== undefined && this.#ports.network.hasOpenPort(producer)
   }
 
   /** Returns undefined if this node forwards nothing for the duty. */

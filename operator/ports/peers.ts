@@ -32,8 +32,8 @@ export type Peers = {
   send(to: ProducerId, channel: Channel, bytes: Uint8Array, options?: SendOptions): void
   /** Returns whether a producer is connected now, and without a relay. */
   isDirect(producer: ProducerId): boolean
-  /** Returns whether this node has registered an address at which others can dial it. */
-  hasOpenPort(): boolean
+  /** Returns whether a producer's node has registered an address at which others can dial it. */
+  hasOpenPort(producer: ProducerId): boolean
   /** Sets the only handler of a channel. Returns a function that removes it. */
   onMessage(channel: Channel, handler: MessageHandler): () => void
 }

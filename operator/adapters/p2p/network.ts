@@ -272,7 +272,10 @@ export async function startNetwork(options: NetworkOptions) {
       send: (to, channel, bytes, sendOptions) => {
         if (to !== self) send({ from: self, to, bytes }, channel, sendOptions)
       },
-      hasOpenPort: dialer.hasEndpoint,
+      hasOpenPort: (producer) =>
+        handlers.has(producer)
+          ? dialer.hasEndpoint()
+          : (peers.getRecipient(producer, monotonicClock.now())?.node.endpoints.length ?? 0) > 0,
       isDirect: (to) => handlers.has(to) || peers.getRecipient(to, monotonicClock.now())?.active?.direct === true,
       onMessage(channel, handler) {
         handlers.get(self)?.set(channel, handler)

@@ -84,7 +84,7 @@ export class SimNetwork {
       send: (to, _, bytes) => {
         if (isAlive() && reaches(to)) this.send(self, to, bytes)
       },
-      hasOpenPort: () => this.#hasOpenPort(self),
+      hasOpenPort: (producer) => this.#hasOpenPort(producer),
       isDirect: (to) => this.#hasOpenPort(self) || this.#hasOpenPort(to),
       onMessage: (_, handler) => {
         const guarded: Handler = (from, bytes) => {

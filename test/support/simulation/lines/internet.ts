@@ -176,7 +176,7 @@ export class Internet {
         this.#sentBefore.add(bytes)
         this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes, isUrgent))
       },
-      hasOpenPort: () => host.isOpen,
+      hasOpenPort: (producer) => this.#getHost(producer).isOpen,
       isDirect: (to) => this.#seemsUp(this.#getHost(to)) && (host.isOpen || this.#getHost(to).isOpen),
       onMessage(_, handler) {
         const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))

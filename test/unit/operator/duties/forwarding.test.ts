@@ -53,7 +53,7 @@ function createMember(self: MemberIndex, change: Partial<ForwardingPorts> = {}) 
   const { log, lines } = recordingLog()
   const { metrics, events } = recordingMetrics()
   const forwarding = new Forwarding({
-    network: { ...network, hasOpenPort: () => isOpen(self), isDirect: (to) => isOpen(self) || isOpen(to) },
+    network: { ...network, hasOpenPort: isOpen, isDirect: (to) => isOpen(self) || isOpen(to) },
     operatorKey: { sign: async (message) => sign(self, message) },
     verifyEcdsa,
     hasDuty: () => true,
@@ -126,6 +126,21 @@ describe('the author of a message', () => {
     author.broadcast(author.duty, createPass())
 
     assert.deepEqual(await author.listCopiesTo(ATTACKER), [])
+  })
+
+  it('gives its copy for an offline member only to members with an open port', async () => {
+    const { network, sent } = recordingNetwork(FORWARDER)
+    const author = createMember(FORWARDER, {
+      network: { ...network, hasOpenPort: isOpen, isDirect: (to: number) => to !== RECIPIENT },
+    })
+
+    author.broadcast(author.duty, createPass())
+    await settle()
+
+    assert.deepEqual(
+      sent.map(({ to }) => to),
+      [ATTACKER],
+    )
   })
 
   it('sends all originals while its signer hangs', () => {
