@@ -100,7 +100,8 @@ export class Forwarding {
     // A member without an open port needs its few direct connections for its own messages. Nobody else may fill them.
     if (isFromAuthor && !this.#hasOpenPort(pool, pool.self)) return undefined
 
-    const [sender, author] = [this.#getState(duty, from), this.#getState(duty, copy.author)]
+    const sender = this.#getState(duty, from)
+    const author = sender && this.#getState(duty, copy.author)
     if (sender === undefined || author === undefined) return 'no-such-duty'
     if (sender.hasForged) return 'forged-copy'
 

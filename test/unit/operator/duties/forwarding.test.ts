@@ -218,6 +218,14 @@ describe('a forwarder', () => {
     assert.deepEqual([forwarder.sent, forwarder.events], [[], ['messageDropped no-such-duty']])
   })
 
+  it('looks up an unknown duty only once for a copy', (t) => {
+    const hasDuty = t.mock.fn(() => false)
+
+    createMember(FORWARDER, { hasDuty }).receive(AUTHOR, createCopy())
+
+    assert.equal(hasDuty.mock.callCount(), 1)
+  })
+
   it('sends one recipient no more bytes than the budget of the author', () => {
     const forwarder = createMember(FORWARDER)
 
