@@ -10,7 +10,7 @@ const { privateKeyToAddress, signEcdsa, verifyEcdsa } = await import('#operator/
 const { root, settle } = await import('#test/support/operator/duties.ts')
 const { ceremonyFloods, openCeremony, openRotation, rotationFloods } = await import('./ceremonies.ts')
 const { depositFloods, openDeposit } = await import('./deposit.ts')
-const { dutyFloods, openDuties } = await import('./duties.ts')
+const { createForwardedCommits, dutyFloods, openDuties } = await import('./duties.ts')
 const { openPay, payFloods } = await import('./pay.ts')
 
 /** An eighth of a processor, in microseconds a second: what one peer may take. */
@@ -19,6 +19,8 @@ const MAX_MICROSECONDS = 125_000
 type Row = {
   readonly channel: Channel
   readonly flood: Flood<Uint8Array>
+  /** How many Byzantine members have signed the flood, if more than one. Each has a bound of its own. */
+  readonly authors?: number
   readonly open: (
     test: TestContext,
   ) => Promise<{ readonly receive: (bytes: Uint8Array) => void; readonly after?: () => Promise<void> }>
@@ -52,6 +54,10 @@ const listRows = (
 /** Every kind of message there is: the types of the floods see to it. */
 const ROWS: readonly (readonly [string, Row])[] = [
   ...listRows('duty', 'duty', openDutyRow, dutyFloods()),
+  [
+    'duty: copy: of five authors, with a bound for each',
+    { channel: 'duty', flood: createForwardedCommits(5), open: openDutyRow, authors: 5 },
+  ],
   ...listRows('ceremony', 'key generation', () => openCeremony(), ceremonyFloods()),
   ...listRows('ceremony', 'rotation', () => openRotation(), rotationFloods()),
   ...listRows('deposit', 'deposit', openDeposit, depositFloods()),
@@ -82,7 +88,7 @@ describe('the CPU work that one peer can cause is bounded, whatever it sends', (
       )
       assert.ok(estimateMicroseconds(done) > 0, 'nothing came')
       assert.ok(
-        estimateMicroseconds(done) <= MAX_MICROSECONDS,
+        estimateMicroseconds(done) <= MAX_MICROSECONDS * (row.authors ?? 1),
         `${estimateMicroseconds(done)} µs: ${JSON.stringify(done)}`,
       )
     })

@@ -209,6 +209,21 @@ function toCopy(
   return encodeCopyFrame(decodeDutyFrame(frame).instance, { ...copy, signature })
 }
 
+/** Commits of several Byzantine authors, through one forwarder. Each costs two checks: of the copy and of the commit. */
+export function createForwardedCommits(authors: number): Flood<Uint8Array> {
+  const floods = Array.from({ length: authors * POOLS }, (_, at): Flood<Uint8Array> => {
+    const author = THIRD + Math.floor(at / POOLS)
+    const instance = instanceAt(at, DUTY_CODES.attestation)
+    const { commit } = qbftFloods(DOMAIN, instance, 128, author)
+    return (count) => toCopy(encodeQbftFrame(instance, commit(count)), { author, to: SELF })
+  })
+  return (at) => {
+    const flood = floods[at % floods.length]
+    if (flood === undefined) throw new Error('no such author')
+    return flood(Math.floor(at / floods.length))
+  }
+}
+
 /** What a member can send on the duty channel. */
 export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
   const createFloods = (duty: number, valueBytes: number) =>
@@ -228,7 +243,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
     copy: (at) => toCopy(prepare(at), { author: PEER, to: THIRD + (at % (SIZE - THIRD)) }),
     'copy: forged': (at) => toCopy(prepare(at), { author: THIRD, to: SELF, signer: PEER }),
     'copy: replayed': (at) => toCopy(prepare(at % POOLS), { author: THIRD, to: SELF }),
-    'copy: of an accomplice': (at) => toCopy(prepare(at), { author: THIRD, to: SELF }),
+    'copy: of an accomplice': createForwardedCommits(1),
     'attestation: prepare': prepare,
     'attestation: proposal': of(attestations, DUTY_CODES.attestation, 'proposal'),
     'attestation: commit': of(attestations, DUTY_CODES.attestation, 'commit'),

@@ -32,6 +32,7 @@ export function qbftFloods(
   domainSeparator: Root,
   instance: QbftInstance,
   valueBytes: number,
+  author = PEER,
 ): Readonly<Record<QbftKind, Flood<QbftMessage>>> {
   const by = (
     sender: number,
@@ -60,16 +61,16 @@ export function qbftFloods(
   )
   const almost = [
     ...proof.slice(1),
-    { ...by(PEER, { type: 'commit', round: 1, value: computeValueRoot(agreed) }), signature: FORGED },
+    { ...by(author, { type: 'commit', round: 1, value: computeValueRoot(agreed) }), signature: FORGED },
   ]
   return {
-    prepare: (at) => toMessage(by(PEER, { type: 'prepare', round: roundAt(at), value: rootAt(at) })),
+    prepare: (at) => toMessage(by(author, { type: 'prepare', round: roundAt(at), value: rootAt(at) })),
     proposal: (at) => ({
-      ...toMessage(by(PEER, { type: 'prepare', round: 1, value: computeValueRoot(valueAt(at)) })),
+      ...toMessage(by(author, { type: 'prepare', round: 1, value: computeValueRoot(valueAt(at)) })),
       value: valueAt(at),
     }),
-    commit: (at) => toMessage(by(PEER, { type: 'commit', round: roundAt(at), value: rootAt(at) })),
-    'round-change': (at) => toMessage(by(PEER, { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT })),
+    commit: (at) => toMessage(by(author, { type: 'commit', round: roundAt(at), value: rootAt(at) })),
+    'round-change': (at) => toMessage(by(author, { type: 'round-change', round: roundAt(at + 1), value: ZERO_ROOT })),
     decided: () => ({ kind: 'decided', proof: almost, value: agreed }),
   }
 }
