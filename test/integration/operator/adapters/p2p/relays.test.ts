@@ -48,6 +48,15 @@ async function line(t: TestContext, endpoint: string, pass: (forward: () => void
 }
 
 describe('nodes without an open port', { concurrency: true }, () => {
+  it('are told apart from those with one, by themselves and by their peers', async (t) => {
+    const [hidden, open] = await startTestNetwork(t, ['hidden', 'open'], [[1, 2]])
+
+    await until('a connection', () => hidden.isDirect(open.self) && open.isDirect(hidden.self), SLOW_MS)
+
+    for (const peer of [hidden, open])
+      assert.deepEqual([peer.hasOpenPort(hidden.self), peer.hasOpenPort(open.self)], [false, true])
+  })
+
   it('connect through two members that have one', async (t) => {
     const [a, b, ...open] = await startTestNetwork(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]])
     assert.deepEqual([a.node.addresses(), a.node.hasEndpoint(), open[0]?.node.hasEndpoint()], [[], false, true])
