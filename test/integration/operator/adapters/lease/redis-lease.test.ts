@@ -98,6 +98,24 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     assert.ok((await acquired) > 0)
   })
 
+  it('renews the lease while its beacon node fails for a moment', async (test) => {
+    const { url } = await startTestRedis(test)
+    const evaluate = test.mock.method(Redis.prototype, 'eval')
+    let hasNode = true
+    const renewals: number[] = []
+    const noteRenewals = (): boolean => {
+      if (!hasNode) renewals.push(evaluate.mock.callCount())
+      return hasNode
+    }
+    await leaseAt(test, url, 600).take({ canWork: noteRenewals }, signal)
+
+    evaluate.mock.resetCalls()
+    hasNode = false
+    await until('the time of a whole lease is over', () => renewals.length >= 6)
+
+    assert.deepEqual(renewals.slice(0, 6), [0, 1, 2, 3, 4, 5])
+  })
+
   it('moves the lease only to a standby that has been healthier for a while', async (test) => {
     const { url } = await startTestRedis(test)
     await leaseAt(test, url, 12_000).take({ canWork, isHealthy: () => false }, signal)
