@@ -79,7 +79,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
 
   it('a disk that is rolled back by less than a minute is noticed, and a plain restart costs nothing', async () => {
     const earlier = await copy()
-    assert.doesNotMatch(readLog(member), /records may be out of date/)
+    assert.doesNotMatch(readLog(member), /skips the rest of this epoch/)
     const later = cluster.slotNow() + 8
     await cluster.eventually(async () => cluster.slotNow() >= later || undefined)
     await stop(member)

@@ -78,8 +78,8 @@ export async function resume(
     heartbeatSlot > Math.max(oldestRecentSlot, 0)
       ? `slot ${heartbeatSlot}, in which peers heard this operator`
       : 'the last minute'
-  const reason = `no record of ${missing}, or the machine has started again: the data directory may be an old copy`
-  log.info('slashing protection records may be out of date: signing resumes with later slots and epochs', {
+  const reason = `the signer has no record of ${missing}, or the machine has rebooted`
+  log.info('slashing protection skips the rest of this epoch, as it does after any pause or reboot', {
     reason,
     slot,
     attestsFromEpoch: vote.targetEpoch + 1,
