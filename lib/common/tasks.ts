@@ -14,6 +14,12 @@ export type TaskInfo = {
 /** How a run has ended. A skipped run proves nothing, so it does not make up for an earlier failure. */
 export type TaskOutcome = 'succeeded' | 'skipped' | { readonly failure: string }
 
+/**
+ * The kinds into which a task sorts the outcomes that it returns instead of throwing. Only this machine's failure fails
+ * the task. A wait is proper, for example during a slashing pause.
+ */
+export type OutcomeKind = 'success' | 'own failure' | 'cluster failure' | 'wait'
+
 /** Takes the runs of tasks. */
 export type TaskReporter = {
   /** Reports the start of a run. Returns the function that reports its end. */

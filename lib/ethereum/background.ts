@@ -1,6 +1,6 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
-import type { TaskInfo } from '#common/tasks.ts'
+import type { TaskInfo, TaskOutcome } from '#common/tasks.ts'
 import { ChainError } from '#rpc/errors.ts'
 
 /** Returns whether a transaction was not sent because of the gas limits. The gas budget has logged that already. */
@@ -30,16 +30,18 @@ export type TaskOptions = TaskInfo & {
 /**
  * Runs `work` as one run of a task, and reports how it ends. So a task that keeps failing or hangs shows in the
  * operator's status, whatever the cause.
+ * @param judge sorts the result, if `work` can return without having done its job
  * @throws The error of `work`.
  */
 export async function trackTask<T>(
   { log, signal, describeError = getErrorMessage, ...task }: TaskOptions,
   work: () => T | Promise<T>,
+  judge: (result: T) => TaskOutcome = (result) => (result === SKIPPED ? 'skipped' : 'succeeded'),
 ): Promise<T> {
   const end = log.tasks?.begin(task)
   try {
     const result = await work()
-    end?.(result === SKIPPED ? 'skipped' : 'succeeded')
+    end?.(judge(result))
     return result
   } catch (error) {
     end?.(signal?.aborted || isHeldBack(error) ? 'skipped' : { failure: describeError(error) })

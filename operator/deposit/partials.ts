@@ -13,6 +13,7 @@ export class DepositPartials {
   readonly #scheme: ThresholdScheme
   readonly #onCulprit: (member: MemberIndex) => void
   readonly #latest = new Map<MemberIndex, DepositMessage>()
+  #signers: readonly MemberIndex[] = []
   /** Resumes the `combine` call that is waiting for partial signatures. */
   #onMessage: (() => void) | undefined
 
@@ -24,6 +25,11 @@ export class DepositPartials {
   receive(from: MemberIndex, message: DepositMessage): void {
     this.#latest.set(from, message)
     this.#onMessage?.()
+  }
+
+  /** Returns the members that have signed the root of the last `combine` call, without those known to have forged. */
+  listSigners(): readonly MemberIndex[] {
+    return this.#signers
   }
 
   /**
@@ -46,6 +52,7 @@ export class DepositPartials {
         received.set(member, undefined)
         this.#onCulprit(member)
       }
+      this.#signers = usable.map(({ index }) => index).filter((index) => !culprits.includes(index))
       if (signature === undefined) return
       this.#onMessage = undefined
       resolve(signature)

@@ -10,6 +10,7 @@ import { POOL_STAGES } from '#client/stages.ts'
 import type { Clock } from '#common/clock.ts'
 import type { BlsSignature, Gwei, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
+import type { OutcomeKind } from '#common/tasks.ts'
 import { sleep } from '#common/time.ts'
 import { type ChainFollower, type Contracts, DEADLINE_URGENCY } from '#contracts/ports.ts'
 import { getSlotAt, getSlotStartTime, type SlotSchedule, slotsToMs } from '#ethereum/spec/slots.ts'
@@ -36,7 +37,7 @@ export const DEPOSIT_GAS_LIMIT = 1_500_000n
 
 /** The ways in which a deposit try can end for this member, each with its text for the log. */
 export const DEPOSIT_OUTCOMES = {
-  'no block': "the slot's block did not come in time",
+  'no block': 'the execution client did not get a block within its slot. If that lasts, run "openpools doctor"',
   'price not current': 'the price is stale, a slashing pause is active, or the network has wound down',
   'unsafe fork': 'a beacon node schedules a fork that may ignore the deposit, or no fork schedule has been read yet',
   'too few partials': 'too few members have signed in time',
@@ -47,6 +48,22 @@ export const DEPOSIT_OUTCOMES = {
   failed: 'this node has failed: see its log',
 } as const
 export type DepositOutcome = keyof typeof DEPOSIT_OUTCOMES
+
+/**
+ * Whose doing each outcome is. A slot can be empty for everybody, but a task becomes a finding only after failing for
+ * epochs, and then this machine's execution client gets its blocks too late.
+ */
+export const DEPOSIT_OUTCOME_KINDS: Readonly<Record<DepositOutcome, OutcomeKind>> = {
+  'no block': 'own failure',
+  'unsafe fork': 'wait',
+  'price not current': 'wait',
+  'too few partials': 'cluster failure',
+  signed: 'success',
+  'too late': 'wait',
+  missed: 'wait',
+  deposited: 'success',
+  failed: 'own failure',
+}
 
 export type DepositPorts = {
   readonly self: ProducerId

@@ -2,6 +2,7 @@ import { findMemberIndex } from '#client/cluster.ts'
 import type { Pool } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Epoch, MemberIndex, PoolId, ProducerId } from '#common/ids.ts'
+import type { TaskOutcome } from '#common/tasks.ts'
 import { raceAbort } from '#common/time.ts'
 import { logFailure, startTask, trackTask } from '#ethereum/background.ts'
 import { getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
@@ -9,6 +10,7 @@ import { decodeDepositMessage } from '../protocol/messages/deposit.ts'
 import { hashPublicShares } from '../protocol/messages/public-shares.ts'
 import { DepositPartials } from './partials.ts'
 import {
+  DEPOSIT_OUTCOME_KINDS,
   DEPOSIT_OUTCOMES,
   type DepositOutcome,
   type DepositPorts,
@@ -26,11 +28,14 @@ export type DepositProgress = {
   readonly tries: number
   /** How the last try for this pool has ended. Null before the first. */
   readonly last: DepositOutcome | null
+  /** The producers that had not signed when this member last tried to send. Empty if enough had signed. */
+  readonly silent: readonly ProducerId[]
 }
 
 type WaitingPool = DepositSeat & {
   tries: number
   last: DepositOutcome | null
+  silent: readonly ProducerId[]
   /** How many transactions this member has sent, and the first slot in which it may send the next. */
   sent: number
   backoffUntil: number
@@ -38,6 +43,15 @@ type WaitingPool = DepositSeat & {
 
 /** Outcomes that are logged as a warning. */
 const WARNED_OUTCOMES: ReadonlySet<DepositOutcome> = new Set(['unsafe fork', 'price not current', 'too few partials'])
+
+/**
+ * Any outcome but an own failure counts as a success. If waits were skipped instead, the few empty slots of a long pause
+ * would add up to a lasting failure.
+ */
+const toTaskOutcome = (outcome: DepositOutcome | undefined): TaskOutcome =>
+  outcome !== undefined && DEPOSIT_OUTCOME_KINDS[outcome] === 'own failure'
+    ? { failure: DEPOSIT_OUTCOMES[outcome] }
+    : 'succeeded'
 
 /**
  * Makes the beacon chain deposit of each new pool in which this producer is a member, from `start` until the signal
@@ -66,7 +80,7 @@ export class DepositService {
   /** Returns how far a pool has come. Undefined unless it waits, and this producer can sign. */
   getProgress(poolId: PoolId): DepositProgress | undefined {
     const waiting = this.#waiting.get(poolId)
-    return waiting && { tries: waiting.tries, last: waiting.last }
+    return waiting && { tries: waiting.tries, last: waiting.last, silent: waiting.silent }
   }
 
   #receive(from: ProducerId, bytes: Uint8Array): void {
@@ -110,7 +124,7 @@ export class DepositService {
     const waiting = poolId && this.#waiting.get(poolId)
     if (!poolId || !waiting) return
     const task = { log, name: 'depositing', mayWait: true, signal }
-    const outcome = await trackTask(task, () => this.#tryDeposit(waiting, slot, turn)).catch(
+    const outcome = await trackTask(task, () => this.#tryDeposit(waiting, slot, turn), toTaskOutcome).catch(
       (error: unknown): DepositOutcome => {
         logFailure(log.child({ poolId }), 'depositing', signal)(error)
         return 'failed'
@@ -142,6 +156,9 @@ export class DepositService {
     const senders = selectSenders({ poolId, members, slot, tries: ++waiting.tries })
     if (!senders.includes(ports.self) || slot < waiting.backoffUntil) return 'signed'
     const signature = await withinSlot(combine(turn))
+    const signers = waiting.partials.listSigners()
+    waiting.silent =
+      signature === undefined ? members.filter((_, at) => !signers.includes((at + 1) as MemberIndex)) : []
     if (signature === undefined) return 'too few partials'
     // The backoff starts before the outcome is known, because a transaction may stay pending for many blocks.
     waiting.backoffUntil = slot + getBackoffSlots(++waiting.sent)
@@ -178,6 +195,7 @@ export class DepositService {
         partials: new DepositPartials(scheme, warnOfBadPartial),
         tries: 0,
         last: null,
+        silent: [],
         sent: 0,
         backoffUntil: 0,
       },

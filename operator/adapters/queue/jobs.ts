@@ -34,7 +34,11 @@ export function createJobRunner(
   const tryOnce = async (job: Job): Promise<JobOutcome | 'failed'> => {
     try {
       const task = { log, name: `the jobs of the queue ${queue}`, isOptional: true, mayWait: true, signal }
-      const outcome = await trackTask(task, () => handler(job, signal))
+      const outcome = await trackTask(
+        task,
+        () => handler(job, signal),
+        ({ done }) => (done ? 'succeeded' : 'skipped'),
+      )
       if (!outcome.done)
         log.debug('job waits', { queue, id: job.id, reason: outcome.reason, retryInMs: outcome.retryInMs })
       return outcome
