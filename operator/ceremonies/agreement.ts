@@ -13,6 +13,7 @@ import {
   type QbftMessage,
   type StatementMessage,
 } from '../protocol/qbft/types.ts'
+import { listMemberIndices } from './attempts.ts'
 import { EarlyMessages } from './early-messages.ts'
 import { getFaultLogLevel } from './faults.ts'
 import type { Ceremony, CeremonyPorts } from './types.ts'
@@ -58,6 +59,8 @@ export type AgreementOptions = {
   readonly isValid: (value: Uint8Array, justified: boolean) => boolean
   /** Called when a round begins, before this node proposes. */
   readonly onRound?: (round: number) => void
+  /** Called with the other members that have sent nothing in the current round, whenever they may have changed. */
+  readonly onSilent?: (members: readonly MemberIndex[]) => void
 }
 
 /**
@@ -75,6 +78,9 @@ export class Agreement {
   readonly #decided = Promise.withResolvers<Uint8Array>()
   /** Members that have sent a DECIDED message with an invalid proof. Their further ones are not verified. */
   readonly #invalidDeciders = new Set<MemberIndex>()
+  /** The last round in which each member has sent a message. It is not verified, and only shown in the status. */
+  readonly #lastRounds = new Map<MemberIndex, number>()
+  #round = 0
   #decision: DecidedMessage | undefined
   /** This node's statements in its current round. */
   #ownStatements: readonly StatementMessage[] = []
@@ -130,6 +136,8 @@ export class Agreement {
         }),
       onRound: (round) => {
         if (round > 1) log.info('round change in an agreement', { ...instance, round })
+        this.#round = round
+        this.#reportSilent()
         this.#runInSession(() => options.onRound?.(round))
         this.#propose()
       },
@@ -165,6 +173,11 @@ export class Agreement {
   }
 
   receive(from: MemberIndex, message: QbftMessage): void {
+    if (message.kind === 'statement' && message.signed.round > (this.#lastRounds.get(from) ?? 0)) {
+      this.#lastRounds.set(from, message.signed.round)
+      this.#reportSilent()
+    }
+
     if (this.#started) this.#step(() => this.#session.receive(from, message))
     else if (message.kind === 'decided') this.#receiveDecision(from, message)
     else this.#earlyMessages.receive(from, message)
@@ -186,6 +199,13 @@ export class Agreement {
   close(): void {
     this.#cancelResend()
     this.#session.close()
+  }
+
+  #reportSilent(): void {
+    if (!this.#started || this.#decision !== undefined) return
+    const { size, self } = this.#options.run.ceremony.context
+    const others = listMemberIndices(size).filter((member) => member !== self)
+    this.#options.onSilent?.(others.filter((member) => (this.#lastRounds.get(member) ?? 0) < this.#round))
   }
 
   /** Schedules the resending of a new own message, together with the earlier ones of its round. */

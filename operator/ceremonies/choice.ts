@@ -38,7 +38,7 @@ export function findChosen(choice: Choice, candidates: readonly Candidate[]): re
  * Messages are buffered from this call on. The returned function starts to vote, and resolves with the choice.
  */
 export function prepareAgreement(run: AttemptRun, { context, verified, early }: ChoiceInputs): () => Promise<Choice> {
-  const { ports, ceremony, session, signal } = run
+  const { ports, ceremony, session, progress, signal } = run
   const signers = { operators: ceremony.members.map(({ operator }) => operator), verifyEcdsa: ports.verifyEcdsa }
   const getLeader = createLeaderSchedule(getQbftInstance(context), context.size)
 
@@ -85,6 +85,9 @@ export function prepareAgreement(run: AttemptRun, { context, verified, early }: 
       return own && encodeChoice(context, own)
     },
     isValid,
+    onSilent: (members) => {
+      if (progress.state.stage === 'agree') progress.setWaitingFor(members)
+    },
     onRound: (round) => {
       // If this node leads a later round, it first resends the dealings that it is going to propose. A member that has
       // restarted may have lost them, and could not vote for the proposal.

@@ -89,10 +89,13 @@ export class Progress {
   /** Returns a text that says why the attempt has no result. */
   describeFailure(): string {
     const { stage, waitingFor } = this.#stageState
+    // After its dealing, a member that only hands the key over waits for the results of the next cluster.
+    const awaited =
+      AWAITED_BY_STAGE[stage === 'deal' && this.#ceremony.context.receiver === undefined ? 'result' : stage]
     const missing =
       waitingFor.length === 0
         ? []
-        : [`no ${AWAITED_BY_STAGE[stage]} of member${waitingFor.length > 1 ? 's' : ''} ${waitingFor.join(', ')}`]
+        : [`no ${awaited} of member${waitingFor.length > 1 ? 's' : ''} ${waitingFor.join(', ')}`]
     const faults = this.#faults.listFaults().map(({ rule, reason }) => `${reason} (${rule})`)
     const timeoutText =
       stage === 'publish' || stage === 'confirm'
