@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { getDataDirFlags, getNetworkFlags, getOwnerFlags } from './cli-flags.ts'
@@ -80,13 +80,19 @@ export async function createOperator(input: {
     '--json',
   ])
   const [p2pPort = 0, httpPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 2 })
+  const home = input.createHome?.(p2pPort) ?? LOOPBACK.createHome(1, { port: p2pPort, isOpen: true })
+
+  // With these settings, `openpools status --data-dir` finds the operator.
+  const settings = `OPENPOOLS_HTTP_HOST=${home.host}\nOPENPOOLS_HTTP_PORT=${httpPort}\n`
+  appendFileSync(join(dataDir, 'settings.env'), settings, { mode: 0o600 })
+
   return {
     name: input.name,
     owner: input.owner,
     dataDir,
     p2pPort,
     httpPort,
-    home: input.createHome?.(p2pPort) ?? LOOPBACK.createHome(1, { port: p2pPort, isOpen: true }),
+    home,
     producerId: 0,
     producerIds: [],
     process: undefined,
@@ -144,12 +150,24 @@ export async function leaveNetwork(
   ])
 }
 
-const getLogFile = ({ dataDir }: Operator): string => join(dataDir, 'operator.log')
+const getLogFile = ({ dataDir }: Pick<Operator, 'dataDir'>): string => join(dataDir, 'operator.log')
 
 /** Returns whether an operator has logged an attestation as done, which it does only after signing with its share. */
 export function hasSignedAttestation(operator: Operator, poolId: number, slot: number): boolean {
   const lines = readFileSync(getLogFile(operator), 'utf8').split('\n')
   return lines.some((line) => line.includes('"duty done"') && line.includes(`"${poolId}/${slot}/attestation"`))
+}
+
+/**
+ * An operator survives an error that nothing has handled, so only its log shows the bug.
+ * @throws Error with the first such line.
+ */
+export function assertNoUnhandledError(operators: readonly Pick<Operator, 'name' | 'dataDir'>[]): void {
+  for (const operator of operators.filter((each) => existsSync(getLogFile(each)))) {
+    const lines = readFileSync(getLogFile(operator), 'utf8').split('\n')
+    const line = lines.find((text) => text.includes('unhandled error'))
+    if (line !== undefined) throw new Error(`${operator.name} has logged an unhandled error: ${line}`)
+  }
 }
 
 export type Watchers = { readonly processes: Processes; readonly memory: MemoryWatch; readonly exits: ProcessExits }

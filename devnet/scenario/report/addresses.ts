@@ -16,7 +16,7 @@ export function formatNetworkExportLine({ executionUrl, beaconUrl, registry }: E
   return formatExportLine({ rpcUrl: executionUrl, beaconUrl, registry, keyFile })
 }
 
-/** Returns the operator that the hints tell users to watch. It is never chosen to leave. */
+/** Returns the operator that the hints tell users to watch. It is never chosen to leave or to be killed. */
 export function getWatchedOperator<T>(operators: readonly T[]): T {
   const last = operators.at(-1)
   if (last === undefined) throw new Error('expected an operator, found none')
@@ -27,3 +27,7 @@ export function getWatchedOperator<T>(operators: readonly T[]): T {
 export function formatWatchCommand({ name, httpPort, home }: Operator): string {
   return `${name}  ./openpools status --url http://${home.host}:${httpPort}`
 }
+
+/** Returns the address of an operator's status page, on which the killed operator falls silent and returns. */
+export const formatStatusPageLine = ({ httpPort, home }: Operator): string =>
+  `status page http://${home.host}:${httpPort}  (open it now, to watch who signs)`

@@ -1,5 +1,6 @@
 import type { Departure, DutyResults, OnEthereum, Stage, WithPools } from '../context.ts'
 import { fetchStatus, type Operator, startOperator } from '../operators.ts'
+import { getWatchedOperator } from '../report/addresses.ts'
 import { until } from '../wait.ts'
 import { listBlockLeaders } from '../watch/leaders.ts'
 import { describeAttestation } from './attestation.ts'
@@ -42,16 +43,26 @@ function countRoundChangesSince(before: ReadonlyMap<string, number>, now: Readon
 }
 
 /**
- * Returns the operator that is first in line to build the next block of one of the pools, skipping blocks that the
- * leaving operator leads. Undefined if there is no such block in this epoch or the next.
+ * Returns the operators that may be killed: those with a seat, except the leaving operator and the operator whose status
+ * page the user watches. Those that share a pool with the watched operator come first, because its page shows them.
  */
-async function findNextBlockLeader({
-  beacon,
-  pools,
-  operators,
-  slotsPerEpoch,
-  leaver,
-}: Context): Promise<Operator | undefined> {
+function listCandidates({ pools, operators, leaver }: Context): readonly Operator[] {
+  const watched = getWatchedOperator(operators)
+  const listPools = ({ producerIds }: Operator) =>
+    pools.filter(({ members }) => producerIds.some((id) => members.includes(id)))
+  const seated = operators.filter(
+    (operator) => operator !== leaver && operator !== watched && listPools(operator).length > 0,
+  )
+  const visible = seated.filter((operator) => listPools(operator).some((pool) => listPools(watched).includes(pool)))
+  return [...new Set([...visible, ...seated])]
+}
+
+/**
+ * Returns the candidate that is first in line to build the next block of one of the pools. Undefined if no candidate
+ * leads a block in this epoch or the next.
+ */
+async function findNextBlockLeader(context: Context): Promise<Operator | undefined> {
+  const { beacon, pools, slotsPerEpoch } = context
   const head = (await beacon.header('head'))?.slot ?? 0
   // The duties of later epochs are not known yet.
   const epoch = Math.floor(head / slotsPerEpoch)
@@ -60,14 +71,8 @@ async function findNextBlockLeader({
     pools,
     proposers.filter(({ slot }) => slot >= head + SLOTS_TO_KILL),
   )
-  const leader = leaders.find((leader) => !leaver?.producerIds.includes(leader))
-  return operators.find(({ producerIds }) => producerIds.some((id) => id === leader))
-}
-
-/** Returns an operator that is a member of some cluster. */
-function findSeatedOperator({ pools, operators, leaver }: Context): Operator | undefined {
-  const seated = new Set(pools.flatMap(({ members }) => members))
-  return operators.find((operator) => operator !== leaver && operator.producerIds.some((id) => seated.has(id)))
+  const candidates = listCandidates(context)
+  return leaders.flatMap((leader) => candidates.filter(({ producerIds }) => producerIds.includes(leader)))[0]
 }
 
 const getHeadSlot = ({ heads }: Context): number => heads.latest?.slot ?? 0
@@ -75,7 +80,7 @@ const getHeadSlot = ({ heads }: Context): number => heads.latest?.slot ?? 0
 function chooseVictim(context: Context, signal: AbortSignal): Promise<Operator> {
   const lastSlotToWait = getHeadSlot(context) + WAIT_FOR_BLOCK_EPOCHS * context.slotsPerEpoch
   return until(async () => {
-    if (!context.profile.killsBlockLeader || getHeadSlot(context) > lastSlotToWait) return findSeatedOperator(context)
+    if (!context.profile.killsBlockLeader || getHeadSlot(context) > lastSlotToWait) return listCandidates(context)[0]
     context.screen.status('waiting for a block of one of the pools, whose leader will be killed')
     // Duties count only from some epochs after the activation, and this block must count.
     const isCounting = context.duties.counts(getHeadSlot(context)).attestations.due > 0

@@ -5,6 +5,9 @@ import { ProtectionLostError } from '#operator/signer/errors.ts'
 import type { ProcessLog } from '../log.ts'
 import { hasTerminal } from '../unix-process.ts'
 
+/** The stories of `npm start` fail if an operator logs this. */
+export const UNHANDLED_ERROR = 'unhandled error: the operator keeps running, but please report this bug'
+
 /** Milliseconds in which everything has to stop after a signal. */
 const STOP_TIMEOUT_MS = 1_500
 
@@ -63,8 +66,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
     const data = { reason: getErrorMessage(error), stack: error instanceof Error ? error.stack : undefined }
     // Interrupted work may fail in any way.
     if (controller.signal.aborted) log.debug('interrupted', data)
-    else if (!(error instanceof ProtectionLostError))
-      log.error('unhandled error: the operator keeps running, but please report this bug', data)
+    else if (!(error instanceof ProtectionLostError)) log.error(UNHANDLED_ERROR, data)
     else {
       log.fatal('ending: nothing can be signed without the slashing protection records', data)
       stopAndExit('slashing protection records lost', 1)
