@@ -36,3 +36,12 @@ export function formatDuration(ms: number): string {
 /** Escapes control and format characters, with which a stranger's text could rewrite a terminal or reverse a line. */
 export const escapeControls = (text: string): string =>
   text.replace(/[\p{Cc}\p{Cf}]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
+
+export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
+/** Names things by their ids, in ascending order: "pool 4", "producers 6, 31, 40", "pools 1, 2 and 7 more". */
+export function formatIds(noun: string, ids: readonly number[], max = 16): string {
+  const sorted = [...new Set(ids)].sort((a, b) => a - b)
+  const rest = sorted.length > max ? ` and ${sorted.length - max} more` : ''
+  return `${noun}${sorted.length === 1 ? '' : 's'} ${sorted.slice(0, max).join(', ')}${rest}`
+}

@@ -14,6 +14,11 @@ export type ProcessLog = Log & {
   fatal(message: string, data?: LogData): void
   /** Resolves when all lines are written, or after `FLUSH_TIMEOUT_MS`. Never rejects. */
   flush(): Promise<void>
+  /**
+   * While a node is down, all work fails in every slot. A warning with a `reason` is then written only once, and its
+   * repetitions at the level `debug`. Warnings that accuse a member have a `producer`, and are never folded.
+   */
+  foldWarnings(isNodeDown: boolean): void
   /** Switches between the configured level and `debug`. Returns the new level. */
   toggleDebug(): LogLevel
 }
@@ -37,6 +42,7 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
   const formatEntry = format === 'text' ? formatText : formatJson
   let minLevel = level
   let dropped = 0
+  let outage: { readonly warnings: Set<string>; repeats: number } | undefined
   const tasks = new TaskMonitor(() => performance.now())
 
   const write = (entry: Entry): void => {
@@ -60,10 +66,17 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
       if (SEVERITIES.indexOf(severity) < SEVERITIES.indexOf(minLevel)) return
       write({ level: severity, time: new Date(), msg, data: { ...bindings, ...data } })
     }
+  const isRepeat = (msg: string, data: LogData = {}): boolean => {
+    if (outage === undefined || !('reason' in data) || 'producer' in data) return false
+    const isKnown = outage.warnings.has(msg)
+    outage.warnings.add(msg)
+    if (isKnown) outage.repeats++
+    return isKnown
+  }
   const createChild = (bindings: LogData): Log => ({
     debug: createWriter('debug', bindings),
     info: createWriter('info', bindings),
-    warn: createWriter('warn', bindings),
+    warn: (msg, data) => createWriter(isRepeat(msg, data) ? 'debug' : 'warn', bindings)(msg, data),
     error: createWriter('error', bindings),
     child: (more) => createChild({ ...bindings, ...more }),
     tasks: {
@@ -86,6 +99,11 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
           resolve()
         })
       }),
+    foldWarnings(isNodeDown) {
+      if (!isNodeDown && outage?.repeats)
+        createWriter('info', {})('repeated warnings were left out while a node was down', { lines: outage.repeats })
+      outage = isNodeDown ? (outage ?? { warnings: new Set(), repeats: 0 }) : undefined
+    },
     toggleDebug() {
       minLevel = minLevel === level ? 'debug' : level
       return minLevel

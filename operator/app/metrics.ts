@@ -1,14 +1,18 @@
 import { FunctionFragment } from 'ethers'
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client'
 import { CONTRACTS, getInterface } from '#client/contracts.ts'
+import { findEarliestPayment } from '#client/operator/answers.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
+import { CLUSTER_STATES, STOP_VERDICTS } from '#client/operator/status.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { ProducerId } from '#common/ids.ts'
 import { DEPOSIT_OUTCOMES, type DepositOutcome } from '../deposit/pipeline.ts'
 import { DROP_REASONS, type DutyMetrics, type ProposedBlock } from '../duties/metrics.ts'
 import { STAGES } from '../duties/pipeline.ts'
 import { DUTY_CODES } from '../duties/types.ts'
-import { FINDINGS } from './health/findings.ts'
+import { FINDINGS, getSeverity } from './health/findings.ts'
+import { listSilentOthers } from './status/clusters.ts'
+import { MAX_COUNTED_DUTIES } from './status/duty-statistics.ts'
 import type { OperatorStatus } from './status.ts'
 
 /**
@@ -18,6 +22,8 @@ const DURATION_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2, 4, 8, 
 const INCLUSION_BUCKETS = [1, 2, 3, 4, 8, 16, 32]
 /** How many of the latest proposed blocks get their own series. */
 const MAX_EXPORTED_BLOCKS = 32
+/** How many pools, and how many silent producers, get their own series. The worst come first. */
+const MAX_EXPORTED_IDS = 32
 
 export type NodeMetrics = {
   /** Returns the duty metrics of one producer. */
@@ -39,12 +45,14 @@ export function createMetrics(registry: Registry = new Registry()): NodeMetrics 
   // By default the event loop's lag is sampled every 10 ms, which wakes an idle process 1,200 times in a slot.
   collectDefaultMetrics({ register: registry, prefix: 'openpools_', eventLoopMonitoringPrecision: 100 })
   const updateGauges = createGauges(registry)
+  const updateAnswers = createAnswerGauges(registry)
   return {
     forProducer: createDutyMetrics(registry),
     ...createUpkeepMetrics(registry),
     ...createDepositMetrics(registry),
     expose(status) {
       updateGauges(status)
+      updateAnswers(status)
       return registry.metrics()
     },
   }
@@ -196,17 +204,28 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
     INCLUSION_BUCKETS,
   )
 
+  // Each seat of a pool reports the same verdict of the chain.
+  const judged = new BoundedMap<string, true>(MAX_COUNTED_DUTIES)
+  const isFirstVerdict = (id: string): boolean => {
+    const isFirst = !judged.has(id)
+    judged.set(id, true)
+    return isFirst
+  }
+
   // Histograms have no `producer` label, which would multiply their many buckets.
   const shared = {
     stage: (type, name, ms) => stage.observe({ type, stage: name }, ms / 1000),
     latency: (type, ms) => latency.observe({ type }, ms / 1000),
     decided: (type, round) => decided.inc({ type, round: round > 1 ? 'later' : 'first' }),
-    included(type, slots) {
+    included(type, slots, id) {
+      if (!isFirstVerdict(id)) return
       onChain.inc({ type, included: 'yes' })
       distance.observe({ type }, slots)
     },
     proposed: createBlockMetrics(registry),
-    notIncluded: (type) => onChain.inc({ type, included: 'no' }),
+    notIncluded(type, id) {
+      if (isFirstVerdict(id)) onChain.inc({ type, included: 'no' })
+    },
     messageDropped: (reason) => dropped.inc({ reason }),
   } satisfies Partial<DutyMetrics>
   return (producer) => {
@@ -226,12 +245,62 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
   }
 }
 
+const toSeconds = (ms: number | null | undefined): number => (ms ?? Number.NaN) / 1_000
+const toEth = (wei: string | null | undefined): number => Number(wei ?? Number.NaN) / 1e18
+
+/** Exports who signs, whether the operator may stop, and what the running terms have earned. */
+function createAnswerGauges(registry: Registry): (status: OperatorStatus) => void {
+  const gauge = (name: string, help: string, labelNames: string[] = []) =>
+    new Gauge({ name: `openpools_${name}`, help, labelNames, registers: [registry] })
+  const worst = `for the ${MAX_EXPORTED_IDS} worst pools`
+  const states = gauge('clusters', 'Pools that attest, by how their latest attestation went', ['state'])
+  const heard = gauge('members_heard', `Members that took part in the latest attestation, ${worst}`, ['pool'])
+  const needed = gauge('members_needed', `Members that have to sign, ${worst}`, ['pool'])
+  const silent = gauge(
+    'member_silent_pools',
+    `Pools in which another producer is silent, for up to ${MAX_EXPORTED_IDS} producers`,
+    ['member'],
+  )
+  const stop = gauge('stop_advice', '1 for the present answer to whether the operator may stop', ['verdict'])
+  const running = gauge('running_pay_eth', 'The most that the running terms have earned up to the last balance proof', [
+    'producer',
+  ])
+  const paid = gauge('paid_eth', 'Pay that the owner has received since this operator began to record it', ['producer'])
+  const payment = gauge('earliest_payment_timestamp_seconds', 'When the first of the running terms is over')
+
+  return (status) => {
+    const { clusters } = status
+    for (const state of CLUSTER_STATES)
+      states.set({ state }, clusters.filter((cluster) => cluster.state === state).length)
+    for (const verdict of STOP_VERDICTS) stop.set({ verdict }, Number(verdict === status.stop.verdict))
+
+    for (const metric of [heard, needed, silent]) metric.reset()
+    const seen = clusters.filter(({ state }) => state !== 'unknown' && state !== 'cut off')
+    for (const cluster of seen.slice(0, MAX_EXPORTED_IDS)) {
+      heard.set({ pool: cluster.poolId }, cluster.heard.length)
+      needed.set({ pool: cluster.poolId }, cluster.quorum)
+    }
+    const absences = [...Map.groupBy(seen.flatMap(listSilentOthers), (member) => member)]
+    for (const [member, { length }] of absences.slice(0, MAX_EXPORTED_IDS)) silent.set({ member }, length)
+
+    for (const { producerId: producer, ...pay } of status.producers) {
+      running.set({ producer }, toEth(pay.runningPay))
+      paid.set({ producer }, toEth(pay.paid?.pooledEth))
+    }
+    payment.set(toSeconds(findEarliestPayment(status)))
+  }
+}
+
 function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const registers = [registry]
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `openpools_${name}`, help, labelNames, registers })
   const ready = gauge('ready', '1 when no finding stops readiness')
-  const findings = gauge('findings', 'How many findings of this code the operator has now', ['code'])
+  const findings = gauge(
+    'findings',
+    'How many findings of this code the operator has now, without those that follow from another',
+    ['code', 'severity'],
+  )
   const peers = gauge('peers_connected', 'Nodes of members and witnesses that are connected')
   const relayed = gauge('peers_relayed', 'Nodes of members that are reached through a relay')
   const circuits = gauge('relay_circuits', 'Circuits that this node relays for others')
@@ -288,8 +357,6 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     'pool',
     'reason',
   ])
-  const toSeconds = (ms: number | null | undefined): number => (ms ?? Number.NaN) / 1_000
-  const toEth = (wei: string | null | undefined): number => Number(wei ?? Number.NaN) / 1e18
   return (status) => {
     for (const { producerId: producer, earned: pay, bond, participation, ...dates } of status.producers) {
       const isActive = dates.bondUnlocksAt === null
@@ -319,8 +386,9 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     budget.set(toEth(status.gas?.dailyGasBudget))
     heldBack.set(Math.max(0, ...(status.gas?.heldBack ?? []).map(({ at }) => at)) / 1_000)
     ready.set(status.ready ? 1 : 0)
-    for (const code of Object.keys(FINDINGS))
-      findings.set({ code }, status.findings.filter((finding) => finding.code === code).length)
+    findings.reset()
+    for (const [code, row] of Object.entries(FINDINGS)) findings.set({ code, severity: getSeverity(row) }, 0)
+    for (const { code, severity } of status.findings) findings.inc({ code, severity })
     peers.set(status.peersConnected)
     known.set(status.peersKnown)
     relayed.set(status.peersRelayed)

@@ -10,8 +10,6 @@ import type { DialBackCount } from '../ports/peers.ts'
 import type { Bond } from './account/bond.ts'
 import type { DutySummary } from './status/duty-statistics.ts'
 
-export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' | 'ending'
-
 /**
  * Why a key generation or a rotation takes much longer than usual.
  * - NO_FINALITY: the chain does not finalize, as far as this node's execution client knows
@@ -43,15 +41,12 @@ export type PoolStatus = SeatSummary & {
   /** This process's producer in the pool's cluster. If there are several, each has its own `PoolStatus`. */
   readonly producerId: ProducerId
   readonly poolId: PoolId
-  readonly phase: PoolPhase
   /** The members that hold the key, or will hold it, by member index. */
   readonly members: readonly ProducerId[]
   /** The validator's key. Null before the deposit. */
   readonly publicKey: PublicKey | null
   /** Null until somebody has proven the validator's index to the contracts. */
   readonly validatorIndex: ValidatorIndex | null
-  /** Whether the producer holds its share of the key. */
-  readonly share: boolean
   /** Null unless the pool's final key waits for its deposit, and the producer can sign it. */
   readonly deposit: DepositProgress | null
   /** Null unless the pool's key generation or rotation is late. */

@@ -12,7 +12,7 @@ import { createLeaderSchedule, createQbftIdentity, type QbftIdentity } from '../
 import { QbftSession } from '../protocol/qbft/session.ts'
 import type { Decision, QbftInstance, QbftMessage } from '../protocol/qbft/types.ts'
 import { INSTANCE_CODES, isSuspected } from '../protocol/qbft/types.ts'
-import { createSignerTimeoutError, DutyError } from './reasons.ts'
+import { createSignerTimeoutError, DutyError, nameSilentMembers } from './reasons.ts'
 import type { DutySender } from './sender.ts'
 import type { AggregateDuty, AttestationDuty, DutyPool, PayloadAttestationDuty, SyncContributionDuty } from './types.ts'
 import { getDutyId } from './types.ts'
@@ -106,6 +106,8 @@ type Instance = {
   readonly type: ConsensusType
   readonly slot: number
   readonly early: Map<MemberIndex, EarlyMessages>
+  /** The members that have sent a message, with this member. */
+  readonly voters: Set<MemberIndex>
   readonly decided: PromiseWithResolvers<Uint8Array>
   receive: ((from: MemberIndex, body: Uint8Array) => void) | undefined
   close: () => void
@@ -137,6 +139,7 @@ export class Consensus {
     const producer = key.pool.members[from - 1]
     if (producer === undefined) return
     this.#lastSeen.set(producer, this.#ports.clock.now())
+    instance.voters.add(from)
     if (instance.receive !== undefined) {
       instance.receive(from, body)
       return
@@ -268,6 +271,11 @@ export class Consensus {
     return this.#getInstance(key).decided.promise
   }
 
+  /** Returns the members that have sent a consensus message about a duty. */
+  listVoters(duty: ConsensusDuty): readonly MemberIndex[] {
+    return [...(this.#instances.get(getDutyId(duty))?.voters ?? [])]
+  }
+
   /** Closes the instances of earlier slots. Returns the senders of messages about duties that never started here. */
   prune(before: (type: ConsensusType) => number): readonly ProducerId[] {
     const senders: ProducerId[] = []
@@ -329,7 +337,10 @@ export class Consensus {
       isValid: callbacks.isValid,
       identity,
       clock,
-      broadcast: (message) => sender.broadcast(duty, encodeQbftFrame(address, message)),
+      broadcast: (message) => {
+        this.#instances.get(id)?.voters.add(pool.self)
+        sender.broadcast(duty, encodeQbftFrame(address, message))
+      },
       send: (to, message) => sender.reply(duty, to, encodeQbftFrame(address, message)),
       onDecided: callbacks.onDecided,
       onFault: ({ member, fault }) => {
@@ -357,7 +368,15 @@ export class Consensus {
     let instance = this.#instances.get(id)
     if (instance === undefined) {
       const decided = Promise.withResolvers<Uint8Array>()
-      instance = { type: key.type, slot: key.slot, early: new Map(), decided, receive: undefined, close: () => {} }
+      instance = {
+        type: key.type,
+        slot: key.slot,
+        early: new Map(),
+        voters: new Set(),
+        decided,
+        receive: undefined,
+        close: () => {},
+      }
       this.#instances.set(id, instance)
     }
     return instance
@@ -410,6 +429,9 @@ function explainFailure(
   // `responders` does not include this member.
   const respondingCount = responders.size + 1
   if (respondingCount < pool.quorum)
-    return new DutyError('MEMBERS_SILENT', `${respondingCount} of ${pool.members.length}, expected ${pool.quorum}`)
+    return new DutyError(
+      'MEMBERS_SILENT',
+      `${respondingCount} of ${pool.members.length}, expected ${pool.quorum}${nameSilentMembers(pool, responders)}`,
+    )
   return new DutyError(refused.size > 0 ? 'VALUE_REFUSED' : 'NO_CONSENSUS')
 }

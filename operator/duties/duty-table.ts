@@ -73,6 +73,13 @@ export class DutyTable {
     }))
   }
 
+  /** Returns whether the beacon node has named the attestations and the blocks of an epoch, for all pools. */
+  isKnown(epoch: Epoch): boolean {
+    const validators = this.#getValidatorsKey(epoch)
+    const { attester, proposer } = this.#tables
+    return validators === '' || [attester, proposer].every((table) => table.get(epoch)?.validators === validators)
+  }
+
   /** Returns the proposals of an epoch. */
   getProposals(epoch: Epoch): readonly ProposalDuty[] {
     return this.#listWithPools(epoch, this.#tables.proposer).map(([pool, { slot }]) => ({

@@ -35,9 +35,12 @@ export type ProposedBlock = {
   readonly ownValue: bigint | undefined
 }
 
-/** Receives the events of duties, for metrics. Times are in milliseconds. */
+/**
+ * Receives the events of duties, for metrics. Times are in milliseconds. A duty has the same `id` for all members, so
+ * an operator with several seats in a pool can count the duty once.
+ */
 export type DutyMetrics = {
-  due(type: DutyType): void
+  due(type: DutyType, id: string): void
   stage(type: DutyType, stage: Stage, ms: number): void
   /** Time from this node's own value to the verified group signature. */
   latency(type: DutyType, ms: number): void
@@ -46,12 +49,12 @@ export type DutyMetrics = {
    * block. Above 1, the first try has failed.
    */
   decided(type: DutyType, round: number): void
-  completed(type: DutyType): void
+  completed(type: DutyType, id: string): void
   proposed(block: ProposedBlock): void
-  missed(type: DutyType, reason: ReasonCode): void
+  missed(type: DutyType, reason: ReasonCode, id: string): void
   /** The canonical chain has the duty, `distance` slots after the duty's own slot. */
-  included(type: DutyType, distance: number): void
-  notIncluded(type: DutyType): void
+  included(type: DutyType, distance: number, id: string): void
+  notIncluded(type: DutyType, id: string): void
   /** This node has detected a chain split. Called at most once per epoch. */
   chainSplit(): void
   /** So many members have signed another attestation than this node that a double vote may exist. */

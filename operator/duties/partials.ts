@@ -8,7 +8,7 @@ import { combineChecked } from '../protocol/bls/combine-checked.ts'
 import type { PartialMessage } from '../protocol/messages/duty.ts'
 import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import type { DutyMetrics } from './metrics.ts'
-import { DutyError } from './reasons.ts'
+import { DutyError, nameSilentMembers } from './reasons.ts'
 import type { DutySender } from './sender.ts'
 import type { DutyKey, DutyScheme, DutyType, Signed } from './types.ts'
 import { DUTY_CODES, getDutyId, toObservedDuty } from './types.ts'
@@ -103,9 +103,20 @@ export class Partials {
     const createError = (): DutyError => {
       const matching = [...partials.values()].filter(({ root }) => root === own?.root).length
       const isSplit = duty.type === 'proposal' && partials.size >= duty.pool.quorum
-      return new DutyError(isSplit ? 'DIFFERENT_BLOCKS' : 'TOO_FEW_PARTIALS', `${matching} of ${duty.pool.quorum}`)
+      const detail = `${matching} of ${duty.pool.quorum}${nameSilentMembers(duty.pool, partials)}`
+      return new DutyError(isSplit ? 'DIFFERENT_BLOCKS' : 'TOO_FEW_PARTIALS', detail)
     }
     return raceAbort(signature.promise, signal, createError)
+  }
+
+  /**
+   * Returns the members that have signed a duty which counts for pay. Until the grace period is over, some of their
+   * partial signatures are not verified.
+   */
+  listSigners(key: DutyKey): readonly MemberIndex[] {
+    const { own, partials, combined, isClosed } = this.#getCollection(key)
+    if (isClosed) return [...combined]
+    return [...partials].flatMap(([member, { root }]) => (own === undefined || root === own.root ? member : []))
   }
 
   /** Requests the missing partial signatures now, without waiting for the next resend. */

@@ -1,5 +1,8 @@
 import { MISSED_DUTY_REASONS, type ReasonCode } from '#client/operator/missed-duties.ts'
 import { OpenPoolsError } from '#common/errors.ts'
+import type { MemberIndex } from '#common/ids.ts'
+import { formatIds } from '#common/text.ts'
+import type { DutyPool, DutyType } from './types.ts'
 
 /** A stage of a duty has failed. `code` is the reason that logs and metrics report. */
 export class DutyError extends OpenPoolsError<ReasonCode> {
@@ -14,3 +17,35 @@ export class DutyError extends OpenPoolsError<ReasonCode> {
 /** Returns the reason of a duty that ends while it waits for the signer. */
 export const createSignerTimeoutError = (): DutyError =>
   new DutyError('SIGNER_REFUSED', 'the signer has not answered in time')
+
+/** For each duty that cannot succeed without an earlier duty of the same pool and slot: that earlier duty. */
+export const PREREQUISITES: Readonly<Partial<Record<DutyType, DutyType>>> = {
+  aggregate: 'attestation',
+  'sync-contribution': 'sync-message',
+  proposal: 'randao',
+  payload: 'proposal',
+}
+
+/** A duty has failed because its prerequisite has, and has the same reason. */
+export class InheritedError extends DutyError {
+  constructor(cause: DutyError) {
+    super(cause.code, cause.message, { cause })
+  }
+}
+
+/**
+ * Returns whether a missed duty shows a fault of this machine that no earlier duty has shown. A timeout of the signer
+ * does not: other members can time their votes so that the deadline falls into a call to the signer. A call that really
+ * hangs is a task of its own.
+ */
+export function isOwnFailure(failure: unknown): boolean {
+  if (!(failure instanceof DutyError)) return true
+  if (failure instanceof InheritedError || failure.message === createSignerTimeoutError().message) return false
+  return MISSED_DUTY_REASONS[failure.code].blame === 'machine'
+}
+
+/** Returns the end of a reason's detail, which names the other members that are not among `heard`. */
+export function nameSilentMembers({ members, self }: DutyPool, heard: { has(member: MemberIndex): boolean }): string {
+  const silent = members.filter((_, at) => at + 1 !== self && !heard.has((at + 1) as MemberIndex))
+  return silent.length === 0 ? '' : `, nothing from ${formatIds('producer', silent)}`
+}

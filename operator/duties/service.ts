@@ -1,7 +1,7 @@
-import type { NextDuty } from '#client/operator/status.ts'
+import type { Attendance, NextDuty } from '#client/operator/status.ts'
 import type { Clock } from '#common/clock.ts'
 import { getErrorMessage } from '#common/errors.ts'
-import type { Epoch, Milliseconds, Root, Slot } from '#common/ids.ts'
+import type { Epoch, Milliseconds, PoolId, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { logFailure, startTask } from '#ethereum/background.ts'
 import type { BeaconNode, HeadEvent } from '#ethereum/ports/beacon.ts'
@@ -9,6 +9,7 @@ import type { ParticipationObserver } from '../ports/participation.ts'
 import type { Peers } from '../ports/peers.ts'
 import type { OperatorKey, ShareSigner } from '../ports/signer.ts'
 import type { EcdsaVerifier } from '../protocol/messages/ecdsa.ts'
+import { AttendanceBook } from './attendance.ts'
 import { BeaconView } from './beacon-view.ts'
 import { BlockOffers } from './block-offers.ts'
 import { ChainSplits } from './chain-split.ts'
@@ -24,7 +25,7 @@ import type { DutyMetrics } from './metrics.ts'
 import { Partials } from './partials.ts'
 import type { DutyStages } from './pipeline.ts'
 import { performDuty } from './pipeline.ts'
-import { DutyError } from './reasons.ts'
+import { DutyError, InheritedError, PREREQUISITES } from './reasons.ts'
 import { createDutyRouter } from './router.ts'
 import { createDutySender } from './sender.ts'
 import {
@@ -53,6 +54,7 @@ import { DutyTracker } from './tracker.ts'
 import type {
   Duty,
   DutyKey,
+  DutyPool,
   DutyPools,
   DutyScheme,
   DutyType,
@@ -86,6 +88,26 @@ export type DutyServicePorts = {
   }
 }
 
+/** What a producer's pools are doing in this epoch and the next. */
+export type DutyOutlook = {
+  /** False while the beacon node has not named this epoch's duties. */
+  readonly isKnown: boolean
+  /** The pools that attest, or that may attest if the duties are not known. */
+  readonly seats: readonly {
+    readonly pool: Pick<DutyPool, 'poolId' | 'drawId' | 'members' | 'quorum'>
+    readonly recent: readonly Attendance[]
+  }[]
+  readonly blocks: readonly { readonly poolId: PoolId; readonly at: Milliseconds }[]
+  readonly syncCommittee: readonly PoolId[]
+}
+
+type StartedDuty = {
+  readonly slot: Slot
+  /** Resolves when the duty has ended: with its failure, or with undefined after a success. */
+  readonly ended: Promise<unknown>
+  isCompleted: boolean
+}
+
 type Perform<D extends Duty> = (duty: D, signal: AbortSignal) => Promise<{ readonly round: number }>
 
 /** How many slots `#reserveSlots` reserves at a time, so that one fsync serves several slots. */
@@ -112,12 +134,12 @@ export class DutyService {
   readonly #heads: HeadChoice
   readonly #preferences: PublishedPreferences
   readonly #tracker: DutyTracker
+  readonly #attendance: AttendanceBook
   readonly #droppedMessages: DroppedMessages
   readonly #perform: Perform<Duty>
   /** Aborts when this service ends. */
   readonly #end = new AbortController()
-  /** The duties that were started, with their slots. */
-  readonly #started = new Map<string, number>()
+  readonly #started = new Map<string, StartedDuty>()
   #firstSlot = 0
   /** The last slot whose duties were started. */
   #tickedSlot = -1
@@ -143,6 +165,13 @@ export class DutyService {
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#preferences = new PublishedPreferences(ports)
     this.#tracker = new DutyTracker(ports)
+    const { slotsPerEpoch } = this.#time
+    this.#attendance = new AttendanceBook({
+      consensus: this.#consensus,
+      partials: this.#partials,
+      tracker: this.#tracker,
+      slotsPerEpoch,
+    })
     this.#droppedMessages = new DroppedMessages(ports)
     this.#perform = this.#createPipelines()
   }
@@ -158,6 +187,31 @@ export class DutyService {
     return (
       duty && { type: duty.type, poolId: duty.pool.poolId, slot: duty.slot, at: this.#time.getStartTime(duty.slot) }
     )
+  }
+
+  outlook(): DutyOutlook {
+    const now = Math.max(0, this.#time.now()) as Slot
+    const epoch = this.#time.getEpoch(now)
+    const epochs = [epoch, (epoch + 1) as Epoch]
+    const isKnown = this.#table.isKnown(epoch)
+
+    const pools = isKnown
+      ? epochs.flatMap((dutyEpoch) => this.#table.getAttestations(dutyEpoch)).map(({ pool }) => pool)
+      : this.#ports.pools.at(epoch)
+    const clusters = new Map(pools.map((pool) => [`${pool.poolId}/${pool.drawId}`, pool]))
+    const proposals = epochs.flatMap((dutyEpoch) => this.#table.getProposals(dutyEpoch))
+    const syncDuties = [now, now + this.#time.slotsPerEpoch].flatMap((slot) =>
+      this.#syncPeriods.getMessageDuties(slot as Slot),
+    )
+
+    return {
+      isKnown,
+      seats: [...clusters.values()].map((pool) => ({ pool, recent: this.#attendance.list(pool) })),
+      blocks: proposals
+        .filter(({ slot }) => slot >= now)
+        .map(({ pool, slot }) => ({ poolId: pool.poolId, at: this.#time.getStartTime(slot) })),
+      syncCommittee: syncDuties.map(({ pool }) => pool.poolId),
+    }
   }
 
   start(signal: AbortSignal): void {
@@ -211,6 +265,7 @@ export class DutyService {
     if (now < 0) return
     const slot = now as Slot
     this.#tickedSlot = slot
+    this.#attendance.update(slot)
     this.#prune(slot)
     this.#testConnections(slot)
     this.#startDueDuties(signal)
@@ -376,26 +431,55 @@ export class DutyService {
     const late = this.#ports.clock.now() >= until
     // Duties that were due before this process started are not reported.
     if (late && duty.slot < this.#firstSlot) return
-    this.#started.set(id, duty.slot)
+
+    const { promise: ended, resolve: end } = Promise.withResolvers<unknown>()
+    const started = { slot: duty.slot, ended, isCompleted: false }
+    this.#started.set(id, started)
     this.#tracker.due(duty)
     if (late) {
       this.#tracker.missed(duty, new DutyError('LATE'))
+      end(new DutyError('LATE'))
       return
     }
+    // The members may have sent their messages about an earlier slot while this process did not listen.
+    if (duty.type === 'attestation' && duty.slot > this.#firstSlot && duty.slot === this.#time.now())
+      this.#attendance.open(duty)
+
     const { signal, done } = withDeadline(this.#ports.clock, until, serviceSignal)
     this.#perform(duty, signal)
       .then(
         ({ round }) => {
+          started.isCompleted = true
+          end(undefined)
           this.#tracker.completed(duty, round)
           if (duty.type === 'selection' || duty.type === 'sync-selection')
             return this.#aggregateIfSelected(duty, serviceSignal)
         },
-        (failure) => {
-          if (!serviceSignal.aborted) this.#tracker.missed(duty, failure)
+        async (failure) => {
+          const reason = await this.#findFirstCause(duty, failure)
+          end(reason)
+          if (!serviceSignal.aborted) this.#tracker.missed(duty, reason)
         },
       )
       .finally(done)
       .catch(this.#logFailure('recording a duty', serviceSignal))
+  }
+
+  /**
+   * Returns why a duty has failed. If its prerequisite was not done, it waits for that duty's end and takes its reason.
+   * Otherwise the beacon node would be blamed for having no aggregate of an attestation that nobody has signed.
+   */
+  async #findFirstCause(duty: Duty, failure: unknown): Promise<unknown> {
+    const type = PREREQUISITES[duty.type]
+    const earlier = type && this.#started.get(getDutyId({ ...duty, type }))
+    if (earlier === undefined || earlier.isCompleted || !(failure instanceof DutyError)) return failure
+
+    const hasTimedOut = this.#ports.clock.now() >= this.#getDeadline(duty)
+    const cause = await earlier.ended
+    if (cause instanceof DutyError) return new InheritedError(cause)
+    return cause === undefined && hasTimedOut
+      ? new DutyError('NO_CONSENSUS', `the ${type} was signed too late`)
+      : failure
   }
 
   /** Starts the work of an aggregator if the signature of the slot selects the validator. */
@@ -430,7 +514,7 @@ export class DutyService {
     this.#table.prune((this.#time.getEpoch(now) - 1) as Epoch)
     this.#preferences.prune(now)
     this.#tracker.prune(now)
-    for (const [id, slot] of this.#started) if (slot < now - 2 * slotsPerEpoch) this.#started.delete(id)
+    for (const [id, { slot }] of this.#started) if (slot < now - 2 * slotsPerEpoch) this.#started.delete(id)
   }
 
   #createPipelines(): Perform<Duty> {

@@ -9,7 +9,7 @@ import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import type { ParticipationObserver } from '../ports/participation.ts'
 import { type BranchBlock, type Inclusion, InclusionReader, isVisible, type VisibleDuty } from './inclusion.ts'
 import type { DutyMetrics } from './metrics.ts'
-import { DutyError } from './reasons.ts'
+import { DutyError, isOwnFailure } from './reasons.ts'
 import type { Duty, DutyType } from './types.ts'
 import { getDutyId, toObservedDuty } from './types.ts'
 
@@ -29,14 +29,8 @@ export type DutyRecord = {
   readonly included?: boolean
 }
 
-/** The reasons that lie in this operator or its nodes. With the others, a duty has waited for other members in vain. */
-const LOCAL_REASONS: ReadonlySet<ReasonCode> = new Set([
-  'LATE',
-  'NO_BEACON_DATA',
-  'SIGNER_REFUSED',
-  'BROADCAST_REFUSED',
-  'INTERNAL',
-])
+/** With these reasons, the signature was complete, and another member may have published it. */
+const UNPUBLISHED_REASONS: ReadonlySet<ReasonCode> = new Set(['BROADCAST_REFUSED', 'SIGNED_LATE', 'NOT_PUBLISHED'])
 /** The duties for which a validator gets no reward. */
 const UNPAID_DUTIES: ReadonlySet<DutyType> = new Set([
   'selection',
@@ -92,15 +86,20 @@ export class DutyTracker {
     return [...this.#records.values()]
   }
 
+  /** Returns whether the chain of the current head is known to include a duty. */
+  isIncluded(duty: Duty): boolean {
+    return this.#records.get(getDutyId(duty))?.included === true
+  }
+
   due(duty: Duty): void {
     this.#record(duty, { state: 'running' })
-    this.#ports.metrics.due(duty.type)
+    this.#ports.metrics.due(duty.type, getDutyId(duty))
     if (isVisible(duty)) this.#awaited.set(getDutyId(duty), { duty, blocks: new Map() })
   }
 
   completed(duty: Duty, round: number): void {
     this.#record(duty, { state: 'completed', ...(round > 0 && { round }) })
-    this.#ports.metrics.completed(duty.type)
+    this.#ports.metrics.completed(duty.type, getDutyId(duty))
     reportTask(this.#toTask(duty))
     this.#ports.log.info('duty done', { duty: getDutyId(duty), round })
   }
@@ -113,9 +112,8 @@ export class DutyTracker {
   missed(duty: Duty, failure: unknown): void {
     const id = getDutyId(duty)
     const pending = this.#awaited.get(id)
-    if (!(failure instanceof DutyError) || LOCAL_REASONS.has(failure.code))
-      reportTask(this.#toTask(duty), getErrorMessage(failure))
-    const isRefused = failure instanceof DutyError && failure.code === 'BROADCAST_REFUSED'
+    if (isOwnFailure(failure)) reportTask(this.#toTask(duty), getErrorMessage(failure))
+    const isRefused = failure instanceof DutyError && UNPUBLISHED_REASONS.has(failure.code)
     if (duty.type !== 'sync-message' && !((duty.type === 'attestation' || duty.type === 'payload') && isRefused)) {
       this.#markMissed(duty, failure)
     } else if (this.#records.get(id)?.included) {
@@ -139,7 +137,7 @@ export class DutyTracker {
     const reason = failure instanceof DutyError ? failure.code : 'INTERNAL'
     const detail = getErrorMessage(failure)
     this.#record(duty, { state: 'missed', reason, detail })
-    this.#ports.metrics.missed(duty.type, reason)
+    this.#ports.metrics.missed(duty.type, reason, getDutyId(duty))
     this.#ports.log.warn('duty missed', {
       duty: getDutyId(duty),
       reason,
@@ -241,11 +239,11 @@ export class DutyTracker {
     if (!this.#awaited.delete(id)) return
     if (pending.failure !== undefined) this.#markMissed(duty, pending.failure)
     if (verdict.inclusion === 'included') {
-      metrics.included(duty.type, verdict.slot - duty.slot)
+      metrics.included(duty.type, verdict.slot - duty.slot, id)
       const observedDuty = toObservedDuty(duty)
       if (observedDuty !== undefined) participationObserver.onIncluded(observedDuty)
     } else if (verdict.inclusion === 'excluded') {
-      metrics.notIncluded(duty.type)
+      metrics.notIncluded(duty.type, id)
       // A duty that this node has not published keeps its own reason.
       const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
       if (this.#records.has(id)) this.#record(duty, { state: 'missed', reason })

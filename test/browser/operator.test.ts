@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { createStatusPageHandler } from '#dapp/server/handler.ts'
-import { getOperatorFacts } from '#dapp/src/operator-facts.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { type HttpServer, startHttp } from '#operator/app/http.ts'
 import type { NodeMetrics } from '#operator/app/metrics.ts'
@@ -11,6 +10,7 @@ import type { OperatorStatus } from '#operator/app/status.ts'
 import { builtPage, CHROMIUM, newPage, openBrowser } from '#test/support/browser/browser.ts'
 import { assertKeyboard, assertReadable } from '#test/support/browser/checks.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { mockFinding, mockSeat, SEATS, toClusters } from '#test/support/operator/status.ts'
 
 const up = {
   name: 'http://127.0.0.1:5052',
@@ -26,11 +26,13 @@ const producer = {
   drawable: { from: 0, until: Date.now() + 28 * DAY_MS },
   checkInObstacle: null,
   bondUnlocksAt: null,
+  bond: { held: '4000000000000000000' },
+  runningPay: '3000000000000000',
   participation: 31 / 32,
   earned: { pooledEth: '12500000000000000', cdt: '3000000000000000000' },
   paid: { pooledEth: '10000000000000000', cdt: '1000000000000000000', since: 0 },
 }
-const seat = { producerId: 2, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
+const seat = { producerId: 2, phase: 'active' as const, termEndsAt: Date.now() + 56 * DAY_MS, rotationDeadlineAt: null }
 const ceremony = { attempt: 1, waitingFor: [], blocker: null, members: [4, 2, 1, 3], oldMembers: [] }
 /** The status that a real operator reported, reduced to what the page reads. */
 const STATUS = partialMock<OperatorStatus>({
@@ -51,6 +53,8 @@ const STATUS = partialMock<OperatorStatus>({
     { ...seat, poolId: 1 },
     { ...seat, poolId: 2, rotationDeadlineAt: Date.now() + 7 * DAY_MS },
   ],
+  clusters: toClusters([SEATS.signing, mockSeat([], { poolId: 2 })], [2]),
+  stop: { verdict: 'better not', reasons: ['you would miss a block'] },
   ceremonies: [
     { ...ceremony, poolId: 1, drawId: 1, stage: 'confirm', outcome: 'registered' },
     { ...ceremony, poolId: 2, drawId: 2, stage: 'deal', waitingFor: [2, 4] },
@@ -88,7 +92,7 @@ const STATUS = partialMock<OperatorStatus>({
 const NOT_READY: OperatorStatus = {
   ...STATUS,
   ready: false,
-  findings: [partialMock({ message: 'the beacon node’s head is 11 slots old', advice: 'wait' })],
+  findings: [mockFinding({ consequences: [mockFinding({ title: 'a task hangs' })] })],
 }
 
 describe('the operator’s status page', {
@@ -112,22 +116,23 @@ describe('the operator’s status page', {
     status = STATUS
     await page.goto('about:blank')
     await page.goto(`${url}#operator`)
-    await waitForText('Duties since it started')
+    await waitForText('Who signs?')
   })
   after(async () => {
     await browser?.close()
     await http?.close()
   })
 
+  const openDetails = () => page.getByText('Duties, producers and this machine').click()
   const waitForText = (text: string | RegExp) => page.getByText(text).first().waitFor()
 
   it('names the reason of each missed duty, and the producers for which a key waits', async () => {
-    await waitForText('Ready, but it has missed blocks')
+    await openDetails()
     const missed = page.getByRole('row', { name: /201/ })
     assert.match((await missed.textContent()) ?? '', /^no decision in timeproposal: no quorum1201$/)
     await page.getByText('What that means').click()
     await waitForText(/^The cluster did not decide on a value before the deadline/)
-    await waitForText('step 2 of 8, deal, waits for producer 2, 3')
+    await waitForText('step 2 of 8, deal, waits for producers 2, 3')
     for (const fact of [
       '3 of 3 connected',
       'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux',
@@ -139,49 +144,39 @@ describe('the operator’s status page', {
       await waitForText(fact)
   })
 
-  it('leads with participation, pay and the next duty, and counts all kinds of duties', async () => {
-    const [participation, pay, next] = await page.locator('.tiles div').allTextContents()
-    assert.match(participation ?? '', /^Participation96\.88 %/)
-    assert.match(pay ?? '', /^Pay0\.0225 ETHand 4 CDT; 0\.0125 ETH of it/)
-    assert.match(next ?? '', /^Next dutyin 23 h \d+ mina block of pool 1, in slot 260$/)
+  for (const answer of [/^All is well$/, /13 of 16 sign, 11 are needed/, /^Better not$/, /^at most 0\.003 ETH/])
+    it(`shows ${answer} without a click`, () => waitForText(answer))
+
+  it('draws silent members with another mark than those that sign', async () => {
+    const rows = await page
+      .getByRole('table', { name: /pool 1$/ })
+      .getByRole('row')
+      .allTextContents()
+
+    assert.equal(rows.length, 16)
+    assert.match(rows[1] ?? '', /^Producer 2 \(you\)●+$/)
+    assert.match(rows[5] ?? '', /^Producer 6✕+$/)
+  })
+
+  it('counts all kinds of duties', async () => {
+    await openDetails()
     await page.getByRole('row', { name: 'Sync messages 7 0 6 of 7' }).waitFor()
   })
 
-  it('never says that all is well above a block that is not on the chain, or a low participation', () => {
-    const none = createDutyStatistics().summary().counts
-    const renderTitle = (counts: object, participation: number | null = 1) =>
-      getOperatorFacts({
-        ...STATUS,
-        producers: [{ ...producer, participation }],
-        duties: { ...none, lastMissed: [], ...counts },
-      }).title
-    assert.equal(renderTitle({}), 'All is well')
-    for (const kind of ['proposals', 'payloads']) {
-      for (const lost of ['missed', 'notIncluded'])
-        assert.match(renderTitle({ [kind]: { ...none.proposals, [lost]: 1 } }), /missed blocks/)
-    }
-    assert.match(renderTitle({}, 0.8), /misses duties/)
-    assert.match(renderTitle({ attestations: { ...none.attestations, missed: 3 } }, null), /misses duties/)
-  })
-
   it('shows when terms end, and why a producer does not check in', async () => {
+    await openDetails()
     for (const fact of [/^yes, until/, /^term ends/, /^next cluster by .*, or the pool exits$/]) await waitForText(fact)
-    const duties = { ...STATUS.duties, proposals: { ...STATUS.duties.proposals, missed: 0, notIncluded: 0 } }
-    status = { ...STATUS, duties }
-    await waitForText('All is well')
     status = {
       ...STATUS,
-      duties,
       producers: STATUS.producers.map((producer) => ({ ...producer, checkInObstacle: 'NOT_REACHED' })),
     }
-    await waitForText('Needs attention')
     await waitForText(/connected to no other operator: check its connection and firewall$/)
   })
 
   it('offers no wallet and no form at any address, and no way to the chain', async () => {
     for (const screen of ['stake', 'producer']) {
       await page.goto(`${url}?again=${screen}#${screen}`)
-      await waitForText('Duties since it started')
+      await waitForText('Who signs?')
       assert.equal(await page.locator('button, input, textarea, a').count(), 0)
     }
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }
@@ -191,8 +186,8 @@ describe('the operator’s status page', {
 
   it('updates by itself, and shows why the operator is not ready', async () => {
     status = NOT_READY
-    await waitForText('Needs attention')
-    await waitForText('the beacon node’s head is 11 slots old: wait')
+    await waitForText(/^Not ready.*this machine/)
+    await waitForText('connect ECONNREFUSED')
   })
 
   it('breaks no accessibility rule, and works by keyboard', async () => {

@@ -174,17 +174,15 @@ it('operator on a real chain', async (t) => {
     )
     const { title, lead, facts } = getOperatorFacts(status)
     // This signer has no backup directory.
-    assert.deepEqual(
-      [title, lead],
-      ['Ready, with warnings', `Operator of producer ${status.producers[0]?.producerId}: running`],
-    )
+    assert.match(title, /^Ready, with .* about this machine$/)
+    assert.equal(lead, `Operator of producer ${status.producers[0]?.producerId}: running`)
     assert.equal(facts['Other operators'], '1 of 1 connected')
     assert.match(facts['Beacon node'] ?? '', /^local-chain\//)
     assert.match(facts['Execution client'] ?? '', /ethereumjs/i)
     assert.equal(facts['Pools that it serves'], 'none yet')
     assert.match(facts['Free disk space'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts.Version, getVersion())
-    assert.doesNotMatch(first.output, /old copy/)
+    assert.doesNotMatch(first.output, /skips the rest of this epoch/)
     // A chain that stalls makes it unready for a moment.
     const ifReady = (text: string) => (/^openpools_ready 1$/m.test(text) ? text : undefined)
     const metrics = await until(() => first.metrics().then(ifReady), AbortSignal.timeout(TIMEOUT_MS), 1_000)
@@ -266,7 +264,9 @@ it('operator on a real chain', async (t) => {
     // The doctor is right about a chain that stalls for a moment.
     const unlessStalled = async () => {
       const { stdout } = await openpools(['doctor', '--json', ...flags])
-      return /slots (behind|old)|no new block/.test(stdout) ? undefined : (JSON.parse(stdout) as readonly Line[])
+      return /slots (behind|old)|no new block|only after its slot/.test(stdout)
+        ? undefined
+        : (JSON.parse(stdout) as readonly Line[])
     }
     const findings = await until(unlessStalled, AbortSignal.timeout(TIMEOUT_MS))
     const wrong = findings.filter((line) => getVerdict(line) === 'problem' && !['disk', 'memory'].includes(line.what))
@@ -328,7 +328,7 @@ it('operator on a real chain', async (t) => {
       )
       assert.match(
         down.notReady.map(({ reason }) => reason).join(),
-        /the execution client is down: no execution client answers/,
+        /The execution client is down\. No execution client answers/,
       )
       await second.stop('SIGKILL')
       second = run('second', 6)

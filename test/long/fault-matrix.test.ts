@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import type { Finding } from '#client/operator/status.ts'
 import { RUNNING } from '#operator/app/health/health.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { FaultInjector, type FaultMode, getMarker } from '#test/support/faults/injector.ts'
@@ -72,6 +73,8 @@ async function recover(lane: Lane): Promise<void> {
   assert.ok(await within(lane, MAX_WAIT_SLOTS, isReady), `it does not recover: ${JSON.stringify(status?.notReady)}`)
 }
 
+const toText = ({ title, cause }: Finding): string => `${title}: ${cause}`
+
 type Outcome = { readonly isNoticed: boolean; readonly text: string }
 
 /** Injects a fault until the operator names it, or for as long as that may take. */
@@ -82,10 +85,11 @@ async function tryRow(lane: Lane, kind: string, slotsUntilHit = MAX_WAIT_SLOTS):
     mode === 'hangs' ? (SILENCE[target]?.(name) ?? assert.fail()) : target === 'disk' ? /EIO|i\/o/i : getMarker(kind)
   let said: readonly string[] = []
   const findNaming = async (): Promise<string | undefined> => {
-    const { findings = [] } = (await victim.readStatus()) ?? {}
-    said = findings.map(({ code, message }) => `${code} ${message}`)
+    // A folded finding counts only by what it stops itself, because it may lie under the fault of another row.
+    const findings = (await victim.readStatus())?.findings.flatMap((root) => [root, ...root.consequences]) ?? []
+    said = findings.map((finding) => `${finding.code} ${toText(finding)}`)
     const counted = findings.filter(({ stops }) => ROWS[kind] === 'rare' || stops.includes('readiness'))
-    return [...counted.map(({ message }) => message), victim.readLastWords() ?? ''].find((text) => text.match(cause))
+    return [...counted.map(toText), victim.readLastWords() ?? ''].find((text) => text.match(cause))
   }
   // What an earlier row has left behind must not count for this one.
   await within(lane, NOTICE_SLOTS, async () => (await findNaming()) === undefined)
@@ -168,7 +172,7 @@ async function assertHarmless(t: TestContext, lane: Lane, kinds: readonly string
     const isWorking = await within(lane, MAX_WAIT_SLOTS, async () => (await listStuck()).length === 0)
     assert.ok(
       isWorking,
-      `no progress in ${await listStuck()}: ${JSON.stringify((await victim.readStatus())?.findings.map(({ message }) => message))}`,
+      `no progress in ${await listStuck()}: ${JSON.stringify((await victim.readStatus())?.findings.map(toText))}`,
     )
     assert.ok(hit.length > 0, `never hit: ${kinds}`)
     t.diagnostic(`harmless together: ${hit.join(', ')}`)

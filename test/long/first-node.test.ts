@@ -169,7 +169,9 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
         'ready, with a finding for each bad node',
         ({ ready, findings }) =>
           ready &&
-          urls.every((url) => findings.some(({ code, message }) => code === 'NODE_FAULT' && message.includes(url))),
+          urls.every((url) =>
+            findings.some(({ code, title, cause }) => code === 'NODE_FAULT' && (title + cause).includes(url)),
+          ),
       )
     })
   }

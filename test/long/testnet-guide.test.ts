@@ -166,7 +166,7 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
   await poll(async () => expected.test((await readWait()) ?? '') || undefined)
   const table = await execute(first, status)
   console.log(table)
-  assert.match(table, expected)
+  assert.match(table.replace(/\s+/g, ' '), expected)
 
   start(founder, `${page} --port ${pagePort}`)
   await Promise.all([execute(founder, `${stake} --yes`), ...friends.slice(FIRST_WITH_OPEN_PORT).map(joinNetwork)])

@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import type { Command, Option } from 'commander'
 import { Registry } from 'prom-client'
 import { createProgram } from '#cli/program.ts'
+import { BLAME_LABELS } from '#client/operator/answers.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { FINDINGS } from '#operator/app/health/findings.ts'
 import { createMetrics } from '#operator/app/metrics.ts'
@@ -36,9 +37,10 @@ function renderGasPage(): string {
 }
 
 function renderFindingsPage(): string {
-  const rows = Object.entries(FINDINGS).map(([code, { meaning, stops, advice }]) => [
+  const rows = Object.entries(FINDINGS).map(([code, { meaning, blame, stops, advice }]) => [
     `\`${code}\``,
     meaning,
+    BLAME_LABELS[blame],
     stops.join(', ') || 'nothing',
     advice,
   ])
@@ -47,17 +49,23 @@ function renderFindingsPage(): string {
   return renderPage([
     '# Findings',
     `${about} ${GENERATED_NOTICE}`,
-    renderTable(['code', 'what it means', 'what it stops', 'what to do'], rows),
+    renderTable(['code', 'what it means', 'whose fault', 'what it stops', 'what to do'], rows),
   ])
 }
 
 function renderMissedDutiesPage(): string {
-  const rows = Object.entries(MISSED_DUTY_REASONS).map(([code, { short, long }]) => [`\`${code}\``, short, long])
-  const about = 'The log and `openpools status` name a reason for each missed duty.'
+  const rows = Object.entries(MISSED_DUTY_REASONS).map(([code, { short, blame, long }]) => [
+    `\`${code}\``,
+    short,
+    BLAME_LABELS[blame],
+    long,
+  ])
+  const about =
+    'The log and `openpools status --verbose` name a reason for each missed duty. A duty that fails because an earlier duty has failed gets the reason of the earlier duty.'
   return renderPage([
     '# Why a duty was missed',
     `${about} ${GENERATED_NOTICE}`,
-    renderTable(['reason', 'in short', 'what it means'], rows),
+    renderTable(['reason', 'in short', 'whose fault', 'what it means'], rows),
   ])
 }
 

@@ -20,6 +20,7 @@ import {
   type Check,
   type CheckedBeaconNode,
   checkWholeState,
+  createTimelyHeadCheck,
   EXECUTION_CHECKS,
   runCheck,
   STATE_CHECK,
@@ -102,9 +103,11 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
   }
   const checkExecutionClient = async ({ what, response }: Probe<ChainRpc>) => {
     const rpc = await response
+    // Only a beacon node knows when slots begin. If none answers, its own line says so.
+    const spec = await getFirstResponse(beacons).catch(() => undefined)
     return checkNode(
       { what, node: { rpc, registry }, summary: `synced, of chain ${rpc.identity.chainId}` },
-      EXECUTION_CHECKS,
+      [...EXECUTION_CHECKS, ...(spec === undefined ? [] : [createTimelyHeadCheck(spec)])],
       signal,
     )
   }
@@ -139,7 +142,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
           : describeAbsence(probe.reason, { operator, registry }, clients, signal),
     ],
     ...producers
-      .filter(({ bondUnlocksAt }) => bondUnlocksAt === null)
+      .filter(({ bondUnlocksAt }) => bondUnlocksAt === null && !hasFinding('check-in'))
       .map((producer) => ['check-in', () => describeCheckIn(producer)] as const),
     ['backup', () => (hasFinding('backup') ? [] : describeBackup(status))],
     ['disk', () => checkDisk(options.dataDir)],
@@ -175,7 +178,7 @@ const getFirstResponse = <T>(nodes: readonly Probe<T>[]): Promise<T> =>
 /** Returns a finding for each check that a node does not pass, or `summary` if it passes all. */
 async function checkNode<Node>(
   { what, node, summary }: { readonly what: string; readonly node: Node; readonly summary: string },
-  checks: readonly Check<Node>[],
+  checks: readonly Pick<Check<Node>, 'run'>[],
   signal: AbortSignal,
 ): Promise<readonly Line[]> {
   const findings: Line[] = []
@@ -306,10 +309,12 @@ async function probeOperator({ url, dataDir }: DoctorOptions, own: Address | und
 }
 
 function describeReadiness({ ready, findings }: OperatorStatus): readonly Line[] {
-  const lines = findings.map(
-    ({ subject, message, advice, stops, isUnproven }): Line => ({
+  // `doctor` judges this machine. Mere warnings about a cluster are for `status`.
+  const relevant = findings.filter(({ subject, severity }) => subject !== 'cluster' || severity === 'critical')
+  const lines = relevant.map(
+    ({ subject, title, cause, advice, stops, isUnproven }): Line => ({
       what: subject,
-      found: `${stops.includes('readiness') ? 'not ready: ' : ''}${message}`,
+      found: `${stops.includes('readiness') ? 'not ready: ' : ''}${title} (${cause})`,
       advice,
       ...(isUnproven && { isUnproven }),
     }),

@@ -26,7 +26,9 @@ export function installCommand(): Command {
   }).action(async (flags: Flags) => {
     const { install, prepare } = await import('./install.ts')
     const { readStatus } = await import('../status/table.ts')
-    const approve = (summary: readonly string[]) => confirm(summary, flags)
+    const { readStopAdvice } = await import('./stop-advice.ts')
+    const approve = async (summary: readonly string[]) =>
+      confirm([...summary, ...(await readStopAdvice(flags.url))], flags)
     const readState = () =>
       readStatus(flags.url).then(
         ({ state }) => String(state),

@@ -1,19 +1,24 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { command } from '#cli/support/command.ts'
 import { dataDir, json, operatorUrl } from '#cli/support/flags.ts'
 import { print } from '#cli/support/print.ts'
 import { isSetExplicitly } from '#cli/support/settings.ts'
 
-type Flags = { readonly url: string; readonly dataDir?: string; readonly json?: true }
+type Flags = { readonly url: string; readonly dataDir?: string; readonly verbose?: true; readonly json?: true }
 
 export function statusCommand(): Command {
   return command('status', {
     summary: 'show the status of a running operator',
     description: [
-      'Reads /status of a running operator: its endpoints, peers, pools, duties and what it waits for. For key',
-      'generations and rotations, it shows the stage, the time left, missing members, faults and the outcome.',
+      'Says whether all is well, who signs for each pool, whether you may stop the operator now, and what you have earned.',
+      'It reads /status of the running operator.',
     ],
-    flags: [operatorUrl(), dataDir().makeOptionMandatory(false), json()],
+    flags: [
+      operatorUrl(),
+      dataDir().makeOptionMandatory(false),
+      new Option('--verbose', 'also show nodes, peers, timings, ceremonies and all duties'),
+      json(),
+    ],
     example: ['openpools status --url http://127.0.0.1:8645'],
   }).action(async (flags: Flags, invoked: Command) => {
     const { readStatus, formatStatusTable } = await import('./table.ts')
@@ -27,6 +32,10 @@ export function statusCommand(): Command {
         )
       }
     }
-    print({ json: flags.json === true, text: formatStatusTable(status), data: status })
+
+    const { formatSummary } = await import('./summary.ts')
+    const isVerbose = flags.verbose === true
+    const text = [...formatSummary(status, { isVerbose }), ...(isVerbose ? ['', ...formatStatusTable(status)] : [])]
+    print({ json: flags.json === true, text, data: status })
   })
 }

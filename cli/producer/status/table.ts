@@ -1,6 +1,5 @@
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
-import type { Finding } from '#client/operator/status.ts'
 import { formatEth, formatExactEth, formatGwei } from '#common/amounts.ts'
 import { getFetchErrorMessage } from '#common/errors.ts'
 import { alignColumns, escapeControls, formatDuration, formatTime } from '#common/text.ts'
@@ -49,7 +48,7 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
     .then((text) => JSON.parse(text, escapeText))
     .catch(() => undefined)
   if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) {
-    if ('findings' in body) return body as OperatorStatus
+    if ('clusters' in body) return body as OperatorStatus
     throw new AppError(
       'NO_ANSWER',
       `the operator at ${where} runs an older release: restart it, so that it runs this release`,
@@ -143,19 +142,6 @@ function formatMissedLegend({
 
 const formatInclusion = ({ included }: DutyRecord): string => (included === undefined ? '–' : included ? 'yes' : 'no')
 
-/** Returns a line for each finding. Those that stop readiness come first, below the state that they explain. */
-function formatFindingRows({ findings }: OperatorStatus): readonly (readonly [string, string])[] {
-  const getLabel = ({ stops, isUnproven }: Finding): string =>
-    stops.includes('readiness') ? '' : isUnproven ? 'not proven' : 'warning'
-  return (
-    findings
-      // During the start, the state says why the operator is not ready.
-      .filter(({ code }) => code !== 'STARTING')
-      .map((finding) => [getLabel(finding), `${finding.message}: ${finding.advice}`] as const)
-      .sort(([a], [b]) => Number(a !== '') - Number(b !== ''))
-  )
-}
-
 /** Describes the signer's backup. `now` is in milliseconds since 1970. */
 export const describeBackupStatus = ({ backedUpAt }: OperatorStatus, now: number): string =>
   backedUpAt === 0 ? 'none' : `checked ${formatDuration(now - backedUpAt)} ago`
@@ -164,7 +150,7 @@ export const describeBackupStatus = ({ backedUpAt }: OperatorStatus, now: number
  * Describes whether a producer can be drawn into new clusters, which requires a recent check-in (an on-chain statement
  * that its operator is running). For a producer that has left, describes when its bond unlocks.
  */
-function formatEligibility(
+export function formatEligibility(
   { producerId, bondUnlocksAt, isBondWithdrawn, drawable, checkInObstacle }: ProducerStatus,
   now: number,
 ): string {
@@ -189,13 +175,11 @@ function formatTermEnd({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): s
   return termEndsAt === null ? '–' : formatTime(termEndsAt)
 }
 
-/** Formats a status for the terminal. */
+/** Formats the details that `status --verbose` adds to the summary. */
 export function formatStatusTable(status: OperatorStatus, now = Date.now()): readonly string[] {
   const { duties, lastProofAt } = status
   const summaryRows: (readonly [string, string])[] = [
     ['state', `${status.state}, ${status.ready ? 'ready' : 'not ready'}`],
-    ...formatFindingRows(status),
-    ...(status.networkWaitsFor ? [['network', `no validator yet: ${status.networkWaitsFor}`] as const] : []),
     ['for gas', status.balance === null ? '–' : formatEth(BigInt(status.balance))],
     ...formatGasRows(status.gas, now),
     ['backup', describeBackupStatus(status, now)],

@@ -1,18 +1,14 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import { describeCeremony, listProblems } from '#client/operator/answers.ts'
 import type { DutyName } from '#client/operator/duty-names.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
-import type { OperatorSummary } from '#client/operator/status.ts'
+import type { Finding, OperatorSummary } from '#client/operator/status.ts'
 import { Fact } from '../components/fact.tsx'
-import { Hero, Tiles } from '../components/hero.tsx'
+import { Hero } from '../components/hero.tsx'
+import { Answers, FindingCard } from '../components/operator-answers.tsx'
 import { TableHead } from '../components/table-head.tsx'
-import {
-  describeCeremony,
-  formatCeremonyName,
-  getOperatorFacts,
-  getOperatorTiles,
-  getProducerFacts,
-} from '../operator-facts.ts'
+import { formatCeremonyName, getOperatorFacts, getProducerFacts } from '../operator-facts.ts'
 
 /** Short, because a whole ceremony takes only seconds. */
 const REFRESH_MS = 1_000
@@ -129,6 +125,9 @@ function Ceremonies({ ceremonies }: Pick<OperatorSummary, 'ceremonies'>) {
   )
 }
 
+/** A title can contain a duration. As a key it would close an open card every second. */
+const toCard = (finding: Finding, index: number) => <FindingCard key={`${finding.code}/${index}`} finding={finding} />
+
 /** The whole page that an operator serves. */
 export function OperatorPage() {
   return (
@@ -157,6 +156,8 @@ function OperatorScreen() {
         status.value = (await (await fetch('./status')).json()) as OperatorSummary
         failure.value = ''
       } catch {
+        // Old answers, such as a yes to stopping, would mislead.
+        status.value = undefined
         failure.value = 'This operator does not answer. It may have been stopped.'
       }
     }
@@ -165,48 +166,45 @@ function OperatorScreen() {
     return () => clearInterval(timer)
   }, [])
   const summary = status.value
+  const problems = summary === undefined ? [] : listProblems(summary)
   const description = summary && getOperatorFacts(summary)
   return (
     <>
-      <Hero title={failure.value === '' && description ? description.title : 'This operator'}>{description?.lead}</Hero>
+      <Hero title={description?.title ?? 'This operator'}>{description?.lead}</Hero>
       <p class="error" role="status">
         {failure.value}
       </p>
       {summary !== undefined && (
         <>
-          {summary.findings.length > 0 && (
-            <ul class={summary.ready ? 'card' : 'card error'}>
-              {summary.findings.map(({ message, advice, isUnproven }) => (
-                <li key={message} class="why">
-                  {`${isUnproven ? 'not proven: ' : ''}${message}: ${advice}`}
-                </li>
-              ))}
-            </ul>
-          )}
-          <Tiles tiles={getOperatorTiles(summary, Date.now())} />
-          <div class="columns">
-            <section class="card">
-              <Duties duties={summary.duties} />
-              <Missed duties={summary.duties} />
-            </section>
-            <div class="stack">
-              {summary.producers.map((producer) => (
-                <section key={producer.producerId} class="card">
-                  <h2>Producer {producer.producerId}</h2>
+          {problems.map(toCard)}
+          <Answers summary={summary} />
+          <details class="operator-details">
+            <summary>Duties, producers and this machine</summary>
+            <div class="columns">
+              <section class="card">
+                <Duties duties={summary.duties} />
+                <Missed duties={summary.duties} />
+              </section>
+              <div class="stack">
+                {summary.producers.map((producer) => (
+                  <section key={producer.producerId} class="card">
+                    <h2>Producer {producer.producerId}</h2>
+                    <dl class="facts">
+                      <FactList facts={getProducerFacts(producer, summary.pools, Date.now())} />
+                    </dl>
+                  </section>
+                ))}
+                {summary.findings.filter((finding) => !problems.includes(finding)).map(toCard)}
+                <Ceremonies ceremonies={summary.ceremonies} />
+                <section class="card">
+                  <h2>This machine</h2>
                   <dl class="facts">
-                    <FactList facts={getProducerFacts(producer, summary.pools, Date.now())} />
+                    <FactList facts={description?.facts ?? {}} />
                   </dl>
                 </section>
-              ))}
-              <Ceremonies ceremonies={summary.ceremonies} />
-              <section class="card">
-                <h2>This machine</h2>
-                <dl class="facts">
-                  <FactList facts={description?.facts ?? {}} />
-                </dl>
-              </section>
+              </div>
             </div>
-          </div>
+          </details>
         </>
       )}
     </>

@@ -1,7 +1,7 @@
 import type { CeremonyStage } from './ceremony-stages.ts'
 import type { CheckInObstacle } from './check-ins.ts'
 import type { DutyName } from './duty-names.ts'
-import type { ReasonCode } from './missed-duties.ts'
+import type { Blame, ReasonCode } from './missed-duties.ts'
 
 // The part of an operator's /status response that the web page reads. The operator's own type extends it.
 
@@ -50,19 +50,31 @@ export type ProducerSummary = {
   readonly bondUnlocksAt: number | null
   /** Wei of bETH and CDT that wait for the owner, as decimal numbers. */
   readonly earned: { readonly pooledEth: string; readonly cdt: string } | null
+  /**
+   * Wei that its running terms have earned up to the last balance proof, if it is paid in full. Absence lowers the pay,
+   * and so does the cap by the growth of a pool's balance.
+   */
+  readonly runningPay: string | null
+  /** `held` is what the bond is worth, in wei. */
+  readonly bond: { readonly held: string } | null
   /** The pay that the owner has received since `since`, when this operator began to record it. */
   readonly paid: { readonly pooledEth: string; readonly cdt: string; readonly since: number } | null
   /**
    * The fraction of the pool's recent on-chain attestations that this member has completed too, from 0 to 1. It is only
-   * an indication: pay depends on what the other members have observed.
+   * an indication: pay depends on what the other members have observed. Null while one of its pools signs nothing.
    */
   readonly participation: number | null
 }
+
+export type PoolPhase = 'key generation' | 'deposit' | 'entry queue' | 'active' | 'ending'
 
 /** A seat is a producer's membership in the cluster that runs one pool. Times are milliseconds since 1970. */
 export type SeatSummary = {
   readonly poolId: number
   readonly producerId: number
+  readonly phase: PoolPhase
+  /** Whether the producer holds its share of the key. */
+  readonly share: boolean
   /**
    * When the cluster's term is over, and the next cluster is drawn. Null if the producer's term has not begun, or if
    * the pool gets no further cluster and its members run it until it has exited.
@@ -74,6 +86,57 @@ export type SeatSummary = {
    */
   readonly rotationDeadlineAt: number | null
 }
+
+/** Who took part in one attestation of a pool. */
+export type Attendance = {
+  readonly slot: number
+  /** Whether this operator has seen a quorum sign it. */
+  readonly isSigned: boolean
+  readonly isOnChain: boolean
+  /** The producers that have sent a partial signature, or a consensus message if the cluster has not agreed. */
+  readonly heard: readonly number[]
+}
+
+/**
+ * How a cluster did at its latest attestation, from the worst to the best.
+ * - no quorum: too few of the other members were heard
+ * - cut off: this operator has heard no other member in any pool, or too few for an attestation that is on the chain
+ * - lacks own seat: too few members were heard, but this operator's seats would have made a quorum
+ * - no agreement: a quorum was heard, but has not signed
+ * - no spare: a quorum has signed, and would be lost with one more member
+ * - unknown: this operator has seen no attestation lately
+ */
+export const CLUSTER_STATES = [
+  'no quorum',
+  'cut off',
+  'lacks own seat',
+  'no agreement',
+  'no spare',
+  'unknown',
+  'signing',
+] as const
+
+/** The cluster of a pool that attests. All lists of members hold producer ids. */
+export type ClusterSummary = {
+  readonly poolId: number
+  readonly state: (typeof CLUSTER_STATES)[number]
+  readonly members: readonly number[]
+  /** The members that this operator serves. */
+  readonly own: readonly number[]
+  /** How many members have to sign. */
+  readonly quorum: number
+  /** Who was heard at the latest attestation, and who was not. Both are empty if the state is unknown. */
+  readonly heard: readonly number[]
+  readonly silent: readonly number[]
+  /** The latest attestations, the oldest first. */
+  readonly recent: readonly Attendance[]
+}
+
+/** With `no`, a pool would lack its quorum. With `better not`, the other members could do the work alone. */
+export const STOP_VERDICTS = ['yes', 'better not', 'no', 'unknown'] as const
+
+/** Whether the operator may be stopped now. It is advice, and blocks nothing. */
+export type StopAdvice = { readonly verdict: (typeof STOP_VERDICTS)[number]; readonly reasons: readonly string[] }
 
 /** An attestation or a block that is still to come. `at` is in milliseconds since 1970. */
 export type NextDuty = {
@@ -100,20 +163,28 @@ export type Finding = {
   readonly code: string
   /** The part of the setup, such as "backup". */
   readonly subject: string
-  readonly message: string
+  /** What is wrong, in a few words. */
+  readonly title: string
+  readonly cause: string
   readonly advice: string
+  readonly blame: Blame
+  /** Alerts select by it. A finding is critical if it stops readiness, or if a pool has no quorum. */
+  readonly severity: 'critical' | 'warning' | 'info'
+  /** What it stops, together with its consequences. */
   readonly stops: readonly Stopped[]
   /** Whether nothing is known to be broken. */
   readonly isUnproven: boolean
   /** Null if it concerns all producers of the operator. */
   readonly producerId: number | null
+  /** The findings that probably follow from this one. They are listed nowhere else. */
+  readonly consequences: readonly Finding[]
 }
 
 export type OperatorSummary = {
   readonly state: string
   readonly ready: boolean
   readonly findings: readonly Finding[]
-  /** The findings that stop readiness. `reason` has their message and advice. */
+  /** The findings that stop readiness. `reason` has their title, cause and advice. */
   readonly notReady: readonly { readonly code: string; readonly reason: string }[]
   readonly producers: readonly ProducerSummary[]
   readonly version: string
@@ -125,6 +196,9 @@ export type OperatorSummary = {
   readonly peersKnown: number
   readonly endpoints: Readonly<Record<'beacon' | 'execution', readonly ServerSummary[]>>
   readonly pools: readonly SeatSummary[]
+  /** One for each pool that attests, the worst first. */
+  readonly clusters: readonly ClusterSummary[]
+  readonly stop: StopAdvice
   readonly ceremonies: readonly CeremonySummary[]
   readonly duties: Readonly<Record<DutyName, DutyCounts>> & { readonly lastMissed: readonly MissedDuty[] }
   /** Null if the beacon node has named none for this epoch and the next. */

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NetworkState } from '#client/network-state.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
@@ -54,4 +55,21 @@ export async function readEarnings({ contracts, self }: Sources): Promise<Earnin
   })
   const lastProofSeconds = await contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] })
   return { pooledEth, cdt: pay.cdt, lastProofAt: (Number(lastProofSeconds) * 1_000) as Milliseconds }
+}
+
+/**
+ * Returns the wei that the producer's unpaid terms have earned up to the last balance proof, at most: an equal part of
+ * each pool's account. `TermPay` pays less to a member that was absent, and caps the pay by the pool's growth.
+ * @throws ChainError
+ */
+export async function readRunningPay({ contracts, self }: Sources, { pools }: NetworkState): Promise<bigint> {
+  let shares = 0n
+  for (const { id, members, validatorIndex } of pools.values()) {
+    if (validatorIndex === undefined || !members.includes(self)) continue
+    const account = await contracts.read({ contract: 'payroll', method: 'earned', args: [id] })
+    shares += account.shares / BigInt(members.length)
+  }
+  return shares === 0n
+    ? 0n
+    : contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [shares] })
 }

@@ -49,7 +49,11 @@ export type Check<Node> = {
 }
 
 /** Runs one check of one node. Never rejects. */
-export function runCheck<Node>({ run }: Check<Node>, node: Node, signal: AbortSignal): Promise<CheckResult> {
+export function runCheck<Node>(
+  { run }: Pick<Check<Node>, 'run'>,
+  node: Node,
+  signal: AbortSignal,
+): Promise<CheckResult> {
   return run(node, signal).catch((error: unknown) => ({ status: 'unreachable', reason: getErrorMessage(error) }))
 }
 
@@ -247,6 +251,36 @@ async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Pro
     ? PASSED
     : toUnsynced(age, 'wait until it is synced, and check its beacon node and this clock')
 }
+
+/** So many blocks in a row must come after their slot, because a single block can be late for everybody. */
+const MAX_LATE_BLOCKS = 3
+const HEAD_POLLS_PER_SLOT = 12
+
+/**
+ * Returns the check that an execution client gets a block within the block's own slot. A deposit is signed for the
+ * latest block, and is valid only in the next one. Only `doctor` runs it: a running operator notices when it deposits.
+ */
+export const createTimelyHeadCheck = (spec: SlotSchedule): Pick<Check<CheckedClient>, 'run'> => ({
+  async run({ rpc }, signal) {
+    const slots = new Set<number>()
+    for (let polls = 0; polls < (MAX_LATE_BLOCKS + 1) * HEAD_POLLS_PER_SLOT; polls++) {
+      const now = Date.now()
+      const timestamp = (await readBlock(rpc, 'latest', signal))?.timestamp ?? 0
+      const slot = getSlotAt(spec, timestamp * 1_000)
+      // `checkClientSync` reports a client that is far behind.
+      if (slot >= getSlotAt(spec, now) || describeOldHead(timestamp) !== undefined) return PASSED
+
+      // The first block was there before the check began, so it does not count.
+      if (slots.add(slot).size > MAX_LATE_BLOCKS)
+        return toFailed(
+          'gets each block only after its slot, so this operator cannot sign the deposit of a new pool',
+          'set this clock (NTP), or use a beacon node that passes each payload on at once',
+        )
+      await sleep(getSlotDurationMs(spec, now) / HEAD_POLLS_PER_SLOT, undefined, { signal })
+    }
+    return { status: 'unproven', reason: 'too few new blocks have come to see whether they arrive within their slots' }
+  },
+})
 
 /** Checks that the client serves logs. Only those of the latest block are requested: the operator needs no old ones. */
 async function checkLogs({ rpc, registry }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {

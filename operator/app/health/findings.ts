@@ -11,7 +11,7 @@ import { formatDuration, formatTime } from '#common/text.ts'
 import type { ChainView } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
-import { getEpochAt, getEpochStartTime, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { getEpochAt, getEpochStartTime, getSlotAt, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
 import { hasEndpoint, hasPeerId, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { type BackupStatus, SIGNER_SYNC_TASK } from '#operator/adapters/remote-signer/calls.ts'
 import type { DialBackCount } from '#operator/ports/peers.ts'
@@ -19,6 +19,19 @@ import { type Attesting, MAX_SILENT_EPOCHS } from '../status/attesting.ts'
 import { describeLateFinality } from '../status/stalls.ts'
 import { compareHeadWithClock, type Fault, getMaxHeadAgeSlots } from './checks.ts'
 import { describeReachability, LOW_BALANCE } from './limits.ts'
+import {
+  type Case,
+  findAbsentSeats,
+  findCutOff,
+  findDisagreement,
+  findLostBlocks,
+  findMissingShares,
+  findSilentMembers,
+  findStalledCeremonies,
+  findStalledDeposits,
+  LOST_BLOCK_EPOCHS,
+  type PoolFacts,
+} from './pool-findings.ts'
 
 /** A beacon node or an execution client, with the checks that it fails. */
 type NodeFacts = EndpointHealth & { readonly faults: readonly Fault[] }
@@ -46,25 +59,21 @@ export type Facts = {
   readonly isolation: { readonly ms: number; readonly needsRelay: boolean; readonly hasIpv4: boolean } | undefined
   /** How many peers could dial the registered port. Null before the first try, and undefined without a port. */
   readonly reached: DialBackCount | null | undefined
-  readonly producers: readonly (Attesting & { readonly self: ProducerId })[]
+  readonly producers: readonly (Attesting & { readonly self: ProducerId; readonly hasHighPenalties: boolean })[]
   /** The tasks of the operator and of its signer. */
   readonly tasks: readonly TaskState[]
   readonly backups: BackupStatus | undefined
   readonly gas: { readonly account: string; readonly balance: bigint } | undefined
   readonly unknownFork: UnknownFork | undefined
-  /** A sentence for each ceremony that is late. */
-  readonly stalls: readonly string[]
+  readonly pools: PoolFacts
 }
 
-/** One case of a row. It may have better advice than the row, and concern only one producer. */
-type Case =
-  | string
-  | { readonly message: string; readonly advice?: string | undefined; readonly producerId?: ProducerId }
-
-type Row = Pick<Finding, 'subject' | 'stops' | 'advice'> & {
+type Row = Pick<Finding, 'subject' | 'title' | 'blame' | 'stops' | 'advice'> & {
   readonly meaning: string
   /** Nothing is known to be broken, but the operator has not seen this part work. */
   readonly isUnproven?: true
+  /** It is critical although it stops nothing. */
+  readonly isCritical?: true
   readonly find: (facts: Facts) => readonly Case[] | Case | undefined | false
 }
 
@@ -83,10 +92,13 @@ const MAX_LISTED = 3
 const DISK_FULL_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution client' } as const
 const KINDS = ['beacon', 'execution'] as const
+const TELL_MEMBERS = 'keep this operator running, and tell the silent producers if you know them'
 const SEE_LOG = 'fix that cause. The logs of the operator and of its signer have the details'
 
 export const FINDINGS = {
   STARTING: {
+    title: 'the operator is starting',
+    blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'The operator has not finished its start.',
@@ -94,21 +106,26 @@ export const FINDINGS = {
     find: ({ starting }) => starting !== undefined && `the operator is ${starting}`,
   },
   DISK_FULL: {
+    title: 'the disk is full',
+    blame: 'machine',
     subject: 'disk',
     stops: LEASE,
     meaning: 'The disk of the data directory is full.',
     advice: 'free some space. The operator signs nothing that it cannot record, and resumes by itself',
-    find: ({ diskFailure }) => isDiskFull(diskFailure) && 'the disk is full',
+    find: ({ diskFailure }) => isDiskFull(diskFailure) && 'the data directory has no space left',
   },
   DISK: {
+    title: 'the data directory cannot be written',
+    blame: 'machine',
     subject: 'disk',
     stops: LEASE,
     meaning: 'The data directory cannot be written.',
     advice: 'repair the disk, or mount it writable',
-    find: ({ diskFailure: error }) =>
-      error !== undefined && !isDiskFull(error) && `cannot write to the data directory: ${getErrorMessage(error)}`,
+    find: ({ diskFailure: error }) => error !== undefined && !isDiskFull(error) && getErrorMessage(error),
   },
   RECORDS_LOST: {
+    title: 'slashing protection records are lost',
+    blame: 'machine',
     subject: 'operator',
     stops: READINESS,
     meaning: 'One of several producers is left out, because its slashing protection records are lost.',
@@ -116,6 +133,8 @@ export const FINDINGS = {
     find: ({ lost }) => lost,
   },
   NOT_SERVED: {
+    title: 'a producer is not served',
+    blame: 'machine',
     subject: 'operator',
     stops: READINESS,
     meaning: 'A producer was registered for this operator after its start.',
@@ -128,6 +147,8 @@ export const FINDINGS = {
         .map(({ id }) => `producer ${id} is registered for this node, but not served`),
   },
   NOT_REGISTERED: {
+    title: 'another peer id is registered',
+    blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'A producer has registered another peer id. The operator registers its own after a start.',
@@ -138,6 +159,8 @@ export const FINDINGS = {
         .map(({ id }) => `producer ${id} has registered another peer id, so no member accepts this operator`),
   },
   PRODUCER_LEFT: {
+    title: 'the producer has left',
+    blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'No producer needs this operator any more.',
@@ -148,6 +171,8 @@ export const FINDINGS = {
       'the producer has withdrawn its bond and has no seat',
   },
   BEACON_NODE: {
+    title: 'the beacon node is down',
+    blame: 'machine',
     subject: 'beacon node',
     stops: LEASE,
     meaning: 'No beacon node answers for this chain.',
@@ -155,6 +180,8 @@ export const FINDINGS = {
     find: (facts) => findNodeFaults(facts, 'beacon').down,
   },
   EXECUTION_CLIENT: {
+    title: 'the execution client is down',
+    blame: 'machine',
     subject: 'execution client',
     stops: LEASE,
     meaning: 'No execution client answers for this chain.',
@@ -162,6 +189,8 @@ export const FINDINGS = {
     find: (facts) => findNodeFaults(facts, 'execution').down,
   },
   NOT_SYNCED: {
+    title: 'a node is not synced',
+    blame: 'machine',
     subject: 'nodes',
     stops: LEASE,
     meaning: 'No beacon node, or no execution client, is at the head of the chain, or this clock is wrong.',
@@ -169,6 +198,8 @@ export const FINDINGS = {
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).unsynced).concat(findLateHead(facts)),
   },
   NO_NEW_BLOCK: {
+    title: 'no new block arrives',
+    blame: 'machine',
     subject: 'execution client',
     stops: LEASE,
     meaning: 'The operator has read no new block for an epoch.',
@@ -180,6 +211,8 @@ export const FINDINGS = {
       'the execution client shows no new block',
   },
   NODE_CHECK: {
+    title: 'a node does not serve all that is needed',
+    blame: 'machine',
     subject: 'nodes',
     stops: CHECK_INS,
     meaning: 'No synced node serves all that the operator needs: events, states and logs.',
@@ -187,6 +220,8 @@ export const FINDINGS = {
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).lacking),
   },
   NODE_FAULT: {
+    title: 'a node has a fault',
+    blame: 'machine',
     subject: 'nodes',
     stops: NOTHING,
     meaning: 'A node is down, differs from the others or fails a check, but the operator has one that works.',
@@ -194,6 +229,8 @@ export const FINDINGS = {
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).minor),
   },
   SIGNED_AHEAD: {
+    title: 'the signer waits for a later epoch',
+    blame: 'machine',
     subject: 'signer',
     stops: CHECK_INS,
     meaning: 'The signer treats a future epoch as signed.',
@@ -205,6 +242,8 @@ export const FINDINGS = {
       `the signer cannot attest before epoch ${epoch + 1}, at ${formatTime(getEpochStartTime(spec, epoch + 1))}`,
   },
   SIGNER_REFUSES: {
+    title: 'the signer refuses to attest',
+    blame: 'machine',
     subject: 'signer',
     stops: CHECK_INS,
     meaning: 'The signer has refused a producer’s attestations for three epochs, although the chain finalizes.',
@@ -212,16 +251,85 @@ export const FINDINGS = {
     find: (facts) => findStalled(facts).filter(({ isLocal }) => isLocal),
   },
   NOT_ATTESTING: {
+    title: 'this operator attests in no pool',
+    blame: 'unknown',
     subject: 'duties',
     stops: READINESS,
-    meaning: 'No producer of this operator has contributed to an attestation for three epochs.',
-    advice: 'see the missed duties in "openpools status"',
+    meaning: 'This operator holds shares of active pools, but has contributed to no attestation for three epochs.',
+    advice: 'see the missed duties in "openpools status --verbose"',
     // While one producer attests, the operator works, and the fault is in the other one's cluster.
     find: (facts) =>
       facts.producers.every(({ state }) => state !== 'attesting') &&
       findStalled(facts).filter(({ isLocal }) => !isLocal),
   },
+  NO_QUORUM: {
+    title: 'a pool has no quorum',
+    blame: 'cluster',
+    subject: 'cluster',
+    stops: NOTHING,
+    isCritical: true,
+    meaning: 'So many other members of a pool are silent that its validator signs nothing.',
+    advice: TELL_MEMBERS,
+    find: ({ pools }) => findSilentMembers(pools, 'no quorum', (names) => `${names} cannot sign, for lack of members`),
+  },
+  CUT_OFF: {
+    title: 'this operator may be cut off',
+    blame: 'unknown',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: 'This operator has heard no other member in any pool, or a pool has attested without being heard.',
+    advice: 'check this machine’s connection and clock. A block explorer shows whether the validators still attest',
+    find: ({ pools }) => findCutOff(pools),
+  },
+  NO_AGREEMENT: {
+    title: 'a cluster does not agree',
+    blame: 'unknown',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: 'A quorum of a pool was heard, but has not signed the latest attestation.',
+    advice: 'if that lasts, see the missed duties in "openpools status --verbose"',
+    find: ({ pools }) => findDisagreement(pools),
+  },
+  NO_SPARE_MEMBER: {
+    title: 'a pool has no member to spare',
+    blame: 'cluster',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: 'A pool signs, but would lose its quorum with one more silent member.',
+    advice: TELL_MEMBERS,
+    find: ({ pools }) => findSilentMembers(pools, 'no spare', (names) => `one more silent member would stop ${names}`),
+  },
+  SEAT_ABSENT: {
+    title: 'this operator misses attestations',
+    blame: 'unknown',
+    subject: 'duties',
+    stops: NOTHING,
+    meaning: 'A producer of this operator keeps missing attestations for which enough other members are there.',
+    advice: 'see the missed duties in "openpools status --verbose", because they cost pay',
+    find: (facts) => findAbsentSeats(facts.pools) || findLoneStalls(facts),
+  },
+  NO_SHARE: {
+    title: 'a key share is missing',
+    blame: 'unknown',
+    subject: 'duties',
+    stops: NOTHING,
+    meaning: 'A producer has a seat in an active pool, but no share of its key.',
+    advice: 'restore a newer backup if you have one. Otherwise keep the operator running for the next seat',
+    find: ({ pools }) => findMissingShares(pools),
+  },
+  BLOCK_LOST: {
+    title: 'a block was lost',
+    blame: 'unknown',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: `A pool’s block or payload of the last ${LOST_BLOCK_EPOCHS} epochs is not on the chain.`,
+    advice: 'see the missed duties in "openpools status --verbose". This warning ends by itself',
+    find: ({ pools, spec, now }) =>
+      spec && findLostBlocks(pools, getSlotAt(spec, now) - LOST_BLOCK_EPOCHS * spec.slotsPerEpoch),
+  },
   SEEKING_RELAY: {
+    title: 'no relay yet',
+    blame: 'unknown',
     subject: 'peers',
     stops: CHECK_INS,
     isUnproven: true,
@@ -231,6 +339,8 @@ export const FINDINGS = {
       isolation?.needsRelay && isolation.ms < CONNECT_MS && 'the operator is looking for a relay',
   },
   SEEKING_PEERS: {
+    title: 'no peer yet',
+    blame: 'unknown',
     subject: 'peers',
     stops: ['check-ins'],
     isUnproven: true,
@@ -240,6 +350,8 @@ export const FINDINGS = {
       isolation?.needsRelay === false && isolation.ms < CONNECT_MS && 'the operator is looking for peers',
   },
   NO_RELAY: {
+    title: 'this operator has no relay',
+    blame: 'unknown',
     subject: 'peers',
     stops: CHECK_INS,
     meaning: 'No operator with an open port relays for this one, which has none.',
@@ -247,6 +359,8 @@ export const FINDINGS = {
     find: (facts) => facts.isolation?.needsRelay && describeIsolation(facts, 'no member can reach this operator'),
   },
   NO_PEERS: {
+    title: 'this operator has no peer',
+    blame: 'unknown',
     subject: 'peers',
     stops: CHECK_INS,
     meaning: 'The network has other operators, and none is connected.',
@@ -255,6 +369,8 @@ export const FINDINGS = {
       facts.isolation?.needsRelay === false && describeIsolation(facts, 'no other operator is connected'),
   },
   TASK_FAILS: {
+    title: 'a task keeps failing',
+    blame: 'machine',
     subject: 'operator',
     stops: READINESS,
     meaning: 'Work that duties, check-ins or ceremonies need has failed or hung for three epochs.',
@@ -262,6 +378,8 @@ export const FINDINGS = {
     find: (facts) => findTasks(facts, 'needed'),
   },
   OPTIONAL_TASK_FAILS: {
+    title: 'an optional task keeps failing',
+    blame: 'machine',
     subject: 'operator',
     stops: NOTHING,
     meaning: 'Other work, such as the upkeep or the backup, has failed or hung for three epochs.',
@@ -269,6 +387,8 @@ export const FINDINGS = {
     find: (facts) => findTasks(facts, 'optional'),
   },
   TASK_UNPROVEN: {
+    title: 'a task has failed',
+    blame: 'machine',
     subject: 'operator',
     stops: NOTHING,
     isUnproven: true,
@@ -277,6 +397,8 @@ export const FINDINGS = {
     find: (facts) => findTasks(facts, 'unproven'),
   },
   NO_FINALITY: {
+    title: 'finality is late',
+    blame: 'unknown',
     subject: 'nodes',
     stops: NOTHING,
     meaning: 'The finalized block has been too old for a ceremony to finish, for three epochs.',
@@ -289,23 +411,50 @@ export const FINDINGS = {
       describeLateFinality({ view, spec, now }),
   },
   CEREMONY_STALLED: {
+    title: 'a ceremony is stalled',
+    blame: 'unknown',
     subject: 'duties',
     stops: NOTHING,
     meaning: 'A key generation or a rotation is late.',
     advice: 'keep the operator running, as the clusters try again by themselves',
-    find: ({ stalls }) => stalls,
+    find: ({ pools }) => findStalledCeremonies(pools),
+  },
+  DEPOSIT_STALLED: {
+    title: 'too few members sign a deposit',
+    blame: 'cluster',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: 'Too few members have signed the deposit of a new pool, when it was this operator’s turn to send it.',
+    advice: 'keep this operator running, and ask those producers to run "openpools doctor"',
+    find: ({ pools }) => findStalledDeposits(pools),
+  },
+  HIGH_PENALTIES: {
+    title: 'a producer cannot check in',
+    blame: 'machine',
+    subject: 'check-in',
+    stops: NOTHING,
+    meaning: 'A producer’s own penalties are more than half a bond, so the contract refuses its check-ins.',
+    advice: 'pay them with "openpools add-bond"',
+    find: ({ producers }) =>
+      producers
+        .filter(({ hasHighPenalties }) => hasHighPenalties)
+        .map(({ self }) => `the penalties of producer ${self} are more than half a bond`),
   },
   PORT_CLOSED: {
+    title: 'the port is closed',
+    blame: 'machine',
     subject: 'port',
     stops: NOTHING,
     meaning: 'Most of the operators that have dialed the registered port have not reached it.',
     advice: 'open it in the firewall',
     find: ({ reached }) => {
       const { found, advice } = reached ? describeReachability(reached) : {}
-      return advice !== undefined && { message: `the port is ${found}`, advice }
+      return advice !== undefined && { cause: `the port is ${found}`, advice }
     },
   },
   PORT_UNPROVEN: {
+    title: 'the port is not tested yet',
+    blame: 'unknown',
     subject: 'port',
     stops: NOTHING,
     isUnproven: true,
@@ -314,6 +463,8 @@ export const FINDINGS = {
     find: ({ reached }) => reached === null && 'no other operator has dialed the port yet',
   },
   NO_BACKUP: {
+    title: 'the backup is incomplete',
+    blame: 'machine',
     subject: 'backup',
     stops: NOTHING,
     meaning: 'The signer has no complete backup. Key shares cannot be derived from the recovery phrase.',
@@ -325,6 +476,8 @@ export const FINDINGS = {
     },
   },
   BACKUP_ON_KEYS_DISK: {
+    title: 'the backup has no disk of its own',
+    blame: 'machine',
     subject: 'backup',
     stops: NOTHING,
     meaning: 'The backup and the keys would be lost together.',
@@ -332,6 +485,8 @@ export const FINDINGS = {
     find: ({ backups }) => backups?.isBackupOnKeysDisk && 'the backup is on the disk of the keys, or only in memory',
   },
   LOW_BALANCE: {
+    title: 'little ETH is left for gas',
+    blame: 'machine',
     subject: 'gas',
     stops: NOTHING,
     meaning: 'The account that pays for gas is nearly empty.',
@@ -339,6 +494,8 @@ export const FINDINGS = {
     find: ({ gas }) => gas && gas.balance < LOW_BALANCE && `${gas.account} has only ${formatEth(gas.balance)} for gas`,
   },
   UNKNOWN_FORK: {
+    title: 'an update is due',
+    blame: 'machine',
     subject: 'operator',
     stops: NOTHING,
     meaning: 'A beacon node schedules a fork that this release does not know. New pools wait for an update.',
@@ -351,15 +508,80 @@ export const FINDINGS = {
 
 export type FindingCode = keyof typeof FINDINGS
 
-/** Returns everything that is wrong or unproven, in the order of the table. */
+const NODE_OUTAGES: readonly FindingCode[] = ['BEACON_NODE', 'EXECUTION_CLIENT', 'NOT_SYNCED', 'NO_NEW_BLOCK']
+const OWN_OUTAGES: readonly FindingCode[] = [...NODE_OUTAGES, 'NO_RELAY', 'NO_PEERS']
+const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'NO_AGREEMENT']
+
+/**
+ * The findings from which a finding can follow. It is folded under the first of them that the operator has. A beacon
+ * node and an execution client need each other, so either falls behind when the other is down.
+ */
+export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
+  NOT_SYNCED: ['BEACON_NODE', 'EXECUTION_CLIENT'],
+  NO_NEW_BLOCK: ['EXECUTION_CLIENT', 'BEACON_NODE', 'NOT_SYNCED'],
+  SIGNER_REFUSES: ['DISK_FULL', 'DISK', 'EXECUTION_CLIENT'],
+  TASK_FAILS: NODE_OUTAGES,
+  OPTIONAL_TASK_FAILS: NODE_OUTAGES,
+  TASK_UNPROVEN: NODE_OUTAGES,
+  NO_FINALITY: NODE_OUTAGES,
+  CUT_OFF: OWN_OUTAGES,
+  NO_AGREEMENT: OWN_OUTAGES,
+  DEPOSIT_STALLED: OWN_OUTAGES,
+  CEREMONY_STALLED: OWN_OUTAGES,
+  // A pool without a quorum must not explain away that this operator is absent from another pool.
+  NOT_ATTESTING: [...OWN_OUTAGES, 'SEAT_ABSENT', ...POOL_OUTAGES, 'TASK_FAILS'],
+  BLOCK_LOST: [...OWN_OUTAGES, ...POOL_OUTAGES],
+  SEAT_ABSENT: [...OWN_OUTAGES, 'SIGNED_AHEAD', 'SIGNER_REFUSES', 'TASK_FAILS'],
+}
+
+/** Returns whether a finding says that the operator has no working beacon node or execution client. */
+export const isNodeOutage = ({ code }: Finding): boolean => NODE_OUTAGES.includes(code as FindingCode)
+
+export function getSeverity({
+  stops,
+  isUnproven,
+  isCritical,
+}: Pick<Row, 'stops' | 'isUnproven' | 'isCritical'>): Finding['severity'] {
+  if (isUnproven) return 'info'
+  return isCritical || stops.includes('readiness') ? 'critical' : 'warning'
+}
+
+/** Returns everything that is wrong or unproven, in the order of the table. Consequences are folded under their cause. */
 export function listFindings(facts: Facts): readonly Finding[] {
-  return Object.entries<Row>(FINDINGS).flatMap(([code, { find, subject, stops, advice, isUnproven = false }]) =>
-    [find(facts) || []].flat().map((found) => {
-      const { message, ...more } = typeof found === 'string' ? { message: found } : found
-      const producerId = more.producerId ?? null
-      return { code, subject, message, advice: more.advice ?? advice, stops, isUnproven, producerId }
-    }),
+  const all = Object.entries<Row>(FINDINGS).flatMap(([code, row]) =>
+    [row.find(facts) || []].flat().map((found) => toFinding(code, row, found)),
   )
+
+  const findRoot = (finding: Finding): Finding => {
+    const causes = FOLLOWS_FROM[finding.code as FindingCode] ?? []
+    const [cause] = causes.flatMap((code) => all.find((other) => other.code === code) ?? [])
+    return cause === undefined ? finding : findRoot(cause)
+  }
+  const families = Map.groupBy(all, findRoot)
+
+  return all.flatMap((root) => {
+    const family = families.get(root)
+    if (family === undefined) return []
+    return {
+      ...root,
+      stops: [...new Set(family.flatMap(({ stops }) => stops))],
+      severity: family.some(({ severity }) => severity === 'critical') ? 'critical' : root.severity,
+      consequences: family.filter((finding) => finding !== root),
+    }
+  })
+}
+
+function toFinding(code: string, row: Row, found: Case): Finding {
+  const {
+    cause,
+    title,
+    advice,
+    blame,
+    producerId = null,
+  } = { ...row, ...(typeof found === 'string' ? { cause: found } : found) }
+  const { subject, stops, isUnproven = false } = row
+  const severity = getSeverity(row)
+  return { code, subject, title, cause, advice, blame, severity, stops, isUnproven, producerId, consequences: [] }
 }
 
 const getEpochMs = (spec: SlotSchedule, now: number): number => spec.slotsPerEpoch * getSlotDurationMs(spec, now)
@@ -398,9 +620,10 @@ function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
   for (const node of nodes) {
     const label = nodes.length === 1 ? NODE_LABELS[kind] : `${NODE_LABELS[kind]} ${node.name}`
     const state = node.state === 'otherChain' ? 'on another chain' : node.state === 'behind' ? 'behind' : 'down'
-    if (node.state !== 'up') sorted[isSevere.down ? 'down' : 'minor'].push(`${label} is ${state}: ${node.reason}`)
+    if (node.state !== 'up')
+      sorted[isSevere.down ? 'down' : 'minor'].push({ title: `${label} is ${state}`, cause: node.reason })
     for (const { weight, found, advice } of isUsable(node) ? node.faults : [])
-      sorted[isSevere[weight] ? weight : 'minor'].push({ message: `${label} ${found}`, advice })
+      sorted[isSevere[weight] ? weight : 'minor'].push({ cause: `${label} ${found}`, advice })
   }
   return sorted
 }
@@ -411,7 +634,7 @@ function findLateHead(facts: Facts): readonly Case[] {
   if (spec === undefined || findNodeFaults(facts, 'beacon').unsynced.length > 0) return []
   if (head === undefined) return ['the beacon node has not reported its head yet']
   const fault = compareHeadWithClock({ spec, head: head.slot, now, delayMs: head.delayMs })
-  return fault === undefined ? [] : [{ message: `the beacon node ${fault.found}`, advice: fault.advice }]
+  return fault === undefined ? [] : [{ cause: `the beacon node ${fault.found}`, advice: fault.advice }]
 }
 
 /** Without finality a signer refuses by design, once its share is pledged to a rotation. */
@@ -420,10 +643,20 @@ function findStalled({ producers, view, spec, now }: Facts) {
   return producers
     .filter((producer) => producer.state === 'stalled')
     .map(({ self, reason, isSignerRefusing }) => ({
-      message: `producer ${self} has contributed to no attestation for ${MAX_SILENT_EPOCHS} epochs: ${reason}`,
+      title: `producer ${self} has not attested for ${MAX_SILENT_EPOCHS} epochs`,
+      cause: reason,
       producerId: self,
       isLocal: isSignerRefusing && isFinalizing,
     }))
+}
+
+/** Finds the producers that attest nowhere while others of this operator do, unless their clusters explain that. */
+function findLoneStalls(facts: Facts): readonly Case[] {
+  if (facts.producers.every(({ state }) => state !== 'attesting')) return []
+  const stopped = facts.pools.clusters.filter(({ recent }) => recent.at(-1)?.isSigned === false)
+  return findStalled(facts).filter(
+    ({ isLocal, producerId }) => !isLocal && !stopped.some(({ own }) => own.includes(producerId)),
+  )
 }
 
 function describeIsolation(facts: Facts, problem: string): Case | undefined {
@@ -431,7 +664,7 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
   if (isolation === undefined || isolation.ms < CONNECT_MS) return undefined
   if (!isolation.hasIpv4)
     return {
-      message: `${problem}, and this machine has no IPv4 address`,
+      cause: `${problem}, and this machine has no IPv4 address`,
       advice: 'connect it by IPv4, which operators need',
     }
   const silent = listOthers(facts).flatMap((producer) =>
@@ -452,20 +685,24 @@ function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 
   if (spec === undefined) return []
   const epochMs = getEpochMs(spec, now)
   const limitMs = TASK_EPOCHS * epochMs
-  const messages = tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
+  const cases = tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
     const weight = isOptional ? 'optional' : 'needed'
-    if (runningMs >= limitMs) return wanted === weight ? `${name} hangs, for ${formatDuration(runningMs)} now` : []
+    if (runningMs >= limitMs)
+      return wanted === weight ? { title: `${name} hangs`, cause: `it began ${formatDuration(runningMs)} ago` } : []
     if (failure === null) return []
     const { reason, firstAgoMs, lastAgoMs } = failure
     const isLasting = firstAgoMs >= limitMs && firstAgoMs - lastAgoMs >= epochMs && lastAgoMs < limitMs
     if (isLasting || (name.startsWith(SIGNER_SYNC_TASK) && !hasSucceeded))
-      return wanted === weight ? `${name} has failed for ${formatDuration(firstAgoMs)}: ${reason}` : []
-    return wanted === 'unproven' ? `${name} failed ${formatDuration(lastAgoMs)} ago: ${reason}` : []
+      return wanted === weight ? { title: `${name} has failed for ${formatDuration(firstAgoMs)}`, cause: reason } : []
+    return wanted === 'unproven' ? { title: `${name} failed ${formatDuration(lastAgoMs)} ago`, cause: reason } : []
   })
-  // An outage fails the same task for each producer. One message of those that differ only in numbers is enough.
+  // An outage fails the same task for each producer. One case of those that differ only in numbers is enough.
   return [
     ...new Map(
-      messages.map((message) => [message.replace(/ for (producer|its keys number) \d+|\d+/g, ''), message]),
+      cases.map((found) => [
+        (found.title + found.cause).replace(/ for (producer|its keys number) \d+|\d+/g, ''),
+        found,
+      ]),
     ).values(),
   ]
 }

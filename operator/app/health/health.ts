@@ -1,4 +1,5 @@
 import { networkInterfaces } from 'node:os'
+import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { Finding, Stopped } from '#client/operator/status.ts'
 import type { Clock } from '#common/clock.ts'
 import type { Address, Milliseconds, ProducerId } from '#common/ids.ts'
@@ -13,8 +14,9 @@ import type { P2pNetwork } from '#operator/adapters/p2p/network.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { BeaconHub } from '../node/beacon-hub.ts'
 import type { Attesting } from '../status/attesting.ts'
+import { createMemberLogger } from '../status/clusters.ts'
 import { watchDiskSpace } from './disk-space.ts'
-import { type Facts, isUsable, listFindings, listOthers } from './findings.ts'
+import { type Facts, isNodeOutage, isUsable, listFindings, listOthers } from './findings.ts'
 import type { NodeFaults } from './node-checks.ts'
 
 /** Where the facts come from. The optional parts are added during the start. */
@@ -36,8 +38,12 @@ export type HealthSources = {
   readonly assumedSignedEpoch?: () => number | undefined
   readonly chain?: ChainFollower
   readonly network?: P2pNetwork
-  readonly producers?: readonly { readonly self: ProducerId; readonly attesting: () => Attesting }[]
-  readonly stalls?: () => Facts['stalls']
+  readonly producers?: readonly {
+    readonly self: ProducerId
+    readonly attesting: () => Attesting
+    readonly checkInObstacle: () => CheckInObstacle | undefined
+  }[]
+  readonly pools?: () => Facts['pools']
 }
 
 export const RUNNING = 'running'
@@ -45,6 +51,7 @@ export const RUNNING = 'running'
 export const STANDING_BY = 'standing by: another process does the work'
 /** If this many heads in a row arrive late, the local clock is probably ahead. */
 const HEAD_DELAY_SAMPLES = 8
+const NO_POOLS: Facts['pools'] = { seats: [], clusters: [], blocks: [] }
 const POLL_INTERVAL_MS = 5_000
 
 /** Collects the facts about an operator, and asks the table of findings what they mean. */
@@ -88,16 +95,24 @@ export class Health {
     )
   }
 
-  /** Logs each change of readiness. */
-  report(log: Log): void {
+  /**
+   * Logs each change of readiness, and each member that falls silent or returns.
+   * @param foldWarnings is told whether a node is down: see `ProcessLog`
+   */
+  report(log: Log, foldWarnings: (isNodeDown: boolean) => void): void {
+    const logMembers = createMemberLogger(log)
     const { clock } = this.#sources
     let previousCodes = ''
     let cancel = (): void => {}
     const poll = (): void => {
-      const findings = this.findObstacles('readiness').filter(({ isUnproven }) => !isUnproven)
+      const facts = this.#collectFacts()
+      logMembers(facts.pools.clusters)
+
+      const findings = listFindings(facts).filter(({ stops, isUnproven }) => stops.includes('readiness') && !isUnproven)
+      foldWarnings(findings.some(isNodeOutage))
       const codes = findings.map(({ code }) => code).join()
       if (codes !== '' && codes !== previousCodes)
-        log.warn('not ready', { reasons: findings.map(({ message }) => message) })
+        log.warn('not ready', { reasons: findings.map(({ title, cause }) => `${title} (${cause})`) })
       if (codes === '' && previousCodes !== '') log.info('ready again')
       previousCodes = codes
       cancel = clock.at((clock.now() + POLL_INTERVAL_MS) as Milliseconds, poll)
@@ -112,7 +127,9 @@ export class Health {
 
   /** Returns the findings that stop something, for one producer or for any. */
   findObstacles(stopped: Stopped, producer?: ProducerId): readonly Finding[] {
-    return this.list().filter(
+    // No finding about pools stops check-ins or the lease. Both ask often, and with many seats the facts are costly.
+    const facts = stopped === 'readiness' ? this.#collectFacts() : this.#collectFacts(NO_POOLS)
+    return listFindings(facts).filter(
       ({ stops, producerId }) =>
         stops.includes(stopped) && (producer === undefined || (producerId ?? producer) === producer),
     )
@@ -128,7 +145,7 @@ export class Health {
     return this.#sources[kind]?.health() ?? []
   }
 
-  #collectFacts(): Facts {
+  #collectFacts(pools = this.#sources.pools?.() ?? NO_POOLS): Facts {
     const { clock, beacon, chain, network, faults, ownProducerIds, operator, ...sources } = this.#sources
     const listNodes = (kind: keyof NodeFaults) =>
       this.getEndpoints(kind).map((node, index) => ({ ...node, faults: faults?.[kind](index) ?? [] }))
@@ -149,12 +166,17 @@ export class Health {
       peerId: network?.peerId,
       isolation: this.#measureIsolation(),
       reached: network?.hasEndpoint() ? (network.reached() ?? null) : undefined,
-      producers: sources.producers?.map(({ self, attesting }) => ({ self, ...attesting() })) ?? [],
+      producers:
+        sources.producers?.map(({ self, attesting, checkInObstacle }) => ({
+          self,
+          hasHighPenalties: checkInObstacle() === 'PENALTIES',
+          ...attesting(),
+        })) ?? [],
       tasks: sources.tasks?.() ?? [],
       backups: sources.backups?.(),
       gas: operator === undefined || balance === undefined ? undefined : { account: operator, balance },
       unknownFork: sources.unknownFork?.(),
-      stalls: sources.stalls?.() ?? [],
+      pools,
     }
   }
 

@@ -326,7 +326,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   retryUntilRegistered({ chain, clock }, register, logFailure(log, 'registering the address', signal))
 
   reporter.enter(RUNNING)
-  health.report(log)
+  health.report(log, log.foldWarnings)
   log.info('operator runs', {
     producers: ownProducerIds,
     operator,

@@ -22,7 +22,7 @@ import type { Proofs } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 import { startUpkeep } from '#upkeep/service.ts'
 import { readBond } from '../account/bond.ts'
-import { pollEachMinute, readEarnings } from '../account/earnings.ts'
+import { pollEachMinute, readEarnings, readRunningPay } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
 import type { Health } from '../health/health.ts'
 import { combineDutyMetrics, type NodeMetrics } from '../metrics.ts'
@@ -174,6 +174,8 @@ function startProducer(
   startCeremonies({ ...ceremonyPorts, secrets: signer.ceremony, store, termEvidence }, signal)
   const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'the unclaimed pay', read, log }, signal)
+  const readRunning = () => readRunningPay({ contracts, self }, chain.view().head)
+  const runningPay = pollEachMinute({ what: 'the pay of running terms', read: readRunning, log }, signal)
   const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
   return {
     self,
@@ -182,12 +184,14 @@ function startProducer(
     deposits,
     ceremonies,
     earnings,
+    runningPay,
     bond,
     dutyRecords: () => duties.records(),
     attesting: watchAttesting(
       { ...common, records: () => duties.records(), shares: async () => shares.pools() },
       signal,
     ),
+    outlook: () => duties.outlook(),
     nextDuty: () => duties.next(),
   }
 }

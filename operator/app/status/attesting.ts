@@ -20,8 +20,8 @@ export const MAX_SILENT_EPOCHS = 3
 
 /**
  * How the attestations of a producer go.
- * - idle: it is in no cluster of an active validator
- * - attesting: it is in such a cluster, and is not stalled
+ * - idle: it holds no share of an active validator
+ * - attesting: it holds such a share, and is not stalled
  * - stalled: it has contributed to no attestation for `MAX_SILENT_EPOCHS`
  */
 export type Attesting =
@@ -74,13 +74,13 @@ export function watchAttesting(
     const keys = seats.flatMap(({ publicKey }) => publicKey ?? [])
     if (keys.length === 0) return []
     // While attestations succeed, the beacon node need not be asked.
-    if (activeSeats.length > 0 && updateSilence() < 2) return seats
+    if (activeSeats.length > 0 && hasShare && updateSilence() < 2) return seats
     const validators = await beacon.getValidators(keys, 'head', signal)
     const active = validators.filter(({ activationEpoch, exitEpoch }) => activationEpoch <= epoch && epoch < exitEpoch)
     return seats.filter((pool) => active.some(({ publicKey }) => publicKey === pool.publicKey))
   }
   const poll = async (): Promise<void> => {
-    const wasIdle = activeSeats.length === 0
+    const wasIdle = activeSeats.length === 0 || !hasShare
     activeSeats = await findActiveSeats()
     if (wasIdle) silentSince = time.now()
     if (activeSeats.length === 0) return
@@ -99,17 +99,14 @@ export function watchAttesting(
   pollEachEpoch().catch(logFailure(log, task.name, signal))
 
   return () => {
-    if (activeSeats.length === 0) return { state: 'idle' }
+    if (activeSeats.length === 0 || !hasShare) return { state: 'idle' }
     if (updateSilence() < MAX_SILENT_EPOCHS) return { state: 'attesting' }
     const missed = records().findLast(
       ({ type, state, slot }) => type === 'attestation' && state === 'missed' && slot >= silentSince,
     )
-    const unscheduled = hasShare
-      ? 'the beacon node has named no duty, or the share does not fit its pool'
-      : 'it has no share of its pools'
     return {
       state: 'stalled',
-      reason: missed?.detail ?? unscheduled,
+      reason: missed?.detail ?? 'the beacon node has named no duty, or the share does not fit its pool',
       // A timeout is no refusal: other members can time their votes so that the deadline falls into a call to the
       // signer. A call that really hangs is reported as a task.
       isSignerRefusing: missed?.reason === 'SIGNER_REFUSED' && missed.detail !== createSignerTimeoutError().message,

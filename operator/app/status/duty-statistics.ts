@@ -1,9 +1,12 @@
 import { DUTY_NAMES, type DutyName } from '#client/operator/duty-names.ts'
 import type { ReasonCode } from '#client/operator/missed-duties.ts'
+import { BoundedMap } from '#common/bounded-map.ts'
 import type { DutyMetrics } from '#operator/duties/metrics.ts'
 import type { DutyType } from '#operator/duties/types.ts'
 
 const MAX_DURATIONS = 1_000
+/** How many duties are remembered, so that each is counted once. Seats of one pool report a duty at about the same time. */
+export const MAX_COUNTED_DUTIES = 4_096
 
 type DutyCounts = {
   due: number
@@ -20,7 +23,7 @@ type DutyCounts = {
  */
 const isTimed = (type: DutyType): boolean => type === 'attestation' || type === 'proposal'
 
-/** Duties since this process started. Times are in milliseconds. */
+/** Duties since this process started. Several seats in one pool count once. Times are in milliseconds. */
 export type DutySummary = {
   readonly counts: Readonly<Record<DutyName, Readonly<DutyCounts>>>
   /** How many duties were missed for each reason. */
@@ -47,8 +50,17 @@ export function createDutyStatistics(): DutyStatistics {
   const dutyMs: number[] = []
   let roundChanges = 0
 
-  const count = (type: DutyType, field: keyof DutyCounts): void => {
-    counts[DUTY_NAMES[type]][field]++
+  /** Has a key for each event that was counted. */
+  const counted = new BoundedMap<string, true>(MAX_COUNTED_DUTIES)
+  const missReasons = new BoundedMap<string, ReasonCode>(MAX_COUNTED_DUTIES)
+
+  const count = (type: DutyType, field: keyof DutyCounts, id: string): void => {
+    if (!counted.has(`${id}/${field}`)) counts[DUTY_NAMES[type]][field]++
+    counted.set(`${id}/${field}`, true)
+  }
+  const addMisses = (type: DutyType, reason: ReasonCode, change: number): void => {
+    counts[DUTY_NAMES[type]].missed += change
+    missedBecause[reason] = (missedBecause[reason] ?? 0) + change
   }
   const record = (durations: number[], ms: number): void => {
     durations.push(Math.round(ms * 100) / 100)
@@ -57,13 +69,20 @@ export function createDutyStatistics(): DutyStatistics {
 
   return {
     observe: {
-      due: (type) => count(type, 'due'),
-      completed: (type) => count(type, 'done'),
-      included: (type) => count(type, 'included'),
-      notIncluded: (type) => count(type, 'notIncluded'),
-      missed(type, reason) {
-        count(type, 'missed')
-        missedBecause[reason] = (missedBecause[reason] ?? 0) + 1
+      due: (type, id) => count(type, 'due', id),
+      completed(type, id) {
+        count(type, 'done', id)
+        // A duty is done if any seat has done it.
+        const reason = missReasons.get(id)
+        if (reason !== undefined) addMisses(type, reason, -1)
+        missReasons.delete(id)
+      },
+      included: (type, _distance, id) => count(type, 'included', id),
+      notIncluded: (type, id) => count(type, 'notIncluded', id),
+      missed(type, reason, id) {
+        if (missReasons.has(id) || counted.has(`${id}/done`)) return
+        missReasons.set(id, reason)
+        addMisses(type, reason, 1)
       },
       stage(type, stage, ms) {
         if (stage === 'agree' && isTimed(type)) record(consensusMs, ms)

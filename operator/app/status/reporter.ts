@@ -1,27 +1,32 @@
 import type { DeploymentParameters } from '#client/deployment.ts'
 import { listProducerPools, type Pool } from '#client/network-state.ts'
+import { toSentences } from '#client/operator/answers.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
-import type { NextDuty } from '#client/operator/status.ts'
+import type { ClusterSummary, NextDuty, PoolPhase, StopAdvice } from '#client/operator/status.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
-import { formatTime } from '#common/text.ts'
-import type { ChainView, GasStatus } from '#contracts/ports.ts'
-import { getEpochStartTime } from '#ethereum/spec/slots.ts'
+import type { GasStatus } from '#contracts/ports.ts'
+import { getEpochAt, getEpochStartTime, getSlotAt } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { DepositService } from '#operator/deposit/service.ts'
+import type { DutyOutlook } from '#operator/duties/service.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import type { ShareSigner } from '#operator/ports/signer.ts'
 import type { Bond } from '../account/bond.ts'
 import type { Earnings } from '../account/earnings.ts'
 import type { Paid } from '../account/paid.ts'
 import { readFreeBytes } from '../health/disk-space.ts'
-import type { Health, HealthSources } from '../health/health.ts'
+import { isNodeOutage } from '../health/findings.ts'
+import { type Health, type HealthSources, RUNNING, STANDING_BY } from '../health/health.ts'
+import type { PoolFacts } from '../health/pool-findings.ts'
 import type { Versions } from '../node/versions.ts'
-import type { OperatorStatus, PoolPhase, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
+import type { OperatorStatus, PoolStatus, ProducerStatus, ServerStatus } from '../status.ts'
 import type { Attesting } from './attesting.ts'
 import type { CeremonyStatistics } from './ceremony-statistics.ts'
 import { toCeremonyStatus } from './ceremony-status.ts'
+import { summarizeClusters } from './clusters.ts'
 import type { DutyStatistics } from './duty-statistics.ts'
 import { describeLateFinality, findStall } from './stalls.ts'
+import { adviseOnStop } from './stop-advice.ts'
 
 /** The sources of one producer's status. */
 export type ProducerSources = {
@@ -30,6 +35,9 @@ export type ProducerSources = {
   readonly shares: ShareSigner
   readonly ceremonies: CeremonyStatistics
   readonly earnings: () => Earnings | undefined
+  /** Wei: see `readRunningPay`. */
+  readonly runningPay: () => bigint | undefined
+  readonly outlook: () => DutyOutlook
   readonly bond: () => Bond | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
   readonly attesting: () => Attesting
@@ -70,7 +78,7 @@ const PARTICIPATION_WINDOW = 32
 /** Creates the status reporter, which collects its sources as they start and can report the status at any time. */
 export function createStatusReporter(initial: StatusSources, { health }: { readonly health: Health }): StatusReporter {
   let sources = initial
-  health.add({ stalls: () => describeStalls(sources) })
+  health.add({ pools: () => collectPoolFacts(sources) })
   return {
     enter(state) {
       health.state = state
@@ -90,7 +98,8 @@ function buildStatus(sources: StatusSources, health: Health): OperatorStatus {
   const findings = health.list()
   const notReady = findings
     .filter(({ stops }) => stops.includes('readiness'))
-    .map(({ code, message, advice }) => ({ code, reason: `${message}: ${advice}` }))
+    .map(({ code, title, cause, advice }) => ({ code, reason: toSentences(title, cause, advice) }))
+  const clusters = listClusters(sources)
   const lastProofAt = producers.map(({ earnings }) => earnings()?.lastProofAt).find((time) => time !== undefined)
   const peers = network?.status() ?? []
   const { counts, missedBecause, ...durations } = sources.statistics.summary()
@@ -107,7 +116,7 @@ function buildStatus(sources: StatusSources, health: Health): OperatorStatus {
     findings,
     notReady,
     networkWaitsFor: sources.networkWaitsFor?.() ?? null,
-    producers: producers.map((producer) => buildProducerStatus(producer, view, sources.paid?.()?.get(producer.self))),
+    producers: producers.map((producer) => buildProducerStatus(producer, sources, clusters)),
     operator,
     version,
     unknownFork: sources.unknownFork?.() ?? null,
@@ -124,6 +133,8 @@ function buildStatus(sources: StatusSources, health: Health): OperatorStatus {
     finalized: { epoch: finalized?.epoch ?? null, block: view?.finalizedBlock ?? null },
     endpoints: { beacon: listServers('beacon'), execution: listServers('execution') },
     pools: producers.flatMap((producer) => buildPoolStatuses(producer, sources)),
+    clusters,
+    stop: buildStopAdvice(sources, { state: health.state, findings, clusters }),
     ceremonies: producers.flatMap(({ self: producerId, ceremonies }) =>
       ceremonies.ceremonies().map((record) => ({
         producerId,
@@ -141,12 +152,15 @@ function buildStatus(sources: StatusSources, health: Health): OperatorStatus {
 
 function buildProducerStatus(
   producer: ProducerSources,
-  view: ChainView | undefined,
-  paid: Paid | undefined,
+  sources: StatusSources,
+  clusters: readonly ClusterSummary[],
 ): ProducerStatus {
   const { self, operator, earnings, bond, dutyRecords, checkInObstacle } = producer
-  const { checkedIn, eligible, left, isBondWithdrawn = false } = view?.head.producers.get(self) ?? {}
+  const { checkedIn, eligible, left, isBondWithdrawn = false } = sources.chain?.view().head.producers.get(self) ?? {}
   const earned = earnings()
+  const paid = sources.paid?.()?.get(self)
+  // A pool that signs nothing adds no attestations, so the old ones would go on showing full participation.
+  const hasStoppedPool = clusters.some(({ own, recent }) => own.includes(self) && recent.at(-1)?.isSigned === false)
   const includedAttestations = dutyRecords()
     .filter(({ type, state, included }) => type === 'attestation' && state !== 'running' && included)
     .slice(-PARTICIPATION_WINDOW)
@@ -164,9 +178,10 @@ function buildProducerStatus(
     earned: earned === undefined ? null : { pooledEth: earned.pooledEth.toString(), cdt: earned.cdt.toString() },
     paid:
       paid === undefined ? null : { pooledEth: paid.pooledEth.toString(), cdt: paid.cdt.toString(), since: paid.since },
+    runningPay: producer.runningPay()?.toString() ?? null,
     bond: bond() ?? null,
     participation:
-      includedAttestations.length === 0
+      includedAttestations.length === 0 || hasStoppedPool
         ? null
         : includedAttestations.filter(({ state }) => state === 'completed').length / includedAttestations.length,
   }
@@ -208,19 +223,42 @@ function buildPoolStatuses(
   })
 }
 
-function describeStalls(sources: StatusSources): readonly string[] {
-  const pools = sources.producers.flatMap((producer) => buildPoolStatuses(producer, sources))
-  const notes = pools.flatMap(({ poolId, phase, stall, rotationDeadlineAt }) => {
-    if (stall === null) return []
-    const ceremony = phase === 'key generation' ? phase : 'rotation'
-    const end =
-      rotationDeadlineAt === null
-        ? ''
-        : `. From ${formatTime(rotationDeadlineAt)} on the pool is made to exit, and its term is not paid`
-    return [`the ${ceremony} of pool ${poolId} is stalled: ${stall.reason}${end}`]
+function listClusters({ producers, beacon, clock }: StatusSources): readonly ClusterSummary[] {
+  if (beacon === undefined) return []
+  const seats = producers.flatMap(({ outlook }) => outlook().seats)
+  return summarizeClusters(seats, {
+    ownProducerIds: producers.map(({ self }) => self),
+    slot: getSlotAt(beacon.spec, clock.now()),
+    slotsPerEpoch: beacon.spec.slotsPerEpoch,
   })
-  // Several producers of this operator may sit in one cluster.
-  return [...new Set(notes)]
+}
+
+const collectPoolFacts = (sources: StatusSources): PoolFacts => ({
+  seats: sources.producers.flatMap((producer) => buildPoolStatuses(producer, sources)),
+  clusters: listClusters(sources),
+  blocks: sources.producers.flatMap(({ dutyRecords }) =>
+    dutyRecords().filter(({ type }) => type === 'proposal' || type === 'payload'),
+  ),
+})
+
+function buildStopAdvice(
+  { producers, chain, beacon, clock }: StatusSources,
+  { state, findings, clusters }: Pick<OperatorStatus, 'state' | 'findings' | 'clusters'>,
+): StopAdvice {
+  const now = clock.now()
+  const epoch = beacon ? getEpochAt(beacon.spec, now) : 0
+  const pools = producers.flatMap(({ self }) => (chain ? listProducerPools(chain.view().head, self) : []))
+  const isInCeremony = ({ ceremony, stage, clusterStage, terms }: Pool): boolean =>
+    ceremony !== undefined || stage === 'requested' || clusterStage === 'drawing' || (terms.at(-1)?.from ?? 0) > epoch
+
+  return adviseOnStop({
+    now,
+    role: state === RUNNING ? 'active' : state === STANDING_BY ? 'standby' : 'starting',
+    seesChain: !findings.some(isNodeOutage),
+    clusters,
+    outlooks: producers.map(({ outlook }) => outlook()),
+    ceremonyPoolIds: pools.filter(isInCeremony).map(({ id }) => id),
+  })
 }
 
 function getPhase({ stage, clusterStage, groupKey }: Pool): PoolPhase {

@@ -82,7 +82,7 @@ function createAggregationStages<D extends AggregateDuty | SyncContributionDuty,
     raceAbort(
       waitForSubject(duty),
       signal,
-      () => new DutyError('NO_BEACON_DATA', 'the cluster has signed nothing to aggregate'),
+      () => new DutyError('NO_CONSENSUS', 'the cluster has signed nothing to aggregate'),
     )
   return {
     async wait({ slot }, signal) {

@@ -26,8 +26,7 @@ export function createPayloadStages(ports: StagePorts): DutyStages<PayloadDuty, 
         return status?.beaconBlockRoot === block.blockRoot && status.payloadPresent
       }
       // Beacon nodes ignore the payload of a block that they do not have.
-      const createError = (): DutyError =>
-        new DutyError('BROADCAST_REFUSED', 'the beacon node does not have the block of this payload')
+      const createError = (): DutyError => new DutyError('NOT_PUBLISHED', 'the block of this payload has not arrived')
       await waitUntilPublished(time, { isPublished: () => hasBlock(ports, block, signal), createError }, signal)
       const publish = (): Promise<void> => beacon.publishPayload(block, signature, signal)
       await publishOrWait(

@@ -68,11 +68,15 @@ export async function publishWithRetry(
   time: SlotClock,
   signal: AbortSignal,
 ): Promise<void> {
+  const startedAt = time.clock.now()
   for (;;) {
     try {
       return await publish()
     } catch (cause) {
       if (isAlreadyKnown(cause)) return
+      const hadTime = time.clock.now() - startedAt >= time.slotMs * MIN_PUBLISH_FRACTION
+      if (signal.aborted && !hadTime) throw new DutyError('SIGNED_LATE', undefined, { cause })
+
       const isTransient =
         cause instanceof BeaconError && (TRANSIENT_CODES.has(cause.code) || cause.data.status === HTTP_SYNCING)
       const failure = new DutyError('BROADCAST_REFUSED', getErrorMessage(cause), { cause })
@@ -82,6 +86,8 @@ export async function publishWithRetry(
   }
 }
 
+/** A beacon node is not blamed if the deadline has left it less than this fraction of a slot. */
+const MIN_PUBLISH_FRACTION = 1 / 8
 /** The HTTP status of a beacon node that starts or syncs. */
 const HTTP_SYNCING = 503
 const TRANSIENT_CODES: ReadonlySet<BeaconError['code']> = new Set(['UNREACHABLE', 'TIMEOUT'])

@@ -48,7 +48,7 @@ export function publishOrWait(
   signal: AbortSignal,
 ): Promise<void> {
   const createError = (): DutyError =>
-    new DutyError('BROADCAST_REFUSED', `the member that has built the ${what} has not published it`)
+    new DutyError('NOT_PUBLISHED', `the member that has built the ${what} has not published it`)
   if (!canPublish) return waitUntilPublished(time, { isPublished, createError }, signal)
   // Several members may have built the same. A beacon node that has it already may refuse it.
   const publishOnce = (): Promise<void> =>

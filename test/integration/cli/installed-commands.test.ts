@@ -240,7 +240,7 @@ describe('the commands of an installed operator', { skip }, () => {
   })
 
   it('install finishes, and opens no debugger, if the signer sends SIGUSR1 to its process', async (test) => {
-    const status = JSON.stringify({ producers: [], findings: [], state: RUNNING })
+    const status = JSON.stringify({ producers: [], clusters: [], state: RUNNING })
     const operator = createHttpServer((_, response) => response.end(status))
     await once(operator.listen(0, '127.0.0.1'), 'listening')
     test.after(() => operator.close())

@@ -144,7 +144,8 @@ export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly ev
   const createRecorder =
     (name: string) =>
     (...values: readonly (string | number)[]): void => {
-      events.push([name, ...values].join(' '))
+      const withoutDutyId = values.filter((value) => !String(value).includes('/'))
+      events.push([name, ...withoutDutyId].join(' '))
     }
   const names = [
     'due',

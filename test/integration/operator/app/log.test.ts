@@ -79,3 +79,25 @@ it('createLog drops lines while the disk is full, and resumes when there is spac
     ],
   )
 })
+
+it('createLog writes a repeated warning only once while a node is down', () => {
+  const code = `
+    log.foldWarnings(true)
+    for (let slot = 0; slot < 50; slot++) log.child({ slot }).warn('missed', { reason: 'down' })
+    for (const producer of [1, 2]) log.warn('cheats', { producer, reason: 'bad block' })
+    log.foldWarnings(false)
+    log.warn('missed', { reason: 'late' })
+    await log.flush()
+    process.exit()`
+
+  const { stdout } = spawnSync(process.execPath, service(code), { encoding: 'utf8' })
+
+  const entries = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  assert.deepEqual(
+    entries.map(({ lines, msg }) => lines ?? msg),
+    ['missed', 'cheats', 'cheats', 49, 'missed'],
+  )
+})

@@ -127,7 +127,9 @@ describe('runDoctor', () => {
       number: '0x1',
       hash: `0x${'aa'.repeat(32)}`,
       parentHash: `0x${'00'.repeat(32)}`,
-      timestamp: `0x${Math.floor(Date.now() / 1_000).toString(16)}`,
+      get timestamp() {
+        return `0x${Math.floor(Date.now() / 1_000).toString(16)}`
+      },
       gasLimit: '0x1c9c380',
     }
     const found = async (overrides: object): Promise<string> => {
@@ -166,8 +168,9 @@ describe('runDoctor', () => {
     const { dataDir } = await newSigner(t)
     const status = {
       operator: readPublicKeys(dataDir).operatorAddress,
+      clusters: [],
       producers: [{ producerId: 3, checkedInAt: 0, checkInObstacle: 'PENALTIES', bondUnlocksAt: null }],
-      findings: [{ subject: 'operator', message: 'it is odd', advice: 'restart it', stops: ['readiness'] }],
+      findings: [{ subject: 'operator', title: 'it is odd', cause: 'why', advice: 'restart it', stops: ['readiness'] }],
     }
     const running = new TestServer((_, response) => sendJson(response, status))
     await running.start()
@@ -175,7 +178,7 @@ describe('runDoctor', () => {
     const findings = await runChecks(t, { head_slot: slotNow() }, { dataDir, url: running.url })
     assert.deepEqual(findings.get('operator'), {
       what: 'operator',
-      found: 'not ready: it is odd',
+      found: 'not ready: it is odd (why)',
       advice: 'restart it',
     })
     assert.match(
@@ -188,6 +191,7 @@ describe('runDoctor', () => {
     let findings: readonly object[] = []
     const status = {
       operator: `0x${'22'.repeat(20)}`,
+      clusters: [],
       producers: [],
       ready: true,
       backedUpAt: 1,
@@ -202,7 +206,7 @@ describe('runDoctor', () => {
     }
     assert.deepEqual(await judge(running.url), ['ok', 'ok'])
     assert.deepEqual(await judge(NOWHERE), ['not proven', 'not proven'])
-    const finding = { message: 'it is odd', advice: 'fix it', stops: [] }
+    const finding = { title: 'it is odd', cause: 'why', advice: 'fix it', stops: [] }
     findings = [
       { ...finding, subject: 'backup' },
       { ...finding, subject: 'port', isUnproven: true },
@@ -214,7 +218,7 @@ describe('runDoctor', () => {
     const { dataDir } = await newSigner(t)
     let operator: string = readPublicKeys(dataDir).operatorAddress
     const running = new TestServer((_, response) =>
-      sendJson(response, { operator, producers: [], ready: true, findings: [] }),
+      sendJson(response, { operator, clusters: [], producers: [], ready: true, findings: [] }),
     )
     await running.start()
     t.after(() => running.stop())
@@ -230,7 +234,7 @@ describe('runDoctor', () => {
 
   it('works without access to the keys, using the address from the running operator', async (t) => {
     const running = new TestServer((_, response) =>
-      sendJson(response, { operator: `0x${'22'.repeat(20)}`, producers: [], ready: true, findings: [] }),
+      sendJson(response, { operator: `0x${'22'.repeat(20)}`, clusters: [], producers: [], ready: true, findings: [] }),
     )
     await running.start()
     t.after(() => running.stop())
@@ -242,7 +246,7 @@ describe('runDoctor', () => {
     const { dataDir } = await newSigner(t)
     let status: object = {}
     const running = new TestServer((_, response) =>
-      sendJson(response, { producers: [], ready: true, findings: [], ...status }),
+      sendJson(response, { clusters: [], producers: [], ready: true, findings: [], ...status }),
     )
     await running.start()
     t.after(() => running.stop())

@@ -35,6 +35,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
     fatal: assert.fail,
     tasks: new TaskMonitor(Date.now),
     flush: async () => {},
+    foldWarnings() {},
     toggleDebug: () => 'info' as const,
     // Only the execution client could detect that the beacon node is of another chain.
     warn: (message: string) => message === 'waiting for the execution client' && ended.abort(new Error('enough')),

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { readStopAdvice } from '#cli/producer/install/stop-advice.ts'
+import { formatSummary } from '#cli/producer/status/summary.ts'
 import { formatStatusTable, readStatus } from '#cli/producer/status/table.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { OperatorStatus } from '#operator/app/status.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { mockFinding } from '#test/support/operator/status.ts'
 
 const counts = { due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 }
 const KEY = `0x${'8a'.repeat(24)}${'01'.repeat(24)}`
@@ -65,7 +68,7 @@ const CEREMONY = {
   faults: [{ member: 4, rule: 'BAD_SHARE', reason: 'a bad share' }],
 }
 
-const FINDING = { code: 'X', subject: 'nodes', message: 'it is down', advice: 'start it', stops: ['readiness'] }
+const FINDING = mockFinding({ consequences: [mockFinding()] })
 
 /** A status as it comes over the wire. */
 function createStatus(change: object): OperatorStatus {
@@ -83,6 +86,8 @@ function createStatus(change: object): OperatorStatus {
     finalized: { epoch: 27, block: 107 },
     endpoints: { beacon: [{ state: 'up', since: 0, reason: '' }], execution: [{ state: 'up', since: 0, reason: '' }] },
     pools: [],
+    clusters: [],
+    stop: { verdict: 'no', reasons: ['pool 1 would stop'] },
     ceremonies: [],
     duties: {
       attestations: counts,
@@ -181,18 +186,14 @@ describe('formatStatusTable', () => {
     assert.match(getLine({ bondUnlocksAt: Date.UTC(2026, 2, 20), isBondWithdrawn: true }), /its owner has the bond/)
   })
 
-  it('says why an operator is not ready, and what is not known yet', () => {
+  it('shows the nodes that are down, and what is not known yet', () => {
     const endpoints = {
       beacon: [{ state: 'down', since: Date.UTC(2026, 0, 2), reason: 'connect ECONNREFUSED' }],
       execution: [{ state: 'otherChain', since: 0, reason: 'it is of chain 1' }],
     }
-    const findings = [{ ...FINDING, stops: [] }, { ...FINDING, stops: [], isUnproven: true }, FINDING]
-    const status = createStatus({ ready: false, findings, endpoints, producers: [], head: { slot: null, block: null } })
+    const status = createStatus({ ready: false, endpoints, producers: [], head: { slot: null, block: null } })
     const text = formatStatusTable(status).join('\n')
-    assert.match(
-      text,
-      /^state +running, not ready\n +it is down: start it\nwarning +it is down.*\nnot proven +it is down/m,
-    )
+    assert.match(text, /^state +running, not ready$/m)
     assert.match(text, /^producers: none$/m)
     assert.match(text, /^beacon node +down since 2026-01-02T00:00:00\.000Z$/m)
     assert.match(text, /^execution +on another chain since 1970/m)
@@ -215,7 +216,7 @@ describe('formatStatusTable', () => {
   it('says once what an operator waits for, and shows no date in 1970', () => {
     const state = 'waiting for the beacon node: connect ECONNREFUSED 127.0.0.1:5052'
     const endpoints = { beacon: [], execution: [] }
-    const findings = [{ ...FINDING, code: 'STARTING', message: `the operator is ${state}` }]
+    const findings = [{ ...FINDING, code: 'STARTING', cause: `the operator is ${state}` }]
     const text = formatStatusTable(createStatus({ state, ready: false, findings, endpoints })).join('\n')
     assert.equal(text.match(/ECONNREFUSED/g)?.length, 1)
     assert.match(text, /^beacon node +–$/m)
@@ -268,7 +269,7 @@ describe('readStatus', () => {
       try {
         const status = await readStatus(server.url)
         lines.push(JSON.stringify(status))
-        const table = formatStatusTable(status, NOW)
+        const table = [...formatSummary(status, { isVerbose: true }), ...formatStatusTable(status, NOW)]
         lines.push(...table)
         if (table.some((line) => line.includes('\\u{1b}[2J'))) escapedTables++
       } catch (error) {
@@ -277,6 +278,22 @@ describe('readStatus', () => {
       for (const line of lines) assert.doesNotMatch(line, /[\p{Cc}\p{Cf}]/u)
     }
     assert.ok(escapedTables > 50, `only ${escapedTables} fields were printed`)
+  })
+
+  it('gives `install` the advice on stopping', async () => {
+    answer = () => [200, createStatus({})]
+    assert.deepEqual(await readStopAdvice(server.url), ['May the operator stop now? No. Pool 1 would stop.'])
+  })
+
+  for (const field of ['clusters', 'stop']) {
+    it(`does not hold up \`install\` if the status lacks "${field}"`, async () => {
+      answer = () => [200, createStatus({ [field]: undefined })]
+      assert.match((await readStopAdvice(server.url)).join(), /Unknown/)
+    })
+  }
+
+  it('gives `install` no advice if no operator runs', async () => {
+    assert.deepEqual(await readStopAdvice('http://127.0.0.1:2'), [])
   })
 
   it('throws if another program responds', async () => {
@@ -296,9 +313,8 @@ describe('readStatus', () => {
   })
 })
 
-it('formatStatusTable says what the network waits for, and nothing of it once there is a validator', () => {
-  const findRow = (change: object) =>
-    formatStatusTable(createStatus(change), NOW).find((line) => line.startsWith('network'))
+it('formatSummary says what the network waits for, and nothing of it once there is a validator', () => {
+  const findRow = (change: object) => formatSummary(createStatus(change)).find((line) => line.startsWith('  Network'))
   assert.match(
     findRow({ networkWaitsFor: 'nobody has an open port' }) ?? '',
     /no validator yet: nobody has an open port$/,

@@ -4,7 +4,7 @@ import { runDoctor } from '#cli/producer/doctor/checks.ts'
 import { toAddress } from '#common/parse.ts'
 import { getSlotAt } from '#ethereum/spec/slots.ts'
 import { systemClock as clock } from '#operator/adapters/clock.ts'
-import { EXECUTION_CHECKS, runCheck } from '#operator/app/health/checks.ts'
+import { createTimelyHeadCheck, EXECUTION_CHECKS, runCheck } from '#operator/app/health/checks.ts'
 import { Health, STANDING_BY } from '#operator/app/health/health.ts'
 import { watchNodes } from '#operator/app/health/node-checks.ts'
 import { toRefusedError } from '#rpc/revert.ts'
@@ -74,12 +74,12 @@ function createOperator(
   health.state = STANDING_BY
   return {
     log,
-    reasons: () => health.findObstacles('readiness').map(({ message, advice }) => `${message}: ${advice}`),
+    reasons: () => health.findObstacles('readiness').map(({ cause, advice }) => `${cause}: ${advice}`),
     warnings: () =>
       health
         .list()
         .filter(({ stops }) => stops.length === 0)
-        .map(({ message }) => message),
+        .map(({ cause }) => cause),
   }
 }
 
@@ -138,4 +138,29 @@ it('a client that refuses eth_syncing is judged by the age of its head', async (
     return (await runCheck(EXECUTION_CHECKS[0] ?? assert.fail(), { rpc: { request }, registry }, t.signal)).status
   }
   assert.deepEqual([await check(86_400), await check(0)], ['failed', 'passed'])
+})
+
+describe('createTimelyHeadCheck', () => {
+  const CLIENTS = [
+    ['passed', 'has the block of the current slot', (slot: number) => slot],
+    ['failed', 'is always one block behind', (slot: number) => slot - 1],
+    ['unproven', 'gets no new block', () => 99],
+  ] as const
+
+  for (const [status, condition, getHeadSlot] of CLIENTS) {
+    it(`is ${status} for a client that ${condition}`, async (t) => {
+      let now = spec.genesisTimeMs + 100_000
+      t.mock.method(Date, 'now', () => now)
+      const request = async () => {
+        const seconds = spec.genesisTimeMs / 1_000 + getHeadSlot(getSlotAt(spec, now))
+        now += 500
+        const hash = `0x${'aa'.repeat(32)}`
+        return { number: '0x1', hash, parentHash: hash, timestamp: `0x${seconds.toString(16)}`, gasLimit: '0x1' }
+      }
+
+      const result = await runCheck(createTimelyHeadCheck(spec), { rpc: { request }, registry }, t.signal)
+
+      assert.equal(result.status, status)
+    })
+  }
 })

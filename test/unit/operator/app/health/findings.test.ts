@@ -6,10 +6,12 @@ import { type TaskInfo, TaskMonitor } from '#common/tasks.ts'
 import { runTask, SKIPPED } from '#ethereum/background.ts'
 import { createPeerAddress, tryParsePeerAddress } from '#operator/adapters/p2p/identity.ts'
 import { SIGNER_SYNC_TASK } from '#operator/adapters/remote-signer/calls.ts'
-import { type Facts, FINDINGS, type FindingCode, listFindings } from '#operator/app/health/findings.ts'
+import { type Facts, FINDINGS, type FindingCode, FOLLOWS_FROM, listFindings } from '#operator/app/health/findings.ts'
+import { LOST_BLOCK_EPOCHS } from '#operator/app/health/pool-findings.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { getPeerSeed } from '#test/support/adapters/peers.ts'
 import { type DeepPartial, partialMock } from '#test/support/mock.ts'
+import { mockSeat, SEATS, toClusters } from '#test/support/operator/status.ts'
 
 const SLOT_MS = 12_000
 const EPOCH_MS = 32 * SLOT_MS
@@ -36,6 +38,19 @@ const withClients = (...execution: DeepPartial<Facts['nodes']['execution']>) => 
 const stalled = { self: 1, state: 'stalled', reason: 'why', isSignerRefusing: false } as const
 const hanging = { name: 'work', isOptional: false, hasSucceeded: true, runningMs: 3 * EPOCH_MS, failure: null }
 const backups = { backedUpAt: 1, sharesWithoutBackup: 0, isBackupOnKeysDisk: false }
+const withPools = (pools: DeepPartial<Facts['pools']>) => ({ pools: { seats: [], clusters: [], blocks: [], ...pools } })
+const withCluster = (state: keyof typeof SEATS) => withPools({ clusters: toClusters([SEATS[state]]) })
+const seat = {
+  poolId: 1,
+  producerId: 1,
+  phase: 'active',
+  members: [1],
+  share: true,
+  deposit: null,
+  stall: null,
+  rotationDeadlineAt: null,
+} as const
+const lostBlock = { poolId: 1, slot: 3_199, included: false, reason: 'NO_RANDAO' } as const
 const isolation = { ms: 30_000, needsRelay: true, hasIpv4: true }
 
 /** Returns the findings of an operator that runs well, but for a change. */
@@ -57,7 +72,7 @@ const find = (change: DeepPartial<Facts> = {}) =>
       tasks: [],
       backups,
       gas: { account: own.operator, balance: 10n ** 18n },
-      stalls: [],
+      ...withPools({}),
       ...change,
     }),
   )
@@ -69,16 +84,16 @@ const CASES: Readonly<
 > = {
   STARTING: [{ starting: 'waiting for Redis' }, /is waiting for Redis/],
   DISK_FULL: [{ diskFailure: { code: 'ENOSPC' } }, /disk is full/],
-  DISK: [{ diskFailure: new Error('EROFS') }, /cannot write .*EROFS/],
+  DISK: [{ diskFailure: new Error('EROFS') }, /cannot be written: EROFS/],
   RECORDS_LOST: [{ lost: ['run "openpools restore"'] }, /restore/],
-  NOT_SERVED: [{ view: viewOf([own, added, { ...other, peerAddress: added.peerAddress }]) }, /^producer 3 /],
+  NOT_SERVED: [{ view: viewOf([own, added, { ...other, peerAddress: added.peerAddress }]) }, /: producer 3 /],
   NOT_REGISTERED: [{ view: viewOf([{ ...own, peerAddress: other.peerAddress }]) }, /another peer id/],
   PRODUCER_LEFT: [{ view: viewOf([{ ...own, isBondWithdrawn: true }]) }, /withdrawn its bond/],
   BEACON_NODE: [{ nodes: { beacon: [down], execution: [up] } }, /^the beacon node is down: ECONNREFUSED$/],
   EXECUTION_CLIENT: [withClients({ ...down, state: 'otherChain' }), /is on another chain/],
-  NOT_SYNCED: [withClients(failing('unsynced')), /^the execution client is odd$/],
+  NOT_SYNCED: [withClients(failing('unsynced')), /: the execution client is odd$/],
   NO_NEW_BLOCK: [{ lastBlockAgoMs: EPOCH_MS + 1 }, /no new block/],
-  NODE_CHECK: [withClients(failing('lacking')), /^the execution client is odd$/],
+  NODE_CHECK: [withClients(failing('lacking')), /: the execution client is odd$/],
   NODE_FAULT: [withClients({ ...down, name: 'http://two' }, up), /^the execution client http:\/\/two is down/],
   SIGNED_AHEAD: [{ assumedSignedEpoch: 102 }, /cannot attest before epoch 103, at .*1970/],
   SIGNER_REFUSES: [{ producers: [{ ...stalled, isSignerRefusing: true }] }, /^producer 1 .*: why$/],
@@ -95,12 +110,25 @@ const CASES: Readonly<
     'others',
   ],
   NO_FINALITY: [{ view: viewOf([own, other], 50) }, /does not finalize/, 'others'],
-  CEREMONY_STALLED: [{ stalls: ['pool 1 is late'] }, /is late/, 'others'],
+  CEREMONY_STALLED: [
+    withPools({ seats: [{ ...seat, stall: { code: 'MEMBERS_MISSING', reason: 'why' } }] }),
+    /rotation of pool 1 is stalled: why$/,
+    'others',
+  ],
+  DEPOSIT_STALLED: [withPools({ seats: [{ ...seat, deposit: { silent: [4, 2] } }] }), /producers 2, 4$/, 'others'],
+  HIGH_PENALTIES: [{ producers: [{ self: 1, state: 'idle', hasHighPenalties: true }] }, /of producer 1 /],
+  NO_QUORUM: [withCluster('no quorum'), /^pool 1 .*producers 2, 3, 4, 5, 6, 7 /, 'others'],
+  CUT_OFF: [withCluster('cut off'), /may be cut off/, 'others'],
+  NO_AGREEMENT: [withCluster('no agreement'), /pool 1/, 'others'],
+  NO_SPARE_MEMBER: [withCluster('no spare'), /producers 2, 3, 4, 5, 6 /, 'others'],
+  SEAT_ABSENT: [withPools({ clusters: toClusters([mockSeat([1])]) }), /of producer 1$/, 'others'],
+  NO_SHARE: [withPools({ seats: [{ ...seat, share: false }] }), /producer 1 cannot sign for pool 1/, 'others'],
+  BLOCK_LOST: [withPools({ blocks: [lostBlock, lostBlock] }), /^pool 1 lost a block .*RANDAO/, 'others'],
   PORT_CLOSED: [{ reached: { by: 1, of: 3 } }, /reached by 1 of 3/, 'others'],
   PORT_UNPROVEN: [{ reached: null }, /has dialed/, 'others'],
-  NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /^2 shares are in no backup/],
+  NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /: 2 shares are in no backup/],
   BACKUP_ON_KEYS_DISK: [{ backups: { ...backups, isBackupOnKeysDisk: true } }, /disk of the keys/],
-  LOW_BALANCE: [{ gas: { account: '0xab', balance: 0n } }, /^0xab has only 0 ETH/, 'others'],
+  LOW_BALANCE: [{ gas: { account: '0xab', balance: 0n } }, /: 0xab has only 0 ETH/, 'others'],
   UNKNOWN_FORK: [
     { unknownFork: { name: 'heze', at: 0, node: 'http://b' } },
     /fork heze of 1970-01-01.*http:..b .*new pools wait/,
@@ -115,7 +143,7 @@ describe('listFindings', () => {
     it(`finds ${code} alone, given its cause`, () => {
       const [finding, ...rest] = find(change)
       assert.deepEqual([finding?.code, rest], [code, []])
-      assert.match(finding?.message ?? '', message)
+      assert.match(`${finding?.title}: ${finding?.cause}`, message)
       if (byOthers)
         assert.deepEqual(
           finding?.stops.filter((stopped) => stopped !== 'readiness'),
@@ -123,6 +151,53 @@ describe('listFindings', () => {
         )
     })
   }
+
+  for (const [effect, causes] of Object.entries(FOLLOWS_FROM)) {
+    it(`has no circle among the causes of ${effect}`, () => {
+      const reached = new Set(causes)
+      for (const cause of reached) for (const next of FOLLOWS_FROM[cause] ?? []) reached.add(next)
+      assert.ok(!reached.has(effect as FindingCode))
+    })
+  }
+
+  it('folds all that follows from a lost beacon node under it', () => {
+    const codes = ['BEACON_NODE', 'NO_NEW_BLOCK', 'NOT_ATTESTING', 'CUT_OFF', 'TASK_FAILS', 'NO_FINALITY'] as const
+
+    const findings = find(Object.assign({}, ...codes.map((code) => CASES[code][0])))
+
+    assert.deepEqual(
+      findings.map((root) => [root, ...root.consequences].map(({ code }) => code)),
+      [codes],
+    )
+  })
+
+  it('blames only the cluster if the only pool has no quorum', () => {
+    const findings = find({ ...withCluster('no quorum'), producers: [stalled] })
+    assert.deepEqual(
+      findings.map(({ blame, stops }) => [blame, stops]),
+      [['cluster', ['readiness']]],
+    )
+  })
+
+  it('stops nothing for a pool without a quorum while another pool attests', () => {
+    const findings = find({ ...withCluster('no quorum'), producers: [stalled, { self: 20, state: 'attesting' }] })
+    assert.deepEqual(
+      findings.map(({ severity, stops }) => [severity, stops]),
+      [['critical', []]],
+    )
+  })
+
+  it('does not let a pool without a quorum hide that this operator is absent from another', () => {
+    const clusters = toClusters([SEATS['no quorum'], mockSeat([1], { poolId: 2 })])
+    const findings = find({ ...withPools({ clusters }), producers: [stalled] })
+    assert.deepEqual(findings.find(({ code }) => code === 'SEAT_ABSENT')?.stops, ['readiness'])
+  })
+
+  it('finds nothing while a pool has members to spare', () => assert.deepEqual(find(withCluster('signing')), []))
+
+  it('lets the warning about a lost block expire', () => {
+    assert.deepEqual(find(withPools({ blocks: [{ ...lostBlock, slot: 3_199 - LOST_BLOCK_EPOCHS * 32 }] })), [])
+  })
 
   it('keeps the lease of a holder that reaches no peer', () => {
     const rows = Object.values(FINDINGS).filter(({ subject }) => subject === 'peers')
@@ -134,9 +209,9 @@ describe('listFindings', () => {
     assert.deepEqual(findCodes(change), ['NOT_ATTESTING', 'NO_FINALITY'])
   })
 
-  it('blames the cluster of a silent producer if another one attests, unless the signer refuses', () => {
+  it('only warns of a silent producer if another one attests, unless the signer refuses', () => {
     const attesting = { self: 2, state: 'attesting' } as const
-    assert.deepEqual(findCodes({ producers: [stalled, attesting] }), [])
+    assert.deepEqual(findCodes({ producers: [stalled, attesting] }), ['SEAT_ABSENT'])
     assert.deepEqual(findCodes({ producers: [{ ...stalled, isSignerRefusing: true }, attesting] }), ['SIGNER_REFUSES'])
   })
 

@@ -24,7 +24,10 @@ const up: EndpointHealth = {
 }
 
 const listIssues = (health: Health) =>
-  health.findObstacles('readiness').map(({ code, message }) => ({ code, reason: message }))
+  health
+    .findObstacles('readiness')
+    .flatMap((finding) => [finding, ...finding.consequences])
+    .map(({ code, cause }) => ({ code, reason: cause }))
 
 describe('Health', () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'readiness-'))
@@ -137,6 +140,7 @@ describe('Health', () => {
     const producers = [{ state: 'attesting' } as const, refused].map((result, index) => ({
       self: toProducerId(index + 1),
       attesting: () => result,
+      checkInObstacle: () => undefined,
     }))
     health.add({ producers })
     assert.deepEqual(
@@ -163,7 +167,7 @@ describe('Health', () => {
     const { log, lines } = recordingLog()
     let hasRelay = false
     health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
-    health.report(log)
+    health.report(log, () => {})
     for (let at = 110; at < 116; at++) {
       await arrive(at)
       hasRelay = at % 2 === 0
@@ -190,9 +194,7 @@ describe('Health', () => {
     await clock.advanceTo(150 * SLOT_MS)
     assert.deepEqual(codes(), ['NOT_SYNCED', 'NO_NEW_BLOCK'])
     const { health } = await running({ beacon: { ...up, state: 'down', reason: 'connect ECONNREFUSED' } })
-    assert.deepEqual(listIssues(health), [
-      { code: 'BEACON_NODE', reason: 'the beacon node is down: connect ECONNREFUSED' },
-    ])
+    assert.deepEqual(listIssues(health), [{ code: 'BEACON_NODE', reason: 'connect ECONNREFUSED' }])
   })
 
   it('detects a broken disk after the clock was set back, even if the test file cannot be removed', () => {
@@ -210,7 +212,7 @@ describe('Health', () => {
   it('is not ready with a full disk, and logs each change', { skip: !existsSync('/dev/full') }, async () => {
     const { health, clock } = await running()
     const { log, lines } = recordingLog()
-    health.report(log)
+    health.report(log, () => {})
     // Whatever is written here meets a full disk.
     symlinkSync('/dev/full', join(dataDir, '.disk-space'))
     await clock.advanceTo(clock.now() + 5_000)
@@ -219,7 +221,7 @@ describe('Health', () => {
     assert.deepEqual(
       lines.map(({ message, data }) => [message, data]),
       [
-        ['not ready', { reasons: ['the disk is full'] }],
+        ['not ready', { reasons: ['the disk is full (the data directory has no space left)'] }],
         ['ready again', {}],
       ],
     )

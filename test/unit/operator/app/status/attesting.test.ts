@@ -87,11 +87,14 @@ describe('watchAttesting', () => {
   })
 
   it('reports a stall even if no attestation is ever scheduled', async () => {
-    for (const hasShare of [true, false]) {
-      const { read, pass } = await watch({ hasShare })
-      assert.equal(await pass(3), 'attesting attesting stalled')
-      assert.match(JSON.stringify(read()), hasShare ? /named no duty/ : /no share/)
-    }
+    const { read, pass } = await watch()
+    assert.equal(await pass(3), 'attesting attesting stalled')
+    assert.match(JSON.stringify(read()), /named no duty/)
+  })
+
+  it('expects no attestations of a producer that has missed its ceremony', async () => {
+    const { pass } = await watch({ hasShare: false })
+    assert.equal(await pass(4), 'idle idle idle idle')
   })
 
   it('expects no attestations before activation, before the takeover, or after the exit', async () => {

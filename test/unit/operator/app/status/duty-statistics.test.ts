@@ -9,15 +9,41 @@ import { partialMock } from '#test/support/mock.ts'
 describe('duty statistics and metrics', () => {
   it('count the outcomes of duties, and the reasons for missed ones', () => {
     const { observe, summary } = createDutyStatistics()
-    for (let i = 0; i < 3; i++) observe.due('attestation')
-    observe.completed('attestation')
-    observe.missed('attestation', 'TOO_FEW_PARTIALS')
-    observe.missed('attestation', 'TOO_FEW_PARTIALS')
-    observe.included('attestation', 1)
-    observe.notIncluded('proposal')
+    for (let i = 0; i < 3; i++) observe.due('attestation', `1/${i + 2}/attestation`)
+    observe.completed('attestation', '1/2/attestation')
+    observe.missed('attestation', 'TOO_FEW_PARTIALS', '1/3/attestation')
+    observe.missed('attestation', 'TOO_FEW_PARTIALS', '1/4/attestation')
+    observe.included('attestation', 1, '1/5/attestation')
+    observe.notIncluded('proposal', '1/6/proposal')
     assert.deepEqual(summary().counts.attestations, { due: 3, done: 1, missed: 2, included: 1, notIncluded: 0 })
     assert.equal(summary().counts.proposals.notIncluded, 1)
     assert.deepEqual(summary().missedBecause, { TOO_FEW_PARTIALS: 2 })
+  })
+
+  it('count a block once if two seats have signed it', async () => {
+    const registry = new Registry()
+    const metrics = createMetrics(registry)
+    const { observe, summary } = createDutyStatistics()
+
+    for (const producer of [3, 5]) {
+      const seat = combineDutyMetrics([metrics.forProducer(toProducerId(producer)), observe])
+      seat.due('proposal', '1/9/proposal')
+      seat.completed('proposal', '1/9/proposal')
+      seat.included('proposal', 0, '1/9/proposal')
+    }
+
+    assert.deepEqual(summary().counts.proposals, { due: 1, done: 1, missed: 0, included: 1, notIncluded: 0 })
+    assert.match(await registry.metrics(), /on_chain_total\{type="proposal",included="yes"\} 1$/m)
+  })
+
+  it('count no miss for a duty that another seat has done', () => {
+    const { observe, summary } = createDutyStatistics()
+
+    observe.missed('proposal', 'LATE', '1/9/proposal')
+    observe.completed('proposal', '1/9/proposal')
+    observe.missed('proposal', 'LATE', '1/9/proposal')
+
+    assert.equal(summary().counts.proposals.missed, 0)
   })
 
   it('count a duty decided after the first round as a round change', () => {
@@ -46,15 +72,17 @@ describe('duty statistics and metrics', () => {
     const metrics = createMetrics()
     const statistics = createDutyStatistics()
     const both = combineDutyMetrics([metrics.forProducer(toProducerId(4)), statistics.observe])
-    both.due('proposal')
+    both.due('proposal', '1/7/proposal')
     both.decided('proposal', 2)
-    both.missed('proposal', 'NO_RANDAO')
+    both.missed('proposal', 'NO_RANDAO', '1/8/proposal')
     both.latency('proposal', 40)
     both.messageDropped('not-now')
     metrics.upkeepSent('count')
     const text = await metrics.expose(
       partialMock({
-        findings: [{ code: 'NO_BACKUP' }],
+        findings: [{ code: 'NO_BACKUP', severity: 'warning' }],
+        clusters: [],
+        stop: { verdict: 'yes' },
         ready: true,
         peersConnected: 3,
         peersKnown: 6,
@@ -107,6 +135,7 @@ describe('duty statistics and metrics', () => {
       'openpools_duty_messages_dropped_total{reason="not-now"} 1',
       'openpools_upkeep_sent_total{task="count"} 1',
       'openpools_ready 1',
+      'openpools_findings{code="NO_BACKUP",severity="warning"} 1',
       'openpools_bond_eth{producer="4"} 3.9',
       'openpools_participation_ratio{producer="4"} 0.5',
       'openpools_active_seats{producer="4",share="yes"} 1',
@@ -135,9 +164,9 @@ it('export every series at 0 before its first event, which Prometheus would othe
   }
   const before = await series()
   assert.ok(before.length >= 10 && !before.includes(0))
-  duties.missed('proposal', 'NO_RANDAO')
-  duties.notIncluded('attestation')
-  duties.included('sync-message', 1)
+  duties.missed('proposal', 'NO_RANDAO', '1/9/proposal')
+  duties.notIncluded('attestation', '1/10/attestation')
+  duties.included('sync-message', 1, '1/11/sync-message')
   duties.decided('attestation', 2)
   duties.messageDropped('not-now')
   duties.stage('payload', 'sign', 1)

@@ -75,6 +75,8 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
           ceremonies: createCeremonyStatistics(recordingLog()),
           checkInObstacle: () => undefined,
           deposits: { getProgress: () => undefined },
+          runningPay: () => undefined,
+          outlook: () => ({ isKnown: true, seats: [], blocks: [], syncCommittee: [] }),
           nextDuty: () => undefined,
         },
       ],

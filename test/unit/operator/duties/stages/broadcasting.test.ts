@@ -52,3 +52,20 @@ it('publishWithRetry retries if the beacon node is unreachable or syncing, but n
   )
   await assert.rejects(refused, (error: unknown) => error instanceof DutyError && error.code === 'BROADCAST_REFUSED')
 })
+
+for (const [leftMs, code] of [
+  [50, 'SIGNED_LATE'],
+  [4_000, 'BROADCAST_REFUSED'],
+] as const) {
+  it(`publishWithRetry fails with ${code} if the deadline ends its request after ${leftMs} ms`, async () => {
+    const clock = new TestClock()
+    const deadline = new AbortController()
+    const publish = async (): Promise<void> => {
+      await clock.advanceTo(clock.now() + leftMs)
+      deadline.abort()
+      deadline.signal.throwIfAborted()
+    }
+
+    await assert.rejects(publishWithRetry(publish, partialMock({ clock, slotMs: 12_000 }), deadline.signal), { code })
+  })
+}

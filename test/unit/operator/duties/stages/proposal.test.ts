@@ -67,7 +67,7 @@ describe('createProposalStages', () => {
 
   it('logs the member whose block is never published, and reports no proposed block', async () => {
     const { round, done, building, exported, findLine } = await propose(OTHERS)
-    await assert.rejects(done, { code: 'BROADCAST_REFUSED' })
+    await assert.rejects(done, { code: 'NOT_PUBLISHED' })
     building.resolve({ value: ETH })
     await settle()
     assert.deepEqual([findLine('block chosen')?.builtBy, round], [pool.members[2], 2])

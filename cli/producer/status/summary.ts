@@ -1,0 +1,103 @@
+import {
+  BLAME_LABELS,
+  describeEarnings,
+  describeHealth,
+  describePools,
+  describeStop,
+  listProblems,
+  toSentences,
+} from '#client/operator/answers.ts'
+import type { Finding } from '#client/operator/status.ts'
+import { formatEth } from '#common/amounts.ts'
+import { capitalize, formatIds } from '#common/text.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
+import { describeBackupStatus, formatEligibility } from './table.ts'
+
+const COLUMNS = 80
+const LABEL_COLUMNS = 13
+const MAX_POOLS = 6
+const MAX_FINDINGS = 3
+const MAX_PRODUCERS = 6
+
+/** Breaks a text into lines that fit the terminal. Further lines are indented like the end of `prefix`. */
+function wrap(prefix: string, text: string): readonly string[] {
+  const width = COLUMNS - prefix.length
+  const lines = text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S{${width}}`, 'g')) ?? []
+  return lines.map((line, index) => (index === 0 ? prefix : ' '.repeat(prefix.length)) + line)
+}
+
+const formatRow = (label: string, text: string): readonly string[] => wrap(`  ${label} `.padEnd(LABEL_COLUMNS), text)
+
+function formatFinding(
+  { title, cause, advice, blame, severity, consequences }: Finding,
+  isVerbose: boolean,
+): readonly string[] {
+  const label = { critical: 'PROBLEM', warning: 'Warning', info: 'Not proven' }[severity]
+  const effects = isVerbose
+    ? consequences.map((effect) => toSentences(effect.title, effect.cause))
+    : consequences
+        .slice(0, 1)
+        .map(
+          (effect) => effect.title + (consequences.length > 1 ? `, and ${consequences.length - 1} more effects` : ''),
+        )
+  return [
+    '',
+    ...wrap(label.padEnd(LABEL_COLUMNS), capitalize(title)),
+    ...formatRow('Fault of', BLAME_LABELS[blame]),
+    ...formatRow('Cause', cause),
+    ...effects.flatMap((effect) => formatRow('Effect', effect)),
+    ...formatRow('Advice', advice),
+  ]
+}
+
+/** Says whether the producers can get new seats. Of several producers it describes the first that cannot. */
+function formatDraws({ producers }: OperatorStatus, now: number): readonly string[] {
+  const waiting = producers.filter(
+    ({ drawable, bondUnlocksAt }) =>
+      bondUnlocksAt !== null || drawable === null || now < drawable.from || drawable.until <= now,
+  )
+  const [shown] = producers.length === 1 ? producers : waiting
+  if (shown === undefined) return producers.length === 0 ? [] : formatRow('New seats', 'all producers can be drawn')
+  const more = waiting.length > 1 ? `. ${waiting.length - 1} more cannot be drawn now` : ''
+  return formatRow('New seats', `producer ${shown.producerId} ${formatEligibility(shown, now)}${more}`)
+}
+
+/**
+ * Answers a producer's four questions in lines of 80 columns. Unless it is verbose, the number of lines does not grow
+ * with the number of seats.
+ * @param now Unix milliseconds
+ */
+export function formatSummary(status: OperatorStatus, { isVerbose = false, now = Date.now() } = {}): readonly string[] {
+  const { findings, producers, balance, networkWaitsFor } = status
+  const problems = listProblems(status)
+  const shown = isVerbose ? [...new Set([...problems, ...findings])] : problems.slice(0, MAX_FINDINGS)
+  const pools = describePools(status, isVerbose ? Number.POSITIVE_INFINITY : MAX_POOLS)
+  const ids = producers.map(({ producerId }) => producerId)
+  const served = ids.length === 0 ? '' : ` serves ${formatIds('producer', ids, MAX_PRODUCERS)}`
+  const gas = balance === null ? '' : `${formatEth(BigInt(balance))} for gas. `
+
+  return [
+    `${describeHealth(status)}.`,
+    ...shown.flatMap((finding) => formatFinding(finding, isVerbose)),
+    ...(problems.length > shown.length ? ['', `More findings: ${problems.length - shown.length}.`] : []),
+    '',
+    'Who signs?',
+    ...pools.lines.flatMap(({ poolId, text }) => formatRow(`Pool ${poolId}`, text)),
+    ...wrap('  ', pools.rest ?? ''),
+    ...(networkWaitsFor ? formatRow('Network', `no validator yet: ${networkWaitsFor}`) : []),
+    '',
+    'May I stop now?',
+    ...wrap('  ', describeStop(status.stop)),
+    '',
+    'What have I earned?',
+    ...describeEarnings(status).flatMap(([name, text]) => formatRow(name, text)),
+    '',
+    ...wrap('', `This operator${served}${isVerbose ? '' : ' (--verbose shows more)'}`),
+    // During the start, a finding says what the operator waits for.
+    ...formatRow(
+      'State',
+      `${findings.some(({ code }) => code === 'STARTING') ? 'starting' : status.state}. ${gas}Backup: ${describeBackupStatus(status, now)}`,
+    ),
+    ...formatDraws(status, now),
+  ]
+}

@@ -1,0 +1,179 @@
+// The words in which the terminal and the status page answer a producer's four questions: is all well, who signs, may I
+// stop now, and what have I earned. The operator has judged the facts already, so both say the same as its metrics.
+
+import { formatEth, formatExactEth } from '#common/amounts.ts'
+import { capitalize, formatIds, formatTime } from '#common/text.ts'
+import { CEREMONY_STAGES } from './ceremony-stages.ts'
+import type { Blame } from './missed-duties.ts'
+import type {
+  CeremonySummary,
+  ClusterSummary,
+  Finding,
+  OperatorSummary,
+  PoolPhase,
+  SeatSummary,
+  StopAdvice,
+} from './status.ts'
+
+/** Turns phrases into sentences. */
+export const toSentences = (...phrases: readonly string[]): string =>
+  phrases.map((phrase) => `${capitalize(phrase).replace(/\.$/, '')}.`).join(' ')
+
+export const BLAME_LABELS: Readonly<Record<Blame, string>> = {
+  machine: 'this machine',
+  cluster: 'other members',
+  unknown: 'unknown',
+}
+
+/** Returns the findings that need attention, the critical ones first. */
+export const listProblems = ({ findings }: Pick<OperatorSummary, 'findings'>): readonly Finding[] =>
+  findings
+    .filter(({ isUnproven, stops }) => !isUnproven || stops.includes('readiness'))
+    .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
+
+/** Says whether all is well, and whose fault the worst findings are. */
+export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready'>): string {
+  const problems = listProblems(summary)
+  if (problems.length === 0) return 'All is well'
+  if (problems.some(({ code }) => code === 'STARTING')) return 'Not ready yet'
+
+  const worst = problems.filter(({ severity }) => severity === problems[0]?.severity)
+  const blames = new Set(worst.map(({ blame }) => blame))
+  if (summary.ready && worst[0]?.severity !== 'critical') {
+    const about = (['machine', 'cluster'] as const)
+      .filter((blame) => blames.has(blame))
+      .map((blame) => BLAME_LABELS[blame])
+    const warnings = worst.length === 1 ? 'a warning' : 'warnings'
+    return `Ready, with ${warnings}${about.length === 0 ? '' : ` about ${about.join(' and ')}`}`
+  }
+  if (blames.has('machine')) return 'Not ready, because of a fault of this machine'
+  return blames.has('unknown')
+    ? 'Not ready, and the fault may be here or elsewhere'
+    : 'A pool has stopped, because of other members'
+}
+
+/** Says who signs for a pool: "13 of 16 sign, 11 are needed. Not heard: producers 6, 31, 40." */
+function describeCluster({ state, members, own, quorum, heard, silent }: ClusterSummary): string {
+  if (state === 'unknown') return 'Unknown until this operator sees an attestation.'
+  if (state === 'cut off') return 'The other members are not heard. This operator may be cut off itself.'
+
+  const count = `${heard.length} of ${members.length}`
+  const isSigning = state === 'signing' || state === 'no spare'
+  const ownSilent = silent.filter((id) => own.includes(id))
+  const yours = ownSilent.length === 0 ? '' : ` (yours: ${ownSilent.join(', ')})`
+  return toSentences(
+    isSigning ? `${count} sign, ${quorum} are needed` : `not signing. ${count} take part, ${quorum} are needed`,
+    ...(silent.length === 0 ? [] : [`not heard: ${formatIds('producer', silent)}${yours}`]),
+  )
+}
+
+/** Says how far a ceremony is, and for which producers it waits. */
+export function describeCeremony({
+  stage,
+  waitingFor,
+  blocker,
+  members,
+  oldMembers,
+  outcome,
+}: CeremonySummary): string {
+  if (outcome !== undefined) return outcome
+  if (blocker !== null) return blocker
+  const participants = [...members, ...oldMembers]
+  const missing = waitingFor.flatMap((index) => participants[index - 1] ?? [])
+  const step = `step ${CEREMONY_STAGES.indexOf(stage) + 1} of ${CEREMONY_STAGES.length}, ${stage}`
+  return missing.length === 0 ? step : `${step}, waits for ${formatIds('producer', missing)}`
+}
+
+const IDLE_PHASES: Readonly<Record<PoolPhase, string>> = {
+  'key generation': 'Waits for its key.',
+  deposit: 'Waits for its deposit.',
+  'entry queue': 'Waits in Ethereum’s entry queue.',
+  active: 'Has no duties for this operator yet.',
+  ending: 'Is ending, and has no duties for this operator.',
+}
+
+export type PoolLine = { readonly poolId: number; readonly text: string; readonly cluster: ClusterSummary | undefined }
+
+/**
+ * Returns a line for each pool, the worst first. If there are more than `max` pools, only those that need attention get
+ * a line, and `rest` sums up the others.
+ */
+export function describePools(
+  { pools, clusters, ceremonies }: Pick<OperatorSummary, 'pools' | 'clusters' | 'ceremonies'>,
+  max: number,
+): { readonly lines: readonly PoolLine[]; readonly rest: string | undefined } {
+  const describeIdle = ({ phase, share, termEndsAt }: SeatSummary): string =>
+    phase === 'active' && !share && termEndsAt !== null
+      ? 'Unknown, because this operator has no share.'
+      : IDLE_PHASES[phase]
+  const idleTexts = new Map(pools.map((seat) => [seat.poolId, describeIdle(seat)]))
+
+  const all = [...new Set([...clusters, ...pools].map(({ poolId }) => poolId))].map((poolId) => {
+    const cluster = clusters.find((candidate) => candidate.poolId === poolId)
+    const ceremony = ceremonies.find((candidate) => candidate.poolId === poolId && candidate.outcome === undefined)
+    const note = ceremony === undefined ? '' : ` Key ceremony: ${describeCeremony(ceremony)}.`
+    return {
+      poolId,
+      cluster,
+      text: `${cluster === undefined ? idleTexts.get(poolId) : describeCluster(cluster)}${note}`,
+    }
+  })
+  if (all.length <= max) return { lines: all, rest: all.length === 0 ? 'This operator serves no pool now.' : undefined }
+
+  const lines = all.filter((line) => getGroup(line) === 'in need of attention').slice(0, max)
+  const others = all.filter((line) => !lines.includes(line)).map(getGroup)
+  const counts = [...new Set(others)].map((group) => `${others.filter((other) => other === group).length} ${group}`)
+  return { lines, rest: `${lines.length === 0 ? 'All' : 'Other'} pools: ${counts.join(', ')}.` }
+}
+
+function getGroup({ cluster }: PoolLine) {
+  if (cluster === undefined) return 'without duties'
+  if (cluster.state === 'unknown') return 'not seen yet'
+  return cluster.state === 'signing' ? 'signing with members to spare' : 'in need of attention'
+}
+
+export const describeStop = ({ verdict, reasons }: StopAdvice): string => toSentences(verdict, ...reasons)
+
+/** Returns when the first term of an earning pool is over, in Unix milliseconds. Undefined if no such end is known. */
+export function findEarliestPayment({ pools }: Pick<OperatorSummary, 'pools'>): number | undefined {
+  const ends = pools.flatMap(({ phase, termEndsAt }) => (phase === 'active' ? (termEndsAt ?? []) : []))
+  return ends.length === 0 ? undefined : Math.min(...ends)
+}
+
+/** CDT is shown with two decimals. */
+const CDT_STEP = 10n ** 16n
+
+/** Returns the bond, the pay of ended terms and the pay of running terms, each summed over the operator's producers. */
+export function describeEarnings(
+  summary: Pick<OperatorSummary, 'pools' | 'producers'>,
+): readonly (readonly [name: string, text: string])[] {
+  const { producers } = summary
+  /** A sum that lacks a producer would be wrong, so it is undefined. */
+  const sum = (amounts: readonly (string | null | undefined)[]): bigint | undefined =>
+    amounts.length > 0 && amounts.every((amount) => typeof amount === 'string')
+      ? amounts.reduce((total, amount) => total + BigInt(amount), 0n)
+      : undefined
+  const describe = (wei: bigint | undefined, toText = (eth: string) => eth): string =>
+    wei === undefined ? 'not known yet' : toText(formatEth(wei))
+
+  const ended = producers.flatMap(({ earned, paid }) => [earned, paid])
+  const cdt = sum(ended.map((pay) => pay?.cdt)) ?? 0n
+  const unsent = sum(producers.map(({ earned }) => earned?.pooledEth))
+  const describePaid = (eth: string): string => {
+    const since = formatTime(Math.min(...producers.flatMap(({ paid }) => paid?.since ?? []))).slice(0, 10)
+    const note = unsent ? `, of which ${formatEth(unsent)} is not sent to the owner yet` : ''
+    return `${eth} and ${formatExactEth(cdt - (cdt % CDT_STEP))} CDT since ${since}${note}`
+  }
+
+  const paymentAt = findEarliestPayment(summary)
+  const date = paymentAt === undefined ? '' : `. The earliest payment is on ${formatTime(paymentAt)}`
+  const running = sum(producers.map(({ runningPay }) => runningPay))
+  const describeRunning = (eth: string): string =>
+    `${running === 0n ? 'nothing' : `at most ${eth}`} up to the last balance proof${date}`
+
+  return [
+    ['Bond', describe(sum(producers.map(({ bond }) => bond?.held)))],
+    ['Paid', describe(sum(ended.map((pay) => pay?.pooledEth)), describePaid)],
+    ['This term', describe(running, describeRunning)],
+  ]
+}

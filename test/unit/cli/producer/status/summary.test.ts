@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { formatSummary } from '#cli/producer/status/summary.ts'
+import { listIds } from '#client/network-state.ts'
+import { createMetrics } from '#operator/app/metrics.ts'
+import { adviseOnStop } from '#operator/app/status/stop-advice.ts'
+import type { OperatorStatus } from '#operator/app/status.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
+import { mockFinding, mockSeat, SEATS, toClusters } from '#test/support/operator/status.ts'
+
+const now = Date.UTC(2027, 0, 2)
+const PRODUCER = {
+  producerId: 1,
+  drawable: { from: 0, until: Date.UTC(2027, 0, 29) },
+  checkInObstacle: null,
+  bondUnlocksAt: null,
+  bond: { held: '4012345000000000000' },
+  earned: { pooledEth: '1234000000000000', cdt: '1234567890123456789' },
+  paid: { pooledEth: '100000000000000000', cdt: '0', since: Date.UTC(2026, 5, 1) },
+  runningPay: '12345000000000000',
+}
+
+/** Returns the status of an operator whose pools have these silent members. */
+function createStatus(
+  silent: readonly (readonly number[])[],
+  change: DeepPartial<OperatorStatus> = {},
+): OperatorStatus {
+  const clusters = toClusters(silent.map((ids, at) => mockSeat(ids, { poolId: at + 1 })))
+  return partialMock<OperatorStatus>({
+    state: 'running',
+    ready: true,
+    findings: [],
+    producers: [PRODUCER],
+    balance: '97961000000000000',
+    backedUpAt: now - 500_000,
+    pools: clusters.map(({ poolId }) => ({
+      poolId,
+      producerId: 1,
+      members: [1],
+      stall: null,
+      phase: 'active',
+      termEndsAt: Date.UTC(2027, 1, poolId),
+    })),
+    ceremonies: [],
+    clusters,
+    stop: adviseOnStop({ now, role: 'active', seesChain: true, clusters, outlooks: [], ceremonyPoolIds: [] }),
+    ...change,
+  })
+}
+
+const toText = (status: OperatorStatus): string => formatSummary(status, { now }).join(' ').replace(/ +/g, ' ')
+
+function assertFits(status: OperatorStatus, maxLines: number): void {
+  const lines = formatSummary(status, { now })
+  assert.ok(lines.length <= maxLines && lines.every(({ length }) => length <= 80), lines.join('\n'))
+}
+
+describe('formatSummary', () => {
+  const healthy = createStatus([[6, 9, 12], [], [4]])
+  const large = createStatus(listIds(200).map((id) => (id === 77 ? listIds(7, 2) : [4])))
+
+  it('fits three healthy seats into 24 lines of 80 columns', () => assertFits(healthy, 24))
+
+  it('fits 200 seats into 24 lines', () => assertFits(large, 24))
+
+  it('stays within 80 columns and a bounded length if everything fails', () => {
+    const finding = mockFinding({ cause: `http://${'x'.repeat(100)}`, consequences: Array(40).fill(mockFinding()) })
+    assertFits(createStatus(Array(200).fill(listIds(7, 2)), { findings: Array(30).fill(finding) }), 56)
+  })
+
+  it('names the silent members', () => {
+    assert.match(
+      toText(healthy),
+      /^All is well.* Pool 1 13 of 16 sign, 11 are needed\. Not heard: producers 6, 9, 12\./,
+    )
+  })
+
+  it('lists only the pools that need attention among many', () => {
+    assert.match(toText(large), /Who signs\? Pool 77 Not signing\. 10 of 16 [^P]* Other pools: 199 signing/)
+  })
+
+  it('says that an operator which hears nobody may be cut off', () => {
+    assert.match(toText(createStatus([[]], { clusters: toClusters([SEATS['cut off']]) })), /may be cut off itself/)
+  })
+
+  it('shows the running terms as an upper limit, with the first of their ends', () => {
+    assert.match(toText(healthy), /Bond 4\.012345 ETH Paid 0\.101234 ETH .* at most 0\.012345 ETH .* 2027-02-01/)
+  })
+
+  it('shows no sum that lacks a producer', () => {
+    const producers = [PRODUCER, { ...PRODUCER, runningPay: null }]
+    assert.match(toText(createStatus([[]], { producers })), /This term not known yet/)
+  })
+
+  for (const [blame, headline] of [
+    ['machine', /this machine/],
+    ['cluster', /other members/],
+    ['unknown', /here or elsewhere/],
+  ] as const) {
+    it(`says in its first line that the fault is: ${blame}`, () => {
+      const findings = [mockFinding({ severity: 'warning', stops: [] }), mockFinding({ blame })]
+      assert.match(formatSummary(createStatus([], { ready: false, findings }))[0] ?? '', headline)
+    })
+  }
+
+  it('gives the same answers as the metrics, which keep only the worst pools', async () => {
+    const peers = { peersConnected: 0, peersKnown: 0, peersRelayed: 0, circuits: 0 }
+
+    const text = await createMetrics().expose(
+      partialMock({ ...large, ...peers, endpoints: {}, head: {}, finalized: {} }),
+    )
+
+    assert.equal(text.match(/^openpools_members_heard/gm)?.length, 32)
+    assert.match(text, /members_heard\{pool="77"\} 10$/m)
+    assert.match(text, /member_silent_pools\{member="4"\} 200$/m)
+    assert.match(text, /stop_advice\{verdict="no"\} 1$/m)
+    assert.match(text, /running_pay_eth\{producer="1"\} 0\.012345$/m)
+  })
+})

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { ClusterSummary, StopAdvice } from '#client/operator/status.ts'
+import { adviseOnStop, type StopFacts } from '#operator/app/status/stop-advice.ts'
+import { type DeepPartial, partialMock } from '#test/support/mock.ts'
+import { SEATS, toClusters } from '#test/support/operator/status.ts'
+
+const outlook = { isKnown: true, blocks: [], syncCommittee: [] }
+const advise = (change: DeepPartial<StopFacts>): StopAdvice =>
+  adviseOnStop(
+    partialMock({
+      now: 0,
+      role: 'active',
+      seesChain: true,
+      clusters: toClusters([SEATS.signing]),
+      outlooks: [outlook],
+      ceremonyPoolIds: [],
+      ...change,
+    }),
+  )
+
+const VERDICTS: Readonly<Record<ClusterSummary['state'], StopAdvice['verdict']>> = {
+  signing: 'yes',
+  'no agreement': 'unknown',
+  'no spare': 'no',
+  'no quorum': 'no',
+  'lacks own seat': 'no',
+  'cut off': 'unknown',
+  unknown: 'unknown',
+}
+
+const CASES: readonly (readonly [StopAdvice['verdict'], condition: string, DeepPartial<StopFacts>, reason: RegExp])[] =
+  [
+    ['yes', 'it has two of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2]) }, /enough members/],
+    ['no', 'it has three of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2, 3]) }, /pool 1 /],
+    [
+      'better not',
+      'a block is coming',
+      { outlooks: [{ ...outlook, blocks: [{ poolId: 4, at: 90_000 }] }] },
+      /pool 4 .*1 min 30 s/,
+    ],
+    [
+      'better not',
+      'a pool is in the sync committee',
+      { outlooks: [{ ...outlook, syncCommittee: [4] }] },
+      /sync committee/,
+    ],
+    ['better not', 'a ceremony runs', { ceremonyPoolIds: [4] }, /ceremony of pool 4/],
+    ['unknown', 'its duties are not known', { outlooks: [{ ...outlook, isKnown: false }] }, /does not know/],
+    ['unknown', 'a node is down', { seesChain: false }, /does not know/],
+    ['unknown', 'it is starting', { role: 'starting', clusters: [] }, /start/],
+    ['yes', 'it is a standby', { role: 'standby' }, /needs the signer/],
+    ['yes', 'it has no seat', { clusters: [] }, /no pool/],
+  ]
+
+describe('adviseOnStop', () => {
+  for (const [state, verdict] of Object.entries(VERDICTS)) {
+    it(`says "${verdict}" for a pool in the state "${state}"`, () => {
+      assert.equal(advise({ clusters: toClusters([SEATS[state as keyof typeof SEATS]]) }).verdict, verdict)
+    })
+  }
+
+  for (const [verdict, condition, change, reason] of CASES) {
+    it(`says "${verdict}" if ${condition}`, () => {
+      const advice = advise(change)
+
+      assert.equal(advice.verdict, verdict)
+      assert.match(advice.reasons.join(), reason)
+    })
+  }
+})
