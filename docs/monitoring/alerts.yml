@@ -1,4 +1,5 @@
 # Alerts of an operator, for Prometheus. `runbook` names the section of docs/runbooks.md that helps.
+# Three alerts cover all findings of docs/reference/findings.md. The others watch what only shows over time.
 groups:
   - name: openpools
     rules:
@@ -10,53 +11,38 @@ groups:
           summary: The operator does not answer. Its pools miss this member.
           runbook: the-operator-does-not-run
       - alert: OpenPoolsNotReady
-        expr: openpools_ready == 0
+        # The sum has no `code`, so that a change of the cause does not start the five minutes again.
+        expr: sum by (instance) (openpools_findings{severity="critical",code!="NO_QUORUM"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The operator runs, but is not ready. "openpools status" says why.
           runbook: the-operator-is-not-ready
-      - alert: OpenPoolsClientDown
-        expr: openpools_endpoint_up == 0
-        for: 5m
+      - alert: OpenPoolsNoQuorum
+        # Longer than two epochs, so that one lost attestation wakes nobody.
+        expr: sum by (instance) (openpools_findings{code="NO_QUORUM"}) > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: A pool has stopped, because other members are silent. "openpools status" names them.
+          runbook: other-members-are-silent
+      - alert: OpenPoolsWarning
+        expr: openpools_findings{severity="warning"} > 0
+        for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "A client is down, behind, or on another chain: {{ $labels.endpoint }}, {{ $labels.server }}."
-          runbook: a-client-is-stuck
+          summary: 'The operator reports {{ $labels.code }}. "openpools status" says what to do.'
+          runbook: the-operator-has-a-warning
       - alert: OpenPoolsDutiesMissed
         expr: >-
           sum by (instance) (increase(openpools_duties_on_chain_total{included="no"}[1h]))
           / sum by (instance) (increase(openpools_duties_on_chain_total[1h])) > 0.1
+          unless on (instance) max_over_time(openpools_findings{severity="critical"}[1h]) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the last hour's duties were not included on chain."
           runbook: duties-are-missed
-      - alert: OpenPoolsMemberAbsent
-        expr: >-
-          sum by (instance, producer) (increase(openpools_duties_missed_total{type="attestation"}[1h]))
-          / sum by (instance, producer) (increase(openpools_duties_due_total{type="attestation"}[1h])) > 0.5
-        for: 10m
-        labels: { severity: critical }
-        annotations:
-          summary: "Producer {{ $labels.producer }} misses most attestations. Even if the others carry its pools, it loses pay."
-          runbook: this-member-is-absent
-      - alert: OpenPoolsNoDuties
-        expr: >-
-          sum by (instance, producer) (openpools_active_seats) > 0
-          unless sum by (instance, producer) (increase(openpools_duties_due_total{type="attestation"}[30m])) > 0
-        for: 30m
-        labels: { severity: critical }
-        annotations:
-          summary: "Producer {{ $labels.producer }} has active seats, but no attestations are scheduled."
-          runbook: this-member-is-absent
-      - alert: OpenPoolsShareMissing
-        expr: openpools_active_seats{share="no"} > 0
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "Producer {{ $labels.producer }} lacks its share of a pool, and cannot sign for it."
-          runbook: this-member-is-absent
       - alert: OpenPoolsCheckInOld
         # An operator checks in every 7 days. A value is NaN after the producer has left.
         expr: time() - openpools_last_check_in_timestamp_seconds > 9 * 86400
@@ -65,13 +51,6 @@ groups:
         annotations:
           summary: "Producer {{ $labels.producer }} has not checked in for nine days, or never. It is drawn only while it does."
           runbook: the-check-in-is-old
-      - alert: OpenPoolsCeremonyStalled
-        # The operator sets this a day after the ceremony was due. There is no `for`: the `reason` label can change, which would reset it.
-        expr: openpools_ceremony_stalled == 1
-        labels: { severity: warning }
-        annotations:
-          summary: "The rotation or key generation of pool {{ $labels.pool }} is stalled: {{ $labels.reason }}. Producer {{ $labels.producer }} can lose the term's pay."
-          runbook: a-ceremony-is-stalled
       - alert: OpenPoolsBondPenalized
         # A value is NaN until the operator has read the bond. `>= 0` leaves those out.
         expr: openpools_penalties_eth > min_over_time((openpools_penalties_eth >= 0)[3d:5m])
@@ -86,13 +65,6 @@ groups:
         annotations:
           summary: "The bond of producer {{ $labels.producer }} lacks {{ $value | humanize }} ETH."
           runbook: the-bond-was-penalized
-      - alert: OpenPoolsBackupOld
-        expr: time() - openpools_last_backup_timestamp_seconds > 2 * 86400
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: The keys have no backup of the last two days. A lost disk would cost the newer shares.
-          runbook: the-backup-is-old
       - alert: OpenPoolsChainSplit
         # Two epochs out of three. A late block can make nodes disagree for a single epoch.
         expr: increase(openpools_chain_split_epochs_total[20m]) > 1.5
@@ -107,20 +79,6 @@ groups:
         annotations:
           summary: A cluster was split between two attestations. Some members may hold evidence that can slash the pool.
           runbook: a-double-vote-is-suspected
-      - alert: OpenPoolsFewPeers
-        expr: openpools_peers_connected < 0.67 * openpools_peers_known
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: The operator reaches less than two thirds of the members of its clusters.
-          runbook: few-peers
-      - alert: OpenPoolsGasBalanceLow
-        expr: openpools_operator_balance_eth < 0.05
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: "The operator key has {{ $value }} ETH for gas."
-          runbook: little-eth-for-gas
       # A call that another operator has sent is not retried, so the alert fires only if calls keep being held back.
       - alert: OpenPoolsGasHeldBack
         expr: openpools_gas_held_back_timestamp_seconds > 0 and time() - openpools_gas_held_back_timestamp_seconds < 3 * 3600
@@ -129,13 +87,6 @@ groups:
         annotations:
           summary: The gas ceiling or the daily budget has held transactions back for six hours.
           runbook: a-transaction-is-held-back
-      - alert: OpenPoolsUpdate
-        expr: openpools_unknown_fork_timestamp_seconds - time() < 60 * 86400
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "A fork that this release does not support begins in {{ $value | humanizeDuration }}."
-          runbook: an-update-is-due
       - alert: OpenPoolsBalanceProofLate
         expr: time() - openpools_last_balance_proof_timestamp_seconds > 3 * 86400
         for: 1h
