@@ -7,6 +7,7 @@ import { startCeremonies } from '#operator/ceremonies/service.ts'
 import type { CeremonyPorts, CeremonyProgress } from '#operator/ceremonies/types.ts'
 import type { DealingDispute } from '#operator/ports/disputes.ts'
 import { memoryStore } from '../operator/pay.ts'
+import { recordFailures } from './blame/failures.ts'
 import type { CeremonyChain } from './keygen/chain.ts'
 import type { SimNetwork } from './network.ts'
 import { ProcessClock, type Scheduler } from './scheduler.ts'
@@ -38,6 +39,7 @@ export abstract class Machine {
   readonly ended: { readonly registered: boolean; readonly reason?: string }[] = []
   /** The evidence that it would take to the chain. */
   readonly disputes: DealingDispute[] = []
+  readonly tasks = recordFailures()
   readonly warnings: string[] = []
   /** The producers whose faults are in its log. */
   readonly accused = new Set<ProducerId>()
@@ -111,7 +113,7 @@ export abstract class Machine {
       // A warning about a share accuses nobody: an honest dealer can lack the key of a member that has joined twice.
       if (data.producer !== undefined && data.share === undefined) this.accused.add(data.producer as ProducerId)
     }
-    const log: Log = { debug() {}, info() {}, warn: note, error: note, child: () => log }
+    const log: Log = { debug() {}, info() {}, warn: note, error: note, child: () => log, tasks: this.tasks }
     return log
   }
 }

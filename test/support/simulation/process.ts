@@ -49,6 +49,9 @@ export type ProcessOptions = {
   readonly onCrash?: () => void
   readonly crashChance?: number
   readonly clockBehindMs?: number
+  /** Replaces the log that feeds the invariants. */
+  readonly log?: Log
+  readonly onStart?: (service: DutyService) => void
 }
 
 const DOMAIN_SEPARATOR = sha('domain') as Root
@@ -140,12 +143,13 @@ export function startProcess(sim: SimContext, options: ProcessOptions): () => vo
     verifyEcdsa: crypto.verifyEcdsa,
     scheme: crypto.scheme,
     pools: { at: (epoch) => pools.map((pool) => ({ ...pool, protocol: sim.getProtocol(producer, epoch) })) },
-    log: createLog(sim, options),
+    log: options.log ?? createLog(sim, options),
     metrics: SILENT_METRICS,
     participationObserver: sim.invariants.createParticipationObserver(producer),
     settings: { domainSeparator: DOMAIN_SEPARATOR, firstRoundMs: FIRST_ROUND_MS },
   })
   service.start(controller.signal)
+  options.onStart?.(service)
   chain.announce(view)
   return kill
 }

@@ -19,6 +19,7 @@ import type { Share } from '#operator/signer/keys/share-store.ts'
 import { mockPool } from '#test/support/network-state.ts'
 import { interceptDeposit } from '../adversary/deposit.ts'
 import { createByzantineNetwork, type Strategy } from '../adversary/strategy.ts'
+import { recordFailures } from '../blame/failures.ts'
 import { sha } from '../crypto.ts'
 import { Random } from '../random.ts'
 import { ProcessClock, Scheduler } from '../scheduler.ts'
@@ -39,6 +40,8 @@ export type Plan = {
   /** What the Byzantine members do with their messages. */
   readonly strategy?: Strategy
   readonly conditions?: Conditions
+  /** Whether all execution clients are always one block behind. */
+  readonly isLagging?: boolean
   readonly slots?: number
   /** What `StakingPool` answers, and the pools' deadline in epochs. */
   readonly price?: {
@@ -110,6 +113,8 @@ export async function runDeposits(plan: Plan) {
   const sent = new Map(producers.map((id) => [id, 0]))
   const outcomes: DepositOutcome[] = []
   const warnings = new Set<string>()
+  const tasks = recordFailures()
+  const honestServices: DepositService[] = []
   const end = new AbortController()
 
   const inTurn = [1, 2].flatMap((tries) =>
@@ -148,7 +153,12 @@ export async function runDeposits(plan: Plan) {
       } as Contracts['chain'],
       parameters: { deadline: plan.deadline ?? 1_575, staleAfter: STALE_AFTER } as Contracts['parameters'],
     }
-    const log = { ...silentLog, child: () => log, warn: (text: string) => behavior ?? warnings.add(text) }
+    const log = {
+      ...silentLog,
+      ...(behavior === undefined && { tasks }),
+      child: () => log,
+      warn: (text: string) => behavior ?? warnings.add(text),
+    }
     const toNetworkState = ({ pools }: { readonly pools: ReadonlyMap<PoolId, Pool> }) => ({
       pools,
       producers: new Map(),
@@ -168,7 +178,7 @@ export async function runDeposits(plan: Plan) {
         return () => handlers.delete(self)
       },
     }
-    new DepositService({
+    const service = new DepositService({
       self,
       contracts,
       log,
@@ -189,6 +199,7 @@ export async function runDeposits(plan: Plan) {
       },
       execution: {
         ...client.execution,
+        ...(plan.isLagging && { getHead: () => client.answer(() => client.head().parent ?? client.head()) }),
         async sendAfter(...args) {
           if (behavior !== undefined) return undefined
           sent.set(self, (sent.get(self) ?? 0) + 1)
@@ -208,9 +219,14 @@ export async function runDeposits(plan: Plan) {
         },
       },
       onTurn: (outcome) => behavior ?? outcomes.push(outcome),
-    }).start(end.signal)
+    })
+    service.start(end.signal)
+    if (behavior === undefined) honestServices.push(service)
   }
 
+  // The members start in a slot that has no block.
+  await scheduler.run(FIRST_SLOT * SLOT_MS + 1_000, () => false)
+  const failuresAtStart = tasks.failures.length
   await scheduler.run((FIRST_SLOT + slots) * SLOT_MS, () => simChain.deposits.size === livePoolCount)
   end.abort()
   const deposits = [...simChain.deposits].map(([poolId, { parentHash, slot }]) => ({
@@ -218,5 +234,10 @@ export async function runDeposits(plan: Plan) {
     slots: slot - FIRST_SLOT,
   }))
   const signatures = [...signed.values()].reduce((sum, parents) => sum + parents.size, 0)
-  return { deposits, signatures, sent: [...sent.values()], reverted: simChain.reverted, outcomes, warnings }
+  const blame = {
+    failures: tasks.failures.slice(failuresAtStart),
+    byzantine: producers.filter((id) => !honest.includes(id)),
+    named: honestServices.map((service) => service.getProgress(1 as PoolId)?.silent),
+  }
+  return { blame, deposits, signatures, sent: [...sent.values()], reverted: simChain.reverted, outcomes, warnings }
 }

@@ -9,12 +9,13 @@ import type { Peers } from '#operator/ports/peers.ts'
 import type { TermEvidence } from '#operator/ports/term.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeMessageDigest } from '#operator/protocol/messages/operator-messages.ts'
-import { FULL_PARTICIPATION } from '#operator/protocol/messages/pay.ts'
+import { decodePayMessage, FULL_PARTICIPATION, type PayBody } from '#operator/protocol/messages/pay.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { mockPool, mockProducer } from '#test/support/network-state.ts'
 import { memoryStore } from '#test/support/operator/pay.ts'
 import { interceptPay } from '../adversary/participation.ts'
 import { createByzantineNetwork, type Strategy } from '../adversary/strategy.ts'
+import { recordFailures } from '../blame/failures.ts'
 import { sha } from '../crypto.ts'
 import { SimNetwork } from '../network.ts'
 import { Random } from '../random.ts'
@@ -38,6 +39,8 @@ export type PayOutcome = {
   readonly paid: ParticipationArgs | undefined
   /** Blocks from the end of all outages until everybody had what it needs. */
   readonly blocks: number
+  /** The failed tasks of all members, and the errors with which they have refused the evidence for a rotation. */
+  readonly failures: readonly string[]
 }
 
 /**
@@ -50,6 +53,8 @@ export async function runPay(options: {
   size: number
   payCase?: PayCase
   strategy?: Strategy
+  /** All but t - 1 members are cut off for good, as soon as anybody would send a message of this kind. */
+  silentFrom?: PayBody['kind']
 }): Promise<PayOutcome> {
   const { seed, size, strategy } = options
   const random = new Random(seed)
@@ -74,7 +79,8 @@ export async function runPay(options: {
     ),
   )
   const honest = everybody.filter((id) => !faults.has(id))
-  const networkKind = strategy !== undefined ? 'calm' : random.pick(['calm', 'stormy', 'lossy'] as const)
+  const networkKind =
+    (strategy ?? options.silentFrom) !== undefined ? 'calm' : random.pick(['calm', 'stormy', 'lossy'] as const)
   const upAt = start + (networkKind === 'calm' ? 0 : STORM * EPOCH_MS)
   const end = upAt + (networkKind === 'lossy' ? LOSSY : CALM) * EPOCH_MS
   const networkConditions = {
@@ -157,7 +163,20 @@ export async function runPay(options: {
     },
   } as Contracts
 
+  const tasks = recordFailures()
+  const refusals: string[] = []
+  let hasStruck = false
+  const silence = (port: Peers): Peers => ({
+    ...port,
+    send(to, channel, bytes) {
+      hasStruck ||= decodePayMessage(bytes).kind === options.silentFrom
+      const areBothAlive = [port.self, to].every((id) => members.indexOf(id) < computeThreshold(size) - 1)
+      if (!hasStruck || areBothAlive) port.send(to, channel, bytes)
+    },
+  })
+
   const wrapNetwork = (port: Peers): Peers => {
+    if (options.silentFrom !== undefined) return silence(port)
     const fault = faults.get(port.self)
     if (strategy === undefined || fault === undefined) return createFaultyNetwork(port, { fault, random, payCase })
     const intercept = (bytes: Uint8Array) =>
@@ -180,7 +199,7 @@ export async function runPay(options: {
         verifyEcdsa,
         clock: new ProcessClock(scheduler),
         beacon: { spec: SPEC },
-        log: recordingLog(),
+        log: { ...recordingLog(), tasks },
         chain: { view: () => view, onChange },
         gasPrice: async () => 0n,
         network: wrapNetwork(port),
@@ -223,7 +242,7 @@ export async function runPay(options: {
       const endTermArgs = evidence.get(id)?.getEndTermArgs(term.poolId)
       endTermArgs
         ?.then((args) => args !== undefined && withoutEvidence.delete(id) && judge(args[0] as ParticipationArgs))
-        .catch(String)
+        .catch((error: unknown) => refusals.push(String(error)))
     }
   }
   scheduler.at(start + 100, produce)
@@ -241,5 +260,10 @@ export async function runPay(options: {
         violations.push(`member ${id} (${faults.get(id) ?? 'honest'}) earned ${due} and got ${got}`)
     }
   }
-  return { violations, paid: signed[0], blocks: Math.max(0, Math.ceil((scheduler.now - upAt) / SPEC.slotDurationMs)) }
+  return {
+    failures: [...tasks.failures, ...refusals],
+    violations,
+    paid: signed[0],
+    blocks: Math.max(0, Math.ceil((scheduler.now - upAt) / SPEC.slotDurationMs)),
+  }
 }

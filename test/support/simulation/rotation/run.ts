@@ -51,10 +51,12 @@ export async function runRotations({
   seed,
   change = {},
   createNetwork,
+  onStart,
 }: {
   readonly seed: number
   readonly change?: Partial<RotationPlan>
   readonly createNetwork?: NetworkFactory
+  readonly onStart?: (nodes: readonly Node[]) => void
 }): Promise<RotationOutcome> {
   const random = new Random(seed)
   const plan = drawRotationPlan(random.fork(), change)
@@ -121,6 +123,7 @@ export async function runRotations({
     node.crashProbability = plan.faults.has(node.id) ? 0 : plan.crashes
     node.start()
   }
+  onStart?.(nodes)
 
   let drawn = 0
   let calmSince = 0

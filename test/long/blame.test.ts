@@ -1,0 +1,5 @@
+import { describeCeremonyBlame } from '#test/support/simulation/blame/ceremonies.ts'
+import { describeDutyBlame } from '#test/support/simulation/blame/duties.ts'
+
+describeDutyBlame(16)
+describeCeremonyBlame(16)
