@@ -48,7 +48,7 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
   }
   if (blames.has('machine')) return 'Not ready, because of a fault of this machine'
   return blames.has('unknown')
-    ? 'Not ready, and the fault may be here or elsewhere'
+    ? `${summary.ready ? 'A pool has stopped' : 'Not ready'}, and the fault may be here or elsewhere`
     : 'A pool has stopped, because of other members'
 }
 
@@ -129,7 +129,8 @@ export function describePools(
 function getGroup({ cluster }: PoolLine) {
   if (cluster === undefined) return 'without duties'
   if (cluster.state === 'unknown') return 'not seen yet'
-  return cluster.state === 'signing' ? 'signing with members to spare' : 'in need of attention'
+  const lacksOwnSignature = cluster.own.some((id) => cluster.silent.includes(id))
+  return cluster.state === 'signing' && !lacksOwnSignature ? 'signing with members to spare' : 'in need of attention'
 }
 
 export const describeStop = ({ verdict, reasons }: StopAdvice): string => toSentences(verdict, ...reasons)

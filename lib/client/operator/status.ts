@@ -132,7 +132,7 @@ export type ClusterSummary = {
   readonly recent: readonly Attendance[]
 }
 
-/** With `no`, a pool would lack its quorum. With `better not`, the other members could do the work alone. */
+/** With `no`, a pool would lack its quorum. With `better not`, a stop has a smaller cost or a risk. */
 export const STOP_VERDICTS = ['yes', 'better not', 'no', 'unknown'] as const
 
 /** Whether the operator may be stopped now. It is advice, and blocks nothing. */
@@ -168,7 +168,7 @@ export type Finding = {
   readonly cause: string
   readonly advice: string
   readonly blame: Blame
-  /** Alerts select by it. A finding is critical if it stops readiness, or if a pool has no quorum. */
+  /** Alerts select by it. A finding is critical if it stops readiness, or if a pool has stopped. */
   readonly severity: 'critical' | 'warning' | 'info'
   /** What it stops, together with its consequences. */
   readonly stops: readonly Stopped[]

@@ -29,6 +29,7 @@ import {
   findSilentMembers,
   findStalledCeremonies,
   findStalledDeposits,
+  findStoppedPools,
   LOST_BLOCK_EPOCHS,
   type PoolFacts,
 } from './pool-findings.ts'
@@ -272,6 +273,16 @@ export const FINDINGS = {
     advice: TELL_MEMBERS,
     find: ({ pools }) => findSilentMembers(pools, 'no quorum', (names) => `${names} cannot sign, for lack of members`),
   },
+  POOL_STOPPED: {
+    title: 'a pool has stopped signing',
+    blame: 'unknown',
+    subject: 'cluster',
+    stops: NOTHING,
+    isCritical: true,
+    meaning: 'A pool has signed none of its last three attestations, and silent members alone do not explain that.',
+    advice: 'keep this operator running, and see the missed duties in "openpools status --verbose"',
+    find: ({ pools }) => findStoppedPools(pools),
+  },
   CUT_OFF: {
     title: 'this operator may be cut off',
     blame: 'unknown',
@@ -510,7 +521,7 @@ export type FindingCode = keyof typeof FINDINGS
 
 const NODE_OUTAGES: readonly FindingCode[] = ['BEACON_NODE', 'EXECUTION_CLIENT', 'NOT_SYNCED', 'NO_NEW_BLOCK']
 const OWN_OUTAGES: readonly FindingCode[] = [...NODE_OUTAGES, 'NO_RELAY', 'NO_PEERS']
-const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'NO_AGREEMENT']
+const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'POOL_STOPPED', 'NO_AGREEMENT']
 
 /**
  * The findings from which a finding can follow. It is folded under the first of them that the operator has. A beacon
@@ -525,7 +536,8 @@ export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly Finding
   TASK_UNPROVEN: NODE_OUTAGES,
   NO_FINALITY: NODE_OUTAGES,
   CUT_OFF: OWN_OUTAGES,
-  NO_AGREEMENT: OWN_OUTAGES,
+  POOL_STOPPED: [...OWN_OUTAGES, 'SIGNED_AHEAD', 'SIGNER_REFUSES', 'CUT_OFF'],
+  NO_AGREEMENT: [...OWN_OUTAGES, 'POOL_STOPPED'],
   DEPOSIT_STALLED: OWN_OUTAGES,
   CEREMONY_STALLED: OWN_OUTAGES,
   // A pool without a quorum must not explain away that this operator is absent from another pool.

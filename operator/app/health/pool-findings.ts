@@ -24,6 +24,8 @@ export type Case =
 export const LOST_BLOCK_EPOCHS = 32
 /** A seat is absent if it has missed this many of its pool's latest attestations. A restart costs up to two. */
 const ABSENCE = { missed: 3, of: 8 }
+/** A pool has stopped if it has signed none of this many attestations in a row. */
+const STOPPED_ATTESTATIONS = 3
 const MAX_LISTED_POOLS = 3
 
 const STALL_BLAME: Readonly<Record<StallCode, Blame>> = {
@@ -59,6 +61,15 @@ export function findCutOff({ clusters }: PoolFacts): Case | false {
   if (attesting.length > 0)
     return `the latest attestation of ${namePools(attesting)} is on the chain, but too few of its signatures came here`
   return found.length > 0 && 'it hears no other member, so either all of them are down or their messages do not arrive'
+}
+
+/** Finds the pools that have stopped for any reason but a missing quorum, which is critical from the first loss on. */
+export function findStoppedPools({ clusters }: PoolFacts): Case | false {
+  const found = clusters.filter(({ state, recent }) => {
+    const lost = recent.slice(-STOPPED_ATTESTATIONS).filter(({ isSigned, isOnChain }) => !isSigned && !isOnChain)
+    return lost.length === STOPPED_ATTESTATIONS && state !== 'no quorum' && state !== 'unknown'
+  })
+  return found.length > 0 && `the last ${STOPPED_ATTESTATIONS} attestations of ${namePools(found)} were not signed`
 }
 
 export function findDisagreement({ clusters }: PoolFacts): Case | false {

@@ -21,6 +21,16 @@ export function mockSeat(
   return { pool: { poolId: toPoolId(poolId), drawId: 1, members, quorum }, recent }
 }
 
+/** Returns a seat whose latest `count` attestations went as those of `after`, and the earlier ones as those of `before`. */
+export const mockChange = (
+  before: DutyOutlook['seats'][number],
+  after: DutyOutlook['seats'][number],
+  count: number,
+): DutyOutlook['seats'][number] => ({
+  ...after,
+  recent: [...before.recent.slice(0, -count), ...after.recent.slice(-count)],
+})
+
 /** Returns what the operator of some producers makes of its seats. */
 export const toClusters = (
   seats: DutyOutlook['seats'],

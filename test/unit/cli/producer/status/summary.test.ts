@@ -79,6 +79,15 @@ describe('formatSummary', () => {
     assert.match(toText(large), /Who signs\? Pool 77 Not signing\. 10 of 16 [^P]* Other pools: 199 signing/)
   })
 
+  it('lists a pool among many that lacks the signature of this operator', () => {
+    assert.match(toText(createStatus(listIds(200).map((id) => (id === 77 ? [1] : [])))), /Pool 77 .*yours: 1/)
+  })
+
+  it('does not call a ready operator unready because a pool has stopped', () => {
+    const findings = [mockFinding({ code: 'POOL_STOPPED', blame: 'unknown', stops: [] })]
+    assert.match(toText(createStatus([], { findings })), /^A pool has stopped, and the fault may be here or elsewhere/)
+  })
+
   it('says that an operator which hears nobody may be cut off', () => {
     assert.match(toText(createStatus([[]], { clusters: toClusters([SEATS['cut off']]) })), /may be cut off itself/)
   })

@@ -11,7 +11,7 @@ import { LOST_BLOCK_EPOCHS } from '#operator/app/health/pool-findings.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { getPeerSeed } from '#test/support/adapters/peers.ts'
 import { type DeepPartial, partialMock } from '#test/support/mock.ts'
-import { mockSeat, SEATS, toClusters } from '#test/support/operator/status.ts'
+import { mockChange, mockSeat, SEATS, toClusters } from '#test/support/operator/status.ts'
 
 const SLOT_MS = 12_000
 const EPOCH_MS = 32 * SLOT_MS
@@ -39,7 +39,8 @@ const stalled = { self: 1, state: 'stalled', reason: 'why', isSignerRefusing: fa
 const hanging = { name: 'work', isOptional: false, hasSucceeded: true, runningMs: 3 * EPOCH_MS, failure: null }
 const backups = { backedUpAt: 1, sharesWithoutBackup: 0, isBackupOnKeysDisk: false }
 const withPools = (pools: DeepPartial<Facts['pools']>) => ({ pools: { seats: [], clusters: [], blocks: [], ...pools } })
-const withCluster = (state: keyof typeof SEATS) => withPools({ clusters: toClusters([SEATS[state]]) })
+const withCluster = (state: keyof typeof SEATS, attestations = 2) =>
+  withPools({ clusters: toClusters([mockChange(SEATS.signing, SEATS[state], attestations)]) })
 const seat = {
   poolId: 1,
   producerId: 1,
@@ -118,6 +119,7 @@ const CASES: Readonly<
   DEPOSIT_STALLED: [withPools({ seats: [{ ...seat, deposit: { silent: [4, 2] } }] }), /producers 2, 4$/, 'others'],
   HIGH_PENALTIES: [{ producers: [{ self: 1, state: 'idle', hasHighPenalties: true }] }, /of producer 1 /],
   NO_QUORUM: [withCluster('no quorum'), /^pool 1 .*producers 2, 3, 4, 5, 6, 7 /, 'others'],
+  POOL_STOPPED: [withCluster('no agreement', 3), /last 3 attestations of pool 1 /, 'others'],
   CUT_OFF: [withCluster('cut off'), /may be cut off/, 'others'],
   NO_AGREEMENT: [withCluster('no agreement'), /pool 1/, 'others'],
   NO_SPARE_MEMBER: [withCluster('no spare'), /producers 2, 3, 4, 5, 6 /, 'others'],
@@ -192,6 +194,16 @@ describe('listFindings', () => {
     const findings = find({ ...withPools({ clusters }), producers: [stalled] })
     assert.deepEqual(findings.find(({ code }) => code === 'SEAT_ABSENT')?.stops, ['readiness'])
   })
+
+  for (const [state, after] of Object.entries(SEATS).filter(([, { recent }]) => !recent.at(-1)?.isSigned)) {
+    it(`has one critical finding, which stops nothing, after three attestations in the state "${state}"`, () => {
+      const findings = find(withPools({ clusters: toClusters([mockChange(SEATS.signing, after, 3)]) }))
+      assert.deepEqual(
+        findings.filter(({ severity }) => severity === 'critical').map(({ stops }) => stops),
+        [[]],
+      )
+    })
+  }
 
   it('finds nothing while a pool has members to spare', () => assert.deepEqual(find(withCluster('signing')), []))
 
