@@ -12,19 +12,19 @@ groups:
           runbook: the-operator-does-not-run
       - alert: OpenPoolsNotReady
         # The sum has no `code`, so that a change of the cause does not start the five minutes again.
-        expr: sum by (instance) (openpools_findings{severity="critical",code!="NO_QUORUM"}) > 0
+        expr: sum by (instance) (openpools_findings{severity="critical",code!~"NO_QUORUM|POOL_STOPPED"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The operator runs, but is not ready. "openpools status" says why.
           runbook: the-operator-is-not-ready
-      - alert: OpenPoolsNoQuorum
-        # Longer than two epochs, so that one lost attestation wakes nobody.
-        expr: sum by (instance) (openpools_findings{code="NO_QUORUM"}) > 0
-        for: 15m
+      - alert: OpenPoolsPoolStopped
+        # More than 15 of the last 30 minutes. That is longer than two epochs, so one lost attestation wakes nobody.
+        # With `for`, each attestation that succeeds would start the wait again.
+        expr: count_over_time((sum by (instance) (openpools_findings{code=~"NO_QUORUM|POOL_STOPPED"}) > 0)[30m:1m]) > 15
         labels: { severity: critical }
         annotations:
-          summary: A pool has stopped, because other members are silent. "openpools status" names them.
+          summary: A pool has stopped, or loses most of its attestations. "openpools status" shows who signs.
           runbook: other-members-are-silent
       - alert: OpenPoolsWarning
         expr: openpools_findings{severity="warning"} > 0
@@ -37,7 +37,8 @@ groups:
         expr: >-
           sum by (instance) (increase(openpools_duties_on_chain_total{included="no"}[1h]))
           / sum by (instance) (increase(openpools_duties_on_chain_total[1h])) > 0.1
-          unless on (instance) max_over_time(openpools_findings{severity="critical"}[1h]) > 0
+          unless on (instance)
+          max_over_time(ALERTS{alertname=~"OpenPoolsNotReady|OpenPoolsPoolStopped",alertstate="firing"}[1h])
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -43,8 +43,31 @@ tests:
         exp_samples:
           - { labels: '{alertname="OpenPoolsWarning",instance="a",severity="warning"}', value: 1 }
           - { labels: '{alertname="OpenPoolsWarning",instance="b",severity="warning"}', value: 1 }
-          - { labels: '{alertname="OpenPoolsNoQuorum",instance="c",severity="critical"}', value: 1 }
+          - { labels: '{alertname="OpenPoolsPoolStopped",instance="c",severity="critical"}', value: 1 }
           - { labels: '{alertname="OpenPoolsNotReady",instance="d",severity="critical"}', value: 1 }
+  - name: a loses two of three attestations, b all for changing reasons, c one of five, and d a single one
+    interval: 1m
+    input_series:
+      - { series: 'openpools_ready{instance="a"}', values: 1x60 }
+      - series: 'openpools_findings{instance="a",code="NO_QUORUM",severity="critical"}'
+        values: 1x12 0x5 1x12 0x5 1x12 0x5 1x12 0x5
+      - series: 'openpools_findings{instance="b",code="NO_QUORUM",severity="critical"}'
+        values: 1x5 0x5 1x5 0x5 1x5 0x5 1x5 0x5 1x5 0x5 1x5 0x5
+      - series: 'openpools_findings{instance="b",code="POOL_STOPPED",severity="critical"}'
+        values: 0x5 1x5 0x5 1x5 0x5 1x5 0x5 1x5 0x5 1x5 0x5 1x5
+      - series: 'openpools_findings{instance="c",code="NO_QUORUM",severity="critical"}'
+        values: 1x5 0x25 1x5 0x25
+      - { series: 'openpools_duties_on_chain_total{instance="c",included="no"}', values: 0+1x60 }
+      - { series: 'openpools_duties_on_chain_total{instance="c",included="yes"}', values: 0+4x60 }
+      - series: 'openpools_findings{instance="d",code="NO_QUORUM",severity="critical"}'
+        values: 0x40 1x12 0x10
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="OpenPoolsPoolStopped",instance="a"}', value: 1 }
+          - { labels: '{alertname="OpenPoolsPoolStopped",instance="b"}', value: 1 }
+          - { labels: '{alertname="OpenPoolsDutiesMissed",instance="c"}', value: 1 }
   - name: producer 1 is charged while it is off, 2 was charged long ago
     interval: 5m
     input_series:
