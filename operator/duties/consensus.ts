@@ -139,7 +139,6 @@ export class Consensus {
     const producer = key.pool.members[from - 1]
     if (producer === undefined) return
     this.#lastSeen.set(producer, this.#ports.clock.now())
-    instance.voters.add(from)
     if (instance.receive !== undefined) {
       instance.receive(from, body)
       return
@@ -249,6 +248,7 @@ export class Consensus {
     instance.receive = (from, body) => {
       progress.responders.add(from)
       const message = decodeQbftBody(body, getLimits(duty))
+      instance.voters.add(from)
       request.onMessage?.(from, message)
       session.receive(from, message)
     }
@@ -271,9 +271,13 @@ export class Consensus {
     return this.#getInstance(key).decided.promise
   }
 
-  /** Returns the members that have sent a consensus message about a duty. */
+  /**
+   * Returns the members that have sent a well-formed consensus message about a duty. Until the duty starts here, no
+   * message is decoded and each one counts, so that a fault of this machine does not make the others look silent.
+   */
   listVoters(duty: ConsensusDuty): readonly MemberIndex[] {
-    return [...(this.#instances.get(getDutyId(duty))?.voters ?? [])]
+    const instance = this.#instances.get(getDutyId(duty))
+    return instance === undefined ? [] : [...instance.voters, ...instance.early.keys()]
   }
 
   /** Closes the instances of earlier slots. Returns the senders of messages about duties that never started here. */

@@ -437,3 +437,24 @@ describe('Consensus', () => {
     assert.equal(frames.length, 0)
   })
 })
+
+describe('Consensus.listVoters', () => {
+  it('leaves out a member whose messages cannot be decoded', async () => {
+    const { at, duty, agree } = setUp()
+    at(1).receive(duty(1), member(2), value('junk'))
+
+    void agree(1)
+    await settle()
+
+    assert.ok(!at(1).listVoters(duty(1)).includes(member(2)))
+  })
+
+  it('lists a member although the duty has not started here', async () => {
+    const { at, duty, agree, deliver } = setUp()
+
+    void agree(2)
+    await deliver()
+
+    assert.deepEqual(at(1).listVoters(duty(1)), [2])
+  })
+})
