@@ -15,6 +15,16 @@ export type StopFacts = {
 }
 
 const MAX_LISTED_POOLS = 5
+/** A "yes" has to hold for this many of each pool's latest attestations. */
+const JUDGED_ATTESTATIONS = 3
+
+/** Returns how many members of other operators have signed the worst of a pool's latest attestations. */
+function countOtherSigners({ recent, own }: ClusterSummary): number {
+  const counts = recent
+    .slice(-JUDGED_ATTESTATIONS)
+    .map(({ isSigned, heard }) => (isSigned ? heard.filter((id) => !own.includes(id)).length : 0))
+  return Math.min(...counts)
+}
 
 /** Returns a sentence about some pools, or none if there are no such pools. */
 const describePools = (poolIds: readonly number[], toText: (pools: string) => string): readonly string[] =>
@@ -42,9 +52,24 @@ export function adviseOnStop({ now, role, seesChain, clusters, outlooks, ceremon
     ),
   ]
 
+  const seemsSafe = (cluster: ClusterSummary): boolean => !isUnseen(cluster) && !needsOwnSeats(cluster)
+  const risks = [
+    ...describePools(
+      select((cluster) => seemsSafe(cluster) && countOtherSigners(cluster) < cluster.quorum),
+      (pools) => `too few other members signed one of the last ${JUDGED_ATTESTATIONS} attestations of ${pools}`,
+    ),
+    // A bare quorum needs every link between its members, and this operator sees only its own links.
+    ...describePools(
+      select((cluster) => seemsSafe(cluster) && countOtherSigners(cluster) === cluster.quorum),
+      (pools) => `${pools} would have no member to spare, and would stop if two members cannot reach each other`,
+    ),
+  ]
+
+  const lacksData = (cluster: ClusterSummary): boolean =>
+    isUnseen(cluster) || (seemsSafe(cluster) && cluster.recent.length < JUDGED_ATTESTATIONS)
   const doubts =
     seesChain && outlooks.every(({ isKnown }) => isKnown)
-      ? describePools(select(isUnseen), (pools) => `this operator has not seen lately who signs for ${pools}`)
+      ? describePools(select(lacksData), (pools) => `this operator has seen too few recent attestations of ${pools}`)
       : ['this operator does not know the duties of its pools now']
 
   const [block] = outlooks.flatMap(({ blocks }) => blocks).sort((a, b) => a.at - b.at)
@@ -61,10 +86,10 @@ export function adviseOnStop({ now, role, seesChain, clusters, outlooks, ceremon
     ),
   ]
 
-  const reasons = [...losses, ...doubts, ...costs]
+  const reasons = [...losses, ...doubts, ...risks, ...costs]
   if (losses.length > 0) return { verdict: 'no', reasons }
   if (doubts.length > 0) return { verdict: 'unknown', reasons }
-  if (costs.length > 0) return { verdict: 'better not', reasons }
+  if (reasons.length > 0) return { verdict: 'better not', reasons }
   const reason =
     clusters.length === 0 ? 'no pool needs this operator now' : 'each pool has enough members without this operator'
   return { verdict: 'yes', reasons: [reason] }

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { ClusterSummary, StopAdvice } from '#client/operator/status.ts'
 import { adviseOnStop, type StopFacts } from '#operator/app/status/stop-advice.ts'
 import { type DeepPartial, partialMock } from '#test/support/mock.ts'
-import { SEATS, toClusters } from '#test/support/operator/status.ts'
+import { mockChange, SEATS, toClusters } from '#test/support/operator/status.ts'
 
 const outlook = { isKnown: true, blocks: [], syncCommittee: [] }
 const advise = (change: DeepPartial<StopFacts>): StopAdvice =>
@@ -19,6 +19,10 @@ const advise = (change: DeepPartial<StopFacts>): StopAdvice =>
     }),
   )
 
+const afterOutage = (attestations: number) => ({
+  clusters: toClusters([mockChange(SEATS['no agreement'], SEATS.signing, attestations)]),
+})
+
 const VERDICTS: Readonly<Record<ClusterSummary['state'], StopAdvice['verdict']>> = {
   signing: 'yes',
   'no agreement': 'unknown',
@@ -31,7 +35,15 @@ const VERDICTS: Readonly<Record<ClusterSummary['state'], StopAdvice['verdict']>>
 
 const CASES: readonly (readonly [StopAdvice['verdict'], condition: string, DeepPartial<StopFacts>, reason: RegExp])[] =
   [
-    ['yes', 'it has two of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2]) }, /enough members/],
+    ['better not', 'it has two of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2]) }, /no member to spare/],
+    ['better not', 'a pool has only just recovered', afterOutage(2), /too few other members/],
+    ['yes', 'a pool has signed three times since an outage', afterOutage(3), /enough members/],
+    [
+      'unknown',
+      'it has seen only two attestations',
+      { clusters: toClusters([{ ...SEATS.signing, recent: SEATS.signing.recent.slice(-2) }]) },
+      /too few recent/,
+    ],
     ['no', 'it has three of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2, 3]) }, /pool 1 /],
     [
       'better not',
