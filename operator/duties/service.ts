@@ -25,7 +25,7 @@ import type { DutyMetrics } from './metrics.ts'
 import { Partials } from './partials.ts'
 import type { DutyStages } from './pipeline.ts'
 import { performDuty } from './pipeline.ts'
-import { DutyError, InheritedError, PREREQUISITES } from './reasons.ts'
+import { DutyError, InheritedError, isOwnFailure, PREREQUISITES } from './reasons.ts'
 import { createDutyRouter } from './router.ts'
 import { createDutySender } from './sender.ts'
 import {
@@ -105,11 +105,14 @@ type StartedDuty = {
   readonly slot: Slot
   /** Resolves when the duty has ended: with its failure, or with undefined after a success. */
   readonly ended: Promise<unknown>
-  isCompleted: boolean
+  readonly startedAt: Milliseconds
+  completedAt?: Milliseconds
 }
 
 type Perform<D extends Duty> = (duty: D, signal: AbortSignal) => Promise<{ readonly round: number }>
 
+/** A prerequisite is too late if it leaves less than this fraction of a slot. Building a block can take seconds. */
+const MIN_WORK_FRACTION = 1 / 2
 /** How many slots `#reserveSlots` reserves at a time, so that one fsync serves several slots. */
 const RESERVED_SLOTS = 4
 /** A member that has sent nothing for this many epochs counts as offline, because every pool attests in each epoch. */
@@ -433,7 +436,7 @@ export class DutyService {
     if (late && duty.slot < this.#firstSlot) return
 
     const { promise: ended, resolve: end } = Promise.withResolvers<unknown>()
-    const started = { slot: duty.slot, ended, isCompleted: false }
+    const started: StartedDuty = { slot: duty.slot, ended, startedAt: this.#ports.clock.now() }
     this.#started.set(id, started)
     this.#tracker.due(duty)
     if (late) {
@@ -449,7 +452,7 @@ export class DutyService {
     this.#perform(duty, signal)
       .then(
         ({ round }) => {
-          started.isCompleted = true
+          started.completedAt = this.#ports.clock.now()
           end(undefined)
           this.#tracker.completed(duty, round)
           if (duty.type === 'selection' || duty.type === 'sync-selection')
@@ -467,14 +470,21 @@ export class DutyService {
 
   /**
    * Returns why a duty has failed. If its prerequisite was not done, it waits for that duty's end and takes its reason.
-   * Otherwise the beacon node would be blamed for having no aggregate of an attestation that nobody has signed.
+   * Otherwise the beacon node would be blamed for having no aggregate of an attestation that nobody has signed. Nor
+   * is this machine blamed if it began the prerequisite in time, and the members completed it too late.
    */
   async #findFirstCause(duty: Duty, failure: unknown): Promise<unknown> {
     const type = PREREQUISITES[duty.type]
     const earlier = type && this.#started.get(getDutyId({ ...duty, type }))
-    if (earlier === undefined || earlier.isCompleted || !(failure instanceof DutyError)) return failure
+    if (earlier === undefined || !(failure instanceof DutyError)) return failure
 
     const hasTimedOut = this.#ports.clock.now() >= this.#getDeadline(duty)
+    if (earlier.completedAt !== undefined) {
+      const neededAt = this.#getDeadline(duty) - this.#time.slotMs * MIN_WORK_FRACTION
+      const wasDelayed = earlier.startedAt < neededAt && earlier.completedAt > neededAt
+      if (!wasDelayed || !isOwnFailure(failure)) return failure
+    }
+
     const cause = await earlier.ended
     if (cause instanceof DutyError) return new InheritedError(cause)
     return cause === undefined && hasTimedOut

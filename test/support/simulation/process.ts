@@ -38,6 +38,8 @@ export type SimContext = {
   readonly getProtocol: (member: ProducerId, epoch: Epoch) => number
 }
 
+export type NodePorts = { readonly beacon: BeaconNode; readonly network: Peers }
+
 export type ProcessOptions = {
   readonly producer: ProducerId
   readonly view: View
@@ -51,6 +53,8 @@ export type ProcessOptions = {
   readonly clockBehindMs?: number
   /** Replaces the log that feeds the invariants. */
   readonly log?: Log
+  /** Changes the ports of the process, for example to slow them down. */
+  readonly wrapPorts?: (ports: NodePorts) => Partial<NodePorts>
   readonly onStart?: (service: DutyService) => void
 }
 
@@ -132,6 +136,7 @@ export function startProcess(sim: SimContext, options: ProcessOptions): () => vo
   const pools = plan.pools.map((pool) => createDutyPool(sim, pool, options))
   const service = new DutyService({
     ...ports,
+    ...options.wrapPorts?.(ports),
     operatorKey: {
       ...ports.operatorKey,
       sign: stalling(ports.operatorKey.sign),

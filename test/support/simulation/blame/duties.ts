@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { STAGES } from '#operator/duties/pipeline.ts'
 import { DUTY_CODES, type DutyType } from '#operator/duties/types.ts'
+import { runDelay } from './delay.ts'
 import { runOutage } from './outage.ts'
 
 /** Declares the tests in which other members die at each stage of each kind of duty. */
@@ -22,6 +23,24 @@ export function describeDutyBlame(size: number): void {
         })
       }
     }
+
+    for (const type of Object.keys(DUTY_CODES) as DutyType[]) {
+      for (const fraction of [0.45, 0.95]) {
+        it(`fails no task if members hold their ${type} messages back for ${fraction} slots`, async () => {
+          assert.deepEqual((await runDelay({ size, type, fraction })).failures, [])
+        })
+      }
+    }
+
+    it('blames the cluster for a block whose RANDAO reveal left too little time', async () => {
+      const { proposal } = await runDelay({ size, type: 'randao', fraction: 0.95 })
+      assert.equal(MISSED_DUTY_REASONS[proposal?.reason ?? 'INTERNAL'].blame, 'cluster')
+    })
+
+    it('still blames a beacon node that had the time to build a block', async () => {
+      const { proposal } = await runDelay({ size, type: 'randao', fraction: 0.1, buildSlots: 2 })
+      assert.equal(proposal?.reason, 'NO_BEACON_DATA')
+    })
 
     it('names one dead member while the pool goes on signing', async () => {
       const { victims, cluster } = await runOutage({ size, type: 'attestation', stage: 'wait', dead: 1 })

@@ -28,12 +28,12 @@ type Outage = {
   readonly dead?: number
 }
 
-const PROPOSAL_SLOT = toSlot(START_SLOT + 3)
+export const PROPOSAL_SLOT = toSlot(START_SLOT + 3)
 /** All kinds of duty are due before the second attestation. */
 const ATTESTATION_SLOTS = [START_SLOT + 2, START_SLOT + 10]
 /** By then the first attestation has been given up. */
 const LAST_SLOT = START_SLOT + 3 + SLOTS_PER_EPOCH
-const MAX_SEEDS = 16
+export const MAX_SEEDS = 16
 
 /** Runs a calm cluster through an outage. Returns what a healthy member makes of it. */
 export async function runOutage(outage: Outage) {
@@ -46,17 +46,7 @@ export async function runOutage(outage: Outage) {
 }
 
 async function runSeed({ size, type, stage, dead = size - computeThreshold(size) + 1 }: Outage, seed: number) {
-  const pool = {
-    poolId: toPoolId(1),
-    validatorIndex: 100 as ValidatorIndex,
-    members: listIds<ProducerId>(size),
-    attestations: ATTESTATION_SLOTS.map((slot) => ({
-      epoch: toEpoch(Math.floor(slot / SLOTS_PER_EPOCH)),
-      slot: toSlot(slot),
-    })),
-    proposals: [PROPOSAL_SLOT],
-    isInSyncCommittee: type.startsWith('sync'),
-  }
+  const pool = planPool(size, type)
   const sim = createCalmCluster(pool, seed)
 
   // The first leader of the block is among the dead. Member indices equal producer ids here.
@@ -98,7 +88,20 @@ async function runSeed({ size, type, stage, dead = size - computeThreshold(size)
   }
 }
 
-function createCalmCluster(pool: Plan['pools'][number], seed: number) {
+/** Returns a pool that can have a duty of this type. */
+export const planPool = (size: number, type: DutyType) => ({
+  poolId: toPoolId(1),
+  validatorIndex: 100 as ValidatorIndex,
+  members: listIds<ProducerId>(size),
+  attestations: ATTESTATION_SLOTS.map((slot) => ({
+    epoch: toEpoch(Math.floor(slot / SLOTS_PER_EPOCH)),
+    slot: toSlot(slot),
+  })),
+  proposals: [PROPOSAL_SLOT],
+  isInSyncCommittee: type.startsWith('sync'),
+})
+
+export function createCalmCluster(pool: Plan['pools'][number], seed: number) {
   const size = pool.members.length
   const start = getSlotTime(START_SLOT)
   const plan: Plan = {
