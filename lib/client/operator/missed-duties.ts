@@ -58,6 +58,11 @@ export const MISSED_DUTY_REASONS = {
     short: 'beacon node did not take it',
     long: 'The signature was complete, but this member’s beacon node refused or could not be reached to publish it.',
   },
+  AGGREGATE_REFUSED: {
+    blame: 'unknown',
+    short: 'aggregate refused as invalid',
+    long: 'This member’s beacon node refused the aggregate or sync contribution that the cluster had agreed on. Another member may have proposed an invalid one. These duties earn no reward.',
+  },
   SIGNED_LATE: {
     blame: 'unknown',
     short: 'signed too late to publish',

@@ -2,6 +2,7 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { Root, Slot } from '#common/ids.ts'
 import { raceAbort } from '#common/time.ts'
 import type { Aggregation, AttestationDataValue, AttesterDuty, SyncDuty } from '#ethereum/ports/beacon.ts'
+import { BeaconError } from '#ethereum/ports/beacon.ts'
 import type { DutyMessage } from '#ethereum/spec/validator-messages.ts'
 import { getDueTimes } from '../deadlines.ts'
 import type { HeadChoice } from '../head-choice.ts'
@@ -13,6 +14,9 @@ import { decodeAttestationData } from './attestation.ts'
 import { createKnownMessageStages } from './known-message.ts'
 import type { StagePorts } from './ports.ts'
 import { publishWithRetry, signMessage } from './ports.ts'
+
+/** The HTTP status with which a beacon node refuses an invalid message. */
+const HTTP_INVALID = 400
 
 const toSyncTask = ({
   member,
@@ -110,6 +114,11 @@ function createAggregationStages<D extends AggregateDuty | SyncContributionDuty,
         () => work.publish(getTask(duty), { aggregate, proof: duty.proof, signature }, signal),
         time,
         signal,
-      ),
+      ).catch((failure: DutyError) => {
+        // The aggregate may be another member's, and only the beacon node checks the signatures in it.
+        const { cause } = failure
+        const isInvalid = cause instanceof BeaconError && cause.data.status === HTTP_INVALID
+        throw isInvalid ? new DutyError('AGGREGATE_REFUSED', cause.message, { cause }) : failure
+      }),
   }
 }

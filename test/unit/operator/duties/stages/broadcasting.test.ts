@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
-import { DutyError } from '#operator/duties/reasons.ts'
+import { DutyError, isOwnFailure } from '#operator/duties/reasons.ts'
+import { createAggregateStages, createSyncContributionStages } from '#operator/duties/stages/aggregation.ts'
 import { publishWithRetry } from '#operator/duties/stages/ports.ts'
 import type { SlotClock } from '#operator/duties/time.ts'
 import { partialMock } from '#test/support/mock.ts'
@@ -68,4 +69,21 @@ for (const [leftMs, code] of [
 
     await assert.rejects(publishWithRetry(publish, partialMock({ clock, slotMs: 12_000 }), deadline.signal), { code })
   })
+}
+
+for (const createStages of [createAggregateStages, createSyncContributionStages]) {
+  for (const [status, isOwn] of [
+    [400, false],
+    [404, true],
+  ] as const) {
+    it(`${createStages.name} ${isOwn ? 'blames' : 'does not blame'} this machine for HTTP status ${status}`, async () => {
+      const work = { publish: () => Promise.reject(new BeaconError('REFUSED', 'no', { status })) }
+      const time = { clock: new TestClock(), slotMs: 12_000 }
+      const stages = createStages(partialMock({ beacon: { aggregates: work, contributions: work }, time }))
+
+      const published = stages.broadcast({} as never, new Uint8Array(), '0x' as never, new AbortController().signal)
+
+      await assert.rejects(published, (error) => error instanceof DutyError && isOwnFailure(error) === isOwn)
+    })
+  }
 }
