@@ -158,6 +158,12 @@ describe('the operator’s status page', {
     assert.match(rows[5] ?? '', /^Producer 6✕+$/)
   })
 
+  it('draws no old attestations for a pool that it has not seen lately', async () => {
+    status = { ...STATUS, clusters: toClusters([SEATS.unknown]) }
+    await waitForText('Unknown until this operator sees an attestation')
+    assert.equal(await page.getByRole('table', { name: /pool 1$/ }).count(), 0)
+  })
+
   it('counts all kinds of duties', async () => {
     await openDetails()
     await page.getByRole('row', { name: 'Sync messages 7 0 6 of 7' }).waitFor()

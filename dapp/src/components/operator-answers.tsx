@@ -39,9 +39,12 @@ export function FindingCard({ finding }: { readonly finding: Finding }) {
   )
 }
 
+/** The attestations of a pool in the state "unknown" are old, and would make the pool look healthy. */
+const hasGrid = (cluster: ClusterSummary | undefined): cluster is ClusterSummary =>
+  cluster !== undefined && cluster.state !== 'unknown'
+
 /** Draws a row for each member, and a column for each of the latest attestations. */
 function AttendanceGrid({ cluster: { poolId, members, own, recent } }: { readonly cluster: ClusterSummary }) {
-  if (recent.length === 0) return null
   return (
     <table class="attendance" aria-label={`The latest attestations of pool ${poolId}`}>
       <tbody>
@@ -99,13 +102,13 @@ export function Answers({ summary }: { readonly summary: OperatorSummary }) {
                 <p>
                   <strong>{`Pool ${poolId}:`}</strong> {text}
                 </p>
-                {cluster !== undefined && <AttendanceGrid cluster={cluster} />}
+                {hasGrid(cluster) && <AttendanceGrid cluster={cluster} />}
               </li>
             ))}
           </ul>
         )}
         {rest !== undefined && <p>{rest}</p>}
-        {lines.some(({ cluster }) => cluster?.recent.length) && (
+        {lines.some(({ cluster }) => hasGrid(cluster)) && (
           <p class="note">{`Each column is an attestation, the newest on the right. ${legend.join('; ')}.`}</p>
         )}
       </section>
