@@ -53,16 +53,20 @@ export function adviseOnStop({ now, role, seesChain, clusters, outlooks, ceremon
   ]
 
   const seemsSafe = (cluster: ClusterSummary): boolean => !isUnseen(cluster) && !needsOwnSeats(cluster)
+  // A bare quorum needs every link between its members, and this operator sees only its own links.
+  const describeBareQuorums = (test: (cluster: ClusterSummary) => boolean) =>
+    describePools(
+      select((cluster) => seemsSafe(cluster) && countOtherSigners(cluster) === cluster.quorum && test(cluster)),
+      (pools) => `${pools} would have no member to spare, and would stop if two members cannot reach each other`,
+    )
+  // Where no better moment can come, as in a cluster of four, that is a caveat and no reason to wait.
+  const canHaveSpare = ({ members, own, quorum }: ClusterSummary): boolean => members.length - own.length > quorum
   const risks = [
     ...describePools(
       select((cluster) => seemsSafe(cluster) && countOtherSigners(cluster) < cluster.quorum),
       (pools) => `too few other members signed one of the last ${JUDGED_ATTESTATIONS} attestations of ${pools}`,
     ),
-    // A bare quorum needs every link between its members, and this operator sees only its own links.
-    ...describePools(
-      select((cluster) => seemsSafe(cluster) && countOtherSigners(cluster) === cluster.quorum),
-      (pools) => `${pools} would have no member to spare, and would stop if two members cannot reach each other`,
-    ),
+    ...describeBareQuorums(canHaveSpare),
   ]
 
   const lacksData = (cluster: ClusterSummary): boolean =>
@@ -92,5 +96,5 @@ export function adviseOnStop({ now, role, seesChain, clusters, outlooks, ceremon
   if (reasons.length > 0) return { verdict: 'better not', reasons }
   const reason =
     clusters.length === 0 ? 'no pool needs this operator now' : 'each pool has enough members without this operator'
-  return { verdict: 'yes', reasons: [reason] }
+  return { verdict: 'yes', reasons: [reason, ...describeBareQuorums((cluster) => !canHaveSpare(cluster))] }
 }

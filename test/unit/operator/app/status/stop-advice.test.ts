@@ -36,6 +36,18 @@ const VERDICTS: Readonly<Record<ClusterSummary['state'], StopAdvice['verdict']>>
 const CASES: readonly (readonly [StopAdvice['verdict'], condition: string, DeepPartial<StopFacts>, reason: RegExp])[] =
   [
     ['better not', 'it has two of 13 signers', { clusters: toClusters([SEATS.signing], [1, 2]) }, /no member to spare/],
+    [
+      'yes',
+      'all others sign, and are exactly a quorum',
+      {
+        clusters: toClusters([SEATS.signing], [1, 2]).map((cluster) => ({
+          ...cluster,
+          members: cluster.heard,
+          silent: [],
+        })),
+      },
+      /no member to spare/,
+    ],
     ['better not', 'a pool has only just recovered', afterOutage(2), /too few other members/],
     ['yes', 'a pool has signed three times since an outage', afterOutage(3), /enough members/],
     [
