@@ -103,6 +103,15 @@ describe('balanceProofTask', () => {
     assert.equal(fixture.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
   })
 
+  it('sends only one call per turn to end a pause', async () => {
+    begin({ 'stakingPool.isSlashingPaused': true })
+    at(1_100)
+
+    await fixture.blocks(1)
+
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+  })
+
   it('takes its snapshot although the report of a slashing cannot be proven', async () => {
     begin()
     fixture.validators = [createValidator(1, { slashed: true })]

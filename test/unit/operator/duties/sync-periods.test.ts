@@ -61,6 +61,19 @@ describe('SyncPeriods', () => {
     assert.deepEqual(periods.getActivePeriods(epoch(2 * PERIOD)), [])
   })
 
+  it('gives no duty to a pool outside the committee, while another pool is in it', async () => {
+    const { periods, pool, pools } = setUp()
+    await periods.ensure(epoch(PERIOD), signal)
+    pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
+
+    const duties = periods.getMessageDuties(slot(PERIOD * 32))
+
+    assert.deepEqual(
+      duties.map((duty) => duty.pool),
+      [pool],
+    )
+  })
+
   it('requests a period again after a pool is added, and after a failure', async () => {
     const { periods, pool, pools, requests, answer, lines } = setUp()
     answer.fails = true

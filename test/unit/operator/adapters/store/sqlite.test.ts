@@ -138,6 +138,12 @@ describe('openStore', () => {
     lockDataDir(dir).release()
   })
 
+  it('lockDataDir does not blame another process if it cannot create the directory', () => {
+    writeFileSync(join(dir, 'file'), '')
+
+    assert.throws(() => lockDataDir(join(dir, 'file', 'data')), { code: 'CANNOT_LOCK', message: /^cannot lock/ })
+  })
+
   it('keeps every write that returned before the process was killed', async () => {
     const path = join(dir, 'kill.db')
     const module = new URL('../../../../../operator/adapters/store/sqlite.ts', import.meta.url).href
