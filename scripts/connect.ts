@@ -15,10 +15,15 @@ const {
   OPENPOOLS_KEY_PASSWORD_FILE: passwordFile,
 } = process.env
 
-/** Runs a script with the connected contracts. If it fails, prints the reason in one line and sets the exit status. */
-export async function runScript(script: (connection: Awaited<ReturnType<typeof connect>>) => Promise<void>) {
+/** Runs a script with the connected contracts, and reports its failure. */
+export function runScript(script: (connection: Awaited<ReturnType<typeof connect>>) => Promise<void>): Promise<void> {
+  return reportFailure(async () => script(await connect()))
+}
+
+/** Runs a script. If it fails, prints the reason in one line and sets the exit status. */
+export async function reportFailure(script: () => Promise<void>): Promise<void> {
   try {
-    await script(await connect())
+    await script()
   } catch (error) {
     console.error(`Failed: ${explainError(error)}`)
     process.exitCode = 1
@@ -34,25 +39,32 @@ export function readAmount(): bigint | undefined {
 }
 
 /**
- * Connects to the network that `--network` names, or else to `localhost`. The staker is the account of the key file, or
- * else the node's first one.
+ * Connects to the network that `--network` names, or else to `localhost`.
+ * @param advice What to do if the node does not answer.
+ * @throws Error if the node does not answer, or its chain is not local.
  */
-async function connect() {
-  if (registry === undefined) {
-    throw new Error('OPENPOOLS_REGISTRY is not set: start `npm run dev`, and run the export line that it prints')
-  }
+export async function connectLocalChain(advice: string) {
   const connection = await network.create(globalOptions.network ?? 'localhost')
   const { ethers, networkConfig } = connection
   // Hardhat runs no call on a fork of a local chain until the fork has a block of its own.
   if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
   const { chainId } = await ethers.provider.getNetwork().catch(() => {
-    throw new Error('the node does not answer: start `npm run dev`, and run the export line that it prints')
+    throw new Error(`the node does not answer: ${advice}`)
   })
   if (!isLocalChain(chainId)) {
     throw new Error(
       `chain ${chainId} is not local: use ./openpools, which verifies the contracts and asks before it sends`,
     )
   }
+  return { connection, chainId }
+}
+
+/** Connects to the contracts. The staker is the account of the key file, or else the node's first account. */
+async function connect() {
+  const advice = 'start `npm run dev` or run scripts/deploy.ts, and run the export line that it prints'
+  if (registry === undefined) throw new Error(`OPENPOOLS_REGISTRY is not set: ${advice}`)
+  const { connection, chainId } = await connectLocalChain(advice)
+
   // Unlike Hardhat's provider, that of ethers throws typed errors, which `explainError` can put into words.
   const provider = new BrowserProvider(connection.provider, chainId, { cacheTimeout: -1, pollingInterval: POLL_MS })
   if ((await provider.getCode(registry)) === '0x') {

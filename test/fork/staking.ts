@@ -1,13 +1,19 @@
-// `npm run test:fork`: a staker's whole journey on a fork of the chain at OPENPOOLS_RPC_URL, with the deployment at
-// OPENPOOLS_REGISTRY. Nothing is sent to that chain. Without the variables, it forks a new local network.
 import assert from 'node:assert/strict'
 import { after, beforeEach, describe, it } from 'node:test'
 import { parseEther } from 'ethers'
 import { network as hardhat } from 'hardhat'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { openTestNetwork } from '#sdk/testing.ts'
+import { ToolCommand } from '#tools/support/flags.ts'
 import { StakingPool__factory, WithdrawalQueue__factory } from '#typechain/index.ts'
 import { DEVNET_CHAIN_ID, serveTestNetwork } from '../support/network/served-test-network.ts'
+
+new ToolCommand('test:fork')
+  .description(
+    'Tests a staker’s whole journey on a fork of the chain at OPENPOOLS_RPC_URL, with the deployment at ' +
+      'OPENPOOLS_REGISTRY. Nothing is sent to that chain. Without the variables, it forks a new local network.',
+  )
+  .parse()
 
 const STAKE = parseEther('1')
 const SECONDS_PER_DAY = 86_400

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { TOOLS } from '#tools/support/tools.ts'
 
@@ -12,7 +13,7 @@ function run(script: string, args: readonly string[], env: NodeJS.ProcessEnv = {
     execFile(
       process.execPath,
       [...script.split(' '), ...args],
-      { env: { ...process.env, ...env } },
+      { env: { ...process.env, ...env }, timeout: 120_000 },
       (error, stdout, stderr) => resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
     )
   })
@@ -32,6 +33,26 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   docs: 'tools/docs/main.ts',
   simulate: 'test/simulation/main.ts',
 }
+
+/** Returns each program that an npm script or `npm run tool` starts. */
+function listPrograms(): ReadonlySet<string> {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> }
+  return new Set([
+    ...Object.values(scripts).flatMap((line) => /\S+\.ts/.exec(line) ?? []),
+    ...Object.keys(TOOLS).map((name) => `tools/tool.ts ${name}`),
+  ])
+}
+
+describe('every script', { concurrency: 2 }, () => {
+  for (const program of listPrograms()) {
+    it(`${program} answers --help with its usage`, async () => {
+      const { code, stdout } = await run(program, ['--help'])
+
+      assert.equal(code, 0)
+      assert.match(stdout, /^Usage: /m)
+    })
+  }
+})
 
 describe('tools', { concurrency: 2 }, () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {

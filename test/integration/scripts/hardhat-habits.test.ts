@@ -1,0 +1,77 @@
+// Types what a user of Hardhat types from habit, before reading any guide.
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { existsSync, globSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { promisify } from 'node:util'
+import { JsonRpc } from '#rpc/json-rpc.ts'
+import { createWorkspace } from '#tools/contracts/workspace.ts'
+
+const HARDHAT = 'node_modules/.bin/hardhat'
+const { PATH, HOME } = process.env
+
+/** Runs a shell's command line and returns its output. Rejects if the command fails. */
+async function type(line: string, variables: Readonly<Record<string, string>>): Promise<string> {
+  return (await promisify(execFile)('sh', ['-ec', line], { env: { PATH, HOME, ...variables } })).stdout
+}
+
+/** Starts `hardhat node` on a free port until the test ends, and returns its URL. */
+function startNode(test: TestContext, ...flags: readonly string[]): Promise<string> {
+  const node = spawn(process.execPath, [HARDHAT, 'node', '--hostname', '127.0.0.1', '--port', '0', ...flags])
+  test.after(() => node.kill())
+
+  return new Promise((resolve, reject) => {
+    node.on('close', (status) => reject(new Error(`hardhat node ended with status ${status}`)))
+    node.stdout.on('data', (chunk) => {
+      const url = /http:\/\/127\.0\.0\.1:\d+/.exec(String(chunk))?.[0]
+      if (url !== undefined) resolve(url)
+    })
+  })
+}
+
+describe('npx hardhat run scripts/deploy.ts', () => {
+  const DEPLOY = 'npx hardhat run scripts/deploy.ts'
+
+  it('deploys to hardhat node, and prints commands that stake there', async (test) => {
+    const variables = { OPENPOOLS_RPC_URL: await startNode(test) }
+
+    const output = await type(`${DEPLOY} --network localhost`, variables)
+
+    const commands = output.split('\n').filter((line) => line.startsWith('  '))
+    assert.match(await type(commands.join('\n'), variables), /Staked 1\.0 ETH/)
+  })
+
+  it('refuses a chain that is not local, and sends nothing to it', async (test) => {
+    const url = await startNode(test, '--chain-id', '1')
+
+    await assert.rejects(type(DEPLOY, { OPENPOOLS_RPC_URL: url }), { stderr: /chain 1 is not local/ })
+
+    assert.equal(await new JsonRpc(url).request('eth_blockNumber', []), '0x0')
+  })
+
+  it('says how to start a node if none answers', async () => {
+    await assert.rejects(type(DEPLOY, { OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }), {
+      stderr: /the node does not answer: start `npx hardhat node`/,
+    })
+  })
+
+  it('refuses a network that would vanish with the script', async () => {
+    await assert.rejects(type(`${DEPLOY} --network default`, {}), { stderr: /this network ends with the script/ })
+  })
+})
+
+describe('npx hardhat clean', () => {
+  it('deletes the build, but keeps the committed bindings', async (test) => {
+    const { root, run, remove } = createWorkspace()
+    test.after(remove)
+    const listBindings = () => globSync('typechain-types/**/*.ts', { cwd: root }).sort()
+    const bindings = listBindings()
+
+    const { status, output } = await run(['hardhat', 'clean'], 120)
+
+    assert.equal(status, 0, output)
+    assert.equal(existsSync(join(root, 'artifacts/contracts')), false)
+    assert.deepEqual(listBindings(), bindings)
+  })
+})
