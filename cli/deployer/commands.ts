@@ -24,7 +24,10 @@ export const deployCommand = (): Command =>
         Object.keys(DEPLOY_TARGETS),
       ),
       parametersFile().conflicts(['network']),
-      flag('--standard-json <file>', 'where to write the compiler’s standard JSON input, for Sourcify and Etherscan')
+      flag(
+        '--standard-json <file>',
+        'where to write the compiler’s standard JSON input, for Sourcify and Etherscan; constructor-arguments.json goes beside it',
+      )
         .argParser(parsePath)
         .default('standard-input.json'),
       rpcUrl(),

@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { connectChain } from '#deploy/chain.ts'
 import { buildStandardJsonInput, SOLC_VERSION } from '#deploy/compiler.ts'
 import { deployNetwork, prepareNetwork, waitUntilEstimable } from '#deploy/deploy.ts'
 import { DeployError } from '#deploy/errors.ts'
+import { listExplorerEntries } from '#deploy/explorer.ts'
 import { DEPLOY_TARGETS, type DeployTarget } from '#deploy/networks.ts'
 import {
   assertParametersFitChain,
@@ -11,7 +13,7 @@ import {
   readParameters,
   readParametersFile,
 } from '#deploy/parameters.ts'
-import type { ChainFacts, NetworkAddresses } from '#deploy/plan.ts'
+import type { ChainFacts, NetworkAddresses, NetworkPlan } from '#deploy/plan.ts'
 import { countDeployed } from '#deploy/unfinished.ts'
 import { assertDeclaredChain } from '#deploy/verify/exemptions.ts'
 import { waitForPendingTransactions } from '#ethereum/transactions/stuck.ts'
@@ -46,7 +48,7 @@ export async function deploy(flags: Flags): Promise<void> {
   const prepared = await prepareNetwork({ ...request, deployed })
   const { addresses, creations } = prepared
   if (creations.length === 0) {
-    writeStandardJson(flags.standardJson)
+    writeExplorerFiles(flags.standardJson, { addresses, chain, parameters })
     console.error('Nothing was sent. For a second network with the same parameters, deploy from another account.')
     // With --print, stdout has nothing but transactions.
     if (flags.print) return console.error(`The registry is ${addresses.registry}.`)
@@ -63,7 +65,7 @@ export async function deploy(flags: Flags): Promise<void> {
   const transactions = creations.map(({ transaction, estimate }) => ({ ...transaction, estimate }))
   const approved = await approve(flags, { provider, address }, { summary, transactions })
   if (approved === undefined || signer === undefined) return
-  writeStandardJson(flags.standardJson)
+  writeExplorerFiles(flags.standardJson, { addresses, chain, parameters })
   const { contracts } = await deployNetwork({
     signer,
     chain,
@@ -86,10 +88,18 @@ function printRegistry(flags: Flags, outcome: string, addresses: NetworkAddresse
 }
 
 /** Runs before anything is sent, so that a wrong path costs no gas. */
-function writeStandardJson(path: string): void {
-  const input = JSON.stringify(buildStandardJsonInput())
+function writeExplorerFiles(sourcesPath: string, plan: NetworkPlan): void {
+  writeExplorerFile(sourcesPath, JSON.stringify(buildStandardJsonInput()))
+  console.error(`${sourcesPath} has the sources for Sourcify and Etherscan (solc ${SOLC_VERSION})`)
+
+  const argumentsPath = join(dirname(sourcesPath), 'constructor-arguments.json')
+  writeExplorerFile(argumentsPath, `${JSON.stringify(listExplorerEntries(plan), null, 2)}\n`)
+  console.error(`${argumentsPath} has each contract’s name, address and constructor arguments`)
+}
+
+function writeExplorerFile(path: string, text: string): void {
   try {
-    writeFileSync(path, input)
+    writeFileSync(path, text)
   } catch (cause) {
     throw new DeployError(
       'BAD_ARGUMENT',
@@ -98,7 +108,6 @@ function writeStandardJson(path: string): void {
       { cause },
     )
   }
-  console.error(`${path} has the sources for Sourcify and Etherscan (solc ${SOLC_VERSION})`)
 }
 
 /** Loads the parameters that the flags name. It runs before the first request to a node, so bad flags fail fast. */

@@ -3,12 +3,20 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { encryptKeystoreJson, HDNodeWallet, type JsonRpcProvider, type TransactionRequest, Wallet } from 'ethers'
+import {
+  encryptKeystoreJson,
+  getCreateAddress,
+  HDNodeWallet,
+  type JsonRpcProvider,
+  type TransactionRequest,
+  Wallet,
+} from 'ethers'
 import { readChainFacts } from '#deploy/chain.ts'
 import { buildStandardJsonInput } from '#deploy/compiler.ts'
 import { deployNetwork } from '#deploy/deploy.ts'
+import type { ExplorerEntry } from '#deploy/explorer.ts'
 import { readParameters } from '#deploy/parameters.ts'
-import { CONTRACT_NAMES, type NetworkAddresses } from '#deploy/plan.ts'
+import { BINDINGS, CONTRACT_NAMES, type NetworkAddresses } from '#deploy/plan.ts'
 import { verifyDeployment } from '#deploy/verify/verify.ts'
 import { type RunningChain, startChain } from '#devnet/chain/start-chain.ts'
 import { connectProvider } from '#ethereum/execution/provider.ts'
@@ -86,6 +94,23 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.deepEqual(Object.keys(addresses).sort(), [...CONTRACT_NAMES].sort())
   })
 
+  it('deploy writes the name and the arguments with which the chain has seen each contract created', async () => {
+    const entries = JSON.parse(readFileSync(join(dir, 'constructor-arguments.json'), 'utf8')) as ExplorerEntry[]
+    const { sources } = buildStandardJsonInput()
+    const creations = new Map<string, string>()
+    for (let number = await provider.getBlockNumber(); number > 0; number--) {
+      const block = await provider.getBlock(number, true)
+      for (const sent of block?.prefetchedTransactions ?? []) creations.set(getCreateAddress(sent), sent.data)
+    }
+
+    for (const key of CONTRACT_NAMES) {
+      const entry = entries.find(({ address }) => address === addresses[key])
+      const [path = '', name] = entry?.contract.split(':') ?? []
+      assert.match(sources[path]?.content ?? '', new RegExp(`^contract ${name}\\b`, 'm'))
+      assert.equal(creations.get(addresses[key]), `${BINDINGS[key].bytecode}${entry?.constructorArguments}`, key)
+    }
+  })
+
   it('deploy names the same network and sends nothing if it is run again', async () => {
     const nonce = await provider.getTransactionCount(wallet(0).address)
     const files = ['--key-file', keyFile, '--key-password-file', passwordFile, '--standard-json', `${keyFile}.input`]
@@ -100,6 +125,15 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.equal(status, 0, stderr)
     assert.match(stdout, new RegExp(`^deployed already.*init --registry ${addresses.registry}`, 's'))
     assert.equal(await provider.getTransactionCount(wallet(0).address, 'pending'), nonce)
+  })
+
+  it('deploy --print needs no key, and prints one creation for each contract', async () => {
+    const flags = ['--print', '--from', wallet(5).address, '--network', 'devnet', ...clients]
+
+    const { status, stdout, stderr } = await openpoolsShared(['deploy', ...flags])
+
+    assert.equal(status, 0, stderr)
+    assert.equal(stdout.trim().split('\n').length, CONTRACT_NAMES.length)
   })
 
   it('verify prints every contract and every parameter', async () => {
