@@ -1,15 +1,23 @@
 #!/usr/bin/env node
-// The npm compiler behind the few options of native solc that static analysers use:
+// The npm compiler behind the few options of native solc that Slither and Foundry use:
 //   solc --version
+//   solc --standard-json, with all sources in the input
 //   solc [PREFIX=TARGET ...] FILE --combined-json LIST [options, ignored or mapped below]
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { relative, resolve } from 'node:path'
+import { text } from 'node:stream/consumers'
 
 const solc = createRequire(import.meta.url)('solc')
 const args = process.argv.slice(2)
 if (args.includes('--version')) {
   console.log(`solc, the solidity compiler commandline interface\nVersion: ${solc.version()}`)
+  process.exit(0)
+}
+if (args.includes('--standard-json')) {
+  const compiled = solc.compile(await text(process.stdin))
+  // Exiting at once would cut the output off, because a pipe takes it piece by piece.
+  await new Promise((written) => process.stdout.write(compiled, written))
   process.exit(0)
 }
 

@@ -5,6 +5,7 @@ export const TOOLS: Readonly<Record<string, readonly [file: string, about: strin
   coverage: ['tools/contracts/coverage.ts', 'lines and branches of the contracts that tests reach'],
   mutate: ['tools/contracts/mutate.ts', 'small changes of the contracts that tests must notice'],
   slither: ['tools/contracts/slither.ts', 'static analysis of the contracts'],
+  forge: ['tools/contracts/forge.ts', 'the fixture for Foundry, and its example tests'],
   gas: ['tools/contracts/gas.ts', 'what each step costs'],
   economics: ['tools/economics/main.ts', 'what producers earn, slashings cost and captures take'],
   client: ['tools/client.ts', 'makes the package for other projects'],
