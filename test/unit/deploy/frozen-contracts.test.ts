@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
-import { keccak256 } from 'ethers'
+import { keccak256, sha256 } from 'ethers'
 import { listInitCodes } from '#deploy/plan.ts'
 
 it('the creation code of every deployed contract has its frozen hash', () => {
@@ -12,4 +12,10 @@ it('the creation code of every deployed contract has its frozen hash', () => {
     JSON.parse(readFileSync('contracts/frozen-hashes.json', 'utf8')),
     'The code of a contract has changed, which needs a new deployment and a new audit. See CONTRIBUTING.md.',
   )
+})
+
+it('the page for auditors has the hash of mainnet’s parameters', () => {
+  const hash = sha256(readFileSync('deploy/parameters/mainnet.json')).slice(2)
+
+  assert.ok(readFileSync('docs/audit.md', 'utf8').includes(hash), `mainnet.json now has the hash ${hash}`)
 })
