@@ -15,6 +15,9 @@ export class LayoutError extends OpenPoolsError<'NEEDS_SUDO' | 'RUNS_AS_SERVICE'
 
 export type UserIds = { readonly uid: number; readonly gid: number }
 
+/** Stands for the signer's user before that exists. No file has these ids. */
+export const NO_USER: UserIds = { uid: -1, gid: -1 }
+
 /** Where systemd looks for programs. */
 export const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 /** The ids that systemd gives to a `DynamicUser`, such as the operator's (systemd.io/UIDS-GIDS). */
@@ -82,8 +85,21 @@ export function findServiceWritablePart(
  */
 export function assertSafeForRoot(path: string, options?: { readonly isSignerDir: true }): void {
   const signer = isRoot() && (hasInstallation() || existsSync(INSTALLED_DATA_DIR)) ? findSignerUser() : undefined
-  const part = signer && findServiceWritablePart(path, signer, options)
+  if (signer !== undefined) assertNoServiceCanChange(path, options, signer)
+}
+
+/**
+ * Like `assertSafeForRoot`, but also before the services exist. A first installation must not accept a path that its
+ * own second run would refuse.
+ * @throws LayoutError UNSAFE_PATH
+ */
+export function assertNoServiceCanChange(
+  path: string,
+  options?: { readonly isSignerDir: true },
+  signer = findSignerUser() ?? NO_USER,
+): void {
+  const part = findServiceWritablePart(path, signer, options)
   if (part === undefined) return
-  const message = `root does not use ${path}, because a service could change ${part}: choose a place that only you can write, such as your home directory or /mnt`
+  const message = `root does not use ${path}, because a service could change ${part}: choose a place that only you can write, such as your home directory or /mnt, or correct the owner and mode of ${part}`
   throw new LayoutError('UNSAFE_PATH', message, { path, part })
 }

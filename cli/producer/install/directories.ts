@@ -1,5 +1,5 @@
 // Creates the directories of the signer's user, or gives existing ones to it.
-import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { assertSafeForRoot, findSignerUser } from '#cli/support/service-paths.ts'
 import { INSTALLED_DATA_DIR, SIGNER_USER } from '#operator/app/layout.ts'
@@ -7,6 +7,7 @@ import { PRODUCERS_DIR } from '#operator/app/producer-dirs.ts'
 import { PEER_IDENTITY } from '#operator/signer/keys/peer-identity.ts'
 import { SIGNER_DIR } from '#operator/signer/open.ts'
 import { canSigner, createInstallError, type Machine, runStep, THIS_MACHINE } from './machine.ts'
+import { listContent } from './paths.ts'
 
 /** What the signer writes into a backup directory. */
 const BACKUP_ENTRIES = [SIGNER_DIR, PRODUCERS_DIR, PEER_IDENTITY]
@@ -16,7 +17,7 @@ const OWNER = `${SIGNER_USER}:`
 export function createDataDir(machine: Machine = THIS_MACHINE): void {
   const dir = join(machine.root, INSTALLED_DATA_DIR)
   // Only root can write the parent, so no service can put a link here.
-  if (existsSync(dir) && readdirSync(dir).some((name) => name !== 'lost+found')) return
+  if (listContent(dir).length > 0) return
   mkdirSync(dir, { recursive: true, mode: 0o700 })
   runStep(machine, 'chown', OWNER, dir)
 }
@@ -43,8 +44,14 @@ export async function handOverBackup(path: string, machine: Machine = THIS_MACHI
   if (statSync(dir).uid === findSignerUser()?.uid) return
   if (!(await canSigner(machine, 'enter', dirname(dir))))
     throw createInstallError(`the user "${SIGNER_USER}" cannot reach ${path}: use a directory in a place such as /mnt`)
-  const names = readdirSync(dir).filter((name) => name !== 'lost+found')
+  const names = listContent(dir)
   const own = names.filter((name) => BACKUP_ENTRIES.includes(name))
-  for (const name of own) runStep(machine, 'chown', '-R', '-P', '--no-dereference', OWNER, join(dir, name))
-  if (own.length === names.length) runStep(machine, 'chown', OWNER, dir)
+  const chown = (...args: readonly string[]): void => {
+    if (machine.run('chown', ...args).failure === undefined) return
+    throw createInstallError(
+      `${path} cannot be given to the user "${SIGNER_USER}": its disk must be writable, or be mounted for that user`,
+    )
+  }
+  for (const name of own) chown('-R', '-P', '--no-dereference', OWNER, join(dir, name))
+  if (own.length === names.length) chown(OWNER, dir)
 }
