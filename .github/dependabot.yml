@@ -30,6 +30,20 @@ updates:
       - dependency-name: "solc"
       - dependency-name: "@openzeppelin/contracts"
 
+  - package-ecosystem: npm
+    directory: /site
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      site:
+        patterns: ["*"]
+    ignore:
+      # TypeDoc does not support TypeScript 7.
+      - dependency-name: typescript
+        update-types: ["version-update:semver-major"]
+
   - package-ecosystem: github-actions
     directory: /
     schedule:

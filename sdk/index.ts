@@ -1,4 +1,12 @@
-// The package's main entry. Each function needs an @example: `npm run docs` generates the API reference from them.
+/**
+ * Reads a network and builds transactions, in browsers and in Node.
+ *
+ * In the examples, `provider` and `signer` come from ethers, `account` and `registry` are addresses, and `network`,
+ * `view` and `overview` come from {@link openNetwork}, {@link getLatestView} and {@link getOverview}.
+ * @module open-pools-client
+ */
+
+// Each function needs an @example, which `npm run docs` puts into the API reference.
 export {
   type Call,
   claim,

@@ -1,4 +1,8 @@
-// The package's entry `open-pools-client/testing`: gains, losses, payments and time on Hardhat or anvil.
+/**
+ * Gains, losses, payments and time for your tests on Hardhat or anvil.
+ * @module open-pools-client/testing
+ */
+
 import { type Eip1193Provider, parseEther } from 'ethers'
 import { addBond } from '../lib/client/actions.ts'
 import { getLatestView, type Network } from '../lib/client/network.ts'

@@ -7,23 +7,23 @@ import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { FINDINGS } from '#operator/app/health/findings.ts'
 import { createMetrics } from '#operator/app/metrics.ts'
 import { renderEconomicsFiles } from '../economics/page.ts'
-import { renderContractsPage } from './contracts.ts'
+import { renderContractFiles } from './contracts.ts'
 import { GENERATED_NOTICE, renderPage, renderTable } from './markdown.ts'
-import { renderPackageApiPage } from './package-api.ts'
+import { renderPackageApiFiles } from './package-api.ts'
 import { renderParametersPage } from './parameters.ts'
 
 /** Returns the text of each file in docs/reference, by its path. */
 export async function generateReference(): Promise<Readonly<Record<string, string>>> {
   return {
     'docs/reference/commands.md': renderCommandsPage(),
-    'docs/reference/contracts.md': renderContractsPage(),
     'docs/reference/errors.md': renderErrorsPage(),
     'docs/reference/gas.md': renderGasPage(),
     'docs/reference/metrics.md': await renderMetricsPage(),
     'docs/reference/missed-duties.md': renderMissedDutiesPage(),
     'docs/reference/findings.md': renderFindingsPage(),
-    'docs/reference/package.md': renderPackageApiPage(),
     'docs/reference/parameters.md': renderParametersPage(),
+    ...renderContractFiles(),
+    ...renderPackageApiFiles(),
     ...renderEconomicsFiles(),
   }
 }
@@ -93,8 +93,11 @@ function renderCommand(command: Command, name: string, level: number): readonly 
   ]
 }
 
-const describeOption = ({ description, argChoices }: Option): string =>
-  argChoices === undefined ? description : `${description}: ${argChoices.join(', ')}`
+function describeOption({ description, argChoices, envVar }: Option): string {
+  const choices = argChoices === undefined ? '' : `: ${argChoices.join(', ')}`
+  const variable = envVar === undefined ? '' : ` (env: \`${envVar}\`)`
+  return description + choices + variable
+}
 
 function describeDefault({
   mandatory,

@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url'
 import type { ContractName } from '#client/typed-calls.ts'
 import { BINDINGS } from '#deploy/plan.ts'
 import { findCallErrors } from '../contracts/call-errors.ts'
-import { renderPackageApiPage } from '../docs/package-api.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const NAME = 'open-pools-client'
@@ -43,7 +42,7 @@ export function makePackage(directory: string): string {
   writeAbis(directory)
   cpSync(join(ROOT, 'sdk/contracts'), join(directory, 'contracts'), { recursive: true })
   cpSync(join(ROOT, 'sdk/README.md'), join(directory, 'README.md'))
-  writeFileSync(join(directory, 'API.md'), renderPackageApiPage())
+  cpSync(join(ROOT, 'docs/reference/package'), join(directory, 'docs'), { recursive: true })
   cpSync(join(ROOT, 'LICENSE'), join(directory, 'LICENSE'))
   cpSync(join(ROOT, 'sdk/package.json'), join(directory, 'package.json'))
   return join(directory, run('npm', ['pack', '--offline', '--silent'], directory).trim())

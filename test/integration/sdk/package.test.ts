@@ -9,12 +9,24 @@ import { promisify } from 'node:util'
 import { getLatestView } from '#client/network.ts'
 import { BINDINGS } from '#deploy/plan.ts'
 import { DEVNET_CHAIN_ID, serveTestNetwork } from '#test/support/network/served-test-network.ts'
-import { listPackageApi } from '#tools/docs/package-api.ts'
 import { installPackage, makePackage } from '#tools/support/package.ts'
 
-const API = listPackageApi()
+/** The functions and classes in the API reference. TypeDoc ends the heading of a function with `()`. */
+const API = ['open-pools-client', 'open-pools-client/testing'].flatMap((entry) => {
+  const page = readFileSync(`docs/reference/package/${entry.replace('/', '.')}.md`, 'utf8')
+  const groups = page.split(/^## /m).filter((group) => /^(Functions|Classes)\n/.test(group))
+
+  return groups
+    .flatMap((group) => group.split(/^### /m).slice(1))
+    .map((section) => ({
+      entry,
+      name: /^\w+/.exec(section)?.[0] ?? '',
+      isFunction: /^\w+\(\)/.test(section),
+      example: /^#### Example\n\n```ts\n(.*?)^```/ms.exec(section)?.[1],
+    }))
+})
 const listValueNames = (entry: string): readonly string[] =>
-  API.filter((item) => item.entry === entry && item.kind !== 'type').map(({ name }) => name)
+  API.filter((item) => item.entry === entry).map(({ name }) => name)
 
 /** The programs of the README. This repository does not depend on viem, so that one is left out. */
 const README_PROGRAMS = [...readFileSync('sdk/README.md', 'utf8').matchAll(/^```ts\n([\s\S]*?)^```/gm)]
@@ -66,7 +78,7 @@ await wrapper.depositEth.staticCall(signer, { value: parseEther('9000') }).catch
 `
 
 it('each function of the package has an example', () => {
-  const undocumented = API.filter(({ kind, example }) => kind === 'function' && example === undefined)
+  const undocumented = API.filter(({ isFunction, example }) => isFunction && example === undefined)
   assert.deepEqual(undocumented, [])
 })
 
