@@ -6,7 +6,12 @@ import { fileURLToPath } from 'node:url'
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
 const BIN = join(ROOT, 'node_modules', '.bin')
 
-export type Step = { readonly name: string; readonly command: readonly [string, ...string[]] }
+export type Step = {
+  readonly name: string
+  readonly command: readonly [string, ...string[]]
+  /** The folder in which it runs, relative to the repository's root. */
+  readonly cwd?: string
+}
 
 /** A signal is forwarded to the running steps. This process waits for them, so that none is left behind. */
 const running = new Set<ChildProcess>()
@@ -24,9 +29,9 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 export const isInterrupted = () => interrupted
 
 /** Starts a step with the project's own tools. */
-export function start({ command: [program, ...args] }: Step, stdio: StdioOptions): ChildProcess {
+export function start({ command: [program, ...args], cwd = '.' }: Step, stdio: StdioOptions): ChildProcess {
   const env = { ...process.env, PATH: `${BIN}:${dirname(process.execPath)}:${process.env.PATH}` }
-  const child = spawn(program, args, { cwd: ROOT, env, stdio })
+  const child = spawn(program, args, { cwd: join(ROOT, cwd), env, stdio })
   running.add(child)
   child.on('close', () => running.delete(child))
   return child

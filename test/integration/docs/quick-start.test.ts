@@ -80,7 +80,7 @@ for (const shell of ['bash', 'zsh'] as const) {
 }
 
 it('no shell command in a document has a comment, which zsh would pass as arguments', () => {
-  const documents = globSync('**/*.md', { exclude: ['**/node_modules', 'cache'] })
+  const documents = globSync('**/*.md', { exclude: ['**/node_modules', '**/cache'] })
   const commented = documents.flatMap((file) =>
     listCodeBlocks(readFileSync(file, 'utf8'))
       .filter(({ language = '', code }) => /^(sh|bash|shell)$/.test(language) && /(^|\s)#/.test(code))

@@ -31,6 +31,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   slither: 'tools/tool.ts slither',
   tool: 'tools/tool.ts',
   docs: 'tools/docs/main.ts',
+  site: 'tools/site.ts',
   simulate: 'test/simulation/main.ts',
 }
 
