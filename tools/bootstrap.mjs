@@ -228,7 +228,9 @@ if (process.platform === 'win32')
 // Without a listener, SIGUSR1 opens Node's debugger to every user of the machine.
 process.on('SIGUSR1', () => {})
 
-const [target, ...args] = process.argv.slice(2)
+// Installing runs the scripts of development packages, which must not happen before a release has read its sources.
+const needsPackages = process.argv[2] !== '--no-packages'
+const [target, ...args] = process.argv.slice(needsPackages ? 2 : 3)
 if (target === undefined) fail('starting', new Error('expected the path of a script to run, got nothing'))
 if (target === '--after-install') {
   // The scripts need all packages. After a partial installation, the next script installs them itself.
@@ -237,7 +239,8 @@ if (target === '--after-install') {
   else await setUp({ afterNpm: true })
   process.exit()
 }
-const node = (isInstalled() ? findNode() : undefined) ?? (await setUp())
+const isReady = !needsPackages || isInstalled()
+const node = (isReady ? findNode() : undefined) ?? (await (needsPackages ? setUp() : downloadNode()))
 if (target === '--print-node') {
   // For `openpools`, which replaces itself with the program.
   console.log(node)

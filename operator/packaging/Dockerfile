@@ -1,9 +1,17 @@
 # docker build -f operator/packaging/Dockerfile -t openpools .
+
+# Development packages run only in this stage, and only the built page leaves it.
+FROM --platform=$BUILDPLATFORM node:24-slim AS page
+WORKDIR /source
+COPY . .
+RUN NODE_ENV=production node tools/bootstrap.mjs cli/page/build-process.ts > /page.json
+
 FROM --platform=$BUILDPLATFORM node:24-slim AS release
 WORKDIR /source
 COPY . .
+COPY --from=page /page.json /page.json
 ARG TARGETARCH
-RUN node tools/bootstrap.mjs tools/release.ts --to /release --platform "linux-$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
+RUN node tools/release.ts --page /page.json --to /release --platform "linux-$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
   && mv /release/open-pools-*/ /openpools
 
 # The release has its own Node, and the image has no other.

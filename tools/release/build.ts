@@ -1,14 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { BUILD_ONLY, PARTS } from '../support/release-parts.ts'
+import type { PageFile } from '#dapp/server/files.ts'
 import { addNode, downloadNodePackage, NODE_PINS, type Platform } from './node.ts'
 import { createSbom } from './sbom.ts'
+import { type Sources, writeSources } from './sources.ts'
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-/** The documents that ship with a release. */
-const DOCUMENTS = ['docs', 'CHANGELOG.md', 'LICENSE']
+type Inputs = { readonly sources: Sources; readonly page: readonly PageFile[] }
 
 function installPackages(folder: string, platform: Platform): void {
   const [os, cpu] = platform.split('-')
@@ -43,16 +41,10 @@ export function listMissingPackages(folder: string, platform: Platform): readonl
 
 /**
  * Builds the release for a platform in a new folder below `parent`, and returns that folder.
- * @param page the built web page, as JSON
  * @throws Error if a download fails, or if Node is not the pinned one.
  */
-export function buildRelease(parent: string, platform: Platform, page: string): string {
-  const {
-    scripts: _,
-    devDependencies: __,
-    bin: ___,
-    ...manifest
-  } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+export function buildRelease(parent: string, platform: Platform, { sources, page }: Inputs): string {
+  const { scripts: _, devDependencies: __, bin: ___, ...manifest } = JSON.parse(String(sources.get('package.json')))
   const release = join(parent, `open-pools-${manifest.version}`)
   const unfinished = `${release}.tmp`
   rmSync(unfinished, { recursive: true, force: true })
@@ -61,18 +53,14 @@ export function buildRelease(parent: string, platform: Platform, page: string): 
   const node = NODE_PINS[platform]
   addNode(unfinished, node, downloadNodePackage(node))
   // npm compares the two files, so the packages come before the shorter package.json.
-  for (const part of [...PARTS, ...DOCUMENTS, 'package.json', 'package-lock.json'])
-    cpSync(join(ROOT, part), join(unfinished, part), { recursive: true })
+  writeSources(unfinished, sources)
   installPackages(unfinished, platform)
   writeFileSync(join(unfinished, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
   writeFileSync(join(unfinished, 'sbom.cdx.json'), createSbom(unfinished, node))
   // npm's own notes differ with its version and its registry.
-  for (const file of ['package-lock.json', 'node_modules/.package-lock.json', ...BUILD_ONLY])
-    rmSync(join(unfinished, file), { recursive: true })
+  for (const file of ['package-lock.json', 'node_modules/.package-lock.json']) rmSync(join(unfinished, file))
 
-  writeFileSync(join(unfinished, 'cli/page/page.json'), page)
-  for (const file of ['openpools', 'openpools.service', 'openpools-signer.service'])
-    cpSync(join(ROOT, 'operator/packaging', file), join(unfinished, file))
+  writeFileSync(join(unfinished, 'cli/page/page.json'), JSON.stringify(page))
 
   rmSync(release, { recursive: true, force: true })
   renameSync(unfinished, release)

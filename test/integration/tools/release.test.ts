@@ -4,7 +4,6 @@ import {
   chmodSync,
   copyFileSync,
   existsSync,
-  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -23,7 +22,7 @@ import { findTar, pack } from '#tools/release/archive.ts'
 import { listMissingPackages } from '#tools/release/build.ts'
 import { NODE_PINS, PLATFORMS } from '#tools/release/node.ts'
 import { createSbom } from '#tools/release/sbom.ts'
-import { BUILD_ONLY, PARTS } from '#tools/support/release-parts.ts'
+import { readSources } from '#tools/release/sources.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 const UNITS = ['openpools.service', 'openpools-signer.service']
@@ -33,11 +32,9 @@ const IMPORT =
 
 it('a release has every file and every package that its files load, and no other package', () => {
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  const files = PARTS.flatMap((part) => globSync(`${part}/**/*.ts`, { cwd: ROOT })).filter(
-    (file) => !BUILD_ONLY.includes(file),
-  )
-  const isReleased = (file: string): boolean =>
-    PARTS.some((part) => file.startsWith(`${part}/`)) && !BUILD_ONLY.includes(file) && existsSync(join(ROOT, file))
+  const sources = readSources(ROOT)
+  const files = [...sources.keys()].filter((file) => file.endsWith('.ts'))
+  const isReleased = (file: string): boolean => sources.has(file)
   const unused = new Set(Object.keys(dependencies))
   const missing = files.flatMap((file) =>
     [...readFileSync(join(ROOT, file), 'utf8').matchAll(IMPORT)].flatMap(([, loaded, later]) => {
