@@ -1,5 +1,6 @@
 // The worker thread of `proof-calls.ts`. For each request id that it receives, it responds with the next call.
 
+import '#ethereum/own-code-only.ts'
 import { parentPort, workerData } from 'node:worker_threads'
 import { getErrorMessage } from '#common/errors.ts'
 import { toEpoch, toSlot } from '#common/parse.ts'

@@ -1,5 +1,6 @@
 // Every process that can hold a key imports this module before it loads any package. It replaces
 // those defaults of Node that are wrong for such a process.
+import '#ethereum/own-code-only.ts'
 import { isatty } from 'node:tty'
 
 const ignore = (): void => {}

@@ -1,4 +1,5 @@
 // The worker thread that downloads beacon states and builds proofs from them.
+import '#ethereum/own-code-only.ts'
 import { readlinkSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
 import { parentPort, workerData } from 'node:worker_threads'

@@ -1,4 +1,5 @@
 // The worker thread that summarizes blocks. Hashing a full block on the main thread would delay duties.
+import '#ethereum/own-code-only.ts'
 import { parentPort, workerData } from 'node:worker_threads'
 import { getErrorMessage } from '#common/errors.ts'
 import { applyPreset } from '../api/preset.ts'
