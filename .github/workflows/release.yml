@@ -1,5 +1,6 @@
 # Publishes a release from a tag. This workflow has never run: see "Releases" in docs/developers.md.
-# The job that builds the archives has no right to publish, and uses no cache that another workflow could have filled.
+# The job that builds the archives installs no development package, has no right to publish, and uses no cache.
+# Artifacts are downloaded by id, because any job of the run can replace an artifact with another of the same name.
 name: Release
 
 on:
@@ -18,9 +19,12 @@ jobs:
     with:
       step: ${{ matrix.step }}
 
-  build:
+  prepare:
     runs-on: ubuntu-latest
     timeout-minutes: 30
+    outputs:
+      page: ${{ steps.page.outputs.artifact-id }}
+      package: ${{ steps.package.outputs.artifact-id }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -28,10 +32,39 @@ jobs:
           node-version-file: .nvmrc
       - run: .ci/release check-tag "$GITHUB_REF_NAME"
       - run: npm run tool -- check-node
-      - run: .ci/release build
-      - uses: actions/upload-artifact@v4
+      - run: .ci/release page
+      - run: .ci/release package
+      - id: page
+        uses: actions/upload-artifact@v4
         with:
-          name: release
+          name: page
+          path: cache/page/
+      - id: package
+        uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: cache/package/
+
+  build:
+    needs: prepare
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    outputs:
+      archives: ${{ steps.archives.outputs.artifact-id }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+      - uses: actions/download-artifact@v4
+        with:
+          artifact-ids: ${{ needs.prepare.outputs.page }}
+          path: cache/page
+      - run: .ci/release build
+      - id: archives
+        uses: actions/upload-artifact@v4
+        with:
+          name: archives
           path: cache/publish/
 
   try:
@@ -52,12 +85,12 @@ jobs:
           node-version-file: .nvmrc
       - uses: actions/download-artifact@v4
         with:
-          name: release
+          artifact-ids: ${{ needs.build.outputs.archives }}
           path: cache/publish
       - run: .ci/release try ${{ matrix.platform }}
 
   archives:
-    needs: [tests, try]
+    needs: [tests, prepare, build, try]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:
@@ -68,11 +101,15 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
-          name: release
+          artifact-ids: ${{ needs.build.outputs.archives }}
           path: cache/publish
+      - uses: actions/download-artifact@v4
+        with:
+          artifact-ids: ${{ needs.prepare.outputs.package }}
+          path: cache/package
       - uses: actions/attest-build-provenance@v2
         with:
-          subject-path: cache/publish/open-pools-*
+          subject-path: cache/publish/open-pools-*.tar.gz
       - run: .ci/release publish-archives
         env:
           GH_TOKEN: ${{ github.token }}
@@ -97,7 +134,7 @@ jobs:
       - run: .ci/release publish-image "$IMAGE_NAME"
 
   package:
-    needs: archives
+    needs: [prepare, archives]
     if: vars.PUBLISH_PACKAGE == 'true'
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -111,6 +148,6 @@ jobs:
           node-version-file: .nvmrc
       - uses: actions/download-artifact@v4
         with:
-          name: release
-          path: cache/publish
+          artifact-ids: ${{ needs.prepare.outputs.package }}
+          path: cache/package
       - run: .ci/release publish-package
