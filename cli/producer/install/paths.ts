@@ -54,7 +54,18 @@ const PROBE_UID = 1
 
 export const describeError = (error: unknown): string => describeFileError(error) ?? getErrorMessage(error)
 
-export const toRealPath = (path: string): string => (existsSync(path) ? realpathSync(path) : path)
+/**
+ * Returns where a path leads, or the path itself if it leads nowhere. It never throws, because the signer may have made
+ * a link on the way, and the error would quote that link in root's terminal.
+ */
+export function toRealPath(path: string): string {
+  try {
+    // Unlike the kernel, the plain `realpathSync` shortens "link/.." as text.
+    return realpathSync.native(path)
+  } catch {
+    return path
+  }
+}
 
 /** Returns whether systemd's ProtectHome or PrivateTmp hides a path from the services, or the place that it links to. */
 export const isHidden = (path: string): boolean => HIDDEN_PATHS.test(path) || HIDDEN_PATHS.test(toRealPath(path))

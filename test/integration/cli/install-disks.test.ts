@@ -168,6 +168,14 @@ describe('openpools install on real disks', { skip, concurrency: 2 }, () => {
     assert.match(String(outcome.warnings), /a service could change \/mnt\/backup/)
   })
 
+  for (const setting of [PATH_SETTINGS.backup, PATH_SETTINGS.password])
+    it(`follows the signer’s link in ${setting} as the kernel does`, async () => {
+      // Whoever shortens "down/.." as text misses the file, and its error quotes the signer's escape sequence.
+      const arrange = `cd /mnt/backup; name=$(printf '\\033[2J'); mkdir -p a/b "a/$name"; ln -s a/b down
+        ln -s "down/../$name" link; chown -R openpools .`
+      assertFinished(await run({ isUpdate: true, settings: `${setting}=/mnt/backup/link`, arrange }))
+    })
+
   it('installs no unit that the signer could change by the time of the stop', async () => {
     const { refusal, verbs } = await run({
       isUpdate: true,
