@@ -168,6 +168,23 @@ describe('openpools install on real disks', { skip, concurrency: 2 }, () => {
     assert.match(String(outcome.warnings), /a service could change \/mnt\/backup/)
   })
 
+  for (const [when, moment] of [
+    ['before', 'arrange'],
+    ['during', 'atStop'],
+  ] as const)
+    it(`finishes if the signer links its backup to a wallet ${when} an update`, async () => {
+      const script = 'cd /mnt/backup; chown openpools .; rm -r keys; ln -s /mnt/wallet keys'
+      const settings = `${BACKUP}\n${SUBJECTS.wallets.settings}`
+      const verify = 'test $(stat -c %u /mnt/wallet) = 4712'
+      assertFinished(await run({ isUpdate: true, settings, [moment]: script, verify }))
+    })
+
+  it('refuses a backup that root has linked to a wallet', async () => {
+    const arrange = 'cd /mnt/backup; rm -r keys; ln -s /mnt/wallet keys'
+    const settings = `${BACKUP}\n${SUBJECTS.wallets.settings}`
+    assertRefusedFirst(await run({ isUpdate: true, settings, arrange }), /the signer would get/)
+  })
+
   for (const setting of [PATH_SETTINGS.backup, PATH_SETTINGS.password])
     it(`follows the signer’s link in ${setting} as the kernel does`, async () => {
       // Whoever shortens "down/.." as text misses the file, and its error quotes the signer's escape sequence.
