@@ -81,7 +81,9 @@ export function assertCanMove(keys: string, target: string): void {
   if (lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink())
     throw createInstallError(`${target} is a link: remove it, and mount the disk there instead, as with "mount --bind"`)
   const names = readdirSync(keys).filter((name) => !CONFIG_FILES.includes(name))
-  assertCanStore(target, countBytes(keys, names))
+  const bytes = countBytes(keys, names)
+  // An interrupted run has checked the room, and its unfinished copy takes that room until it is replaced.
+  assertCanStore(target, listContent(target).includes(STAGING_DIR) ? 0 : bytes)
 
   // Without a readable manifest, the signer would not start, and the copy could not be recognized.
   readDatabaseId(keys)

@@ -154,6 +154,12 @@ describe('openpools install on real disks', { skip, concurrency: 2 }, () => {
   ] as const)
     it(`refuses ${what} before it changes anything`, async () => assertRefusedFirst(await run(trial), words))
 
+  it('completes an interrupted move onto a disk that has room for only one copy', async () => {
+    const arrange = `dir=${DIRS.data}; ${DISK}; head -c 2m /dev/urandom > ${SOURCE}/large
+      cp -a ${SOURCE} $dir/.incoming; mv ${SOURCE} ${SOURCE}.moving`
+    assertFinished(await run({ arrange }))
+  })
+
   it('lets the signer back up to a stick that is mounted as the warning says', { skip: skipExfat }, async () => {
     const arrange = `dir=/mnt/backup; ${mountStick('uid=openpools,umask=077')}`
     const verify = `grep -x 'ReadWritePaths="-/mnt/backup"' ${DIRS.dropIns}/backup.conf`
