@@ -3,6 +3,9 @@ import { network } from 'hardhat'
 import { ETH } from './checks.ts'
 import { type Network, type NetworkOptions, NO_QUEUE, SMALL, startNetwork } from './network.ts'
 
+/** The snapshots of `derive` that each chain still has, the oldest first. Restoring one discards all later ones. */
+const liveSnapshots = new WeakMap<Network['ethereum'], readonly unknown[]>()
+
 /** Returns a function that gives the prepared network, each time as it was after `prepare`. */
 export function shared(options: NetworkOptions, prepare: (net: Network) => Promise<unknown>): () => Promise<Network> {
   let cached: { readonly net: Network; readonly restore: () => Promise<void> } | undefined
@@ -13,6 +16,31 @@ export function shared(options: NetworkOptions, prepare: (net: Network) => Promi
       cached = { net, restore: await net.save() }
     }
     await cached.restore()
+    liveSnapshots.delete(cached.net.ethereum)
+    return cached.net
+  }
+}
+
+/**
+ * Returns a fixture that continues `base` with the steps of `prepare`, and has the fields that `prepare` returns too.
+ * Both fixtures use the same chain. Loading `base` therefore discards the snapshot, and `prepare` then runs again.
+ */
+export function derive<Base extends Network, Added>(
+  base: () => Promise<Base>,
+  prepare: (net: Base) => Promise<Added>,
+): () => Promise<Base & Omit<Added, never>> {
+  let cached:
+    | { readonly net: Base & Added; readonly restore: () => Promise<void>; readonly earlier: readonly unknown[] }
+    | undefined
+  return async () => {
+    if (cached === undefined || !liveSnapshots.get(cached.net.ethereum)?.includes(cached)) {
+      const net = await base()
+      const added = await prepare(net)
+      cached = { net: { ...net, ...added }, restore: await net.save(), earlier: liveSnapshots.get(net.ethereum) ?? [] }
+    }
+
+    await cached.restore()
+    liveSnapshots.set(cached.net.ethereum, [...cached.earlier, cached])
     return cached.net
   }
 }
