@@ -56,6 +56,15 @@ describe('The ETH of a slashed pool, with mainnet.json', () => {
     assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), false)
   })
 
+  it('A47 does not put off the wind-down if the pool was asked for nothing', async () => {
+    const net = await tenPools()
+    await slash(net, [1])
+
+    await net.report(1)
+
+    assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), false)
+  })
+
   it('is the earliest in the estimate if all pools are slashed', async () => {
     const net = await running()
     await net.request(PARTIAL)
