@@ -1,31 +1,60 @@
+// A share is worth one wei here, unless a test changes that. attacks/share-prices.test.ts has the rules on bonds and
+// pauses at other prices.
 import assert from 'node:assert/strict'
 import { expect } from 'chai'
 import { parseEther, ZeroAddress } from 'ethers'
 import { assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
-import { finalizeRequests, gain, noPools, unevenPrice } from '#test/support/network/fixtures.ts'
+import { derive, finalizeRequests, gain, noPools, unevenPrice } from '#test/support/network/fixtures.ts'
 import { getEvents } from '#test/support/network/network.ts'
 
 const eth = parseEther
 
-/** Returns a staker with 10 ETH beside 24 in bonds, and signers for the contracts that may call the staking pool. */
-async function load() {
-  const net = await noPools()
+/** A staker with 10 ETH, beside 24 ETH in bonds and 1 gwei in dead shares. `pool` sends calls as the staker. */
+const staked = derive(noPools, async (net) => {
   await net.stake(eth('10'))
-  const accounting = net.stakingPool.connect(await net.as(net.accounting))
-  const end = net.stakingPool.connect(await net.as(net.windDown))
-  const book = (profit: bigint, { proven = 0n, atRisk = 0n } = {}) =>
-    accounting.bookProfit(profit, proven, net.ethereum.now, atRisk)
-  return { ...net, net, pool: net.stakingPool.connect(net.staker), book, end }
-}
+  const asAccounting = net.stakingPool.connect(await net.as(net.accounting))
+  return {
+    net,
+    pool: net.stakingPool.connect(net.staker),
+    asWindDown: net.stakingPool.connect(await net.as(net.windDown)),
+    /** Plays a balance proof. `profit` is the sum of all gains and losses since the deployment, in wei. */
+    book: (profit: bigint, { proven = 0n, expectedPenalty = 0n } = {}) =>
+      asAccounting.bookProfit(profit, proven, net.ethereum.now, expectedPenalty),
+  }
+})
+
+/** Like `staked`, after a gain of 1 ETH has raised the price. */
+const afterGain = derive(staked, (net) => gain(net, ETH))
+
+type Fixture = Awaited<ReturnType<typeof staked>>
+/** Calls by the names that they have in titles. */
+type Calls = Readonly<Record<string, (fixture: Fixture) => Promise<unknown>>>
 
 describe('StakingPool', () => {
-  it('is deployed with the ETH of its dead shares, and with every contract that it needs', async () => {
-    const { pool, addresses, facts, parameters, ethers } = await load()
-    const factory = await ethers.getContractFactory('contracts/staking/StakingPool.sol:StakingPool')
-    const value = parameters.deadShares
-    await expect(factory.deploy(addresses, facts, parameters, { value: value - 1n }))
-      .to.be.revertedWithCustomError(pool, 'DepositTooSmall')
-      .withArgs(value, value - 1n)
+  describe('constructor', () => {
+    const withFactory = derive(noPools, async ({ ethers }) => ({
+      factory: await ethers.getContractFactory('contracts/staking/StakingPool.sol:StakingPool'),
+    }))
+
+    it('mints the dead shares to an address that nobody controls', async () => {
+      const { factory, addresses, facts, parameters } = await withFactory()
+
+      const pool = await factory.deploy(addresses, facts, parameters, { value: parameters.deadShares })
+
+      await expect(pool.deploymentTransaction())
+        .to.emit(pool, 'SharesTransferred')
+        .withArgs(ZeroAddress, '0x000000000000000000000000000000000000dEaD', parameters.deadShares)
+    })
+
+    it('refuses less ETH than the dead shares cost', async () => {
+      const { factory, addresses, facts, parameters } = await withFactory()
+      const value = parameters.deadShares - 1n
+
+      await expect(factory.deploy(addresses, facts, parameters, { value }))
+        .to.be.revertedWithCustomError(factory, 'DepositTooSmall')
+        .withArgs(parameters.deadShares, value)
+    })
+
     for (const name of [
       'withdrawalQueue',
       'pools',
@@ -35,339 +64,636 @@ describe('StakingPool', () => {
       'payroll',
       'windDown',
     ]) {
-      const incomplete = { ...addresses, [name]: ZeroAddress }
-      await expect(factory.deploy(incomplete, facts, parameters, { value }), name).to.be.revertedWithCustomError(
-        factory,
-        'ZeroAddress',
-      )
-    }
-    const deploying = await factory.deploy(addresses, facts, parameters, { value })
-    await expect(deploying.deploymentTransaction())
-      .to.emit(deploying, 'SharesTransferred')
-      .withArgs(ZeroAddress, '0x000000000000000000000000000000000000dEaD', value)
-  })
+      it(`refuses address 0 for ${name}`, async () => {
+        const { factory, addresses, facts, parameters } = await withFactory()
+        const incomplete = { ...addresses, [name]: ZeroAddress }
 
-  it('mints shares for a deposit, to the sender or to the receiver that it names', async () => {
-    const { pool, staker, stranger, stakingPool } = await load()
-    const sent = pool.depositFor(stranger, { value: eth('2') })
-    for (const event of ['Transfer', 'SharesTransferred']) {
-      await expect(sent).to.emit(stakingPool, event).withArgs(ZeroAddress, stranger.address, eth('2'))
-    }
-    await expect(sent).to.emit(stakingPool, 'Deposited').withArgs(staker.address, stranger.address, eth('2'), eth('2'))
-    assert.deepEqual([await pool.balanceOf(stranger), await pool.balanceOf(staker)], [eth('2'), eth('10')])
-  })
+        const sent = factory.deploy(incomplete, facts, parameters, { value: parameters.deadShares })
 
-  it('refuses dust, and deposits for an address that could never use them', async () => {
-    const { pool, parameters, addresses } = await load()
-    const value = parameters.minDeposit
-    await expect(pool.deposit({ value: value - 1n }))
-      .to.be.revertedWithCustomError(pool, 'DepositTooSmall')
-      .withArgs(value, value - 1n)
-    for (const receiver of [ZeroAddress, addresses.withdrawalQueue]) {
-      await expect(pool.depositFor(receiver, { value }))
-        .to.be.revertedWithCustomError(pool, 'ERC20InvalidReceiver')
-        .withArgs(receiver)
-      await expect(pool.transferShares(receiver, 1n)).to.be.revertedWithCustomError(pool, 'ERC20InvalidReceiver')
-    }
-    await pool.deposit({ value })
-  })
-
-  it('A88 takes deposits until the total assets is 24 times the bonds of producers that have not left', async () => {
-    const { net, pool, producers } = await load()
-    const capacity = 24n * 24n * ETH - (await pool.totalSupply())
-    await assertReverts(pool.deposit({ value: capacity + 1n }), 'MaxDepositExceeded', capacity, capacity + 1n)
-    await pool.deposit({ value: await pool.maxDeposit() })
-    assert.equal(await pool.maxDeposit(), 0n)
-    const { id, owner } = net.getMember(1)
-    await producers.connect(await net.as(owner)).leaveNetwork(id)
-    await net.register()
-    assert.equal(await pool.maxDeposit(), 0n)
-    await net.register()
-    assert.equal(await pool.maxDeposit(), 88n * ETH)
-  })
-
-  it('A64 takes a bond when there is no capacity for deposits', async () => {
-    const { net, pool } = await load()
-    await pool.deposit({ value: await pool.maxDeposit() })
-    await net.register()
-    assert.equal(await pool.maxDeposit(), 92n * ETH)
-  })
-
-  it('refuses deposits once the last balance proof is stale', async () => {
-    const { net, pool, parameters } = await load()
-    const counted = await pool.lastProofAt()
-    const last = Number(counted) + net.toSeconds(parameters.staleAfter)
-    await net.wait({ seconds: last - net.ethereum.now - 12 })
-    await pool.deposit({ value: ETH })
-    await assertReverts(pool.deposit({ value: ETH }), 'StalePrice', counted, last + 12)
-    await assertReverts(net.register(), 'StalePrice')
-    assert.equal(await pool.maxDeposit(), 0n)
-  })
-
-  it('refuses deposits while shares are nearly worthless', async () => {
-    const { net, pool, book } = await load()
-    await book(-(10n ** 30n))
-    await assertReverts(net.register(), 'SharesWorthless')
-    await assertReverts(pool.deposit({ value: ETH }), 'MaxDepositExceeded')
-    assert.deepEqual([await pool.totalSupply(), await pool.getSharesByPooledEth(1n)], [0n, 0n])
-  })
-
-  it('takes no fee in shares that are worth next to nothing: the whole gain waits in the reserve', async () => {
-    const { pool, book, payroll } = await load()
-    const all = await pool.totalSupply()
-    await book(1n - all)
-    await book(ETH - all)
-    assert.deepEqual([await pool.sharesOf(payroll), await pool.reserve()], [0n, ETH - 1n])
-  })
-
-  it('pays a request whole when less than a share is lacking', async () => {
-    const { net, pool, withdrawalQueue, networkHelpers } = await load()
-    await gain(net, ETH)
-    const { shares, value } = await withdrawalQueue.request(await net.request(ETH))
-    assert.ok(value > shares)
-    await networkHelpers.setBalance(String(pool.target), value - 1n)
-    const [payments, rest] = await pool
-      .connect(await net.as(withdrawalQueue))
-      .payRequests.staticCall([{ shares, value }])
-    assert.deepEqual([[...payments], [...rest]], [[value - 1n], [0n, 0n]])
-  })
-
-  it('moves what an account has and no more, by amounts and by shares', async () => {
-    const { pool, staker, stranger, net } = await load()
-    await gain(net, ETH)
-    const balance = await pool.balanceOf(staker)
-    const shares = await pool.sharesOf(staker)
-    assert.ok(balance > eth('10'))
-    await expect(pool.transfer(stranger, balance * 2n)).to.be.revertedWithCustomError(pool, 'ERC20InsufficientBalance')
-    await expect(pool.transferShares(stranger, shares + 1n))
-      .to.be.revertedWithCustomError(pool, 'NotEnoughShares')
-      .withArgs(staker.address, shares + 1n, shares)
-    await pool.transfer(stranger, balance)
-    // A whole balance takes all shares with it.
-    assert.deepEqual([await pool.sharesOf(staker), await pool.sharesOf(stranger)], [0n, shares])
-  })
-
-  it('lets others move shares up to their value as approved, at an uneven share price', async () => {
-    const { stakingPool: pool, staker, stranger } = await unevenPrice()
-    const other = pool.connect(stranger)
-    // The allowance that a share costs rounds up.
-    const cost = (await pool.getPooledEthByShares(ETH)) + 1n
-    await pool.connect(staker).approve(stranger, cost - 1n)
-    await assertReverts(other.transferSharesFrom(staker, stranger, ETH), 'ERC20InsufficientAllowance')
-    await pool.connect(staker).approve(stranger, cost + eth('0.6'))
-    await other.transferSharesFrom(staker, stranger, ETH)
-    assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [eth('0.6'), ETH])
-    await other.transferFrom(staker, stranger, eth('0.6'))
-    const shares = ETH + (await pool.getSharesByPooledEth(eth('0.6'))) + 1n
-    assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, shares])
-  })
-
-  it('takes withdrawal requests of a size that is worth paying, less the exit fee', async () => {
-    const { net, pool, staker, parameters } = await load()
-    const free = await pool.freeEther()
-    await assertReverts(net.request(GWEI), 'RequestTooSmall', parameters.minRequest, 999_500_000n)
-    await net.request(2n * GWEI)
-    assert.equal(await pool.freeEther(), free - 1_999_000_000n)
-    await net.request()
-    assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
-    assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
-  })
-
-  it('emits Transfer and SharesTransferred for every move of shares, so that the logs add up to the balances', async () => {
-    const { net, pool, staker, stranger, withdrawalQueue, windDown } = await load()
-    await pool.transfer(stranger, ETH)
-    await net.request(2n * ETH)
-    await net.addRewards(ETH)
-    await finalizeRequests(net)
-    await net.addRewards(-3n * ETH)
-    await net.proveBalances()
-    const open = await net.request(3n * ETH)
-    await net.wait({ days: 201 })
-    await windDown.declare()
-    await withdrawalQueue.connect(staker).reclaimShares(open)
-    await windDown.connect(staker).redeem()
-    assert.equal(await pool.freeEther(), await net.ethers.provider.getBalance(pool))
-
-    const moves = (await pool.queryFilter(pool.filters.SharesTransferred())).map(({ args }) => args)
-    const transfers = (await pool.queryFilter(pool.filters.Transfer())).map(({ args }) => args)
-    assert.deepEqual(
-      transfers.map(([from, to]) => [from, to]),
-      moves.map(([from, to]) => [from, to]),
-    )
-    const balances = new Map<string, bigint>()
-    for (const [from, to, shares] of moves) {
-      assert.ok(shares > 0n, `an empty transfer from ${from} to ${to}`)
-      balances.set(from, (balances.get(from) ?? 0n) - shares)
-      balances.set(to, (balances.get(to) ?? 0n) + shares)
-    }
-    for (const [account, shares] of balances) {
-      assert.equal(shares, account === ZeroAddress ? -(await pool.totalShares()) : await pool.sharesOf(account))
+        await expect(sent).to.be.revertedWithCustomError(factory, 'ZeroAddress')
+      })
     }
   })
 
-  it('bookProfit takes a tenth of a gain as the fee, and a loss from the reserve and then the bonds, to the wei', async () => {
-    const { pool, book, payroll, producers } = await load()
-    const read = async () => [await pool.sharesOf(payroll), await pool.reserve(), await pool.sharesOf(producers)]
-    await book(10n)
-    assert.deepEqual(await read(), [1n, 9n, 24n * ETH])
-    await expect(book(1n)).not.to.emit(pool, 'Transfer')
-    assert.deepEqual(await read(), [1n, 0n, 24n * ETH])
-    await expect(book(0n)).to.emit(producers, 'LossCovered').withArgs(1n, false)
-    assert.deepEqual(await read(), [1n, 0n, 24n * ETH - 1n])
-    await book(10n * ETH)
-    assert.deepEqual(await read(), [ETH + 1n, 9n * ETH, 24n * ETH - 1n])
+  describe('a deposit', () => {
+    it('mints shares to the receiver that it names, and none to the sender', async () => {
+      const { pool, staker, stranger } = await staked()
+
+      await pool.depositFor(stranger, { value: eth('2') })
+
+      assert.deepEqual([await pool.balanceOf(stranger), await pool.balanceOf(staker)], [eth('2'), eth('10')])
+    })
+
+    it('emits Transfer, SharesTransferred and Deposited', async () => {
+      const { pool, staker, stranger } = await staked()
+
+      const sent = await pool.depositFor(stranger, { value: eth('2') })
+
+      await expect(sent).to.emit(pool, 'Transfer').withArgs(ZeroAddress, stranger.address, eth('2'))
+      await expect(sent).to.emit(pool, 'SharesTransferred').withArgs(ZeroAddress, stranger.address, eth('2'))
+      await expect(sent).to.emit(pool, 'Deposited').withArgs(staker.address, stranger.address, eth('2'), eth('2'))
+    })
+
+    it('is accepted at exactly minDeposit', async () => {
+      const { pool, parameters } = await staked()
+
+      await assert.doesNotReject(pool.deposit({ value: parameters.minDeposit }))
+    })
+
+    it('is refused below minDeposit', async () => {
+      const { pool, parameters } = await staked()
+      const value = parameters.minDeposit - 1n
+
+      await expect(pool.deposit({ value }))
+        .to.be.revertedWithCustomError(pool, 'DepositTooSmall')
+        .withArgs(parameters.minDeposit, value)
+    })
   })
 
-  it('bookProfit takes from the bonds only the part of a loss that the reserve lacks', async () => {
-    const { pool, book, producers } = await load()
-    await book(10n * ETH)
-    await expect(book(-ETH))
-      .to.emit(producers, 'LossCovered')
-      .withArgs(2n * ETH, false)
-    assert.equal(await pool.reserve(), 0n)
-  })
-
-  it('bookProfit books a loss up to the total assets plus the reserve, and no more', async () => {
-    const { pool, book } = await load()
-    await book(10n * ETH)
-    const [booked] = await getEvents(book(-100n * ETH), pool, 'ProfitBooked')
-    assert.deepEqual([booked?.[0], await pool.totalSupply(), await pool.reserve()], [-44n * ETH - GWEI, 0n, 0n])
-  })
-
-  it('bookProfit burns nothing for a loss when no bonds are left', async () => {
-    const { pool, book, producers } = await load()
-    await book(-24n * ETH)
-    const sent = await book(-25n * ETH)
-    assert.deepEqual(
-      [await getEvents(sent, pool, 'Transfer'), await getEvents(sent, producers, 'LossCovered')],
-      [[], []],
-    )
-    assert.equal(await pool.totalSupply(), 9n * ETH + GWEI)
-  })
-
-  for (const [limit, profit, proven, perEpoch] of [
-    ['releaseTime', 250n * GWEI, 20n * ETH, GWEI],
-    ['maxGrowth of the proven ETH', ETH, 20n * ETH, (20n * ETH * 3n) / 1_000_000n],
-    ['maxGrowth of the total assets', 10n * ETH, 1_000n * ETH, ((35n * ETH + GWEI) * 3n) / 1_000_000n],
+  for (const [name, getReceiver] of [
+    ['address 0', () => ZeroAddress],
+    ['the withdrawal queue', ({ addresses }: Fixture) => addresses.withdrawalQueue],
   ] as const) {
-    it(`releases the reserve at the rate of ${limit} if that is the lowest, also across a deposit`, async () => {
-      const { net, pool, book } = await load()
-      await book(profit, { proven })
-      const since = net.ethereum.now
-      const [total, reserve] = [await pool.totalSupply(), await pool.reserve()]
-      await net.wait({ epochs: 5 })
-      await net.stake(ETH)
-      await net.wait({ epochs: 5 })
-      const released = (perEpoch * BigInt(net.ethereum.now - since)) / BigInt(net.toSeconds(1n))
-      assert.deepEqual([await pool.totalSupply(), await pool.reserve()], [total + ETH + released, reserve - released])
+    describe(`${name}, where shares would be stuck,`, () => {
+      it('cannot receive a deposit', async () => {
+        const net = await staked()
+        const receiver = getReceiver(net)
+
+        const sent = net.pool.depositFor(receiver, { value: net.parameters.minDeposit })
+
+        await expect(sent).to.be.revertedWithCustomError(net.pool, 'ERC20InvalidReceiver').withArgs(receiver)
+      })
+
+      it('cannot receive a transfer', async () => {
+        const net = await staked()
+
+        const sent = net.pool.transferShares(getReceiver(net), 1n)
+
+        await expect(sent).to.be.revertedWithCustomError(net.pool, 'ERC20InvalidReceiver')
+      })
     })
   }
 
-  it('pauses exactly while the expected penalty exceeds both the bonds and the exit fee on all assets', async () => {
-    const { net, pool, book, end } = await load()
-    const isPausedBy = (atRisk: bigint, profit = 0n) => book(profit, { atRisk }).then(() => pool.isSlashingPaused())
-    assert.deepEqual([await isPausedBy(24n * ETH), await isPausedBy(24n * ETH + 1n)], [false, true])
-    assert.equal(await pool.maxDeposit(), 0n)
-    for (const call of [() => net.stake(ETH), () => net.register(), () => net.requestPool()])
-      await assertReverts(call(), 'SlashingPauseActive')
-    // Without any bonds, the floor decides: the exit fee on the staker's 10 ETH and on the dead shares.
-    const floor = ((10n * ETH + GWEI) * 5n) / 10_000n
-    assert.deepEqual([await isPausedBy(floor, -24n * ETH), await isPausedBy(floor + 1n, -24n * ETH)], [false, true])
-    await end.beginWindDown()
-    assert.equal(await pool.isSlashingPaused(), false)
+  describe('the capacity for deposits', () => {
+    const full = derive(staked, async ({ pool }) => {
+      await pool.deposit({ value: await pool.maxDeposit() })
+    })
+
+    it('A88 ends where the total assets are 24 times the bonds', async () => {
+      const { pool } = await staked()
+      const capacity = 24n * eth('24') - (await pool.totalSupply())
+
+      await assertReverts(pool.deposit({ value: capacity + 1n }), 'MaxDepositExceeded', capacity, capacity + 1n)
+    })
+
+    it('A88 is used up by a deposit of maxDeposit', async () => {
+      const { pool } = await full()
+
+      assert.equal(await pool.maxDeposit(), 0n)
+    })
+
+    for (const [newcomers, capacity] of [
+      [1, '0'],
+      [2, '88'],
+    ] as const) {
+      it(`A88 counts no bond of a producer that has left: it is ${capacity} ETH if 1 has left and ${newcomers} joined`, async () => {
+        const { net, pool, producers } = await full()
+        const { id, owner } = net.getMember(1)
+
+        await producers.connect(await net.as(owner)).leaveNetwork(id)
+        await net.register(newcomers)
+
+        assert.equal(await pool.maxDeposit(), eth(capacity))
+      })
+    }
+
+    it('A64 does not limit bonds, which add to it', async () => {
+      const { net, pool } = await full()
+
+      await net.register()
+
+      assert.equal(await pool.maxDeposit(), 92n * ETH)
+    })
   })
 
-  it('beginWindDown freezes the price', async () => {
-    const { net, pool, book, end } = await load()
-    await book(ETH, { proven: 20n * ETH })
-    await end.beginWindDown()
-    const total = await pool.totalSupply()
-    await net.wait({ days: 1 })
-    assert.equal(await pool.totalSupply(), total)
+  describe('without a new balance proof', () => {
+    /** The next block is the last one in which the price is current. */
+    const almostStale = derive(staked, async ({ net, pool, parameters }) => {
+      const provenAt = await pool.lastProofAt()
+      const currentUntil = Number(provenAt) + net.toSeconds(parameters.staleAfter)
+      await net.wait({ seconds: currentUntil - net.ethereum.now - 12 })
+      return { provenAt, currentUntil }
+    })
+
+    it('accepts a deposit exactly staleAfter after the last proof', async () => {
+      const { pool } = await almostStale()
+
+      await assert.doesNotReject(pool.deposit({ value: ETH }))
+    })
+
+    it('refuses a deposit in the first block in which the price is stale', async () => {
+      const { pool, ethereum, provenAt, currentUntil } = await almostStale()
+      await ethereum.mine()
+
+      await assertReverts(pool.deposit({ value: ETH }), 'StalePrice', provenAt, currentUntil + 12)
+    })
+
+    it('refuses a bond once the price is stale', async () => {
+      const { net, ethereum } = await almostStale()
+      await ethereum.mine()
+
+      await assertReverts(net.register(), 'StalePrice')
+    })
+
+    it('shows no capacity once the price is stale', async () => {
+      const { net, pool } = await almostStale()
+
+      await net.wait({ seconds: 24 })
+
+      assert.equal(await pool.maxDeposit(), 0n)
+    })
   })
 
-  it('burnToReserve burns the shares of an amount, but no more than the maximum', async () => {
-    const { net, pool, producers } = await load()
-    const bonds = pool.connect(await net.as(producers))
-    await expect(bonds.burnToReserve(ETH, 0n)).not.to.emit(pool, 'Transfer')
-    await bonds.burnToReserve(ETH, 1n)
-    await bonds.burnToReserve(ETH, 2n * ETH)
-    assert.deepEqual([await pool.reserve(), await pool.sharesOf(producers)], [ETH + 1n, 23n * ETH - 1n])
+  describe('when shares are nearly worthless', () => {
+    const totalLoss = derive(staked, async ({ book }) => {
+      await book(-(10n ** 30n))
+    })
+    /** The total assets at which a share has a millionth of its first price, once the bonds are burned. */
+    const MILLIONTH = (10n * ETH + GWEI) / 1_000_000n
+
+    it('accepts a bond at exactly a millionth of the first price', async () => {
+      const { net, pool, book } = await staked()
+      await book(MILLIONTH - (await pool.totalSupply()))
+
+      await assert.doesNotReject(net.register())
+    })
+
+    it('refuses a bond below a millionth of the first price', async () => {
+      const { net, pool, book } = await staked()
+      await book(MILLIONTH - 1n - (await pool.totalSupply()))
+
+      await assertReverts(net.register(), 'SharesWorthless')
+    })
+
+    it('refuses a bond after a total loss', async () => {
+      const { net } = await totalLoss()
+
+      await assertReverts(net.register(), 'SharesWorthless')
+    })
+
+    it('refuses a deposit after a total loss', async () => {
+      const { pool } = await totalLoss()
+
+      await assertReverts(pool.deposit({ value: ETH }), 'MaxDepositExceeded')
+    })
+
+    it('converts wei to 0 shares when no assets are left', async () => {
+      const { pool } = await totalLoss()
+
+      assert.deepEqual([await pool.totalSupply(), await pool.getSharesByPooledEth(1n)], [0n, 0n])
+    })
+
+    it('takes no fee, so that the whole gain waits in the reserve', async () => {
+      const { pool, book, payroll } = await staked()
+      const all = await pool.totalSupply()
+      await book(1n - all)
+
+      await book(ETH - all)
+
+      assert.deepEqual([await pool.sharesOf(payroll), await pool.reserve()], [0n, ETH - 1n])
+    })
   })
 
-  it('accepts a request, a pool and a price that are exactly at their limits', async () => {
-    const { net, pool, book, parameters, withdrawalQueue } = await load()
-    const restore = await net.save()
-    const smallest = await withdrawalQueue.request(await net.request(1_000_500_251n))
-    assert.equal(smallest.value, parameters.minRequest)
-    await restore()
-    await net.stake(30n * ETH - GWEI)
-    await net.requestPool()
-    assert.equal(await pool.allocatedEther(), 64n * ETH)
-    await restore()
-    // The bonds burn, and the other shares keep a millionth of their price.
-    const left = (10n * ETH + GWEI) / 1_000_000n
-    await book(left - (await pool.totalSupply()))
-    await net.register()
-    await restore()
-    await book(left - 1n - (await pool.totalSupply()))
-    await assertReverts(net.register(), 'SharesWorthless')
+  describe('a transfer', () => {
+    it('is refused for more wei than the account has', async () => {
+      const { pool, staker, stranger } = await afterGain()
+      const balance = await pool.balanceOf(staker)
+
+      const sent = pool.transfer(stranger, balance * 2n)
+
+      await expect(sent).to.be.revertedWithCustomError(pool, 'ERC20InsufficientBalance')
+    })
+
+    it('is refused for more shares than the account has', async () => {
+      const { pool, staker, stranger } = await afterGain()
+      const shares = await pool.sharesOf(staker)
+
+      await expect(pool.transferShares(stranger, shares + 1n))
+        .to.be.revertedWithCustomError(pool, 'NotEnoughShares')
+        .withArgs(staker.address, shares + 1n, shares)
+    })
+
+    it('of the whole balance moves all shares, also after a gain', async () => {
+      const { pool, staker, stranger } = await afterGain()
+      const [balance, shares] = [await pool.balanceOf(staker), await pool.sharesOf(staker)]
+      assert.ok(balance > eth('10'))
+
+      await pool.transfer(stranger, balance)
+
+      assert.deepEqual([await pool.sharesOf(staker), await pool.sharesOf(stranger)], [0n, shares])
+    })
   })
 
-  it('payRequests stops when the ETH is used up, also exactly at the end of a request', async () => {
-    const { net, pool, withdrawalQueue, networkHelpers } = await load()
-    await net.request(4n * ETH)
-    const queue = pool.connect(await net.as(withdrawalQueue))
-    const pending = { shares: 2n * ETH, value: eth('1.999') }
-    const pay = async (balance: bigint) => {
-      await networkHelpers.setBalance(String(pool.target), balance)
-      const [payments, rest] = await queue.payRequests.staticCall([pending, pending])
+  describe('an allowance, at an uneven share price,', () => {
+    it('does not cover shares if it is only their value rounded down', async () => {
+      const { stakingPool: pool, staker, stranger } = await unevenPrice()
+      await pool.connect(staker).approve(stranger, await pool.getPooledEthByShares(ETH))
+
+      const sent = pool.connect(stranger).transferSharesFrom(staker, stranger, ETH)
+
+      await assertReverts(sent, 'ERC20InsufficientAllowance')
+    })
+
+    it('falls by the value of the shares that transferSharesFrom moves, rounded up', async () => {
+      const { stakingPool: pool, staker, stranger } = await unevenPrice()
+      const cost = (await pool.getPooledEthByShares(ETH)) + 1n
+      await pool.connect(staker).approve(stranger, cost + eth('0.6'))
+
+      await pool.connect(stranger).transferSharesFrom(staker, stranger, ETH)
+
+      assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [eth('0.6'), ETH])
+    })
+
+    it('lets transferFrom add the shares of its amount to the receiver’s, rounded up', async () => {
+      const { stakingPool: pool, staker, stranger } = await unevenPrice()
+      await pool.connect(staker).transferShares(stranger, ETH)
+      await pool.connect(staker).approve(stranger, eth('0.6'))
+
+      await pool.connect(stranger).transferFrom(staker, stranger, eth('0.6'))
+
+      const shares = ETH + (await pool.getSharesByPooledEth(eth('0.6'))) + 1n
+      assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, shares])
+    })
+  })
+
+  describe('a withdrawal request', () => {
+    it('is refused if it is worth less than minRequest after the exit fee', async () => {
+      const { net, parameters } = await staked()
+
+      await assertReverts(net.request(GWEI), 'RequestTooSmall', parameters.minRequest, 999_500_000n)
+    })
+
+    it('is accepted if it is worth exactly minRequest after the exit fee', async () => {
+      const { net, parameters, withdrawalQueue } = await staked()
+
+      const requestId = await net.request(1_000_500_251n)
+
+      assert.equal((await withdrawalQueue.request(requestId)).value, parameters.minRequest)
+    })
+
+    it('reduces the free ETH by its amount less the exit fee', async () => {
+      const { net, pool } = await staked()
+      const free = await pool.freeEther()
+
+      await net.request(2n * GWEI)
+
+      assert.equal(await pool.freeEther(), free - 1_999_000_000n)
+    })
+
+    it('for everything takes all that an earlier request has left', async () => {
+      const { net, pool, staker } = await staked()
+      const free = await pool.freeEther()
+      await net.request(2n * GWEI)
+
+      await net.request()
+
+      assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
+      assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
+    })
+  })
+
+  describe('payRequests', () => {
+    /** Returns the payments, and the shares and value left of the last paid request, if the pool had `balance` wei. */
+    async function previewPayments(net: Fixture, balance: bigint, requests: { shares: bigint; value: bigint }[]) {
+      await net.networkHelpers.setBalance(net.addresses.stakingPool, balance)
+      const asQueue = net.pool.connect(await net.as(net.withdrawalQueue))
+      const [payments, rest] = await asQueue.payRequests.staticCall(requests)
       return [[...payments], [...rest]]
     }
-    assert.deepEqual(await pay(0n), [[], [0n, 0n]])
-    assert.deepEqual(await pay(1n), [[1n], [pending.shares - 2n, pending.value - 1n]])
-    assert.deepEqual(await pay(pending.value - 2n), [[pending.value - 2n], [2n, 2n]])
-    assert.deepEqual(await pay(pending.value - 1n), [[pending.value - 1n], [1n, 1n]])
-    assert.deepEqual(await pay(pending.value), [[pending.value], [0n, 0n]])
+
+    const request = { shares: 2n * ETH, value: eth('1.999') }
+    for (const [where, balance, payments, rest] of [
+      ['before the first request', 0n, [], [0n, 0n]],
+      ['after 1 wei of a request', 1n, [1n], [request.shares - 2n, request.value - 1n]],
+      ['2 wei before the end of a request', request.value - 2n, [request.value - 2n], [2n, 2n]],
+      ['1 wei before the end of a request', request.value - 1n, [request.value - 1n], [1n, 1n]],
+      ['exactly at the end of a request', request.value, [request.value], [0n, 0n]],
+    ] as const) {
+      it(`stops if the ETH is used up ${where}`, async () => {
+        const net = await staked()
+        await net.request(4n * ETH)
+
+        assert.deepEqual(await previewPayments(net, balance, [request, request]), [payments, rest])
+      })
+    }
+
+    it('leaves nothing of a request if less than the value of one share is lacking', async () => {
+      const net = await afterGain()
+      const { shares, value } = await net.withdrawalQueue.request(await net.request(ETH))
+      assert.ok(value > shares)
+
+      assert.deepEqual(await previewPayments(net, value - 1n, [{ shares, value }]), [[value - 1n], [0n, 0n]])
+    })
   })
 
-  it('A01 refuses privileged calls from anybody but the contracts of its deployment', async () => {
-    const { pool, staker } = await load()
+  describe('bookProfit', () => {
+    // Profits are cumulative: 10 and then 1 are a gain of 10 wei and a loss of 9 wei.
+    for (const [behaviour, profits, fee, reserve, bonds] of [
+      ['takes a tenth of a gain as the fee, and puts the rest into the reserve', [10n], 1n, 9n, 24n * ETH],
+      ['takes a loss from the reserve first', [10n, 1n], 1n, 0n, 24n * ETH],
+      ['takes a loss from the bonds once the reserve is empty', [10n, 1n, 0n], 1n, 0n, 24n * ETH - 1n],
+      ['gives the bonds nothing back from a later gain', [10n, 1n, 0n, 10n * ETH], ETH + 1n, 9n * ETH, 24n * ETH - 1n],
+    ] as const) {
+      it(behaviour, async () => {
+        const { pool, book, payroll, producers } = await staked()
+
+        for (const profit of profits) await book(profit)
+
+        assert.deepEqual(
+          [await pool.sharesOf(payroll), await pool.reserve(), await pool.sharesOf(producers)],
+          [fee, reserve, bonds],
+        )
+      })
+    }
+
+    it('emits no Transfer for a loss that the reserve covers exactly', async () => {
+      const { pool, book } = await staked()
+      await book(10n)
+
+      await expect(book(1n)).not.to.emit(pool, 'Transfer')
+    })
+
+    it('makes the bonds emit LossCovered even for 1 wei', async () => {
+      const { book, producers } = await staked()
+
+      await expect(book(-1n)).to.emit(producers, 'LossCovered').withArgs(1n, false)
+    })
+
+    it('takes from the bonds only the part of a loss that the reserve lacks', async () => {
+      const { pool, book, producers } = await staked()
+      await book(10n * ETH)
+
+      await expect(book(-ETH))
+        .to.emit(producers, 'LossCovered')
+        .withArgs(2n * ETH, false)
+      assert.equal(await pool.reserve(), 0n)
+    })
+
+    it('books a loss up to the total assets plus the reserve, and no more', async () => {
+      const { pool, book } = await staked()
+      await book(10n * ETH)
+
+      const [booked] = await getEvents(book(-100n * ETH), pool, 'ProfitBooked')
+
+      assert.deepEqual([booked?.[0], await pool.totalSupply(), await pool.reserve()], [-44n * ETH - GWEI, 0n, 0n])
+    })
+
+    it('burns nothing for a loss when no bonds are left', async () => {
+      const { pool, book, producers } = await staked()
+      await book(-24n * ETH)
+
+      const sent = await book(-25n * ETH)
+
+      assert.deepEqual(
+        [await getEvents(sent, pool, 'Transfer'), await getEvents(sent, producers, 'LossCovered')],
+        [[], []],
+      )
+      assert.equal(await pool.totalSupply(), 9n * ETH + GWEI)
+    })
+  })
+
+  describe('the reserve', () => {
+    for (const [limit, profit, proven, perEpoch] of [
+      ['releaseTime', 250n * GWEI, 20n * ETH, GWEI],
+      ['maxGrowth of the proven ETH', ETH, 20n * ETH, (20n * ETH * 3n) / 1_000_000n],
+      ['maxGrowth of the total assets', 10n * ETH, 1_000n * ETH, ((35n * ETH + GWEI) * 3n) / 1_000_000n],
+    ] as const) {
+      it(`is released at the rate of ${limit} if that is the lowest, also across a deposit`, async () => {
+        const { net, pool, book } = await staked()
+        await book(profit, { proven })
+        const since = net.ethereum.now
+        const [total, reserve] = [await pool.totalSupply(), await pool.reserve()]
+
+        await net.wait({ epochs: 5 })
+        await net.stake(ETH)
+        await net.wait({ epochs: 5 })
+
+        const released = (perEpoch * BigInt(net.ethereum.now - since)) / BigInt(net.toSeconds(1n))
+        assert.deepEqual([await pool.totalSupply(), await pool.reserve()], [total + ETH + released, reserve - released])
+      })
+    }
+  })
+
+  describe('burnToReserve', () => {
+    it('emits no Transfer if the maximum is 0 shares', async () => {
+      const { net, pool, producers } = await staked()
+      const asProducers = pool.connect(await net.as(producers))
+
+      await expect(asProducers.burnToReserve(ETH, 0n)).not.to.emit(pool, 'Transfer')
+    })
+
+    it('burns the shares of an amount, but no more than the maximum', async () => {
+      const { net, pool, producers } = await staked()
+      const asProducers = pool.connect(await net.as(producers))
+
+      await asProducers.burnToReserve(ETH, 1n)
+      await asProducers.burnToReserve(ETH, 2n * ETH)
+
+      assert.deepEqual([await pool.reserve(), await pool.sharesOf(producers)], [ETH + 1n, 23n * ETH - 1n])
+    })
+  })
+
+  describe('allocate', () => {
+    it('funds a pool if exactly the minimum of 64 ETH is free', async () => {
+      const { net, pool } = await staked()
+      await net.stake(30n * ETH - GWEI)
+
+      await net.requestPool()
+
+      assert.equal(await pool.allocatedEther(), 64n * ETH)
+    })
+  })
+
+  describe('the slashing pause', () => {
+    const paused = derive(staked, async ({ book }) => {
+      await book(0n, { expectedPenalty: 24n * ETH + 1n })
+    })
+
+    for (const [name, profit, limit] of [
+      ['the bonds', 0n, 24n * ETH],
+      ['the exit fee on all assets, when no bonds are left', -24n * ETH, ((10n * ETH + GWEI) * 5n) / 10_000n],
+    ] as const) {
+      for (const [behaviour, load, expectedPenalty, isPaused] of [
+        ['begins if the expected penalty exceeds', staked, limit + 1n, true],
+        ['does not begin if the expected penalty equals', staked, limit, false],
+        ['ends if the expected penalty falls to', paused, limit, false],
+      ] as const) {
+        it(`${behaviour} ${name}`, async () => {
+          const { pool, book } = await load()
+
+          await book(profit, { expectedPenalty })
+
+          assert.equal(await pool.isSlashingPaused(), isPaused)
+        })
+      }
+    }
+
+    it('leaves no capacity for deposits', async () => {
+      const { pool } = await paused()
+
+      assert.equal(await pool.maxDeposit(), 0n)
+    })
+
+    const stopped: Calls = {
+      deposits: (net) => net.stake(ETH),
+      bonds: (net) => net.register(),
+      'new pools': (net) => net.requestPool(),
+    }
+    for (const [name, call] of Object.entries(stopped)) {
+      it(`stops ${name}`, async () => {
+        await assertReverts(call(await paused()), 'SlashingPauseActive')
+      })
+    }
+
+    it('ends with the wind-down, even if no bonds are left to burn', async () => {
+      const { pool, book, asWindDown } = await staked()
+      await book(-24n * ETH, { expectedPenalty: ETH })
+      assert.equal(await pool.isSlashingPaused(), true)
+
+      await asWindDown.beginWindDown()
+
+      assert.equal(await pool.isSlashingPaused(), false)
+    })
+  })
+
+  describe('before the wind-down', () => {
+    const refused: Calls = {
+      sweep: ({ asWindDown }) => asWindDown.sweep(),
+      surrender: ({ asWindDown, staker }) => asWindDown.surrender(staker),
+    }
+    for (const [name, call] of Object.entries(refused)) {
+      it(`refuses ${name}`, async () => {
+        await assertReverts(call(await staked()), 'NotWoundDown')
+      })
+    }
+  })
+
+  describe('after the wind-down', () => {
+    const woundDown = derive(staked, async ({ asWindDown }) => {
+      await asWindDown.beginWindDown()
+    })
+
+    it('releases no more of the reserve into the price', async () => {
+      const { net, pool, book, asWindDown } = await staked()
+      await book(ETH, { proven: 20n * ETH })
+      await asWindDown.beginWindDown()
+      const total = await pool.totalSupply()
+
+      await net.wait({ days: 1 })
+
+      assert.equal(await pool.totalSupply(), total)
+    })
+
+    it('shows that it is closed for deposits', async () => {
+      const { pool } = await woundDown()
+
+      assert.deepEqual([await pool.maxDeposit(), await pool.isWoundDown()], [0n, true])
+    })
+
+    const refused: Calls = {
+      'a deposit': (net) => net.stake(ETH),
+      'a bond': (net) => net.register(),
+      'a withdrawal request': (net) => net.request(ETH),
+      'to pay requests': async (net) => net.pool.connect(await net.as(net.withdrawalQueue)).payRequests([]),
+      'a second wind-down': ({ asWindDown }) => asWindDown.beginWindDown(),
+      'to book a profit': ({ book }) => book(1n),
+    }
+    for (const [name, call] of Object.entries(refused)) {
+      it(`refuses ${name}`, async () => {
+        await assertReverts(call(await woundDown()), 'WoundDown')
+      })
+    }
+  })
+
+  describe('after a transfer, a gain, a payment, a loss, a returned request and a redemption', () => {
+    const afterAllMoves = derive(staked, async ({ net, pool, staker, stranger, withdrawalQueue, windDown }) => {
+      await pool.transfer(stranger, ETH)
+      await net.request(2n * ETH)
+      await net.addRewards(ETH)
+      await finalizeRequests(net)
+      await net.addRewards(-3n * ETH)
+      await net.proveBalances()
+
+      const open = await net.request(3n * ETH)
+      await net.wait({ days: 201 })
+      await windDown.declare()
+      await withdrawalQueue.connect(staker).reclaimShares(open)
+      await windDown.connect(staker).redeem()
+      return { moves: (await pool.queryFilter(pool.filters.SharesTransferred())).map(({ args }) => args) }
+    })
+
+    it('owes no ETH to requests', async () => {
+      const { pool, ethers } = await afterAllMoves()
+
+      assert.equal(await pool.freeEther(), await ethers.provider.getBalance(pool))
+    })
+
+    it('has emitted one Transfer for each SharesTransferred', async () => {
+      const { pool, moves } = await afterAllMoves()
+
+      const transfers = (await pool.queryFilter(pool.filters.Transfer())).map(({ args }) => args)
+
+      assert.deepEqual(
+        transfers.map(([from, to]) => [from, to]),
+        moves.map(([from, to]) => [from, to]),
+      )
+    })
+
+    it('has emitted no transfer of 0 shares', async () => {
+      const { moves } = await afterAllMoves()
+
+      for (const [from, to, shares] of moves) assert.ok(shares > 0n, `an empty transfer from ${from} to ${to}`)
+    })
+
+    it('has logs that add up to the shares of each account', async () => {
+      const { pool, moves } = await afterAllMoves()
+
+      const balances = new Map<string, bigint>()
+      for (const [from, to, shares] of moves) {
+        balances.set(from, (balances.get(from) ?? 0n) - shares)
+        balances.set(to, (balances.get(to) ?? 0n) + shares)
+      }
+
+      for (const [account, shares] of balances) {
+        assert.equal(shares, account === ZeroAddress ? -(await pool.totalShares()) : await pool.sharesOf(account))
+      }
+    })
+  })
+
+  describe('a caller that is no contract of the deployment', () => {
     const key = `0x${'11'.repeat(48)}`
-    const ask = { shares: 1n, value: 1n }
-    const calls = [
-      () => pool.depositBond({ value: 1n }),
-      () => pool.burnToReserve(1n, 1n),
-      () => pool.openRequest(staker, 1n),
-      () => pool.payRequests([ask]),
-      () => pool.bookProfit(1n, 0n, 1n, 0n),
-      () => pool.depositToBeacon(key, `0x${'11'.repeat(96)}`, 1n),
-      () => pool.allocate(),
-      () => pool.deallocate(1n),
-      () => pool.sendBeaconWithdrawal(key, 1n),
-      () => pool.beginWindDown(),
-      () => pool.returnRequest(staker, ask),
-      () => pool.sweep(),
-      () => pool.surrender(staker),
-    ]
-    for (const call of calls)
-      await expect(call()).to.be.revertedWithCustomError(pool, 'Unauthorized').withArgs(staker.address)
-  })
+    const request = { shares: 1n, value: 1n }
+    const privileged: Calls = {
+      depositBond: ({ pool }) => pool.depositBond({ value: 1n }),
+      burnToReserve: ({ pool }) => pool.burnToReserve(1n, 1n),
+      openRequest: ({ pool, staker }) => pool.openRequest(staker, 1n),
+      payRequests: ({ pool }) => pool.payRequests([request]),
+      bookProfit: ({ pool }) => pool.bookProfit(1n, 0n, 1n, 0n),
+      depositToBeacon: ({ pool }) => pool.depositToBeacon(key, `0x${'11'.repeat(96)}`, 1n),
+      allocate: ({ pool }) => pool.allocate(),
+      deallocate: ({ pool }) => pool.deallocate(1n),
+      sendBeaconWithdrawal: ({ pool }) => pool.sendBeaconWithdrawal(key, 1n),
+      beginWindDown: ({ pool }) => pool.beginWindDown(),
+      returnRequest: ({ pool, staker }) => pool.returnRequest(staker, request),
+      sweep: ({ pool }) => pool.sweep(),
+      surrender: ({ pool, staker }) => pool.surrender(staker),
+    }
+    for (const [name, call] of Object.entries(privileged)) {
+      it(`A01 cannot call ${name}`, async () => {
+        const net = await staked()
 
-  it('refuses deposits and payments after the wind-down, and wind-down calls before it', async () => {
-    const { net, pool, book, end, staker } = await load()
-    for (const call of [() => end.sweep(), () => end.surrender(staker)]) await assertReverts(call(), 'NotWoundDown')
-    await end.beginWindDown()
-    const queue = pool.connect(await net.as(net.withdrawalQueue))
-    const calls = [
-      () => net.stake(ETH),
-      () => net.register(),
-      () => net.request(ETH),
-      () => queue.payRequests([]),
-      () => end.beginWindDown(),
-      () => book(1n),
-    ]
-    for (const call of calls) await assertReverts(call(), 'WoundDown')
-    assert.deepEqual([await pool.maxDeposit(), await pool.isWoundDown()], [0n, true])
+        await expect(call(net)).to.be.revertedWithCustomError(net.pool, 'Unauthorized').withArgs(net.staker.address)
+      })
+    }
   })
 })
