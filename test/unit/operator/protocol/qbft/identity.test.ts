@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import type { MemberIndex, Root } from '#common/ids.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { computeQbftDigest } from '#operator/protocol/messages/qbft.ts'
@@ -8,20 +8,12 @@ import { type QbftInstance, ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { sha } from '#test/support/simulation/crypto.ts'
 
-it('QbftIdentity.verify rejects a statement with any field changed, also after it has seen the signed one', () => {
+const instance = partialMock<QbftInstance>({ poolId: 1, height: 1, duty: 1 })
+
+describe('QbftIdentity.verify', () => {
   const key = new Uint8Array(32).fill(1)
-  const domainSeparator = sha('domain') as Root
-  const instance = partialMock<QbftInstance>({ poolId: 1, height: 1, duty: 1 })
   const members = [key, new Uint8Array(32).fill(2)].map(privateKeyToAddress)
-  const { verify } = createQbftIdentity(
-    partialMock<QbftIdentityOptions>({
-      instance,
-      domainSeparator,
-      members,
-      verifyEcdsa,
-    }),
-  )
-  const other = sha('other') as Root
+  const domainSeparator = sha('domain') as Root
   const statement = {
     type: 'round-change',
     round: 3,
@@ -31,29 +23,58 @@ it('QbftIdentity.verify rejects a statement with any field changed, also after i
   } as const
   const signature = signEcdsa(computeQbftDigest(domainSeparator, instance, statement), key)
   const signed = { ...statement, sender: 1 as MemberIndex, signature }
-  assert.ok(verify(signed))
-  for (const change of [
-    { type: 'commit' },
-    { round: 4 },
-    { value: other },
-    { preparedRound: 2 },
-    { preparedValue: other },
-    { sender: 2 as MemberIndex },
-    { sender: 3 as MemberIndex },
-  ] as const)
-    assert.equal(verify({ ...signed, ...change }), false, JSON.stringify(change))
+
+  for (const [name, change] of [
+    ['another type', { type: 'commit' }],
+    ['another round', { round: 4 }],
+    ['another value', { value: sha('other') as Root }],
+    ['another prepared round', { preparedRound: 2 }],
+    ['another prepared value', { preparedValue: sha('other') as Root }],
+    ['another member as its sender', { sender: 2 as MemberIndex }],
+    ['a sender that is no member', { sender: 3 as MemberIndex }],
+  ] as const) {
+    it(`rejects a known signature on a statement with ${name}`, () => {
+      const { verify } = createQbftIdentity(
+        partialMock<QbftIdentityOptions>({ instance, domainSeparator, members, verifyEcdsa }),
+      )
+      assert.ok(verify(signed))
+
+      const isAccepted = verify({ ...signed, ...change })
+
+      assert.equal(isAccepted, false)
+    })
+  }
 })
 
-it('QbftIdentity neither resumes nor signs if the signer fails, and reports why', async () => {
-  const reasons: unknown[] = []
-  const identity = createQbftIdentity(
-    partialMock<QbftIdentityOptions>({
-      instance: { poolId: 1, height: 1, duty: 1 },
-      key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
-      onRefused: (reason: unknown) => reasons.push(reason),
-    }),
-  )
-  const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
-  assert.deepEqual([await identity.resume(), await identity.sign(prepare)], [undefined, undefined])
-  assert.deepEqual(reasons, ['no records', 'refused'])
+describe('QbftIdentity with a signer that fails', () => {
+  function setUp() {
+    const reasons: unknown[] = []
+    const identity = createQbftIdentity(
+      partialMock<QbftIdentityOptions>({
+        instance,
+        key: { listSigned: () => Promise.reject('no records'), sign: () => Promise.reject('refused') },
+        onRefused: (reason: unknown) => reasons.push(reason),
+      }),
+    )
+    return { identity, reasons }
+  }
+
+  it('reports the reason instead of resuming', async () => {
+    const { identity, reasons } = setUp()
+
+    const resumed = await identity.resume()
+
+    assert.equal(resumed, undefined)
+    assert.deepEqual(reasons, ['no records'])
+  })
+
+  it('reports the reason instead of signing', async () => {
+    const { identity, reasons } = setUp()
+    const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
+
+    const signature = await identity.sign(prepare)
+
+    assert.equal(signature, undefined)
+    assert.deepEqual(reasons, ['refused'])
+  })
 })

@@ -105,44 +105,82 @@ const REFUSED: Readonly<Record<string, Readonly<Record<string, QbftMessage>>>> =
 }
 
 describe('QbftEngine.receive', () => {
-  it('accepts the valid messages from which the refused ones are made', () => {
-    assert.deepEqual(react(proposal(1)), ['prepare'])
-    assert.deepEqual(react(proposal(3, { roundChanges: freeChanges })), ['prepare'])
-    assert.deepEqual(react(proposal(3, { roundChanges: preparedChanges, prepares })), ['prepare'])
-    assert.deepEqual(react(roundChange({ round: 2 }), roundChange(PREPARED, { prepares, value: VALUE })), [])
-    assert.deepEqual(react(decided(commits)), ['decided'])
+  describe('with the valid messages from which the refused ones are made', () => {
+    it('prepares the leader’s proposal in round 1', () => {
+      assert.deepEqual(react(proposal(1)), ['prepare'])
+    })
+
+    it('prepares a later proposal if a quorum of round changes names no prepared value', () => {
+      assert.deepEqual(react(proposal(3, { roundChanges: freeChanges })), ['prepare'])
+    })
+
+    it('prepares a later proposal of the value that a quorum has prepared', () => {
+      assert.deepEqual(react(proposal(3, { roundChanges: preparedChanges, prepares })), ['prepare'])
+    })
+
+    it('reports no fault for a plain round change, followed by one that proves its prepared value', () => {
+      assert.deepEqual(react(roundChange({ round: 2 }), roundChange(PREPARED, { prepares, value: VALUE })), [])
+    })
+
+    it('accepts a decision with a quorum of commits', () => {
+      assert.deepEqual(react(decided(commits)), ['decided'])
+    })
   })
 
   for (const [fault, messages] of Object.entries(REFUSED))
     for (const [name, message] of Object.entries(messages))
       it(`reports ${fault} for ${name}`, () => assert.deepEqual(react(message), [fault]))
 
-  it('does not count a forged prepare towards the quorum', () => {
-    const messages = [proposal(1), toMessage(forge(signed(2, PREPARE))), ...prepares.slice(2).map(toMessage)]
-    assert.deepEqual(react(...messages.slice(0, -1)), ['prepare', 'bad-signature'])
-    assert.deepEqual(react(...messages), ['prepare', 'bad-signature', 'commit'])
+  describe('with a forged prepare', () => {
+    // Members 1 to 10 and the receiver itself would be a quorum, but the prepare of member 2 is forged.
+    const messages = [proposal(1), toMessage(forge(signed(2, PREPARE))), ...prepares.slice(2, 10).map(toMessage)]
+
+    it('does not count it towards the quorum', () => {
+      assert.deepEqual(react(...messages), ['prepare', 'bad-signature'])
+    })
+
+    it('commits once the prepare of another member replaces it', () => {
+      assert.deepEqual(react(...messages, toMessage(signed(11, PREPARE))), ['prepare', 'bad-signature', 'commit'])
+    })
   })
 
-  it('reports an equivocation only if both statements are signed', () => {
+  describe('with a member’s prepares of two values', () => {
     const first = signed(2, PREPARE)
     const second = signed(2, { ...PREPARE, value: OTHER_ROOT })
-    assert.deepEqual(react(toMessage(first), toMessage(second)), ['equivocation'])
-    assert.deepEqual(react(toMessage(forge(first)), toMessage(second)), ['bad-signature'])
-    assert.deepEqual(react(toMessage(first), toMessage(forge(second))), ['bad-signature'])
+
+    it('reports an equivocation if both are signed', () => {
+      assert.deepEqual(react(toMessage(first), toMessage(second)), ['equivocation'])
+    })
+
+    it('reports only a bad signature if the first is forged', () => {
+      assert.deepEqual(react(toMessage(forge(first)), toMessage(second)), ['bad-signature'])
+    })
+
+    it('reports only a bad signature if the second is forged', () => {
+      assert.deepEqual(react(toMessage(first), toMessage(forge(second))), ['bad-signature'])
+    })
   })
 })
 
-it('SignatureCache does not accept a known signature for another statement or sender', () => {
-  const { check } = new SignatureCache(settings(1, SIZE))
-  const statement = signed(SIZE, PREPARE)
-  assert.ok(check(statement))
-  for (const change of [
-    { sender: member(2) },
-    { type: 'commit' },
-    { round: 2 },
-    { value: OTHER_ROOT },
-    { preparedRound: 1 },
-    { preparedValue: ROOT },
-  ] as const)
-    assert.equal(check({ ...statement, ...change }), false, JSON.stringify(change))
+describe('SignatureCache', () => {
+  const changes = {
+    sender: member(2),
+    type: 'commit',
+    round: 2,
+    value: OTHER_ROOT,
+    preparedRound: 1,
+    preparedValue: ROOT,
+  }
+
+  for (const [field, value] of Object.entries(changes)) {
+    it(`rejects a known signature on a statement with another ${field}`, () => {
+      const { check } = new SignatureCache(settings(1, SIZE))
+      const statement = signed(SIZE, PREPARE)
+      assert.ok(check(statement))
+
+      const isAccepted = check({ ...statement, [field]: value })
+
+      assert.equal(isAccepted, false)
+    })
+  }
 })

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { EcdsaSignature, MemberIndex, Milliseconds } from '#common/ids.ts'
+import type { EcdsaSignature, Milliseconds } from '#common/ids.ts'
 import { QbftSession } from '#operator/protocol/qbft/session.ts'
 import { ZERO_ROOT } from '#operator/protocol/qbft/types.ts'
-import { signed, toMessage } from '#test/support/operator/qbft.ts'
+import { member, signed, toMessage } from '#test/support/operator/qbft.ts'
 
-const member = (index: number): MemberIndex => index as MemberIndex
+const VALUE = new Uint8Array([1])
+const ROUND_CHANGE = { type: 'round-change', round: 2, value: ZERO_ROOT } as const
 
 /** The leader of round 1 in a cluster of four. Its signer answers when the test lets it. */
-function leader() {
+function startLeader() {
   const signature = Promise.withResolvers<EcdsaSignature | undefined>()
   const sent: string[] = []
   const rounds: number[] = []
@@ -41,40 +42,60 @@ function leader() {
     onRound: (round) => rounds.push(round),
   })
   session.start({ round: 1, prepared: undefined })
-  const answer = async (given: string | undefined): Promise<void> => {
+  const answerAsSigner = async (given: string | undefined): Promise<void> => {
     signature.resolve(given as EcdsaSignature | undefined)
     await turn()
   }
-  return { session, sent, rounds, answer, timers: () => timers }
+  return { session, sent, rounds, answerAsSigner, countTimers: () => timers }
 }
 
 describe('QbftSession', () => {
   it('sends a statement only when the signer has signed it', async () => {
-    const { session, sent, answer } = leader()
-    session.propose(new Uint8Array([1]))
+    const { session, sent, answerAsSigner } = startLeader()
+    session.propose(VALUE)
     await turn()
     assert.equal(sent.length, 0)
-    await answer('0x01')
+
+    await answerAsSigner('0x01')
+
     assert.deepEqual(sent, ['prepare'])
   })
 
-  it('sends nothing that the signer refuses, or signs after the session is closed', async () => {
-    const refused = leader()
-    const closed = leader()
-    for (const { session } of [refused, closed]) session.propose(new Uint8Array([1]))
-    closed.session.close()
-    await refused.answer(undefined)
-    await closed.answer('0x01')
-    assert.deepEqual([refused.sent, closed.sent, closed.timers()], [[], [], 0])
+  it('does not send a statement that the signer refuses', async () => {
+    const { session, sent, answerAsSigner } = startLeader()
+    session.propose(VALUE)
+
+    await answerAsSigner(undefined)
+
+    assert.deepEqual(sent, [])
+  })
+
+  it('stays idle if a signature arrives after it was closed', async () => {
+    const { session, sent, answerAsSigner, countTimers } = startLeader()
+    session.propose(VALUE)
+    session.close()
+
+    await answerAsSigner('0x01')
+
+    assert.deepEqual(sent, [])
+    assert.equal(countTimers(), 0)
   })
 
   it('requests its input once per round, even if the round’s timer restarts on a quorum', () => {
-    const { session, rounds, timers } = leader()
-    const change = { type: 'round-change', round: 2, value: ZERO_ROOT } as const
-    for (const from of [2, 3]) session.receive(member(from), toMessage(signed(from, change)))
+    const { session, rounds } = startLeader()
+    for (const from of [2, 3]) session.receive(member(from), toMessage(signed(from, ROUND_CHANGE)))
     assert.deepEqual(rounds, [1, 2])
-    session.receive(member(4), toMessage(signed(4, change)))
+
+    session.receive(member(4), toMessage(signed(4, ROUND_CHANGE)))
+
     assert.deepEqual(rounds, [1, 2])
-    assert.equal(timers(), 1)
+  })
+
+  it('keeps only one timer when a quorum moves to the next round', () => {
+    const { session, countTimers } = startLeader()
+
+    for (const from of [2, 3, 4]) session.receive(member(from), toMessage(signed(from, ROUND_CHANGE)))
+
+    assert.equal(countTimers(), 1)
   })
 })
