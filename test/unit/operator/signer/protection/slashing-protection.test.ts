@@ -2,122 +2,118 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
 import { createInterchange } from '#operator/signer/protection/interchange.ts'
-import { createSlashingProtection, type SlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
+import {
+  createSlashingProtection,
+  type SignedAttestation,
+  type SlashingProtection,
+} from '#operator/signer/protection/slashing-protection.ts'
 import { createValidatorKeys } from '#operator/signer/protection/validator-keys.ts'
 import { filledRoot, openTestDatabase, unreserved, withCode } from '#test/support/operator/signer.ts'
 import { fc } from '#test/support/properties.ts'
 
-const key = `0x${'aa'.repeat(48)}` as PublicKey
-const chain = filledRoot(0xcc)
+const KEY = `0x${'aa'.repeat(48)}` as PublicKey
+const OTHER_KEY = `0x${'bb'.repeat(48)}` as PublicKey
+const ROOT = filledRoot(1)
+const OTHER_ROOT = filledRoot(2)
+const CHAIN = filledRoot(0xcc)
 
-const attestation = (source: number, target: number, root = 1) => ({
-  publicKey: key,
+/** Titles write an attestation as "source epoch → target epoch". */
+const attestation = (source: number, target: number, signingRoot = ROOT) => ({
+  publicKey: KEY,
   sourceEpoch: source as Epoch,
   targetEpoch: target as Epoch,
-  signingRoot: filledRoot(root),
+  signingRoot,
 })
-const block = (slot: number, root = 1) => ({ publicKey: key, slot: slot as Slot, signingRoot: filledRoot(root) })
+const block = (slot: number, signingRoot = ROOT) => ({ publicKey: KEY, slot: slot as Slot, signingRoot })
 
-function setUp(test: TestContext) {
+/** Opens an empty database for one test. */
+function setUp(test: TestContext, reservations: Parameters<typeof createSlashingProtection>[1] = unreserved) {
   const database = openTestDatabase(test)
-  const protection = createSlashingProtection(database, unreserved)
+  const protection = createSlashingProtection(database, reservations)
   return { protection, interchange: createInterchange(database, protection, createValidatorKeys(database, protection)) }
 }
 
-const refuses = (
-  protection: SlashingProtection,
-  code: string,
-  [source, target, root]: readonly [number, number, number?],
-) => {
-  const request = attestation(source, target, root)
+/** Asserts that both checking and recording an attestation refuse it by this rule. */
+function assertRefused(protection: SlashingProtection, request: SignedAttestation, rule: string): void {
   const verdict = protection.checkAttestation(request)
-  assert.equal(verdict.kind === 'refused' && verdict.rule, code)
-  assert.throws(() => protection.recordAttestation(request), withCode(code))
+  assert.equal(verdict.kind === 'refused' && verdict.rule, rule)
+  assert.throws(() => protection.recordAttestation(request), withCode(rule))
 }
 
 describe('slashing protection of attestations', () => {
-  it('refuses double, surrounding and surrounded votes and those older than the first', (test) => {
-    const { protection } = setUp(test)
-    protection.recordAttestation(attestation(10, 11))
-    protection.recordAttestation(attestation(11, 20))
-    refuses(protection, 'DOUBLE_VOTE', [11, 20, 2])
-    refuses(protection, 'DOUBLE_VOTE', [12, 20, 2])
-    refuses(protection, 'SURROUNDED_VOTE', [12, 13])
-    refuses(protection, 'SURROUNDING_VOTE', [10, 21])
-    refuses(protection, 'SURROUNDING_VOTE', [9, 12])
-    refuses(protection, 'TARGET_TOO_OLD', [10, 10])
-    refuses(protection, 'SOURCE_AFTER_TARGET', [22, 21])
-    protection.recordAttestation(attestation(11, 20))
-    protection.recordAttestation(attestation(11, 12))
-    protection.recordAttestation(attestation(20, 21))
+  describe('after 10 → 11 and 11 → 20 were signed', () => {
+    function setUpSigned(test: TestContext): SlashingProtection {
+      const { protection } = setUp(test)
+      protection.recordAttestation(attestation(10, 11))
+      protection.recordAttestation(attestation(11, 20))
+      return protection
+    }
+
+    const refused = [
+      ['another root for the same epochs', attestation(11, 20, OTHER_ROOT), 'DOUBLE_VOTE'],
+      ['another source for the same target', attestation(12, 20, OTHER_ROOT), 'DOUBLE_VOTE'],
+      ['a vote that a signed one surrounds', attestation(12, 13), 'SURROUNDED_VOTE'],
+      ['a vote that surrounds the latest one', attestation(10, 21), 'SURROUNDING_VOTE'],
+      ['a vote that surrounds an earlier one', attestation(9, 12), 'SURROUNDING_VOTE'],
+      ['a target before the first signed one', attestation(10, 10), 'TARGET_TOO_OLD'],
+      ['a source after its target', attestation(22, 21), 'SOURCE_AFTER_TARGET'],
+    ] as const
+    for (const [name, request, rule] of refused) {
+      it(`refuses ${name}`, (test) => {
+        const protection = setUpSigned(test)
+
+        assertRefused(protection, request, rule)
+      })
+    }
+
+    for (const [name, request] of [
+      ['the same vote again', attestation(11, 20)],
+      ['a vote between the two that conflicts with neither', attestation(11, 12)],
+      ['the next vote', attestation(20, 21)],
+    ] as const) {
+      it(`allows ${name}, even after it has refused others`, (test) => {
+        const protection = setUpSigned(test)
+        for (const [, other, rule] of refused) assertRefused(protection, other, rule)
+
+        assert.doesNotThrow(() => protection.recordAttestation(request))
+      })
+    }
   })
 
-  it('keeps the records of different keys apart', (test) => {
+  it('allows two keys to sign different roots for the same target', (test) => {
     const { protection } = setUp(test)
     protection.recordAttestation(attestation(1, 2))
-    protection.recordAttestation({ ...attestation(1, 2, 2), publicKey: `0x${'bb'.repeat(48)}` as PublicKey })
-  })
 
-  it('enforces low watermarks, which only rise', (test) => {
-    const { protection } = setUp(test)
-    protection.raiseWatermark(key, { sourceEpoch: 5, targetEpoch: 6, slot: 50 })
-    protection.raiseWatermark(key, { sourceEpoch: 4, targetEpoch: 7, slot: 40 })
-    refuses(protection, 'SOURCE_TOO_OLD', [4, 8])
-    refuses(protection, 'TARGET_TOO_OLD', [5, 7])
-    assert.throws(() => protection.recordBlock(block(50)), withCode('SLOT_TOO_OLD'))
-    protection.recordAttestation(attestation(5, 8))
-    protection.recordBlock(block(51))
-  })
-
-  it('replaces old attestations by a low watermark, key by key, and exports it', (test) => {
-    const { protection, interchange } = setUp(test)
-    const other = `0x${'bb'.repeat(48)}` as PublicKey
-    for (let target = 2; target <= 700; target++)
-      protection.recordAttestation(attestation(target - (target % 2) - 1, target))
-    protection.recordAttestation({ ...attestation(1, 2), publicKey: other })
-    const attestations = (): readonly string[] =>
-      JSON.parse(interchange.export(chain)).data[0].signed_attestations.map(
-        (attestation: { target_epoch: string }) => attestation.target_epoch,
-      )
-    assert.equal(attestations().length, 699)
-    for (let visit = 0; visit < 4; visit++) protection.prune()
-    assert.deepEqual([attestations().length, attestations()[0], attestations()[1]], [513, '188', '189'])
-    refuses(protection, 'TARGET_TOO_OLD', [187, 188])
-    refuses(protection, 'SURROUNDING_VOTE', [186, 701])
-    refuses(protection, 'DOUBLE_VOTE', [187, 189, 2])
-    protection.recordAttestation(attestation(699, 701))
-    protection.recordAttestation({ ...attestation(2, 3), publicKey: other })
+    assert.doesNotThrow(() => protection.recordAttestation({ ...attestation(1, 2, OTHER_ROOT), publicKey: OTHER_KEY }))
   })
 
   it('never allows a slashable pair, for any requests in any order', (test) => {
-    const attestations = fc.array(
-      fc.tuple(fc.integer({ min: 0, max: 8 }), fc.integer({ min: 0, max: 8 }), fc.integer({ min: 1, max: 2 })),
-      {
-        minLength: 30,
-        maxLength: 30,
-      },
-    )
-    const database = openTestDatabase(test)
-    const protection = createSlashingProtection(database, unreserved)
+    const { protection } = setUp(test)
+    const anyEpoch = fc.integer({ min: 0, max: 8 })
+    const anyRequest = fc.tuple(anyEpoch, anyEpoch, fc.constantFrom(ROOT, OTHER_ROOT))
     let run = 0
+
     fc.assert(
-      fc.property(attestations, (requests) => {
+      fc.property(fc.array(anyRequest, { minLength: 30, maxLength: 30 }), (requests) => {
+        // The runs share a database, so each one takes a new key.
         const publicKey = `0x${(++run).toString(16).padStart(96, '0')}` as PublicKey
-        const signed = requests
-          .map(([source, target, root]) => ({ ...attestation(source, target, root), publicKey }))
-          .filter((request) => {
-            const verdict = protection.checkAttestation(request)
-            if (verdict.kind !== 'refused') protection.recordAttestation(request)
-            return verdict.kind !== 'refused'
-          })
+
+        const signed: SignedAttestation[] = []
+        for (const [source, target, root] of requests) {
+          const request = { ...attestation(source, target, root), publicKey }
+          if (protection.checkAttestation(request).kind === 'refused') continue
+          protection.recordAttestation(request)
+          signed.push(request)
+        }
+
+        assert.ok(signed.length > 0)
         for (const a of signed) {
           for (const b of signed) {
-            const double = a.targetEpoch === b.targetEpoch && a.signingRoot !== b.signingRoot
+            const isDouble = a.targetEpoch === b.targetEpoch && a.signingRoot !== b.signingRoot
             const surrounds = a.sourceEpoch < b.sourceEpoch && b.targetEpoch < a.targetEpoch
-            assert.ok(!double && !surrounds, `${JSON.stringify(a)} against ${JSON.stringify(b)}`)
+            assert.ok(!isDouble && !surrounds, `${JSON.stringify(a)} against ${JSON.stringify(b)}`)
           }
         }
-        assert.ok(signed.length > 0)
       }),
       { numRuns: 15 },
     )
@@ -125,135 +121,367 @@ describe('slashing protection of attestations', () => {
 })
 
 describe('slashing protection of blocks', () => {
-  it('demands rising slots, but signs the same root again', (test) => {
+  for (const [name, request, rule] of [
+    ['another block for a signed slot', block(10, OTHER_ROOT), 'DOUBLE_BLOCK'],
+    ['a block for an earlier slot', block(9), 'SLOT_TOO_OLD'],
+  ] as const) {
+    it(`refuses ${name}`, (test) => {
+      const { protection } = setUp(test)
+      protection.recordBlock(block(10))
+
+      assert.throws(() => protection.recordBlock(request), withCode(rule))
+    })
+  }
+
+  for (const [name, request] of [
+    ['the same block again', block(10)],
+    ['a block for a later slot', block(11)],
+  ] as const) {
+    it(`allows ${name}`, (test) => {
+      const { protection } = setUp(test)
+      protection.recordBlock(block(10))
+
+      assert.doesNotThrow(() => protection.recordBlock(request))
+    })
+  }
+
+  it('allows the same block again after a later one', (test) => {
     const { protection } = setUp(test)
     protection.recordBlock(block(10))
-    protection.recordBlock(block(10))
-    assert.throws(() => protection.recordBlock(block(10, 2)), withCode('DOUBLE_BLOCK'))
-    assert.throws(() => protection.recordBlock(block(9)), withCode('SLOT_TOO_OLD'))
     protection.recordBlock(block(11))
+
+    assert.doesNotThrow(() => protection.recordBlock(block(10)))
+  })
+
+  it('does not record a block that it refuses', (test) => {
+    const { protection } = setUp(test)
     protection.recordBlock(block(10))
+
+    assert.throws(() => protection.recordBlock(block(10, OTHER_ROOT)), withCode('DOUBLE_BLOCK'))
+
+    assert.doesNotThrow(() => protection.recordBlock(block(10)))
   })
 })
 
-describe('interchange (EIP-3076)', () => {
-  // The middle of epoch 100.
-  const present = { genesisValidatorsRoot: chain, slot: 3_216 as Slot, slotsPerEpoch: 32 }
-  const fill = (protection: SlashingProtection) => {
-    protection.recordAttestation(attestation(3, 4))
-    protection.recordAttestation(attestation(4, 5, 2))
-    protection.recordBlock(block(30))
+describe('a low watermark that was set twice', () => {
+  function setUpWatermark(test: TestContext): SlashingProtection {
+    const { protection } = setUp(test)
+    protection.raiseWatermark(KEY, { sourceEpoch: 5, targetEpoch: 6, slot: 50 })
+    protection.raiseWatermark(KEY, { sourceEpoch: 4, targetEpoch: 7, slot: 40 })
+    return protection
   }
 
-  it('carries every record over to another database', (test) => {
-    const from = setUp(test)
-    fill(from.protection)
-    const text = from.interchange.export(chain)
-    assert.deepEqual(JSON.parse(text), {
-      metadata: { interchange_format_version: '5', genesis_validators_root: chain },
-      data: [
-        {
-          pubkey: key,
-          signed_blocks: [{ slot: '30', signing_root: filledRoot(1) }],
-          signed_attestations: [
-            { source_epoch: '3', target_epoch: '4', signing_root: filledRoot(1) },
-            { source_epoch: '4', target_epoch: '5', signing_root: filledRoot(2) },
-          ],
-        },
-      ],
+  it('refuses a source below the higher of the two sources', (test) => {
+    const protection = setUpWatermark(test)
+
+    assertRefused(protection, attestation(4, 8), 'SOURCE_TOO_OLD')
+  })
+
+  it('refuses the higher of the two targets', (test) => {
+    const protection = setUpWatermark(test)
+
+    assertRefused(protection, attestation(5, 7), 'TARGET_TOO_OLD')
+  })
+
+  it('refuses the higher of the two slots', (test) => {
+    const protection = setUpWatermark(test)
+
+    assert.throws(() => protection.recordBlock(block(50)), withCode('SLOT_TOO_OLD'))
+  })
+
+  it('allows the higher source with the next target', (test) => {
+    const protection = setUpWatermark(test)
+
+    assert.doesNotThrow(() => protection.recordAttestation(attestation(5, 8)))
+  })
+
+  it('allows the next slot', (test) => {
+    const protection = setUpWatermark(test)
+
+    assert.doesNotThrow(() => protection.recordBlock(block(51)))
+  })
+})
+
+describe('pruning a key with votes for the targets 2 to 700', () => {
+  /** Records 1 → 2, 1 → 3, 3 → 4, 3 → 5 and so on for `KEY`, and only 1 → 2 for `OTHER_KEY`. */
+  function setUpHistory(test: TestContext) {
+    // Reserved epochs save an fsync for each record.
+    const { protection, interchange } = setUp(test, { coversAttestation: () => true })
+    for (let target = 2; target <= 700; target++)
+      protection.recordAttestation(attestation(target - (target % 2) - 1, target))
+    protection.recordAttestation({ ...attestation(1, 2), publicKey: OTHER_KEY })
+    return { protection, interchange }
+  }
+
+  /** Each call prunes one key. Four calls visit both keys, and then the first one again. */
+  function pruneAllKeys(protection: SlashingProtection): void {
+    for (let call = 0; call < 4; call++) protection.prune()
+  }
+
+  const listTargets = (file: string): readonly string[] =>
+    JSON.parse(file).data[0].signed_attestations.map((vote: { target_epoch: string }) => vote.target_epoch)
+
+  it('leaves a low watermark at 188 and the latest 512 votes to export', (test) => {
+    const { protection, interchange } = setUpHistory(test)
+    assert.equal(listTargets(interchange.export(CHAIN)).length, 699)
+
+    pruneAllKeys(protection)
+
+    const [watermark, ...kept] = listTargets(interchange.export(CHAIN))
+    assert.equal(watermark, '188')
+    assert.equal(kept[0], '189')
+    assert.equal(kept.length, 512)
+  })
+
+  for (const [name, request, rule] of [
+    ['a vote for a pruned target', attestation(187, 188), 'TARGET_TOO_OLD'],
+    ['a vote that surrounds the kept ones', attestation(186, 701), 'SURROUNDING_VOTE'],
+    ['another root for the oldest kept target', attestation(187, 189, OTHER_ROOT), 'DOUBLE_VOTE'],
+  ] as const) {
+    it(`refuses ${name} afterwards`, (test) => {
+      const { protection } = setUpHistory(test)
+
+      pruneAllKeys(protection)
+
+      assertRefused(protection, request, rule)
     })
-    const to = setUp(test)
-    to.interchange.import(text, present)
-    assert.equal(to.interchange.export(chain), text)
-    refuses(to.protection, 'DOUBLE_VOTE', [4, 5])
-    refuses(to.protection, 'SURROUNDING_VOTE', [3, 6])
-    assert.equal(to.protection.checkAttestation(attestation(4, 5, 2)).kind, 'repeat')
-    assert.throws(() => to.protection.recordBlock(block(30, 2)), withCode('DOUBLE_BLOCK'))
-    to.protection.recordAttestation(attestation(4, 6))
-  })
+  }
 
-  it('keeps low watermarks and records without a signing root', (test) => {
-    const from = setUp(test)
-    from.protection.raiseWatermark(key, { sourceEpoch: 7, targetEpoch: 8, slot: 80 })
-    const to = setUp(test)
-    to.interchange.import(from.interchange.export(chain), present)
-    refuses(to.protection, 'DOUBLE_VOTE', [7, 8])
-    refuses(to.protection, 'SURROUNDING_VOTE', [6, 9])
-    assert.throws(() => to.protection.recordBlock(block(80)), withCode('DOUBLE_BLOCK'))
-    to.protection.recordAttestation(attestation(7, 9))
-  })
+  for (const [name, request] of [
+    ['the next vote', attestation(699, 701)],
+    ['another key’s vote for a pruned target', { ...attestation(2, 3), publicKey: OTHER_KEY }],
+  ] as const) {
+    it(`allows ${name} afterwards`, (test) => {
+      const { protection } = setUpHistory(test)
 
-  it('treats everything up to the highest record of a pruned file as signed', (test) => {
+      pruneAllKeys(protection)
+
+      assert.doesNotThrow(() => protection.recordAttestation(request))
+    })
+  }
+})
+
+describe('interchange (EIP-3076)', () => {
+  /** The middle of epoch 100. */
+  const NOW = { genesisValidatorsRoot: CHAIN, slot: 3_216 as Slot, slotsPerEpoch: 32 }
+
+  /** Returns the text of an interchange file. By default an entry belongs to `KEY` and has no records. */
+  const createFile = (entries: readonly object[], metadata: object = {}) =>
+    JSON.stringify({
+      metadata: { interchange_format_version: '5', genesis_validators_root: CHAIN, ...metadata },
+      data: entries.map((entry) => ({ pubkey: KEY, signed_blocks: [], signed_attestations: [], ...entry })),
+    })
+  const vote = (source: string, target: string) => ({ source_epoch: source, target_epoch: target })
+
+  function importIntoNewDatabase(test: TestContext, file: string) {
     const { protection, interchange } = setUp(test)
-    const data = [{ pubkey: key, signed_blocks: [], signed_attestations: [{ source_epoch: '9', target_epoch: '10' }] }]
-    interchange.import(
-      JSON.stringify({ metadata: { interchange_format_version: '5', genesis_validators_root: chain }, data }),
-      present,
-    )
-    refuses(protection, 'SURROUNDING_VOTE', [8, 11])
-    refuses(protection, 'TARGET_TOO_OLD', [9, 9])
-    protection.recordAttestation(attestation(9, 11))
-    protection.recordBlock(block(0))
-  })
+    interchange.import(file, NOW)
+    return { protection, interchange }
+  }
 
-  it('imports all records or none', (test) => {
-    const { protection, interchange } = setUp(test)
-    const file = (change: object, entry: object = {}) =>
-      JSON.stringify({
-        metadata: { interchange_format_version: '5', genesis_validators_root: chain, ...change },
+  describe('of the votes 3 → 4 and 4 → 5, and a block in slot 30', () => {
+    function exportRecords(test: TestContext): string {
+      const { protection, interchange } = setUp(test)
+      protection.recordAttestation(attestation(3, 4))
+      protection.recordAttestation(attestation(4, 5, OTHER_ROOT))
+      protection.recordBlock(block(30))
+      return interchange.export(CHAIN)
+    }
+
+    it('exports every record in version 5 of the format', (test) => {
+      const file = exportRecords(test)
+
+      assert.deepEqual(JSON.parse(file), {
+        metadata: { interchange_format_version: '5', genesis_validators_root: CHAIN },
         data: [
           {
-            pubkey: key,
-            signed_blocks: [{ slot: '5' }],
-            signed_attestations: [{ source_epoch: '1', target_epoch: '2' }],
+            pubkey: KEY,
+            signed_blocks: [{ slot: '30', signing_root: ROOT }],
+            signed_attestations: [
+              { source_epoch: '3', target_epoch: '4', signing_root: ROOT },
+              { source_epoch: '4', target_epoch: '5', signing_root: OTHER_ROOT },
+            ],
           },
-          { pubkey: key, signed_blocks: [], signed_attestations: [], ...entry },
         ],
       })
-    const bad = [
-      'no json',
-      file({ interchange_format_version: '4' }),
-      file({}, { pubkey: '0x12' }),
-      file({}, { signed_blocks: [{ slot: '-1' }] }),
-      file({}, { signed_blocks: [{ slot: 5 }] }),
-      file({}, { signed_attestations: [{ source_epoch: '3', target_epoch: '2' }] }),
-      file({}, { signed_attestations: [{ source_epoch: '1', target_epoch: '18446744073709551615' }] }),
-      file({}, { signed_attestations: [{ source_epoch: '1', target_epoch: '2', signing_root: '0x1' }] }),
-    ]
-    for (const text of bad) assert.throws(() => interchange.import(text, present), withCode('BAD_INTERCHANGE'), text)
-    assert.throws(
-      () => interchange.import(file({}), { ...present, genesisValidatorsRoot: filledRoot(1) }),
-      withCode('OTHER_CHAIN'),
-    )
-    assert.deepEqual(JSON.parse(interchange.export(chain)).data, [])
-    protection.recordBlock(block(1))
+    })
+
+    it('exports the same file that it has imported', (test) => {
+      const file = exportRecords(test)
+
+      const { interchange } = importIntoNewDatabase(test, file)
+
+      assert.equal(interchange.export(CHAIN), file)
+    })
+
+    it('refuses another root for an imported target', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportRecords(test))
+
+      assertRefused(protection, attestation(4, 5, ROOT), 'DOUBLE_VOTE')
+    })
+
+    it('refuses a vote that surrounds an imported one', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportRecords(test))
+
+      assertRefused(protection, attestation(3, 6), 'SURROUNDING_VOTE')
+    })
+
+    it('refuses another block for an imported slot', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportRecords(test))
+
+      assert.throws(() => protection.recordBlock(block(30, OTHER_ROOT)), withCode('DOUBLE_BLOCK'))
+    })
+
+    it('recognises an imported vote as a repeat', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportRecords(test))
+
+      assert.equal(protection.checkAttestation(attestation(4, 5, OTHER_ROOT)).kind, 'repeat')
+    })
+
+    it('allows the next vote', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportRecords(test))
+
+      assert.doesNotThrow(() => protection.recordAttestation(attestation(4, 6)))
+    })
   })
 
-  it('refuses a file with a record from the future, which would block its key', (test) => {
-    const { protection, interchange } = setUp(test)
-    const file = (signed_blocks: readonly object[], signed_attestations: readonly object[]) =>
-      JSON.stringify({
-        metadata: { interchange_format_version: '5', genesis_validators_root: chain },
-        data: [{ pubkey: key, signed_blocks, signed_attestations }],
+  describe('of a low watermark at 7 → 8 and slot 80, which becomes records without a signing root', () => {
+    function exportWatermark(test: TestContext): string {
+      const { protection, interchange } = setUp(test)
+      protection.raiseWatermark(KEY, { sourceEpoch: 7, targetEpoch: 8, slot: 80 })
+      return interchange.export(CHAIN)
+    }
+
+    it('refuses a vote for the watermark’s target', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportWatermark(test))
+
+      assertRefused(protection, attestation(7, 8), 'DOUBLE_VOTE')
+    })
+
+    it('refuses a vote that surrounds the watermark', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportWatermark(test))
+
+      assertRefused(protection, attestation(6, 9), 'SURROUNDING_VOTE')
+    })
+
+    it('refuses a block for the watermark’s slot', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportWatermark(test))
+
+      assert.throws(() => protection.recordBlock(block(80)), withCode('DOUBLE_BLOCK'))
+    })
+
+    it('allows the next vote', (test) => {
+      const { protection } = importIntoNewDatabase(test, exportWatermark(test))
+
+      assert.doesNotThrow(() => protection.recordAttestation(attestation(7, 9)))
+    })
+  })
+
+  describe('of a pruned file that has only the vote 9 → 10', () => {
+    const file = createFile([{ signed_attestations: [vote('9', '10')] }])
+
+    it('refuses a vote that surrounds the imported one', (test) => {
+      const { protection } = importIntoNewDatabase(test, file)
+
+      assertRefused(protection, attestation(8, 11), 'SURROUNDING_VOTE')
+    })
+
+    it('refuses an earlier target, although the file has no record of it', (test) => {
+      const { protection } = importIntoNewDatabase(test, file)
+
+      assertRefused(protection, attestation(9, 9), 'TARGET_TOO_OLD')
+    })
+
+    it('allows the next vote', (test) => {
+      const { protection } = importIntoNewDatabase(test, file)
+
+      assert.doesNotThrow(() => protection.recordAttestation(attestation(9, 11)))
+    })
+
+    it('allows a block even for slot 0', (test) => {
+      const { protection } = importIntoNewDatabase(test, file)
+
+      assert.doesNotThrow(() => protection.recordBlock(block(0)))
+    })
+  })
+
+  describe('of a file with a flaw', () => {
+    const validEntry = { signed_blocks: [{ slot: '5' }], signed_attestations: [vote('1', '2')] }
+    const afterValidEntry = (entry: object) => createFile([validEntry, entry])
+
+    /** Asserts that the database is empty, and allows what the records of `validEntry` would forbid. */
+    function assertNothingImported({ protection, interchange }: ReturnType<typeof setUp>): void {
+      assert.deepEqual(JSON.parse(interchange.export(CHAIN)).data, [])
+      assert.doesNotThrow(() => protection.recordBlock(block(1)))
+      assert.doesNotThrow(() => protection.recordAttestation(attestation(1, 2)))
+    }
+
+    for (const [flaw, file] of Object.entries({
+      'the file is not JSON': 'no json',
+      'the format has another version': createFile([validEntry], { interchange_format_version: '4' }),
+      'a public key is too short': afterValidEntry({ pubkey: '0x12' }),
+      'a slot is negative': afterValidEntry({ signed_blocks: [{ slot: '-1' }] }),
+      'a slot is not a string': afterValidEntry({ signed_blocks: [{ slot: 5 }] }),
+      'a source is after its target': afterValidEntry({ signed_attestations: [vote('3', '2')] }),
+      'a target is 2^64 − 1': afterValidEntry({ signed_attestations: [vote('1', '18446744073709551615')] }),
+      'a signing root is too short': afterValidEntry({
+        signed_attestations: [{ ...vote('1', '2'), signing_root: '0x1' }],
+      }),
+    })) {
+      it(`imports nothing if ${flaw}`, (test) => {
+        const { protection, interchange } = setUp(test)
+
+        assert.throws(() => interchange.import(file, NOW), withCode('BAD_INTERCHANGE'))
+
+        assertNothingImported({ protection, interchange })
       })
-    const past = [{ source_epoch: '1', target_epoch: '2' }]
-    for (const number of ['102', '4503599627370496', '9007199254740992', '9999999999999999']) {
-      for (const source_epoch of ['3', number]) {
-        const text = file([], [...past, { source_epoch, target_epoch: number }])
-        assert.throws(() => interchange.import(text, present), withCode('NOT_YET_SIGNED'), text)
+    }
+
+    it('imports nothing if the file belongs to another chain', (test) => {
+      const { protection, interchange } = setUp(test)
+      const otherChain = { ...NOW, genesisValidatorsRoot: filledRoot(1) }
+
+      assert.throws(() => interchange.import(createFile([validEntry]), otherChain), withCode('OTHER_CHAIN'))
+
+      assertNothingImported({ protection, interchange })
+    })
+
+    // A record from the future would block its key until then. The large numbers lie around 2^53, where JavaScript's
+    // numbers stop being exact.
+    for (const target of ['102', '4503599627370496', '9007199254740992', '9999999999999999']) {
+      for (const source of ['3', target]) {
+        it(`imports nothing in epoch 100 if the file has the future vote ${source} → ${target}`, (test) => {
+          const { protection, interchange } = setUp(test)
+          const file = createFile([{ signed_attestations: [vote('1', '2'), vote(source, target)] }])
+
+          assert.throws(() => interchange.import(file, NOW), withCode('NOT_YET_SIGNED'))
+
+          assertNothingImported({ protection, interchange })
+        })
       }
     }
+
     for (const slot of ['3264', '9007199254740992']) {
-      assert.throws(
-        () => interchange.import(file([{ slot: '5' }, { slot }], past), present),
-        withCode('NOT_YET_SIGNED'),
-        slot,
-      )
+      it(`imports nothing in epoch 100 if the file has a block for the future slot ${slot}`, (test) => {
+        const { protection, interchange } = setUp(test)
+        const file = createFile([{ ...validEntry, signed_blocks: [{ slot: '5' }, { slot }] }])
+
+        assert.throws(() => interchange.import(file, NOW), withCode('NOT_YET_SIGNED'))
+
+        assertNothingImported({ protection, interchange })
+      })
     }
-    assert.deepEqual(JSON.parse(interchange.export(chain)).data, [])
+  })
+
+  it('imports records up to the end of the next epoch, because the local clock may be slow', (test) => {
+    const { protection, interchange } = setUp(test)
     protection.recordAttestation(attestation(1, 2))
-    // A clock that is an epoch slow.
-    interchange.import(file([{ slot: '3263' }], [{ source_epoch: '100', target_epoch: '101' }]), present)
-    assert.equal(JSON.parse(interchange.export(chain)).data.length, 1)
+    const file = createFile([{ signed_blocks: [{ slot: '3263' }], signed_attestations: [vote('100', '101')] }])
+
+    interchange.import(file, NOW)
+
+    const { data } = JSON.parse(interchange.export(CHAIN))
+    assert.equal(data.length, 1)
+    assert.deepEqual(data[0].signed_blocks, [{ slot: '3263' }])
   })
 })
