@@ -2,21 +2,25 @@ import assert from 'node:assert/strict'
 import { network } from 'hardhat'
 import { Keeper } from '#upkeep/rescue/keeper.ts'
 import { createLastResort } from '#upkeep/rescue/last-resort.ts'
+import type { PoolTaskContext } from '#upkeep/task.ts'
 import { exitAll } from '#upkeep/tasks/wind-down.ts'
-import { type Network, type Period, SMALL, startNetwork } from '../support/network/network.ts'
+import { type Network, SMALL, startNetwork } from '../support/network/network.ts'
 import { createUpkeep, type Upkeep } from '../support/network/upkeep.ts'
 
 const ETH = 10n ** 18n
+
+/** The rescue works for the first withdrawal request. Later requests stand for those of other stakers. */
+const OWN_REQUESTS = { first: 1n, last: 1n }
+
 const DATE = String.raw`in about \d+ \w+, on 20\d\d-\d\d-\d\d \d\d:\d\d UTC$`
-const dated = (words: string) => new RegExp(`${words}: ${DATE}`)
+const withDate = (reason: string) => new RegExp(`${reason}: ${DATE}`)
 
 describe('The rescue of a staker without any operator', function () {
   this.timeout(300_000)
   let net: Network
   let upkeep: Upkeep
   let keeper: Keeper
-  /** Without pools, with ten pools in the entry queue, and with ten pools that can give ETH. */
-  const restore = { empty: async () => {}, queued: async () => {}, active: async () => {} }
+  let restoreWithoutPools: () => Promise<void>
 
   before(async () => {
     net = await startNetwork(await network.create(), {
@@ -24,151 +28,346 @@ describe('The rescue of a staker without any operator', function () {
       rules: { entryQueueDays: 10 },
     })
     await net.launch({ producers: 12 })
-    restore.empty = await net.save()
+    restoreWithoutPools = await net.save()
   })
 
-  async function begin(): Promise<void> {
+  /** Restores a saved chain, and starts a rescue that remembers nothing of earlier tests. */
+  async function startFrom(restore: () => Promise<void>): Promise<void> {
+    await restore()
     upkeep = await createUpkeep(net)
     keeper = new Keeper(createLastResort({ mayDeclareWindDown: true, progress: { onWaiting: assert.fail } }))
   }
 
-  /** Lets time pass, and then looks at the network until nothing more is sent. Returns what was sent, and the last sentence. */
-  async function rescue(period?: Period) {
-    if (period !== undefined) await net.wait(period)
-    const first = upkeep.sent.length
-    let message: string | undefined
-    for (
-      let known = -1;
-      known < upkeep.sent.length;
-      message = await keeper.advance(await upkeep.work(), { first: 1n, last: 1n })
-    ) {
-      known = upkeep.sent.length
-    }
-    return { methods: upkeep.sent.slice(first).map(({ method }) => method), message: message ?? '' }
+  /**
+   * Runs the rescue until it has nothing more to send. Returns the contract methods that it called, and what it tells
+   * the staker that it waits for.
+   */
+  async function rescue(overrides: Partial<PoolTaskContext> = {}) {
+    const sentAtStart = upkeep.sent.length
+    let sentBeforeStep: number
+    let waitsFor: string | undefined
+    do {
+      sentBeforeStep = upkeep.sent.length
+      waitsFor = await keeper.advance({ ...(await upkeep.work()), ...overrides }, OWN_REQUESTS)
+    } while (upkeep.sent.length > sentBeforeStep)
+
+    return { calls: upkeep.sent.slice(sentAtStart).map(({ method }) => method), waitsFor: waitsFor ?? '' }
   }
 
-  async function expect(period: Period | undefined, methods: readonly string[], message: RegExp): Promise<void> {
-    const outcome = await rescue(period)
-    assert.deepEqual(outcome.methods, methods)
-    assert.match(outcome.message, message)
+  /** Asserts that the staker's request is paid, and that the rescue waits for nothing more. */
+  async function assertPaid({ waitsFor }: { readonly waitsFor: string }): Promise<void> {
+    assert.equal(waitsFor, '')
+    assert.equal((await net.withdrawalQueue.request(OWN_REQUESTS.first)).isPaid, true)
   }
 
-  async function expectPaid(period: Period, methods: readonly string[]): Promise<void> {
-    await expect(period, methods, /^$/)
-    assert.equal((await net.withdrawalQueue.request(1)).isPaid, true)
-  }
-
-  describe('before there are pools', () => {
+  describe('with 50 ETH staked and no pool yet', () => {
     beforeEach(async () => {
-      await restore.empty()
+      await startFrom(restoreWithoutPools)
       await net.stake(50n * ETH)
-      await begin()
     })
 
-    it('waits for `minRequestAge`, and gets all but the exit fee', async () => {
+    it('waits while the request is younger than `minRequestAge`', async () => {
       await net.request()
-      await expect(undefined, [], dated('nobody outruns a slashing'))
-      await expectPaid({ epochs: 10 }, ['takeSnapshot', 'proveBalances'])
+
+      const outcome = await rescue()
+
+      assert.deepEqual(outcome.calls, [])
+      assert.match(outcome.waitsFor, withDate('nobody outruns a slashing'))
+    })
+
+    it('gets all but the exit fee of 0.05 % after `minRequestAge`', async () => {
+      await net.request()
+      await rescue()
+      await net.wait({ epochs: 10 })
+
+      const outcome = await rescue()
+
+      assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+      await assertPaid(outcome)
       assert.equal((await net.withdrawalQueue.request(1)).claimable, (50n * ETH * 9_995n) / 10_000n)
     })
 
-    it('lets a pool expire whose ETH is set aside', async () => {
+    it('waits while the ETH is set aside for a pool that may still deposit', async () => {
       await net.requestPool()
       await net.request()
-      await expect({ days: 6 }, [], dated('unless the pool deposits'))
-      await expectPaid({ days: 1.1 }, ['expire', 'takeSnapshot', 'proveBalances'])
+      await net.wait({ days: 6 })
+
+      const outcome = await rescue()
+
+      assert.deepEqual(outcome.calls, [])
+      assert.match(outcome.waitsFor, withDate('unless the pool deposits'))
+    })
+
+    it('gets paid by letting a pool expire that has not deposited in time', async () => {
+      await net.requestPool()
+      await net.request()
+      await net.wait({ days: 6 })
+      await rescue()
+      await net.wait({ days: 1.1 })
+
+      const outcome = await rescue()
+
+      assert.deepEqual(outcome.calls, ['expire', 'takeSnapshot', 'proveBalances'])
+      await assertPaid(outcome)
     })
   })
 
-  describe('with pools', () => {
+  describe('with ten pools', () => {
+    let poolIds: readonly number[]
+    let restoreQueuedPools: () => Promise<void>
+
     before(async () => {
-      await restore.empty()
-      const poolIds = await net.launch({ pools: 10, isActive: false })
-      restore.queued = await net.save()
-      await net.activate(poolIds)
-      restore.active = await net.save()
-    })
-    beforeEach(async () => {
-      await restore.active()
-      await begin()
-    })
-    // A snapshot of the chain is void once an older one is restored. So the test of the queue comes last.
-
-    it('asks no pool for newer requests of others, and shows the exit so that no second pool is asked', async () => {
-      for (const ether of [80n, 700n]) await net.request(ether * ETH)
-      await expect(undefined, ['withdrawFromPools', 'report'], dated('from the beacon chain'))
-      assert.deepEqual((await rescue({ epochs: 230 })).methods, [])
-      await expectPaid({ days: 10 }, ['takeSnapshot', 'proveBalances'])
+      await restoreWithoutPools()
+      poolIds = await net.launch({ pools: 10, isActive: false })
+      restoreQueuedPools = await net.save()
     })
 
-    it('reports pools that exit only if they stand before all that can give', async () => {
-      const exit = async (last: number) => {
-        for (let poolId = 1; poolId <= last; poolId++) net.beacon.exit(await net.pools.publicKey(poolId))
+    describe('that have ten days in the entry queue ahead', () => {
+      /** Lets 11.5 days pass, in which the rescue finds the pools first queued and then too young to give ETH. */
+      async function waitUntilPoolsAreOldEnough(): Promise<void> {
+        await net.wait({ days: 1 })
+        await rescue()
+        await net.wait({ days: 9.5 })
+        await rescue()
+        await net.wait({ days: 1 })
+      }
+
+      beforeEach(async () => {
+        await startFrom(restoreQueuedPools)
         await net.request(10n * ETH)
-        return (await rescue()).methods
-      }
-      assert.deepEqual(await exit(3), ['withdrawFromPools'])
-      await restore.active()
-      await begin()
-      assert.deepEqual(await exit(9), [...Array(8).fill('report'), 'withdrawFromPools'])
+      })
+
+      it('waits for the entry queue', async () => {
+        await net.wait({ days: 1 })
+
+        const outcome = await rescue()
+
+        assert.deepEqual(outcome.calls, [])
+        assert.match(outcome.waitsFor, /entry queue, which can take months; if no ETH is on its way by 20/)
+      })
+
+      it('waits after the queue until a pool is old enough to give ETH', async () => {
+        await net.wait({ days: 10.5 })
+
+        const outcome = await rescue()
+
+        assert.deepEqual(outcome.calls, [])
+        assert.match(outcome.waitsFor, withDate('old enough to give ETH'))
+      })
+
+      it('reports only the one pool that it asks for ETH', async () => {
+        await waitUntilPoolsAreOldEnough()
+
+        const outcome = await rescue()
+
+        assert.deepEqual(outcome.calls, ['report', 'withdrawFromPools'])
+        assert.match(outcome.waitsFor, /next epoch/)
+      })
+
+      it('confirms the pool’s withdrawal in the next epoch', async () => {
+        await net.wait({ days: 11.5 })
+        await rescue()
+        await net.wait({ epochs: 1 })
+
+        const outcome = await rescue()
+
+        assert.deepEqual(outcome.calls, ['confirmWithdrawal'])
+        assert.match(outcome.waitsFor, withDate('from the beacon chain'))
+      })
+
+      it('reports the other nine pools only for the balance proof that pays the request', async () => {
+        await waitUntilPoolsAreOldEnough()
+        await rescue()
+        await net.wait({ epochs: 1 })
+        await rescue()
+        await net.wait({ days: 1.5 })
+
+        const outcome = await rescue()
+
+        assert.deepEqual(outcome.calls, ['takeSnapshot', ...Array(9).fill('report'), 'proveBalances'])
+        await assertPaid(outcome)
+      })
     })
 
-    it('reports an isolated slashing, proves the vector, and is paid without a pause', async () => {
-      await net.stake(10n * ETH)
-      net.beacon.slash(await net.pools.publicKey(1))
-      await net.request(5n * ETH)
-      await expectPaid({ epochs: 11 }, ['report', 'takeSnapshot', 'proveSlashings', 'proveBalances'])
-    })
+    describe('that are active', () => {
+      let restoreActivePools: () => Promise<void>
 
-    it('waits for the end of a slashing pause, and names its date', async () => {
-      await net.stake(10n * ETH)
-      net.beacon.slashStrangers(0.02)
-      for (const poolId of [1, 2, 3]) net.beacon.slash(await net.pools.publicKey(poolId))
-      await net.request(5n * ETH)
-      await net.reportAll()
-      await net.proveBalances()
-      await expect({ days: 18 }, [], dated('before their penalties are proven'))
-      await expectPaid({ days: 0.3 }, ['takeSnapshot', 'proveBalances'])
-    })
+      before(async () => {
+        await restoreQueuedPools()
+        await net.activate(poolIds)
+        restoreActivePools = await net.save()
+      })
 
-    it('ends the network after `unpaidAfter`, if no pool can be asked', async () => {
-      await net.request(10n * ETH)
-      const { work } = upkeep
-      // The fee of EIP-7002 stays above what the rescue pays.
-      upkeep = { ...upkeep, work: async () => ({ ...(await work()), maxExitFee: 0n }) }
-      await expect(
-        { days: 199 },
-        [],
-        /fee for one more is too high; if no ETH is on its way by 20.* UTC, anybody can wind the network down/,
-      )
-      assert.deepEqual((await rescue({ days: 1 })).methods, ['declare'])
-      await exitAll(await work())
-      await net.ethereum.mine()
-      assert.ok([...net.beacon.validators.values()].every(({ exit }) => Number.isFinite(exit)))
-    })
+      beforeEach(() => startFrom(restoreActivePools))
 
-    it('does not end a network that nobody has proven for a month if its proof is refused for a passing reason', async () => {
-      await net.stake(10n * ETH)
-      await net.request(5n * ETH)
-      await net.wait({ days: 30 })
-      for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch'] as const) {
-        const context = await (await createUpkeep(net)).work()
-        const send: typeof context.send = async (call) =>
-          call.method === 'proveBalances' ? { status: 'refused', error, args: {} } : context.send(call)
-        await keeper.advance({ ...context, send }, { first: 1n, last: 1n })
-        assert.equal(await net.stakingPool.isWoundDown(), false, error)
-      }
-    })
+      describe('if its request needs one pool to exit, and a newer request needs many more', () => {
+        beforeEach(async () => {
+          await net.request(80n * ETH)
+          await net.request(700n * ETH)
+        })
 
-    it('waits for the entry queue, gives a pool its index, and reports the others only for its balance proof', async () => {
-      await restore.queued()
-      await begin()
-      await net.request(10n * ETH)
-      await expect({ days: 1 }, [], /entry queue, which can take months; if no ETH is on its way by 20/)
-      await expect({ days: 9.5 }, [], dated('old enough to give ETH'))
-      await expect({ days: 1 }, ['report', 'withdrawFromPools'], /next epoch/)
-      await expect({ epochs: 1 }, ['confirmWithdrawal'], dated('from the beacon chain'))
-      await expectPaid({ days: 1.5 }, ['takeSnapshot', ...Array(9).fill('report'), 'proveBalances'])
+        it('makes only one pool exit', async () => {
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, ['withdrawFromPools', 'report'])
+          assert.match(outcome.waitsFor, withDate('from the beacon chain'))
+        })
+
+        it('asks no second pool while that exit is under way', async () => {
+          await rescue()
+          await net.wait({ epochs: 230 })
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, [])
+        })
+
+        it('gets paid once the ETH of that exit has arrived', async () => {
+          await rescue()
+          await net.wait({ epochs: 230 })
+          await rescue()
+          await net.wait({ days: 10 })
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+          await assertPaid(outcome)
+        })
+      })
+
+      describe('if pools exit without the contracts knowing', () => {
+        async function exitFirstPools(count: number): Promise<void> {
+          for (let poolId = 1; poolId <= count; poolId++) net.beacon.exit(await net.pools.publicKey(poolId))
+        }
+
+        it('reports no exit while it can ask another pool', async () => {
+          await exitFirstPools(3)
+          await net.request(10n * ETH)
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, ['withdrawFromPools'])
+        })
+
+        it('reports the exits if they fill the first eight places of the withdrawal order', async () => {
+          await exitFirstPools(9)
+          await net.request(10n * ETH)
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, [...Array(8).fill('report'), 'withdrawFromPools'])
+        })
+      })
+
+      describe('after an isolated slashing', () => {
+        beforeEach(async () => {
+          await net.stake(10n * ETH)
+          net.beacon.slash(await net.pools.publicKey(1))
+          await net.request(5n * ETH)
+        })
+
+        it('gets paid without a pause, by proving how little stake was slashed', async () => {
+          await net.wait({ epochs: 11 })
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, ['report', 'takeSnapshot', 'proveSlashings', 'proveBalances'])
+          await assertPaid(outcome)
+        })
+      })
+
+      describe('after a mass slashing has paused payments', () => {
+        beforeEach(async () => {
+          await net.stake(10n * ETH)
+          net.beacon.slashStrangers(0.02)
+          for (const poolId of [1, 2, 3]) net.beacon.slash(await net.pools.publicKey(poolId))
+          await net.request(5n * ETH)
+          await net.reportAll()
+          await net.proveBalances()
+        })
+
+        it('waits for the date on which the pause ends', async () => {
+          await net.wait({ days: 18 })
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, [])
+          assert.match(outcome.waitsFor, withDate('before their penalties are proven'))
+        })
+
+        it('gets paid after that date', async () => {
+          await net.wait({ days: 18 })
+          await rescue()
+          await net.wait({ days: 0.3 })
+
+          const outcome = await rescue()
+
+          assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+          await assertPaid(outcome)
+        })
+      })
+
+      describe('if the fee for asking a pool (EIP-7002) has been too high for 199 days', () => {
+        const PAYS_NO_FEE = { maxExitFee: 0n }
+
+        beforeEach(async () => {
+          await net.request(10n * ETH)
+          await net.wait({ days: 199 })
+        })
+
+        it('waits for the date from which anybody can wind the network down', async () => {
+          const outcome = await rescue(PAYS_NO_FEE)
+
+          assert.deepEqual(outcome.calls, [])
+          assert.match(
+            outcome.waitsFor,
+            /fee for one more is too high; if no ETH is on its way by 20.* UTC, anybody can wind the network down/,
+          )
+        })
+
+        it('winds the network down after the 200 days of `unpaidAfter`', async () => {
+          await rescue(PAYS_NO_FEE)
+          await net.wait({ days: 1 })
+
+          const outcome = await rescue(PAYS_NO_FEE)
+
+          assert.deepEqual(outcome.calls, ['declare'])
+        })
+
+        it('can make all validators exit after the wind-down, once it can pay the fee', async () => {
+          await net.wait({ days: 1 })
+          await rescue(PAYS_NO_FEE)
+
+          await exitAll(await upkeep.work())
+          await net.ethereum.mine()
+
+          assert.ok([...net.beacon.validators.values()].every(({ exit }) => Number.isFinite(exit)))
+        })
+      })
+
+      describe('if nobody has proven the balances for a month', () => {
+        beforeEach(async () => {
+          await net.stake(10n * ETH)
+          await net.request(5n * ETH)
+          await net.wait({ days: 30 })
+        })
+
+        for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch'] as const) {
+          it(`does not wind the network down if its proof fails with the temporary error ${error}`, async () => {
+            let wasRefused = false
+            const send: PoolTaskContext['send'] = async (call) => {
+              if (call.method !== 'proveBalances') return upkeep.contracts.send(call)
+              wasRefused = true
+              return { status: 'refused', error, args: {} }
+            }
+
+            await rescue({ send })
+
+            assert.ok(wasRefused)
+            assert.equal(await net.stakingPool.isWoundDown(), false)
+          })
+        }
+      })
     })
   })
 })

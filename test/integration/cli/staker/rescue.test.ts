@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, describe, it } from 'node:test'
+import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { toQuantity } from 'ethers'
+import { type BaseWallet, toQuantity } from 'ethers'
 import { deposit, requestWithdrawal } from '#client/actions.ts'
-import { encodeCall, getInterface } from '#client/contracts.ts'
+import { encodeCall } from '#client/contracts.ts'
 import { getMovements } from '#client/history.ts'
-import { type BlockView, getLatestView, MAX_CONCURRENT_READS, openNetwork } from '#client/network.ts'
+import { type BlockView, getLatestView, MAX_CONCURRENT_READS, type Network, openNetwork } from '#client/network.ts'
 import { dropDust, getOverview, getWithdrawalRequests } from '#client/queries.ts'
 import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { type ActiveNetwork, ETH, startActiveNetwork } from '#test/support/browser/active-network.ts'
@@ -17,59 +17,101 @@ import { advance, needsNewRequest } from '#upkeep/rescue/rescue.ts'
 import { readOpenRequests } from '#upkeep/staker/requests.ts'
 import type { PoolTaskContext } from '#upkeep/task.ts'
 
-describe('a rescue', () => {
-  const home = mkdtempSync(join(tmpdir(), 'openpools-home-'))
-  let chain: ActiveNetwork
-  before(async () => {
-    chain = await startActiveNetwork()
-  })
-  after(() => {
-    chain?.close()
-    rmSync(home, { recursive: true })
-  })
+const home = mkdtempSync(join(tmpdir(), 'openpools-home-'))
+let chain: ActiveNetwork
+let network: Network
 
-  it('does no work for requests that somebody else transfers to the account while it runs', async () => {
-    const network = await openNetwork(chain.provider, chain.addresses.registry)
+before(async () => {
+  chain = await startActiveNetwork()
+  network = await openNetwork(chain.provider, chain.addresses.registry)
+})
+
+after(() => {
+  chain?.close()
+  rmSync(home, { recursive: true })
+})
+
+/** Returns a new account that has staked this amount in wei, and has 1 ETH left for gas. */
+async function createStaker(amount: bigint): Promise<BaseWallet> {
+  const staker = await chain.createUser(amount + ETH)
+  await staker.sendTransaction(deposit(network, amount))
+  return staker
+}
+
+/** Lets a stranger create withdrawal requests of these amounts in wei for `owner`, who cannot refuse them. */
+async function giveRequests(owner: BaseWallet, amounts: readonly bigint[]): Promise<void> {
+  const stranger = await createStaker(ETH)
+  const data = encodeCall('withdrawalQueue', 'requestWithdrawals', [amounts, owner.address])
+  await stranger.sendTransaction({ to: network.addresses.withdrawalQueue, data })
+}
+
+describe('a running rescue, for an account with two open requests', () => {
+  async function setUp() {
     const staker = await chain.createUser(ETH)
-    const stranger = await chain.createUser(2n * ETH)
-    await stranger.sendTransaction(deposit(network, ETH))
-    const data = getInterface('withdrawalQueue').encodeFunctionData('requestWithdrawals', [
-      [ETH / 100n, ETH / 100n],
-      staker.address,
-    ])
-    await stranger.sendTransaction({ to: chain.addresses.withdrawalQueue, data })
+    await giveRequests(staker, [ETH / 100n, ETH / 100n])
     const account = { network, address: staker.address, send: () => assert.fail('nothing can be claimed') }
-    const [own = 0n, given] = (await readOpenRequests(account)).map(({ id }) => id)
-    assert.ok(given !== undefined)
+    const [firstId, secondId] = (await readOpenRequests(account)).map(({ id }) => id)
+    assert.ok(firstId !== undefined && secondId !== undefined)
 
-    const calls: unknown[] = []
-    const keeper = { advance: async (_: PoolTaskContext, requests: unknown) => void calls.push(requests) }
+    const workedFor: unknown[] = []
+    const keeper = { advance: async (_: PoolTaskContext, requests: unknown) => void workedFor.push(requests) }
     const progress = { onSent() {}, onWaiting() {} }
-    const round = (...ids: bigint[]) => advance(account, {} as PoolTaskContext, { ids: new Set(ids), keeper, progress })
-    assert.deepEqual([(await round(own)).isOver, (await round()).isOver], [false, true])
-    assert.deepEqual(calls, [{ first: own, last: own }])
+    const advanceRescueOf = (ids: readonly bigint[]) =>
+      advance(account, {} as PoolTaskContext, { ids: new Set(ids), keeper, progress })
+    return { firstId, workedFor, advanceRescueOf }
+  }
+
+  it('works only for the request that it was started for', async () => {
+    const { firstId, workedFor, advanceRescueOf } = await setUp()
+
+    const { isOver } = await advanceRescueOf([firstId])
+
+    assert.equal(isOver, false)
+    assert.deepEqual(workedFor, [{ first: firstId, last: firstId }])
   })
 
-  it('is not misled by dust and by transfers of nothing, and neither are the page and the tax file', async () => {
-    const network = await openNetwork(chain.provider, chain.addresses.registry)
-    const { stakingPool, withdrawalQueue } = network.addresses
-    const staker = await chain.createUser(3n * ETH)
-    const stranger = await chain.createUser(2n * ETH)
-    await staker.sendTransaction(deposit(network, 2n * ETH))
-    await stranger.sendTransaction(deposit(network, ETH))
-    const dust = Array.from({ length: 60 }, () => 2n * network.minRequest)
-    const gift = encodeCall('withdrawalQueue', 'requestWithdrawals', [dust, staker.address])
-    for (const data of [gift, gift]) await stranger.sendTransaction({ to: withdrawalQueue, data })
-    const nothing = encodeCall('stakingPool', 'transferFrom', [withdrawalQueue, staker.address, 0n])
-    await stranger.sendTransaction({ to: stakingPool, data: nothing })
+  it('ends without any work if it was started for neither request', async () => {
+    const { workedFor, advanceRescueOf } = await setUp()
 
+    const { isOver } = await advanceRescueOf([])
+
+    assert.equal(isOver, true)
+    assert.deepEqual(workedFor, [])
+  })
+})
+
+describe('after strangers have sent a staker 120 dust requests and a transfer of nothing', () => {
+  let staker: BaseWallet
+
+  before(async () => {
+    const { stakingPool, withdrawalQueue } = network.addresses
+    staker = await createStaker(2n * ETH)
+
+    const dust = Array.from({ length: 60 }, () => 2n * network.minRequest)
+    await giveRequests(staker, dust)
+    await giveRequests(staker, dust)
+
+    const stranger = await chain.createUser(ETH)
+    const data = encodeCall('stakingPool', 'transferFrom', [withdrawalQueue, staker.address, 0n])
+    await stranger.sendTransaction({ to: stakingPool, data })
+  })
+
+  it('a rescue of 1 ETH still makes a request of its own', async () => {
     const open = await readOpenRequests({ network, address: staker.address })
     assert.equal(open.length, 120)
-    assert.equal(needsNewRequest(network, { amount: ETH, held: 2n * ETH, open }), true)
-    const movements = await getMovements(network, await getLatestView(network), staker.address)
-    assert.equal(movements.length, 1)
 
-    await staker.sendTransaction(requestWithdrawal(network, ETH))
+    const isNeeded = needsNewRequest(network, { amount: ETH, held: 2n * ETH, open })
+
+    assert.equal(isNeeded, true)
+  })
+
+  it('the tax file lists only the staker’s deposit', async () => {
+    const movements = await getMovements(network, await getLatestView(network), staker.address)
+
+    assert.equal(movements.length, 1)
+  })
+
+  it('the staking page limits how many requests it reads at once', async () => {
     const view = await getLatestView(network)
     const overview = await getOverview(network, view)
     let inFlight = 0
@@ -78,62 +120,87 @@ describe('a rescue', () => {
       maxInFlight = Math.max(maxInFlight, ++inFlight)
       return view.read(contract, method, ...args).finally(() => inFlight--)
     }
-    const shown = await getWithdrawalRequests({ ...view, read }, overview, staker.address, 100)
+
+    await getWithdrawalRequests({ ...view, read }, overview, staker.address, 100)
+
     assert.equal(maxInFlight, MAX_CONCURRENT_READS)
+  })
+
+  it('the staking page shows only the staker’s own request, even with room for just 100', async (t) => {
+    const restoreChain = await chain.save()
+    t.after(restoreChain)
+    await staker.sendTransaction(requestWithdrawal(network, ETH))
+    const view = await getLatestView(network)
+    const overview = await getOverview(network, view)
+
+    const shown = dropDust(network, await getWithdrawalRequests(view, overview, staker.address, 100))
+
     assert.deepEqual(
-      dropDust(network, shown).map(({ id }) => id),
+      shown.map(({ id }) => id),
       [overview.lastRequestId],
     )
   })
+})
 
-  it('warns if an interrupted run has left a transaction, as every command of a staker does', async (t) => {
-    const { provider, rpcUrl, addresses } = chain
-    const staker = await chain.createUser(3n * ETH)
-    const keyFile = join(home, 'interrupted-key')
+describe('openpools rescue, after an earlier transaction of the account', () => {
+  const mine = () => chain.provider.send('evm_mine', [])
+
+  /** Keeps transactions pending until the test calls `mine`. Restores the chain when the test ends. */
+  async function stopMining(t: TestContext): Promise<void> {
+    const restoreChain = await chain.save()
+    await chain.provider.send('evm_setAutomine', [false])
+    t.after(async () => {
+      await restoreChain()
+      await chain.provider.send('evm_setAutomine', [true])
+    })
+  }
+
+  /** Starts the command, and waits until it has looked for pending transactions or has ended. */
+  async function startRescue(t: TestContext, staker: BaseWallet, flags: readonly string[] = []) {
+    const keyFile = join(home, staker.address)
     writeFileSync(keyFile, staker.privateKey)
-    await provider.send('evm_setAutomine', [false])
-    t.after(() => provider.send('evm_setAutomine', [true]))
-    await staker.sendTransaction(deposit(await openNetwork(provider, addresses.registry), ETH))
+
     const hasLooked = Promise.withResolvers<void>()
-    const proxy = createFaultyProxy(rpcUrl, (method) => void (method === 'txpool_contentFrom' && hasLooked.resolve()))
+    const proxy = createFaultyProxy(
+      chain.rpcUrl,
+      (method) => void (method === 'txpool_contentFrom' && hasLooked.resolve()),
+    )
     await proxy.start()
     t.after(() => proxy.stop())
-    const nodes = ['--rpc-url', proxy.url, '--beacon-url', 'http://127.0.0.1:9', '--registry', addresses.registry]
-    const run = () => openpools(['rescue', '--key-file', keyFile, ...nodes], { HOME: home })
-    const ended = run()
+
+    const nodes = ['--rpc-url', proxy.url, '--beacon-url', 'http://127.0.0.1:9', '--registry', chain.addresses.registry]
+    const ended = openpools(['rescue', ...flags, '--key-file', keyFile, ...nodes], { HOME: home })
     await Promise.race([hasLooked.promise, ended])
-    await provider.send('evm_mine', [])
-    assert.match((await ended).stderr, /An earlier transaction.*add --yes/s)
-    assert.doesNotMatch((await run()).stderr, /An earlier transaction/)
+    return { ended }
+  }
+
+  it('warns only in the run that finds the transaction still pending', async (t) => {
+    await stopMining(t)
+    const staker = await chain.createUser(3n * ETH)
+    await staker.sendTransaction(deposit(network, ETH))
+
+    const firstRun = await startRescue(t, staker)
+    await mine()
+    await firstRun.ended
+    const secondRun = await startRescue(t, staker)
+
+    assert.match((await firstRun.ended).stderr, /An earlier transaction.*add --yes/s)
+    assert.doesNotMatch((await secondRun.ended).stderr, /An earlier transaction/)
   })
 
-  it('names an older transaction that is stuck', async (t) => {
-    const { provider, rpcUrl, addresses } = chain
+  it('says how to cancel the transaction if it is stuck below the base fee', async (t) => {
+    await stopMining(t)
     const staker = await chain.createUser(ETH)
-    const keyFile = join(home, 'key')
-    writeFileSync(keyFile, staker.privateKey)
-    await provider.send('evm_setAutomine', [false])
-    await staker.sendTransaction({
-      to: staker.address,
-      gasLimit: 21_000,
-      maxFeePerGas: 10n ** 10n,
-      maxPriorityFeePerGas: 1,
-    })
-    // Hardhat counts a transaction as pending only while it pays the base fee, so the fee is raised only later.
-    let hasLooked = false
-    const proxy = createFaultyProxy(rpcUrl, (method) => {
-      hasLooked ||= method === 'txpool_contentFrom'
-      return undefined
-    })
-    await proxy.start()
-    t.after(() => proxy.stop())
-    const nodes = ['--rpc-url', proxy.url, '--beacon-url', 'http://127.0.0.1:9', '--registry', addresses.registry]
-    const ended = openpools(['rescue', '--yes', '--key-file', keyFile, ...nodes], { HOME: home })
+    const maxFeePerGas = 10n ** 10n
+    await staker.sendTransaction({ to: staker.address, gasLimit: 21_000, maxFeePerGas, maxPriorityFeePerGas: 1 })
+
+    const { ended } = await startRescue(t, staker, ['--yes'])
+    // Hardhat counts a transaction as pending only while it pays the base fee, so the fee is raised only now.
     while (!(await Promise.race([ended, sleep(200, false)]))) {
-      if (!hasLooked) continue
-      await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(10n ** 11n)])
-      await provider.send('evm_mine', [])
+      await chain.provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(10n * maxFeePerGas)])
+      await mine()
     }
+
     assert.match((await ended).stderr, /is stuck \(nonce 0.*cancel --nonce 0/)
   })
 })
