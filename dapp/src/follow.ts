@@ -19,7 +19,7 @@ const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
 }
 
 const POSSIBLY_REPLACED =
-  'Another transaction of your account may have replaced this transaction. Check your wallet before you dismiss it and try again.'
+  'Another transaction of your account may have replaced this transaction. If you have sped it up, it may be done. Check your wallet before you dismiss it and try again.'
 
 /** Returns the record of an action after the chain has decided its open call. */
 function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {

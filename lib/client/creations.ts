@@ -13,7 +13,7 @@ type Search = { readonly addresses: readonly string[]; readonly fromBlock: numbe
 /**
  * Returns the transactions that created contracts, by address in lower case. Leaves out contracts
  * whose transaction was not found.
- * @throws ChainError HISTORY_PRUNED if the client lacks a block.
+ * @throws ChainError HISTORY_PRUNED if the client lacks a block, or leaves out its transactions.
  */
 export async function findCreations(
   provider: Pick<AbstractProvider, 'getBlock' | 'getBlockNumber'>,

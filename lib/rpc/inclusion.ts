@@ -32,8 +32,9 @@ export type SentCall = {
   /** Asks the wallet for the outcome. Undefined while the call is pending. Rejects if the wallet cannot tell. */
   readonly getWalletOutcome?: () => Promise<Outcome | undefined>
   /**
-   * Is called at each poll while the call may have been replaced. The node has never seen the call, so its nonce is
-   * unknown, and the account has sent another transaction since. The call may also still wait in a private relay.
+   * Is called at each poll while the call may have been replaced. The account has sent a transaction since, but the node
+   * has never seen the call's nonce, or does not show that transaction. So the call may also still wait in a private
+   * relay, or be done under another hash.
    */
   readonly onPossiblyReplaced?: () => void
 }
@@ -77,7 +78,7 @@ async function readMinedOutcome(
 
 /**
  * Returns the transaction that has used an account's nonce, by a binary search over the blocks.
- * @throws The node's error if it has pruned the state of these blocks.
+ * @throws If the node lacks the state of these blocks, or the transactions of the block that it has found.
  */
 async function findByNonce(provider: Provider, account: string, nonce: number, blocks: BlockRange) {
   let { from, to } = blocks
@@ -87,7 +88,8 @@ async function findByNonce(provider: Provider, account: string, nonce: number, b
     else from = middle + 1
   }
   const block = await provider.getBlock(to, true)
-  return block?.prefetchedTransactions.find(
+  if (block === null) throw new ChainError('BEHIND', `the node lacks block ${to}`)
+  return block.prefetchedTransactions.find(
     (candidate) => isSameHex(candidate.from, account) && candidate.nonce === nonce,
   )
 }
@@ -115,13 +117,17 @@ export async function waitForOutcome(
     const receipt = await provider.getTransactionReceipt(hash).catch(ignoreIndexingError)
     if (receipt === null && nonce === undefined) {
       const pending = await provider.getTransaction(hash).catch(ignoreIndexingError)
-      if (pending !== null && isSameHex(pending.from, account)) nonce = pending.nonce
+      if (pending !== null && isSameHex(pending.from, account)) {
+        nonce = pending.nonce
+        uncheckedNonce = nonce
+      }
     }
     return receipt
   }
 
-  const findHashInLogs = async (): Promise<string | undefined> => {
-    const head = (await provider.getBlock('latest'))?.number ?? readUntil
+  const readHead = async (): Promise<number> => (await provider.getBlock('latest'))?.number ?? readUntil
+
+  const findHashInLogs = async (head: number): Promise<string | undefined> => {
     const range = { from: Math.max(before.block + 1, readUntil - OVERLAP_BLOCKS), to: head }
     for (const log of await getLogsPaged(provider, { address: call.to }, range)) {
       if (checkedHashes.has(log.transactionHash)) continue
@@ -136,11 +142,13 @@ export async function waitForOutcome(
     return undefined
   }
 
-  /** Finds a call that has left no log, because it failed or is a plain transfer. It checks one nonce at each poll. */
-  const findReceiptByNonce = async (usedNonces: number): Promise<TransactionReceipt | null> => {
-    uncheckedNonce = Math.max(uncheckedNonce, nonce ?? 0)
+  /**
+   * Finds a call without its logs: it has failed, or is a plain transfer, or the node serves no logs. It checks one nonce
+   * at each poll.
+   */
+  const findReceiptByNonce = async (usedNonces: number, head: number): Promise<TransactionReceipt | null> => {
     if (uncheckedNonce >= usedNonces) return null
-    const transaction = await findByNonce(provider, account, uncheckedNonce, { from: before.block + 1, to: readUntil })
+    const transaction = await findByNonce(provider, account, uncheckedNonce, { from: before.block + 1, to: head })
     if (transaction !== undefined && containsCall(transaction, sent))
       return provider.getTransactionReceipt(transaction.hash)
     uncheckedNonce++
@@ -155,11 +163,15 @@ export async function waitForOutcome(
     }
     const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
     if (walletOutcome === 'failed') return { outcome: walletOutcome }
-    if (walletOutcome === 'done') return { outcome: walletOutcome, hash: await findHashInLogs().catch(() => undefined) }
-    const minedHash = await findHashInLogs()
+    if (walletOutcome === 'done') {
+      const finding = readHead().then(findHashInLogs)
+      return { outcome: walletOutcome, hash: await finding.catch(() => undefined) }
+    }
+    const head = await readHead()
+    const minedHash = await findHashInLogs(head).catch(() => undefined)
     if (minedHash !== undefined) return { outcome: 'done', hash: minedHash }
-    const usedNonces = await provider.getTransactionCount(account, readUntil)
-    const ownReceipt = await findReceiptByNonce(usedNonces).catch(() => null)
+    const usedNonces = await provider.getTransactionCount(account, head)
+    const ownReceipt = await findReceiptByNonce(usedNonces, head).catch(() => null)
     if (ownReceipt !== null) {
       const outcome = await readMinedOutcome(ownReceipt, sent)
       return outcome && { outcome, hash: ownReceipt.hash }
@@ -169,7 +181,11 @@ export async function waitForOutcome(
     const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
     replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
     if (replacedPolls < POLLS_UNTIL_REPLACED) return undefined
-    if (nonce !== undefined || walletOutcome === 'replaced') return { outcome: 'replaced' }
+    // Missing logs prove nothing, as some wallets serve none. A transaction that could not be read may be the call
+    // itself, sped up. If that were reported as replaced, the user would pay again.
+    const isNonceTakenByOther = nonce !== undefined && uncheckedNonce > nonce
+    const hasCheckedAll = uncheckedNonce >= usedNonces
+    if (isNonceTakenByOther || (walletOutcome === 'replaced' && hasCheckedAll)) return { outcome: 'replaced' }
     sent.onPossiblyReplaced?.()
     return undefined
   }

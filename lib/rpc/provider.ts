@@ -19,6 +19,8 @@ const QUANTITY_METHODS = new Set([
   'eth_gasPrice',
   'eth_blockNumber',
 ])
+/** Methods that return a block. Their second parameter asks for whole transactions instead of hashes. */
+const BLOCK_METHODS = new Set(['eth_getBlockByNumber', 'eth_getBlockByHash'])
 
 /**
  * Removes `authorizationList` from a node's answer that is a transaction, or a block with its transactions. Anybody can
@@ -30,6 +32,24 @@ function dropAuthorizations(answer: unknown): unknown {
   if (Array.isArray(fields.transactions))
     return { ...fields, transactions: fields.transactions.map(dropAuthorizations) }
   return fields.authorizationList ? { ...fields, authorizationList: null } : answer
+}
+
+/**
+ * Makes a block readable for ethers if a wallet has left out its `transactions`. They are replaced by an empty list only
+ * if the caller wants just the header. A caller that searches them would conclude that its transaction is not there.
+ * @throws ChainError HISTORY_PRUNED if whole transactions were requested, and the block comes without them.
+ */
+function completeBlock(block: unknown, wantsTransactions: boolean): unknown {
+  if (typeof block !== 'object' || block === null) return block
+  const { transactions, gasUsed } = Object(block)
+  if (!wantsTransactions) return { ...block, transactions: transactions ?? [] }
+
+  const isEmpty = transactions?.length === 0 && Number(gasUsed) === 0
+  if (isEmpty || typeof transactions?.[0] === 'object') return block
+  throw new ChainError(
+    'HISTORY_PRUNED',
+    'This cannot be checked here, as the wallet or node leaves out the transactions of blocks. Use another wallet or node.',
+  )
 }
 
 /**
@@ -54,7 +74,7 @@ export class NodeProvider extends JsonRpcProvider {
       try {
         const answer = await this.#transport.request(method, params)
         if (QUANTITY_METHODS.has(method)) parseQuantity(method, answer)
-        return dropAuthorizations(answer)
+        return dropAuthorizations(BLOCK_METHODS.has(method) ? completeBlock(answer, params[1] === true) : answer)
       } catch (error) {
         const backoff = BACKOFF_MS[tries]
         if (backoff === undefined || this.destroyed || !isTransient(error))
