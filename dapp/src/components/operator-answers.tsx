@@ -79,7 +79,7 @@ export function Answers({ summary }: { readonly summary: OperatorSummary }) {
       <div class="columns stretch">
         <section class="card answer">
           <h2>May I stop now?</h2>
-          <p class="verdict">{capitalize(summary.stop.verdict)}</p>
+          <p class="stop-verdict">{capitalize(summary.stop.verdict)}</p>
           <p>{toSentences(...summary.stop.reasons)}</p>
         </section>
         <section class="card answer">
