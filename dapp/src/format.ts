@@ -61,7 +61,7 @@ export const formatCount = (count: number, noun: string): string =>
 
 /** Some nodes prune old logs, or refuse to search them. */
 export const NO_LOGS_MESSAGE =
-  'The node does not serve old logs. If it is your wallet’s node, select another RPC URL there, and reload this page.'
+  'The node does not serve old logs. If it is your wallet’s node, select another RPC URL there and reload this page, or use another wallet.'
 
 const CHAINS: Readonly<Record<string, string>> = { 1: 'Ethereum', 560048: 'Hoodi testnet', 32382: 'the local devnet' }
 
@@ -77,3 +77,7 @@ type Paid = readonly Pick<MemberPay, 'participation' | 'ether'>[]
 export const averageParticipation = (paid: Paid): number =>
   paid.reduce((sum, { participation }) => sum + participation, 0) / paid.length
 export const sumPay = (paid: Paid): bigint => paid.reduce((sum, { ether }) => sum + ether, 0n)
+
+/** Returns a contract's name in Solidity, from its field in the registry. */
+export const toSolidityName = (field: string): string =>
+  field === 'views' ? 'NetworkViews' : field.charAt(0).toUpperCase() + field.slice(1)

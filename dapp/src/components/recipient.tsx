@@ -1,4 +1,5 @@
 import { CONTRACTS } from '#client/contracts.ts'
+import { toSolidityName } from '../format.ts'
 import { store } from '../state.ts'
 
 /** Names the contract that gets a transaction, so that users can compare its address with their wallet's prompt. */
@@ -7,7 +8,7 @@ export function Recipient({ address }: { readonly address: string | undefined })
   if (name === undefined) return null
   return (
     <p class="note">
-      {`This goes to the contract “${name}” at `}
+      {`This goes to the contract ${toSolidityName(name)}: `}
       <code class="address">{address}</code>
     </p>
   )

@@ -2,11 +2,8 @@ import { Hero } from '../components/hero.tsx'
 import { AddressLink, DocumentLink } from '../components/links.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { VerifyDeployment } from '../components/verify-deployment.tsx'
+import { toSolidityName } from '../format.ts'
 import { readsPublicNode, store } from '../state.ts'
-
-/** Returns a contract's name in Solidity, from its field in the registry. */
-const toSolidityName = (field: string): string =>
-  field === 'views' ? 'NetworkViews' : field.charAt(0).toUpperCase() + field.slice(1)
 
 /** Lists the deployment's contracts, each with its address and its source. */
 export function ContractsScreen() {
