@@ -3,11 +3,11 @@ import { type BalanceProof, getLastBalanceProof } from '#client/proof-of-reserve
 import type { Overview } from '#client/queries.ts'
 
 type CacheEntry = {
-  readonly network: Network
   readonly snapshotId: bigint
   readonly proof: Promise<BalanceProof | undefined>
 }
-let cache: CacheEntry | undefined
+/** By network, so that the public node's answer is never taken for the wallet's. */
+const caches = new WeakMap<Network, CacheEntry>()
 
 /** Like `getLastBalanceProof`, but cached for all screens, because a proof's transactions are large. */
 export function readLastBalanceProof(
@@ -16,12 +16,11 @@ export function readLastBalanceProof(
   overview: Overview,
 ): Promise<BalanceProof | undefined> {
   const snapshotId = overview.lastProvenSnapshotId
-  if (cache?.network !== network || cache.snapshotId !== snapshotId) {
-    const proof = getLastBalanceProof(network, view, overview)
-    cache = { network, snapshotId, proof }
-    proof.catch(() => {
-      cache = undefined
-    })
-  }
-  return cache.proof
+  const cached = caches.get(network)
+  if (cached?.snapshotId === snapshotId) return cached.proof
+
+  const proof = getLastBalanceProof(network, view, overview)
+  caches.set(network, { snapshotId, proof })
+  proof.catch(() => caches.delete(network))
+  return proof
 }

@@ -1,6 +1,5 @@
 import { getWithdrawalRequests, type WithdrawalRequest } from '#client/queries.ts'
-import { useChainRead } from './state.ts'
-import { connection } from './wallet.ts'
+import { store, useChainRead } from './state.ts'
 
 /** The page shows, and claims at once, at most this many of an account's requests. */
 export const MAX_REQUESTS = 100
@@ -8,8 +7,8 @@ export const MAX_REQUESTS = 100
 /** Returns the connected account's largest withdrawal requests. Undefined until they are read. */
 export const useWithdrawalRequests = (): readonly WithdrawalRequest[] | undefined =>
   useChainRead(async (_, view, overview) => {
-    const owner = connection.value?.account
-    return owner === undefined ? [] : getWithdrawalRequests(view, overview, owner, MAX_REQUESTS)
+    const owner = store.account.value?.address
+    return owner === undefined ? undefined : getWithdrawalRequests(view, overview, owner, MAX_REQUESTS)
   })
 
 /** Returns the wei that can be claimed now. */

@@ -21,7 +21,7 @@ type Settings = {
   readonly addresses: Addresses
   /** The JSON-RPC endpoint of the page's own server, relative to the page. All reads go there. */
   readonly rpc?: string
-  /** A public node that the host has named. The page reads from it only until a wallet is on the page's chain. */
+  /** A public node that the host has named. Once a wallet is on the page's chain, only `publicHistory` uses it. */
   readonly publicRpcUrl?: string
   /** The JSON-RPC URL with which a wallet can add a local chain. */
   readonly walletRpcUrl?: string
@@ -43,6 +43,7 @@ export const store = {
   overview: signal<Overview | undefined>(undefined),
   view: signal<BlockView | undefined>(undefined),
   history: signal<readonly PricePoint[]>([]),
+  /** Undefined while the page reads the public node. Reads take the address from here, so that node never learns it. */
   account: signal<Account | undefined>(undefined),
   /** Why the last refresh failed. Meanwhile the page shows old figures, or none. */
   error: signal<string | undefined>(undefined),
@@ -95,6 +96,17 @@ export const readsPublicNode = computed(
     store.settings.value?.rpc === undefined && provider.value !== undefined && provider.value === hostProvider.value,
 )
 
+/**
+ * The wallet's network with the public node as its provider, for old logs that the wallet does not serve. Undefined
+ * unless the page reads through a wallet and its host has named a public node. What is read from it, errors included,
+ * is only for display next to a `PublicNodeNotice`, and must stay out of `store`.
+ */
+export const publicHistory = computed((): Network | undefined => {
+  const network = store.network.value
+  const host = hostProvider.value
+  return network && host && network.provider !== host ? { ...network, provider: host } : undefined
+})
+
 // Nothing that a public node has said may end up in a transaction, so the page forgets it when a wallet takes over.
 provider.subscribe(() =>
   batch(() => {
@@ -104,6 +116,7 @@ provider.subscribe(() =>
     store.history.value = []
     store.account.value = undefined
     store.error.value = undefined
+    store.growth.value = 0
   }),
 )
 
@@ -137,6 +150,7 @@ export async function refresh(): Promise<void> {
     const { registry, addresses } = await loadSettings()
     source = provider.value
     if (source === undefined) return
+    const isPublic = readsPublicNode.value
     const opened = store.network.value ?? (await openNetwork(source, registry, { addresses }))
     if (source !== provider.value) return
     store.network.value ??= opened
@@ -145,7 +159,7 @@ export async function refresh(): Promise<void> {
     const address = connection.value?.account
     const [overview, account] = await Promise.all([
       getOverview(network, view),
-      address === undefined ? undefined : readAccount(network, view, address),
+      address === undefined || isPublic ? undefined : readAccount(network, view, address),
     ])
     // The price history only grows with a balance proof.
     const hasNewProof = overview.lastProvenSnapshotId !== store.overview.value?.lastProvenSnapshotId

@@ -151,7 +151,7 @@ describe('the page on a web host', {
       await tab.waitForText('Done. 1 ETH is staked')
       assert.ok((await chain.stakingPool.balanceOf(staker)) > ETH - 10n)
       const account = staker.address.slice(2).toLowerCase()
-      if (!isOnOtherChain) assert.ok(!bodies.some((body) => body.toLowerCase().includes(account)))
+      assert.ok(!bodies.some((body) => body.toLowerCase().includes(account)))
     })
   }
 

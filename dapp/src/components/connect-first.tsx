@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { getChainName } from '../format.ts'
-import { isWrongChain, needsWallet, pageChainId, store } from '../state.ts'
+import { needsWallet, pageChainId, readsPublicNode, store } from '../state.ts'
 import { connection, switchChain } from '../wallet.ts'
 import { describeError } from '../wallet-errors.ts'
 import { chooseWallet } from './wallet-button.tsx'
@@ -39,7 +39,7 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
 
 /** Says what a connected account will see here, with a button to connect. */
 export function ConnectFirst({ children }: { readonly children: ComponentChildren }) {
-  const isReading = connection.value !== undefined && !(needsWallet.value && isWrongChain.value)
+  const isReading = connection.value !== undefined && !needsWallet.value && !readsPublicNode.value
   return (
     <section class="card empty">
       <p>{isReading ? 'Reading the chain …' : children}</p>

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import { store } from '../state.ts'
+import { readsPublicNode, store } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
 import { describeError } from '../wallet-errors.ts'
 import { Command } from './command.tsx'
@@ -30,6 +30,11 @@ export function VerifyDeployment() {
         with the source that it was built from. Also compare the registry’s address with the published one:
       </p>
       <code class="address">{network.addresses.registry}</code>
+      {readsPublicNode.value && (
+        <p class="note">
+          Until you connect a wallet, this check relies on a public node, which could forge its result.
+        </p>
+      )}
       {result === undefined && (
         <button type="button" onClick={() => void check()} disabled={isChecking.value}>
           {isChecking.value ? 'Comparing …' : 'Check it'}

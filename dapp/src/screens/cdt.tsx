@@ -8,7 +8,6 @@ import { Fact } from '../components/fact.tsx'
 import { formatAmount, formatDate } from '../format.ts'
 import { getChainTime, store, useChainRead } from '../state.ts'
 import { parseAmount } from '../typed-amount.ts'
-import { connection } from '../wallet.ts'
 
 function Position({ position }: { readonly position: CdtPosition }) {
   const network = store.network.value
@@ -42,7 +41,7 @@ export function Cdt() {
   const text = useSignal('')
   const network = store.network.value
   const holdings = useChainRead(async (_, view, overview) => {
-    const owner = connection.value?.account
+    const owner = store.account.value?.address
     if (owner === undefined) return undefined
     const [balance, positions] = await Promise.all([
       view.read('cdt', 'balanceOf', owner),

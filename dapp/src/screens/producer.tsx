@@ -285,7 +285,7 @@ function GettingStarted() {
 /** Shows an owner its producers, and everybody else how to run one. */
 export function ProducerScreen() {
   const owned = useChainRead(async (network, view, overview): Promise<readonly OwnedProducer[] | undefined> => {
-    const owner = connection.value?.account
+    const owner = store.account.value?.address
     if (owner === undefined) return undefined
     const producers = await getOwnedProducers(network, view, overview, owner)
     return Promise.all(

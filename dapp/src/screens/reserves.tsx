@@ -1,11 +1,13 @@
+import type { Network } from '#client/network.ts'
 import { type BalanceProof, computeReserves, type ProvenPool, type Reserves } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { Hero } from '../components/hero.tsx'
 import { TransactionLink } from '../components/links.tsx'
+import { PublicNodeNotice } from '../components/public-node.tsx'
 import { formatAmount, formatCount, formatDateTime, formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
 import { readLastBalanceProof } from '../last-proof.ts'
-import { useChainRead } from '../state.ts'
+import { publicHistory, useChainRead } from '../state.ts'
 
 const TITLE = 'Proof of reserves'
 const UNIT = 10n ** 18n
@@ -77,7 +79,7 @@ function Verdict({ proof, sums, overview }: Report) {
     return (
       <p class="card warning error">
         <strong>It does not add up.</strong> The contracts report {formatFixed(overview.totalAssets, 18)} ETH of stakes.
-        Your node may be wrong: try another one before you stake.
+        The node may be wrong: try another one before you stake.
       </p>
     )
   }
@@ -125,11 +127,15 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
 /** Adds the pools of the last balance proof up to the share price. */
 export function ReservesScreen() {
   const report = useChainRead(async (network, view, overview) => {
-    const proof = await readLastBalanceProof(network, view, overview).catch(() => NO_LOGS_MESSAGE)
+    const fallback = publicHistory.value
+    const readProof = (source: Network) => readLastBalanceProof(source, view, overview).catch(() => NO_LOGS_MESSAGE)
+    const ownProof = await readProof(network)
+    const isPublic = ownProof === NO_LOGS_MESSAGE && fallback !== undefined
+    const proof = isPublic ? await readProof(fallback) : ownProof
     if (proof === undefined) return 'There is no balance proof yet. Operators submit one every day or two.'
     if (typeof proof === 'string') return proof
     const { netDeposits } = await view.read('stakingPool', 'cashPosition')
-    return { proof, overview, sums: computeReserves(proof, overview, netDeposits) }
+    return { proof, overview, isPublic, sums: computeReserves(proof, overview, netDeposits) }
   })
   if (typeof report !== 'object') return <Hero title={TITLE}>{report ?? 'Reading the chain …'}</Hero>
   const { proof, sums, overview } = report
@@ -142,6 +148,7 @@ export function ReservesScreen() {
         </p>
         <p>were proven from Ethereum itself, {formatRoughDuration(overview.time - proof.time)} ago.</p>
       </section>
+      {report.isPublic && <PublicNodeNotice />}
       <div class="columns">
         <section class="card">
           <Ledger {...report} />

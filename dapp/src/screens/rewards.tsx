@@ -3,15 +3,15 @@ import { getAddress, isAddress } from 'ethers'
 import { computeGains, type Gain, getMovements, type RecordedMovement } from '#client/history.ts'
 import type { BlockView, Network } from '#client/network.ts'
 import { getPosition } from '#client/queries.ts'
-import { explainError } from '#client/refusals.ts'
 import { Chart } from '../components/chart.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
 import { Hero } from '../components/hero.tsx'
 import { LookUp } from '../components/look-up.tsx'
+import { PublicNodeConsent, PublicNodeNotice } from '../components/public-node.tsx'
 import { TableHead } from '../components/table-head.tsx'
 import { downloadFile } from '../download.ts'
 import { formatAmount, formatDate, formatDateTime, formatFixed, NO_LOGS_MESSAGE, shortenAddress } from '../format.ts'
-import { type Account, store, useChainRead } from '../state.ts'
+import { type Account, publicHistory, store, useChainRead } from '../state.ts'
 import { createTaxFile, getClaims } from '../tax-file.ts'
 
 const DAY = 86_400
@@ -24,19 +24,22 @@ const INITIAL_ROWS = 14
 
 type Gains = readonly Gain<RecordedMovement>[]
 
-let cache: { readonly key: string; readonly movements: Promise<readonly RecordedMovement[]> } | undefined
+/** By network, so that the public node's answer is never taken for the wallet's. */
+const caches = new WeakMap<
+  Network,
+  { readonly key: string; readonly movements: Promise<readonly RecordedMovement[]> }
+>()
 
 /** Like `getMovements`, but scans the logs again only after the account's shares have changed. */
 function getCachedMovements(network: Network, view: BlockView, { address, shares, wrapped }: Account) {
   const key = `${address}/${shares}/${wrapped}`
-  if (cache?.key !== key) {
-    const movements = getMovements(network, view, address)
-    cache = { key, movements }
-    movements.catch(() => {
-      cache = undefined
-    })
-  }
-  return cache.movements
+  const cached = caches.get(network)
+  if (cached?.key === key) return cached.movements
+
+  const movements = getMovements(network, view, address)
+  caches.set(network, { key, movements })
+  movements.catch(() => caches.delete(network))
+  return movements
 }
 
 function CumulativeChart({ gains }: { readonly gains: Gains }) {
@@ -57,20 +60,27 @@ function CumulativeChart({ gains }: { readonly gains: Gains }) {
   )
 }
 
-async function downloadTaxFile(address: string, gains: Gains): Promise<void> {
-  const network = store.network.value
+/** An account's gains, and the network whose node has served their logs. */
+type History = { readonly source: Network; readonly address: string; readonly gains: Gains }
+
+async function downloadTaxFile({ source, address, gains }: History): Promise<void> {
   const view = store.view.value
-  if (network === undefined || view === undefined) return
-  try {
-    const claims = await getClaims(network, view, address)
-    downloadFile('open-pools-history.csv', 'text/csv', createTaxFile(gains, claims))
-  } catch (error) {
-    store.error.value = explainError(error)
-  }
+  if (view === undefined) return
+  const claims = await getClaims(source, view, address)
+  downloadFile('open-pools-history.csv', 'text/csv', createTaxFile(gains, claims))
 }
 
-function RewardHistory({ heading, address, gains }: { heading: string; address: string; gains: Gains }) {
+function RewardHistory({ heading, ...history }: History & { readonly heading: string }) {
+  const { gains } = history
   const showsAll = useSignal(false)
+  const failure = useSignal('')
+  const download = () => {
+    failure.value = ''
+    // The node's own message is not shown, because a public node could put instructions to the user into it.
+    downloadTaxFile(history).catch(() => {
+      failure.value = 'The node did not serve the logs for this file. Try again.'
+    })
+  }
   const exitFees = gains.reduce((sum, { exitFee }) => sum + exitFee, 0n)
   const earned = gains.reduce((sum, { gain }) => sum + gain, -exitFees)
   const rows = gains.filter(({ gain }) => gain >= MIN_VISIBLE_GAIN || gain <= -MIN_VISIBLE_GAIN).reverse()
@@ -121,43 +131,61 @@ function RewardHistory({ heading, address, gains }: { heading: string; address: 
               Show all {rows.length}
             </button>
           )}
-          <button type="button" onClick={() => void downloadTaxFile(address, gains)}>
+          <button type="button" onClick={download}>
             Download as CSV
           </button>
           <span class="note">For your taxes: all deposits, withdrawals, transfers and rewards.</span>
         </div>
+        <p class="error" role="status">
+          {failure.value}
+        </p>
       </section>
     </>
   )
 }
 
-/** Shows the rewards of `address`, or of the connected account if that is undefined. */
-function AccountRewards({ address }: { readonly address: string | undefined }) {
+type Props = {
+  /** Undefined for the connected account. */
+  readonly address: string | undefined
+  /** Whether the user has agreed that the public node learns the address. */
+  readonly hasAgreed: boolean
+  readonly onAgree: () => void
+}
+
+function AccountRewards({ address, hasAgreed, onAgree }: Props) {
   const result = useChainRead(async (network, view, overview) => {
+    const source = hasAgreed ? (publicHistory.value ?? network) : network
     const history = store.history.value
     const account =
       address === undefined ? store.account.value : { ...(await getPosition(network, view, address)), address }
     if (account === undefined) return undefined
     // Many wallets' nodes have no old logs. That must not raise an error for the whole page.
-    const movements = await getCachedMovements(network, view, account).catch(() => undefined)
-    return { address: account.address, gains: movements && computeGains(history, movements, overview) }
+    const gains = await getCachedMovements(source, view, account)
+      .then((movements) => computeGains(history, movements, overview))
+      .catch(() => undefined)
+    return { source, address: account.address, gains }
   })
   if (result?.gains !== undefined && result.gains.length > 0) {
     const heading = address === undefined ? 'You have earned' : `${shortenAddress(address)} has earned`
-    return <RewardHistory heading={heading} address={result.address} gains={result.gains} />
+    return <RewardHistory heading={heading} {...result} gains={result.gains} />
   }
   const hasLogs = result?.gains !== undefined
+  const title = address === undefined ? 'Your rewards' : `Rewards of ${shortenAddress(address)}`
+  if (result !== undefined && !hasLogs && !hasAgreed && publicHistory.value !== undefined) {
+    return (
+      <>
+        <Hero title={title} />
+        <PublicNodeConsent onAgree={onAgree} />
+      </>
+    )
+  }
   if (address !== undefined) {
     const message = hasLogs ? 'This address has never staked here.' : NO_LOGS_MESSAGE
-    return (
-      <Hero title={`Rewards of ${shortenAddress(address)}`}>
-        {result === undefined ? 'Reading the chain …' : message}
-      </Hero>
-    )
+    return <Hero title={title}>{result === undefined ? 'Reading the chain …' : message}</Hero>
   }
   return (
     <>
-      <Hero title="Your rewards" />
+      <Hero title={title} />
       {result === undefined ? (
         <ConnectFirst>Connect a wallet to see what its stake has earned.</ConnectFirst>
       ) : (
@@ -177,12 +205,20 @@ const parseAddress = (text: string): string | undefined =>
 /** Shows the rewards of the address in `subject`, or of the connected account. */
 export function Rewards({ subject }: { readonly subject: string }) {
   const address = parseAddress(subject)
+  // The consent is for one address, so it does not carry over when the wallet switches accounts.
+  const agreedAddress = useSignal<string | undefined>(undefined)
+  const shownAddress = address ?? store.account.value?.address
+  const hasAgreed = shownAddress !== undefined && shownAddress === agreedAddress.value
+  const agree = () => {
+    agreedAddress.value = shownAddress
+  }
   return (
     <>
+      {hasAgreed && publicHistory.value !== undefined && <PublicNodeNotice />}
       {subject !== '' && address === undefined ? (
         <Hero title="Invalid address" />
       ) : (
-        <AccountRewards address={address} />
+        <AccountRewards key={String(hasAgreed)} address={address} hasAgreed={hasAgreed} onAgree={agree} />
       )}
       <section class="card form">
         <LookUp

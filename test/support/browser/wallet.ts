@@ -34,6 +34,8 @@ export type TestWallet = {
   relayer?: { readonly send: (call: Transaction) => Promise<string>; readonly getStatus: () => unknown }
   /** Returns the error that its node gives instead of an answer. */
   nodeError?: (method: string, params: readonly unknown[]) => RpcError | undefined
+  /** Changes an answer of its node before the page gets it. */
+  rewriteAnswer?: (method: string, answer: unknown) => unknown
   /** The node that answers the page's reads, if that is not the user's. */
   node?: JsonRpcProvider
   /** Is called with each transaction and each piece of typed data that the page wants signed. */
@@ -174,7 +176,7 @@ export async function installWallet(
         if (error !== undefined) return toInternalError(error)
         const result = await (wallet.node ?? node).send(method, params)
         if (method === 'eth_getTransactionByHash' && result !== null) wallet.servedTransactions.add(result.hash)
-        return { result }
+        return { result: wallet.rewriteAnswer === undefined ? result : wallet.rewriteAnswer(method, result) }
       }
     }
   }
