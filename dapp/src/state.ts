@@ -147,7 +147,11 @@ export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
   let source: AbstractProvider | undefined
   try {
+    const hadSettings = store.settings.value !== undefined
     const { registry, addresses } = await loadSettings()
+    // A wallet that has reconnected meanwhile has started a refresh of its own.
+    if (!hadSettings && refreshId !== lastStartedRefresh) return
+
     source = provider.value
     if (source === undefined) return
     const isPublic = readsPublicNode.value

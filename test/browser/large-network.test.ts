@@ -65,6 +65,18 @@ const METER = `{
   Object.defineProperty(document, 'hidden', { value: true, writable: true })
 }`
 
+/** Holds the wallet back until the page asks for its settings, and the settings until the page asks for them again. */
+const SLOW_START = `{
+  const [first, second] = [Promise.withResolvers(), Promise.withResolvers()]
+  const waiting = [first, second]
+  const [request, fetchNow] = [ethereum.request, fetch]
+  ethereum.request = (question) => first.promise.then(() => request(question))
+  globalThis.fetch = (...args) => {
+    waiting.shift()?.resolve()
+    return second.promise.then(() => fetchNow(...args))
+  }
+}`
+
 /** Returns a network with a real balance proof of all its pools. Clusters take the producers in turn. */
 async function startLargeNetwork() {
   const connection = await hardhat.create()
@@ -202,6 +214,13 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
       assertWithin(t, 'refresh', await measureRefresh(tab), BUDGETS[name].refresh)
     })
   }
+
+  it('reads the chain only once if a slow wallet reconnects while the settings load', async (t) => {
+    const tab = await openWithWallet(t)
+    await tab.page.addInitScript(SLOW_START)
+
+    assertWithin(t, 'load', await measureLoad(tab, 'stake'), BUDGETS.stake.load)
+  })
 
   it('keeps the large figures of the first screen whole on a phone', async (t) => {
     const { page, waitForText } = await open('stake')
