@@ -155,6 +155,16 @@ describe('the page on a web host', {
     })
   }
 
+  it('asks for a wallet instead of verifying the deployment through the public node', async (t) => {
+    const tab = await openTab(t, {})
+
+    await tab.to('contracts')
+
+    await tab.waitForText('Is this deployment genuine?')
+    assert.equal(await tab.button('Check it').count(), 0)
+    await tab.button('Connect a wallet').waitFor()
+  })
+
   it('does not ask the public node about a pending deposit, and names that node as the source of addresses', async (t) => {
     const staker = await chain.createUser(10n * ETH)
     const tab = await openTab(t, { user: staker })

@@ -92,20 +92,23 @@ describe('the page of a network with pools', {
     }
   })
 
-  it('warns of a deployment with parameters that nobody has published', async () => {
-    await visit.to('contracts')
+  it('warns of a deployment with parameters that nobody has published', async (t) => {
+    const tab = await visit.tab()
+    t.after(() => tab.page.close())
+    await tab.to('contracts')
+    await tab.connect()
     assert.equal(
-      await visit.page
+      await tab.page
         .getByRole('row', { name: /^StakingPool/ })
         .getByRole('link', { name: '↗' })
         .getAttribute('href'),
       `https://hoodi.etherscan.io/address/${chain.addresses.stakingPool}`,
     )
-    await visit.button('Check it').click()
-    await visit.waitForText('No. Do not stake here.')
+    await tab.button('Check it').click()
+    await tab.waitForText('No. Do not stake here.')
     // On a public chain the devnet's parameters are not accepted, so the testnet's are the nearest.
-    await visit.waitForText(/^Parameters differ from those of testnet: .*windDownAfter/)
-    assert.equal(await visit.page.getByText('was not created by this source').count(), 0)
+    await tab.waitForText(/^Parameters differ from those of testnet: .*windDownAfter/)
+    assert.equal(await tab.page.getByText('was not created by this source').count(), 0)
   })
 
   it('adds all pools up to the price, without a wallet', async () => {

@@ -228,6 +228,7 @@ describe('the page', {
   })
 
   it('verifies a deployment of this source', async () => {
+    await visit.ensureConnected()
     await visit.to('contracts')
     await visit.button('Check it').click()
     await visit.waitForText('All 19 contracts were created by this source, with the parameters of mainnet.')

@@ -20,6 +20,7 @@ describe('the page of a new network with testnet.json', {
     const { visit } = await visitNewNetwork(t, 31_337)
     await visit.waitForText('No validator yet: 36 ETH more are needed')
     await visit.to('contracts')
+    await visit.connect()
     await visit.button('Check it').click()
     await visit.waitForText('with the parameters of testnet.')
   })
@@ -28,6 +29,7 @@ describe('the page of a new network with testnet.json', {
     it(`rejects its parameters on chain ${chainId}`, async (t) => {
       const { visit } = await visitNewNetwork(t, chainId)
       await visit.to('contracts')
+      await visit.connect()
       await visit.button('Check it').click()
       await visit.waitForText(/^Parameters differ from those of mainnet: .*clusterSize/)
     })

@@ -3,6 +3,7 @@ import { readsPublicNode, store } from '../state.ts'
 import { type Verdict, verify } from '../verify.ts'
 import { describeError } from '../wallet-errors.ts'
 import { Command } from './command.tsx'
+import { ConnectButton } from './connect-first.tsx'
 
 /** Compares the deployment with the source that this page was built from. */
 export function VerifyDeployment() {
@@ -31,11 +32,12 @@ export function VerifyDeployment() {
       </p>
       <code class="address">{network.addresses.registry}</code>
       {readsPublicNode.value && (
-        <p class="note">
-          Until you connect a wallet, this check relies on a public node, which could forge its result.
-        </p>
+        <>
+          <p class="note">This check needs your wallet’s node, because the public node could forge the result.</p>
+          <ConnectButton isSecondary />
+        </>
       )}
-      {result === undefined && (
+      {result === undefined && !readsPublicNode.value && (
         <button type="button" onClick={() => void check()} disabled={isChecking.value}>
           {isChecking.value ? 'Comparing …' : 'Check it'}
         </button>
