@@ -1,4 +1,4 @@
-import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ToolCommand } from '../support/flags.ts'
 import { createWorkspace, ROOT, runIn } from './workspace.ts'
@@ -107,6 +107,8 @@ async function installSlither(): Promise<string | { readonly why: string }> {
 async function analyse(program: string): Promise<readonly Finding[]> {
   const workspace = createWorkspace()
   try {
+    // Slither would otherwise compile with Foundry, which few machines have.
+    rmSync(join(workspace.root, 'foundry.toml'))
     const paths = globSync('contracts/**/*.sol', { cwd: workspace.root }).sort()
     const imports = paths.map((path) => `import "./${path}";`)
     const lines = ['// SPDX-License-Identifier: MIT', 'pragma solidity 0.8.37;', ...imports]
