@@ -1,13 +1,9 @@
 import type { BlockView, Network } from '#client/network.ts'
 import { type BalanceProof, getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
+import { createReadCache } from './cache.ts'
 
-type CacheEntry = {
-  readonly snapshotId: bigint
-  readonly proof: Promise<BalanceProof | undefined>
-}
-/** By network, so that the public node's answer is never taken for the wallet's. */
-const caches = new WeakMap<Network, CacheEntry>()
+const readCached = createReadCache<BalanceProof | undefined>()
 
 /** Like `getLastBalanceProof`, but cached for all screens, because a proof's transactions are large. */
 export function readLastBalanceProof(
@@ -15,12 +11,5 @@ export function readLastBalanceProof(
   view: BlockView,
   overview: Overview,
 ): Promise<BalanceProof | undefined> {
-  const snapshotId = overview.lastProvenSnapshotId
-  const cached = caches.get(network)
-  if (cached?.snapshotId === snapshotId) return cached.proof
-
-  const proof = getLastBalanceProof(network, view, overview)
-  caches.set(network, { snapshotId, proof })
-  proof.catch(() => caches.delete(network))
-  return proof
+  return readCached(network, overview.lastProvenSnapshotId, () => getLastBalanceProof(network, view, overview))
 }

@@ -3,6 +3,7 @@ import { getAddress, isAddress } from 'ethers'
 import { computeGains, type Gain, getMovements, type RecordedMovement } from '#client/history.ts'
 import type { BlockView, Network } from '#client/network.ts'
 import { getPosition } from '#client/queries.ts'
+import { createReadCache } from '../cache.ts'
 import { Chart } from '../components/chart.tsx'
 import { ConnectFirst } from '../components/connect-first.tsx'
 import { Hero } from '../components/hero.tsx'
@@ -24,22 +25,11 @@ const INITIAL_ROWS = 14
 
 type Gains = readonly Gain<RecordedMovement>[]
 
-/** By network, so that the public node's answer is never taken for the wallet's. */
-const caches = new WeakMap<
-  Network,
-  { readonly key: string; readonly movements: Promise<readonly RecordedMovement[]> }
->()
+const readCached = createReadCache<readonly RecordedMovement[]>()
 
 /** Like `getMovements`, but scans the logs again only after the account's shares have changed. */
 function getCachedMovements(network: Network, view: BlockView, { address, shares, wrapped }: Account) {
-  const key = `${address}/${shares}/${wrapped}`
-  const cached = caches.get(network)
-  if (cached?.key === key) return cached.movements
-
-  const movements = getMovements(network, view, address)
-  caches.set(network, { key, movements })
-  movements.catch(() => caches.delete(network))
-  return movements
+  return readCached(network, `${address}/${shares}/${wrapped}`, () => getMovements(network, view, address))
 }
 
 function CumulativeChart({ gains }: { readonly gains: Gains }) {
