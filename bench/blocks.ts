@@ -106,6 +106,7 @@ async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchR
       (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostFraction,
   })
   if (worst === undefined) throw new Error('the search has tried nothing')
+
   const { lostFraction, note } = await measure(describeStrategy(worst.strategy), {
     ...setting,
     ...CONFIRMATION,
@@ -144,6 +145,7 @@ const OTHER_CONDITIONS: Readonly<Record<string, Partial<Clusters>>> = {
 async function benchOtherFaults(): Promise<BenchResult> {
   const withOutages = { ...withFaulty(5), links: HOME_LINKS, strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK] }
   const notes = [(await measure(REFERENCE_ATTACK, withOutages)).note]
+
   for (const parents of [
     'near the deadline of attestations',
     'mostly after the deadline of attestations',
@@ -151,6 +153,7 @@ async function benchOtherFaults(): Promise<BenchResult> {
   ] as const) {
     notes.push((await measure(`each parent comes ${parents}`, { ...withFaulty(0), parents })).note)
   }
+
   return toResult('Other conditions', notes)
 }
 

@@ -35,13 +35,16 @@ async function measure(
     }
     const lines = new Internet({ scheduler, random, links: LINES, size })
     internet = lines
+
     const received = new Set<string>()
+
     function note(bytes: Uint8Array): void {
       const content = hash('sha256', bytes)
       first = Math.min(first, scheduler.now)
       if (!received.has(content)) last = scheduler.now
       received.add(content)
     }
+
     return {
       port(self, isAlive) {
         const port = lines.port(self, isAlive)
@@ -73,6 +76,7 @@ const rotate = (seed: number): Promise<Sample> =>
 /** Measures time and bytes of both ceremonies on home lines, with real cryptography. */
 export async function benchCeremonies(): Promise<BenchResult> {
   const figures = []
+
   for (const [name, run] of Object.entries({ 'key generation': generate, rotation: rotate })) {
     const { ms, bytes } = await run(SEED)
     const megabytes = bytes.map((sent) => sent / 1e6)
@@ -81,5 +85,6 @@ export async function benchCeremonies(): Promise<BenchResult> {
       figure(`${name}: sent by a member`, megabytes, 'MB'),
     )
   }
+
   return { name: 'ceremonies', title: `Ceremonies of clusters of ${SIZE} on home lines`, figures, notes: [] }
 }

@@ -40,6 +40,7 @@ function listOwnProducerIds(chain: BenchChain): readonly ProducerId[] {
       .filter(isEnding)
       .flatMap((id) => [...drawCluster(id), ...drawCluster(`next ${id}`)]),
   )
+
   for (let turn = Math.ceil((chain.head() + UNTIL_TURN) / TURN); ; turn++) {
     const ownProducerIds = ['proveBalances', 'pools/1'].flatMap(
       (task) => listTurnCandidates(task, turn, PRODUCERS)[0] ?? [],
@@ -71,6 +72,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   const pools = seated.map((id) => createBenchPool(id - 1, drawCluster(id)))
   const members = [...new Set(pools.flatMap((pool) => pool.members))].filter((id) => !ownProducerIds.includes(id))
   await storeShares(pools, files, ownProducerIds)
+
   const { listen, httpPort, ownCards } = await files.reserveAddress(keys, ownProducerIds)
   const others = await openOtherNodes(members)
   const cards = [...ownCards, ...others.map(({ card }) => card)]
@@ -86,9 +88,11 @@ export async function benchCrowd(): Promise<BenchResult> {
 
   const publicKeys: PublicKey[] = []
   for (const { id, publicKey } of pools) publicKeys[id - 1] = publicKey
+
   const beacon = benchBeaconServer(chain, publicKeys, () => undefined, CHAIN_ID)
   await Promise.all([beacon.start(), execution.server.start()])
   for (const { node } of others) node.follow(oneCluster(ownCards))
+
   const nodes = ['--registry', execution.addresses.registry, '--rpc-url', execution.server.url]
   const flags = ['--data-dir', dataDir, ...nodes, '--beacon-url', beacon.url]
   const operator = new OperatorProcess({
@@ -96,6 +100,7 @@ export async function benchCrowd(): Promise<BenchResult> {
     httpPort,
     program: WATCHED,
   })
+
   try {
     const { figures, notes } = await measure({ operator, execution, chain, members })
     const commands = await runCommands(execution, [
@@ -157,9 +162,11 @@ async function measure({
   const { requests } = execution
   // Each request for the status would cost the operator time.
   await until('the keys', () => operator.output.includes('operator starts'), 600_000)
+
   const opening = takePeaks(operator.pid)
   await until('the start', () => operator.output.includes('operator runs'), 600_000)
   await operator.until('ready', ({ ready }) => ready, 120)
+
   const readyMs = readCpuMs(operator.pid)
   const readyAt = Date.now()
   const atStart = requests.length
@@ -169,10 +176,12 @@ async function measure({
   const first = chain.head() + 2
   const strangers = listIds<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))
   const hasHadTurns = (): boolean => requests.includes('pools.pools') && requests.includes('payroll.claimableUpkeep')
+
   for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
     // Under load the bench may be late. A block that is there stays as it is.
     const slot = Math.max(first + nth, chain.head() + 1)
     await delay(chain.genesisTimeMs + slot * SLOT_MS - 2_000 - Date.now())
+
     const checkingIn = [members[nth % members.length], strangers[nth]].flatMap((id) => id ?? [])
     await emitEvents(execution, chain, { slot, nth, checkingIn })
     await delay(chain.genesisTimeMs + slot * SLOT_MS + 3_000 - Date.now())
@@ -183,16 +192,19 @@ async function measure({
     calls.push(requests.length)
     sockets.push(countSockets(operator.pid))
   }
+
   const { peersConnected } = await operator.until(
     'the end',
     ({ head }) => head.block !== null && head.block >= chain.head() - 1,
     60,
   )
+
   if (!hasHadTurns() || peersConnected < members.length) {
     throw new Error(
       `expected the turn at the balance proof and ${members.length} peers, got ${peersConnected}:\n${operator.output.slice(-4_000)}`,
     )
   }
+
   const stalls = [...operator.output.matchAll(/^stall of (\S+) ms at (\d+)/gm)].map(([, ms, at]) => ({
     ms: Number(ms),
     at: Number(at),
@@ -242,12 +254,14 @@ async function createNewcomer(folder: string): Promise<readonly string[]> {
 /** Runs commands. Returns how many requests the client got meanwhile, the operator's included. */
 async function runCommands({ requests }: CrowdExecution, commands: readonly (readonly string[])[]): Promise<string> {
   const counts: string[] = []
+
   for (const words of commands) {
     const before = requests.length
     const { stdout, stderr } = await openpools(words)
     if (stdout === '') throw new Error(`expected an answer of "${words[0]}", got: ${stderr}`)
     counts.push(`${words[0]} ${requests.length - before}`)
   }
+
   return `requests during a command: ${counts.join(', ')}`
 }
 

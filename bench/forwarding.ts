@@ -42,6 +42,7 @@ export async function benchForwarding(duty: 'attestation' | 'sync-message' | 'no
   const genesisTimeMs = Math.ceil(Date.now() / 1_000) * 1_000 - (FIRST_SLOT - SLOTS.start) * SLOT_MS
   const chain = benchChain(genesisTimeMs, systemClock, { slotMs: SLOT_MS, dutyOfEachSlot: duty })
   const cluster = await startCluster(chain, SLOTS_PER_EPOCH)
+
   const readUsageAt = async (slot: number) => {
     await delay(genesisTimeMs + slot * SLOT_MS - Date.now())
     return cluster.operators.map(({ operator: { pid, url } }) => ({
@@ -63,6 +64,7 @@ export async function benchForwarding(duty: 'attestation' | 'sync-message' | 'no
 
   try {
     await cluster.connect()
+
     const first = FIRST_SLOT + SLOTS.warmUp
     const slots = Array.from({ length: duty === 'none' ? SLOTS.measured / 2 : SLOTS.measured }, (_, at) => first + at)
     const usage = [await readUsageAt(first)]

@@ -63,6 +63,7 @@ function describeFailures({ what, dueMs }: Row, runs: readonly (readonly number[
 async function benchRow(row: Row): Promise<BenchResult> {
   const runs: (readonly number[])[] = []
   for (let seed = 1; seed <= row.runs; seed++) runs.push(await row.live(seed))
+
   const times = runs.flat().map((ms) => Math.min(ms, SLOT_MS))
   const title = `A cluster of ${SIZE}: the slot's beginning → published`
   return { name: 'lines', title, figures: [figure(row.what, times)], notes: [describeFailures(row, runs)] }

@@ -62,15 +62,19 @@ const program = configureOutput(new Command('bench'))
     const { cpu, cores, memoryGb, node, load, fsyncMs } = machine
     if (options.json === undefined)
       console.log(`${cores} × ${cpu}, ${memoryGb} GB, Node ${node}; load ${load}, a synced write ${fsyncMs} ms\n`)
+
     const results: BenchResult[] = []
+
     for (const [name, listRuns] of Object.entries(BENCHES)) {
       if (names.length > 0 ? !names.includes(name) : ON_REQUEST.includes(name)) continue
+
       for (const run of listRuns(options)) {
         const result = await run()
         results.push(result)
         if (options.json === undefined) console.log(`${formatTable(result)}\n`)
       }
     }
+
     if (options.json) console.log(JSON.stringify({ machine, results }))
   })
 

@@ -24,47 +24,60 @@ export async function benchPage({ days = 730, visits = 10 }: Options = {}): Prom
   const { user, withdrawalQueue, accounting } = chain
   await chain.giveCdt(user.address, ETH)
   await (await withdrawalQueue.connect(user).requestWithdrawal(ETH)).wait()
+
   const visit = await openVisit({ ...chain, registry: chain.addresses.registry, user, hosting: 'server' })
   await visit.connect()
   await visit.waitForText('Your stake')
+
   const session = await visit.browser.newBrowserCDPSession()
+
   /** Milliseconds that all processes have used. */
   const cpu = async (): Promise<number> => {
     const { processInfo } = await session.send('SystemInfo.getProcessInfo')
     const usage = process.cpuUsage()
     return processInfo.reduce((sum, { cpuTime }) => sum + 1_000 * cpuTime, (usage.user + usage.system) / 1_000)
   }
+
   const measure = async (what: string, open: () => Promise<void>, leave = async () => {}) => {
     const [times, works]: [number[], number[]] = [[], []]
+
     for (let round = -2; round < visits; round++) {
       await leave()
+
       const start = performance.now()
       const before = await cpu()
       await open()
+
       const time = performance.now() - start
       const work = (await cpu()) - before
       if (round >= 0) times.push(time) && works.push(work)
     }
+
     return [
       figure(`${what}: time until all is there`, times),
       figure(`${what}: CPU of the browser, the server and the chain`, works),
     ]
   }
+
   const figures = await measure('the page, opened', async () => {
     await visit.to('stake')
     await visit.page.locator(SCREENS.stake[0]).waitFor()
   })
+
   for (const [screen, [mark, other]] of Object.entries(SCREENS)) {
     const open = async () => {
       await visit.page.evaluate(`location.hash = '${screen}'`)
       await visit.page.locator(mark).first().waitFor()
     }
+
     const leave = async () => {
       await visit.page.evaluate(`location.hash = '${other}'`)
       await visit.page.locator(mark).first().waitFor({ state: 'detached' })
     }
+
     figures.push(...(await measure(screen, open, leave)))
   }
+
   const requests = await chain.stakingPool.lastRequestId()
   await visit.close()
   chain.close()

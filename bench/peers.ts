@@ -47,12 +47,14 @@ function planPools(peers: number) {
 /** Returns the CPU time of an operator and its signer in each of the next `SLOTS` slots, in ms. */
 async function measureSlots(operator: OperatorProcess): Promise<readonly number[]> {
   const samples: number[] = []
+
   for (let slot = 0; slot < SLOTS; slot++) {
     const [cpuMs, startMs] = [operator.cpuMs(), performance.now()]
     await delay(SLOT_MS)
     // The timer is late on a busy machine.
     samples.push(((operator.cpuMs() - cpuMs) * SLOT_MS) / (performance.now() - startMs))
   }
+
   return samples
 }
 
@@ -64,6 +66,7 @@ async function measureSlots(operator: OperatorProcess): Promise<readonly number[
 export async function benchPeers({ peers }: { readonly peers: number }): Promise<BenchResult> {
   if (peers < OTHER_MEMBERS || peers >= NETWORK_PRODUCERS)
     throw new Error(`expected ${OTHER_MEMBERS} to ${NETWORK_PRODUCERS - 1} peers, got ${peers}`)
+
   const files = new OperatorFiles()
   const { dataDir, passwordFile } = files
   const { own, others, pools } = planPools(peers)
@@ -73,6 +76,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
 
   const members: Member[] = []
   for (const producer of others) members.push(await openMember(producer))
+
   const { listen, httpPort, ownCards } = await files.reserveAddress(keys, own)
   const genesisTimeMs = Math.floor(Date.now() / 1_000) * 1_000 - START_EPOCH * SLOTS_PER_EPOCH * SLOT_MS
   const chain = benchChain(genesisTimeMs, systemClock)
@@ -85,6 +89,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
     CHAIN_ID,
   )
   await Promise.all([beacon.start(), execution.start()])
+
   const operator = new OperatorProcess({
     args: [
       ...['--data-dir', dataDir, '--password-file', passwordFile, '--registry', ADDRESSES.registry],
@@ -92,6 +97,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
     ],
     httpPort,
   })
+
   try {
     const measured = await measure(operator, members)
     execution.assertAllAnswered()
@@ -117,6 +123,7 @@ async function measure(
 ): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   // Each request for the status costs the operator time, so the bench asks only once the sockets are there.
   await until('the start', () => operator.output.includes('operator runs'), START_TIMEOUT_MS)
+
   const startMs = performance.now()
   await until('the sockets', () => countSockets(operator.pid) >= members.length, START_TIMEOUT_MS)
   await operator.until(
@@ -124,18 +131,22 @@ async function measure(
     ({ peersConnected }) => peersConnected === members.length,
     START_TIMEOUT_MS / 1_000,
   )
+
   const connectMs = performance.now() - startMs
   const startCpuMs = operator.cpuMs()
 
   const countConnected = async () => (await operator.until('the status', () => true)).peersConnected
   await delay(SLOT_MS)
+
   const online = await measureSlots(operator)
   const connected = [await countConnected()]
   const offline = members.filter((_, index) => index % OFFLINE_ONE_IN === 0)
   await Promise.all(offline.map(({ stop }) => stop()))
   await delay(SLOT_MS)
+
   const someOffline = await measureSlots(operator)
   connected.push(await countConnected())
+
   const peaks = takePeaks(operator.pid)
   return {
     figures: [

@@ -42,6 +42,7 @@ async function assertFollowed(
   const warnings = now.warnings.slice(before.warnings.length)
   const dropped = now.dropped - before.dropped
   if (duties.length > 0 && missed.length + dropped + warnings.length === 0) return
+
   const counts = `${missed.length} of ${duties.length} duties not done, ${dropped} messages dropped, ${warnings.length} warnings`
   throw new Error(
     [`the operator did not follow the replay: ${counts}`, ...missed.slice(0, 5), ...warnings.slice(0, 5)].join('\n'),
@@ -60,6 +61,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   await storeShares(pools, files)
   files.bind(1, ADDRESSES.registry)
   await recordVerification(files, { chainId: '1', registry: ADDRESSES.registry })
+
   const slots = epochs * SLOTS_PER_EPOCH
   // The attestations of the last slot are in the next block.
   const untilMs = FIRST_MS + (slots + 1) * SLOT_MS
@@ -82,6 +84,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   const execution = createMockExecutionClient(chain, { pools, peers })
   await Promise.all([beacon.start(), execution.start()])
   for (const { node } of others) node.follow(oneCluster(ownCards))
+
   const operator = new OperatorProcess({
     args: [
       ...['--data-dir', dataDir, '--password-file', passwordFile, '--registry', ADDRESSES.registry],
@@ -89,6 +92,7 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
     ],
     httpPort,
   })
+
   try {
     await operator.until(
       'all members connected',
@@ -97,18 +101,23 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
     )
     replay(recording.messages, others, genesisTimeMs)
     await delay(firstMs - Date.now())
+
     const used = [operator.cpuMs()]
     const ownCpu = process.cpuUsage()
     // Before the replay nobody has answered the operator. So its earlier complaints do not count.
     const before = await readWarnings(operator)
+
     for (let slot = 1; slot <= slots; slot++) {
       await delay(firstMs + slot * SLOT_MS - Date.now())
       used.push(operator.cpuMs())
     }
+
     execution.assertAllAnswered()
+
     const { user, system } = process.cpuUsage(ownCpu)
     await delay(SLOT_MS)
     await assertFollowed(operator, recording.duties, before)
+
     const types = recording.duties.map((duty) => duty.split('/')[2])
     const done = [...new Set(types)].map((type) => `${types.filter((dutyType) => dutyType === type).length} × ${type}`)
     return {

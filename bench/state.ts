@@ -47,11 +47,13 @@ function createStateBytes(validators: number, deposits = 0): Uint8Array {
     previousEpochParticipation: new Uint8Array(validators).fill(7),
     currentEpochParticipation: new Uint8Array(validators).fill(7),
   }
+
   // The first four bytes of each public key are the validator's index, which makes the keys unique.
   for (let i = 0; i < validators; i++) {
     lists.validators?.set(record, i * VALIDATOR_BYTES)
     new DataView(lists.validators?.buffer ?? new ArrayBuffer()).setUint32(i * VALIDATOR_BYTES, i)
   }
+
   const fields = Object.entries(type.fields).map(([name, { fixedSize }], i) => {
     const range = ranges[i] ?? { start: 0, end: 0 }
     return { fixedSize, content: lists[name] ?? emptyState.subarray(range.start, range.end) }
@@ -64,6 +66,7 @@ function createStateBytes(validators: number, deposits = 0): Uint8Array {
   const bytes = new Uint8Array(size)
   let fixedOffset = 0
   let offset = fixedPartSize
+
   for (const { fixedSize, content } of fields) {
     if (fixedSize === null) {
       new DataView(bytes.buffer).setUint32(fixedOffset, offset, true)
@@ -75,6 +78,7 @@ function createStateBytes(validators: number, deposits = 0): Uint8Array {
       fixedOffset += fixedSize
     }
   }
+
   return bytes
 }
 
@@ -90,6 +94,7 @@ export async function benchState({
   const state = openState({ fork: 'fulu', bytes, slotsPerEpoch: 32 })
   const opened = process.cpuUsage(start)
   state.proveBalances(Array.from({ length: pools }, (_, i) => toValidatorIndex(Math.floor((i * validators) / pools))))
+
   const proven = process.cpuUsage(start)
   const positions = Array.from({ length: waiting }, (_, i) => {
     const publicKey = toPublicKey(bytesToHex(createPendingKey(Math.floor((i * deposits) / waiting))))
@@ -101,6 +106,7 @@ export async function benchState({
     )
   })
   state.provePendingDeposits(positions)
+
   const queued = process.cpuUsage(start)
   const toMs = ({ user, system }: NodeJS.CpuUsage) => (user + system) / 1e3
   return {

@@ -31,6 +31,7 @@ export function createProgram(): Command {
     process.stdout.write(`${getVersion()}\n`)
     process.exit(0)
   })
+
   const operatorCommands = [
     initCommand(),
     registerCommand(),

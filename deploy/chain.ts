@@ -40,6 +40,7 @@ export async function connectChain({ rpcUrl, beaconUrl }: Clients): Promise<Conn
   const { chainId } = await provider.getNetwork()
   if (chainId === spec.depositChainId) return { clients: { rpcUrl, beaconUrl }, provider, chain }
   provider.destroy()
+
   const message = `the beacon node is of chain ${spec.depositChainId}, the execution client of chain ${chainId}: check --beacon-url and --rpc-url`
   throw new DeployError('WRONG_CHAIN', message)
 }
@@ -59,6 +60,7 @@ export async function connectPrivateChain(
   const { chainId } = await provider.getNetwork()
   if (!isPublicChain(chainId)) return { ...connected, account: account.connect(provider) }
   provider.destroy()
+
   const message = `chain ${chainId} is a public one, and a test network there would put real users' funds at risk: docs/network.md explains how to launch a real one`
   throw new DeployError('BAD_ARGUMENT', message, { chainId })
 }
@@ -77,6 +79,7 @@ function toChainFacts(spec: ChainSpec): ChainFacts {
     genesisValidatorsRoot: spec.genesisValidatorsRoot,
     depositContract: getSpecValue(values, 'DEPOSIT_CONTRACT_ADDRESS'),
   }
+
   for (const name of POWERS_OF_TWO) {
     if (chain[name] > 0n && (chain[name] & (chain[name] - 1n)) === 0n) continue
     throw new DeployError(
@@ -85,6 +88,7 @@ function toChainFacts(spec: ChainSpec): ChainFacts {
       { name },
     )
   }
+
   if (chain.epochsPerSlashingsVector < MIN_SLASHINGS_VECTOR) {
     throw new DeployError(
       'BEACON_FACT_MISSING',
@@ -92,6 +96,7 @@ function toChainFacts(spec: ChainSpec): ChainFacts {
       { name: 'epochsPerSlashingsVector' },
     )
   }
+
   return chain
 }
 

@@ -20,6 +20,7 @@ export type ClockSource = 'slotNumber' | 'adoptable' | 'time'
 export async function readClockSource(provider: Provider, address: string): Promise<ClockSource> {
   const clock = Clock__factory.connect(address, provider)
   if (await clock.usesSlotNumber()) return 'slotNumber'
+
   try {
     await clock.adoptSlotNumber.staticCall()
     return 'adoptable'
@@ -33,6 +34,7 @@ export async function readClockSource(provider: Provider, address: string): Prom
 export function describeClockSource(source: ClockSource, address: string): string {
   if (source === 'slotNumber')
     return 'The clock reads the slot with SLOTNUM (EIP-7843), so shorter slots do it no harm.'
+
   const data = Clock__factory.createInterface().encodeFunctionData('adoptSlotNumber')
   const chain =
     source === 'adoptable' ? 'This chain has SLOTNUM (EIP-7843).' : 'This chain has no SLOTNUM (EIP-7843) yet.'

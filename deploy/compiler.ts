@@ -22,14 +22,18 @@ export const SOLC_SETTINGS = {
 export function buildStandardJsonInput() {
   const sources: Record<string, { readonly content: string }> = {}
   const waiting = globSync('contracts/**/*.sol', { cwd: fileURLToPath(ROOT) }).sort()
+
   for (const name of waiting) {
     if (name in sources) continue
+
     const content = readFileSync(new URL(name.startsWith('@') ? `node_modules/${name}` : name, ROOT), 'utf8')
     sources[name] = { content }
+
     for (const [, path = ''] of content.matchAll(/^import\b[^";]*"([^"]+)";/gm)) {
       waiting.push(path.startsWith('.') ? posix.join(posix.dirname(name), path) : path)
     }
   }
+
   const outputSelection = { '*': { '*': ['abi', 'evm.bytecode.object', 'evm.deployedBytecode.object', 'metadata'] } }
   return { language: 'Solidity', sources, settings: { ...SOLC_SETTINGS, outputSelection } }
 }

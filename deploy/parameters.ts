@@ -190,6 +190,7 @@ export function listNetworksFor(
  */
 export function assertParametersFitChain(parameters: ProtocolParameters, chainId: bigint): void {
   if (isTestChain(chainId) || !isDeepStrictEqual(parameters, readParameters('testnet'))) return
+
   const message = `the parameters of testnet.json are only for Hoodi and local chains, and this is chain ${chainId}`
   throw new DeployError('BAD_ARGUMENT', message, { chainId })
 }
@@ -205,6 +206,7 @@ export function readParameters(network: NetworkName): ProtocolParameters {
  */
 export function readParametersFile(path: string): ProtocolParameters {
   let text: string
+
   try {
     text = readFileSync(path, 'utf8')
   } catch (cause) {
@@ -215,12 +217,15 @@ export function readParametersFile(path: string): ProtocolParameters {
       { cause },
     )
   }
+
   let content: unknown
+
   try {
     content = JSON.parse(text)
   } catch {
     throw createParametersError(path, ['the file is not a JSON object: start from a file in deploy/parameters'])
   }
+
   return parseParameters(content, path)
 }
 
@@ -235,6 +240,7 @@ export function parseParameters(content: unknown, name: string): ProtocolParamet
       name,
       parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'the file'}: ${message}`),
     )
+
   const { wei, epochs, genesisEpochs, basisPoints, partsPerMillion, numbers } = parsed.data
   const parameters = { ...wei, ...epochs, ...genesisEpochs, ...basisPoints, ...partsPerMillion, ...numbers }
   const broken = RULES.filter(([holds]) => !holds(parameters)).map(([, rule]) => rule)

@@ -59,8 +59,10 @@ export async function prepareCreations({
   const needed = names.reduce((sum, name) => sum + creations[name].value, 0n)
   // Check this first: a client refuses to estimate for an account that cannot pay the value.
   assertAffordable({ deployer, balance: await provider.getBalance(deployer), needed, what: 'takes more than' })
+
   const blockGasLimit = (await provider.getBlock('latest'))?.gasLimit
   const prepared: PreparedCreation[] = []
+
   for (const [index, name] of names.entries()) {
     // No constructor calls another contract, so each can be estimated before any is deployed.
     const estimate = await wrapFailure(
@@ -75,6 +77,7 @@ export async function prepareCreations({
       transaction: { ...creations[name], gasLimit, nonce: firstNonce + deployed + index },
     })
   }
+
   return prepared
 }
 
@@ -103,21 +106,26 @@ export async function sendCreations({
     needed,
     what: "costs, at today's fees, up to",
   })
+
   const signed: { readonly name: ContractName; readonly transaction: string }[] = []
+
   for (const { name, transaction } of creations) {
     signed.push({ name, transaction: await sign(signer, { ...transaction, maxFeePerGas, maxPriorityFeePerGas }) })
   }
+
   const sent: { readonly name: ContractName; readonly hash: string }[] = []
   for (const { name, transaction } of signed)
     sent.push({ name, hash: await wrapFailure(name, broadcast(provider, transaction)) })
 
   const contracts: DeployedContract[] = []
+
   for (const { name, hash } of sent) {
     const receipt = await wrapFailure(name, waitForReceipt(provider, hash, { timeoutMs: TIMEOUT_MS }))
     const deployed = { name, address: addresses[name], gasUsed: assertCreatedAt(name, addresses[name], receipt) }
     contracts.push(deployed)
     onDeployed?.(deployed)
   }
+
   return contracts
 }
 
@@ -126,6 +134,7 @@ type Funding = { readonly deployer: string; readonly balance: bigint; readonly n
 /** Checks the balance before anything is sent, because a partial deployment is useless. */
 function assertAffordable({ deployer, balance, needed, what }: Funding): void {
   if (balance >= needed) return
+
   const [balanceText, neededText] = formatShortfall(balance, needed)
   throw new DeployError(
     'BALANCE_TOO_LOW',
@@ -143,6 +152,7 @@ function assertCreatedAt(name: string, expected: string, receipt: TransactionRec
     const actual = receipt.contractAddress
     throw new DeployError('WRONG_ADDRESS', `expected ${name} at ${expected}, got ${actual}`, { name, expected, actual })
   }
+
   return receipt.gasUsed
 }
 

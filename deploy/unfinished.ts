@@ -17,6 +17,7 @@ export async function countDeployed({ provider, deployer, chain, parameters }: R
     provider.getTransactionCount(deployer, 'latest'),
     provider.getBlockNumber(),
   ])
+
   for (let count = 1; count <= CONTRACT_NAMES.length && count <= nextNonce; count++) {
     const firstNonce = nextNonce - count
     const registry = getCreateAddress({ from: deployer, nonce: firstNonce })
@@ -24,12 +25,16 @@ export async function countDeployed({ provider, deployer, chain, parameters }: R
       if (!(error instanceof DeployError)) throw error
     })
     if (found === undefined) continue
+
     const isComplete = count === CONTRACT_NAMES.length
     if (!isComplete && head - Number(found.deploymentBlock) > VERIFIED_BLOCKS / 2) return 0
+
     const wanted = planCreations({ addresses: predictAddresses(deployer, firstNonce), chain, parameters })
     if (planCreations(found).registry.data !== wanted.registry.data) return 0
+
     const { contracts } = await verifyListing(provider, found)
     return contracts.slice(0, count).every(({ faults }) => faults.length === 0) ? count : 0
   }
+
   return 0
 }

@@ -10,6 +10,7 @@ const TEST_KEY_FILE = fileURLToPath(new URL('../cache/test-key', import.meta.url
 /** Writes the well-known test key, which has ETH on both local networks, to a file. Returns its path. */
 export function writeTestKeyFile(): string {
   mkdirSync(dirname(TEST_KEY_FILE), { recursive: true })
+
   // Rename it into place: a command that runs against another local network may be reading the file.
   const temporary = `${TEST_KEY_FILE}.${process.pid}`
   writeFileSync(temporary, `${TEST_KEY}\n`, { mode: 0o600 })

@@ -13,6 +13,7 @@ export const ANY_PORTS: Ports = { rpc: 0, beacon: 0, page: 0 }
 /** Returns `preferred` if nothing listens on it at `host`, and otherwise a free port. 0 means any free port. */
 export async function choosePort(preferred: number, host = LOCALHOST): Promise<number> {
   if (preferred !== 0 && (await isFree(preferred, host))) return preferred
+
   const [port = 0] = await reserveFreePorts({ host, count: 1 })
   return port
 }

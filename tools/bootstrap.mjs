@@ -51,15 +51,18 @@ function showProgress(what) {
   const seconds = () => Math.round((Date.now() - start) / 1000)
   const terminal = process.stderr.isTTY === true
   let isShown = false
+
   const show = () => {
     const time = isShown ? ` ${seconds()} s` : ''
     process.stderr.write(terminal ? `\r\x1b[2Ksetup: ${what} …${time}` : `setup: ${what} …${time}\n`)
     isShown = true
   }
+
   let timer = setTimeout(() => {
     show()
     timer = setInterval(show, terminal ? 1_000 : 5_000)
   }, 1_000)
+
   return () => {
     clearInterval(timer)
     if (isShown) process.stderr.write(`${terminal ? '\r\x1b[2K' : ''}setup: ${what}: ended after ${seconds()} s\n`)
@@ -82,6 +85,7 @@ function forwardSignals(child) {
 function followParent(child) {
   const parent = process.ppid
   if (process.env.npm_lifecycle_event === undefined) return
+
   const watch = setInterval(() => {
     if (process.ppid === parent) return
     clearInterval(watch)
@@ -97,6 +101,7 @@ function run(what, program, args, options) {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] })
     forwardSignals(child)
+
     let output = ''
     let stderr = ''
     child.stdout.on('data', (chunk) => {
@@ -122,6 +127,7 @@ function run(what, program, args, options) {
 function findNode() {
   if (isNewEnough(process.version)) return process.execPath
   if (!existsSync(NODE_LINK)) return undefined
+
   const path = realpathSync(NODE_LINK)
   const { status, stdout } = spawnSync(path, ['--version'], { encoding: 'utf8' })
   return status === 0 && isNewEnough(stdout.trim()) ? path : undefined
@@ -129,6 +135,7 @@ function findNode() {
 
 async function downloadNode() {
   const what = `Node ${process.version} is older than ${MIN_NODE.join('.')}: getting ${FALLBACK} from the package registry`
+
   try {
     return await run(what, 'npx', ['--yes', `--package=${FALLBACK}`, '--', 'node', '-p', 'process.execPath'])
   } catch (error) {
@@ -161,13 +168,17 @@ async function install(env) {
   rmSync(staging, { recursive: true, force: true })
   mkdirSync(staging)
   copyFileSync(LOCK_FILE, join(staging, 'package-lock.json'))
+
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   // That script would start this program again.
   delete manifest.scripts?.postinstall
   writeFileSync(join(staging, 'package.json'), JSON.stringify(manifest))
+
   const args = ['ci', `--prefix=${staging}`, ...NPM_FLAGS]
+
   try {
     await run('installing dependencies (only this once)', 'npm', args, { cwd: staging, env })
+
     const installed = join(staging, 'node_modules')
     mkdirSync(installed, { recursive: true })
     writeFileSync(join(installed, STAMP), hashFile(join(staging, 'package-lock.json')))
@@ -175,6 +186,7 @@ async function install(env) {
   } catch (error) {
     fail('npm ci', error)
   }
+
   rmSync(staging, { recursive: true, force: true })
 }
 
@@ -182,11 +194,13 @@ async function install(env) {
 async function adoptInstallation(env) {
   // npm's Node may be older than this process's, which npm has found through the link.
   const npmNode = /node\/(v\S+)/.exec(process.env.npm_config_user_agent ?? '')?.[1] ?? process.version
+
   if (!isNewEnough(npmNode)) {
     // Under an old Node, npm leaves out optional packages that ask for a newer one, such as Hardhat's native code.
     const args = ['install', '--no-save', '--ignore-scripts', ...NPM_FLAGS]
     await run('adding native packages', 'npm', args, { cwd: ROOT, env }).catch((error) => fail('npm install', error))
   }
+
   writeFileSync(join(MODULES, STAMP), hashFile(LOCK_FILE))
 }
 
@@ -213,11 +227,13 @@ async function setUp({ afterNpm = false } = {}) {
   const needsLink = node !== process.execPath || existsSync(NODE_LINK)
   if (afterNpm) await adoptInstallation(createEnv(node))
   else if (!isInstalled()) await install(createEnv(node))
+
   if (needsLink) {
     rmSync(NODE_LINK, { force: true })
     mkdirSync(dirname(NODE_LINK), { recursive: true })
     symlinkSync(node, NODE_LINK)
   }
+
   unlock()
   return node
 }
@@ -232,6 +248,7 @@ process.on('SIGUSR1', () => {})
 const needsPackages = process.argv[2] !== '--no-packages'
 const [target, ...args] = process.argv.slice(needsPackages ? 2 : 3)
 if (target === undefined) fail('starting', new Error('expected the path of a script to run, got nothing'))
+
 if (target === '--after-install') {
   // The scripts need all packages. After a partial installation, the next script installs them itself.
   const isPartial = process.env.NODE_ENV === 'production' || Boolean(process.env.npm_config_omit)
@@ -239,8 +256,10 @@ if (target === '--after-install') {
   else await setUp({ afterNpm: true })
   process.exit()
 }
+
 const isReady = !needsPackages || isInstalled()
 const node = (isReady ? findNode() : undefined) ?? (await (needsPackages ? setUp() : downloadNode()))
+
 if (target === '--print-node') {
   // For `openpools`, which replaces itself with the program.
   console.log(node)

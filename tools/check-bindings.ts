@@ -21,6 +21,7 @@ const stale = [...new Set([...fresh, ...committed])].filter(
   (file) =>
     !fresh.has(file) || !committed.has(file) || readSortedLines(built, file) !== readSortedLines(COMMITTED, file),
 )
+
 if (stale.length > 0) {
   console.error(`${COMMITTED} is not what the contracts give: run \`npm run build\` and commit ${stale.join(', ')}`)
   process.exit(1)

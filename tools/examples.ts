@@ -20,18 +20,21 @@ if ((rpcUrl === undefined) !== (registry === undefined)) program.error('expected
 /** Returns the chain to fork. Without flags, it serves a new one for as long as this process runs. */
 async function findSource() {
   if (registry !== undefined) return { url: rpcUrl, registry }
+
   const { url, addresses } = await serveTestNetwork(DEVNET_CHAIN_ID)
   return { url, registry: addresses.registry }
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'open-pools-examples-'))
 process.on('exit', () => rmSync(directory, { recursive: true }))
+
 const project = join(directory, 'examples')
 cpSync(new URL('../sdk/examples', import.meta.url), project, {
   recursive: true,
   filter: (path) => !['node_modules', 'artifacts', 'cache'].includes(basename(path)),
 })
 installPackage(makePackage(join(directory, 'package')), project)
+
 const source = await findSource()
 process.env.OPENPOOLS_RPC_URL = source.url
 process.env.OPENPOOLS_REGISTRY = source.registry

@@ -11,5 +11,6 @@ const biome = ['check', '--write', '--linter-enabled=false', '--no-errors-on-unm
 const solidity = paths.flatMap((path) => (path.endsWith('.sol') ? path : globSync(`${path}/**/*.sol`)))
 const prettier = ['--write', '--log-level=warn', '--no-error-on-unmatched-pattern']
 await runAll([{ name: 'TypeScript', command: ['biome', ...biome] }])
+
 const files = paths.length > 0 ? solidity : [SOLIDITY_FILES]
 if (files.length > 0) await runAll([{ name: 'Solidity', command: ['prettier', ...prettier, ...files] }])

@@ -21,6 +21,7 @@ type Tree = { readonly [name: string]: Tree | number | string }
 function listSelectors(abi: Interface, views: readonly string[] = []): Tree {
   const functions: FunctionFragment[] = []
   abi.forEachFunction((fragment) => functions.push(fragment))
+
   const selected = functions
     .filter(({ name, constant }) => !constant || views.includes(name))
     .filter(({ name }) => functions.filter((fragment) => fragment.name === name).length === 1)
@@ -62,6 +63,7 @@ function getFields(types: readonly ParamType[], name = ''): readonly ParamType[]
 
 function formatValue(value: Tree | number | string, indent = ''): string {
   if (typeof value !== 'object') return typeof value === 'string' ? `'${value}'` : String(value)
+
   const inner = `${indent}  `
   const lines = Object.entries(value).map(([name, child]) => `${inner}${name}: ${formatValue(child, inner)},\n`)
   return lines.length === 0 ? '{}' : `{\n${lines.join('')}${indent}}`

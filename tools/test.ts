@@ -63,9 +63,11 @@ function selectSuites(): readonly Suite[] {
 function selectFiles(): readonly string[] {
   const candidates = findTests(...selectSuites())
   if (words.length === 0) return candidates
+
   const matches = words.flatMap((word) => {
     const isMatch = (file: string): boolean => file.includes(relative('.', word))
     if (candidates.some(isMatch)) return candidates.filter(isMatch)
+
     const suite = EVERY.find((name) => findTests(name).some(isMatch))
     const advice = suite === undefined ? '' : `. Try npm run test:${suite} -- ${word}`
     return program.error(`no test file here has "${word}" in its path${advice}`)
@@ -80,6 +82,7 @@ async function runSuites(suites: readonly Suite[]): Promise<void> {
   const bindings = 'cache/bindings'
   rmSync(bindings, { recursive: true, force: true })
   process.env.BINDINGS_FOLDER = bindings
+
   const halfOfCores = Math.ceil(CORES / 2)
   process.env.MOCHA_JOBS ??= String(Math.min(MAX_MOCHA_JOBS, halfOfCores))
 
@@ -114,16 +117,19 @@ async function runFiles(files: readonly string[]): Promise<void> {
   const nodeFiles = files.filter((file) => !mochaFiles.includes(file))
   const grep = options.grep === undefined ? [] : [`--grep=${options.grep}`]
   const steps: Step[] = []
+
   if (mochaFiles.length > 0) {
     process.env.MOCHA_JOBS ??= String(Math.min(MAX_MOCHA_JOBS, CORES, mochaFiles.length))
     steps.push({ name: 'contracts', command: ['hardhat', 'test', 'mocha', ...grep, ...mochaFiles] })
   }
+
   if (options.suite === 'long') {
     // Most long tests run a chain in real time, so each gets the whole machine. Some need the compiler's artifacts.
     steps.push(COMPILE, createNodeStep('long tests', nodeFiles, 1, [...grep, '--no-timeout']))
   } else if (nodeFiles.length > 0) {
     steps.push(createNodeStep('tests', nodeFiles, CORES, [...grep, ...(options.coverage ? ['--coverage'] : [])]))
   }
+
   await runAll(steps)
 }
 

@@ -33,9 +33,11 @@ export async function crowdExecution(chain: BenchChain) {
     connection.provider.request({ method, params })
   const [deployer] = await connection.ethers.getSigners()
   if (deployer === undefined) throw new Error('expected an account')
+
   const addresses = predictAddresses(deployer.address, 0)
   const { depositContract, withdrawalRequests } = systemContracts
   for (const { address, code } of [depositContract, withdrawalRequests]) await request('hardhat_setCode', address, code)
+
   const facts = {
     ...MAINNET_CONSTANTS,
     genesisTime: chain.genesisTimeMs / 1_000,
@@ -69,6 +71,7 @@ export async function crowdExecution(chain: BenchChain) {
         ? [getSlot(fromBlock), getSlot(toBlock)]
         : [chain.decodeRootNumber(blockHash), chain.decodeRootNumber(blockHash)]
     if (getEnd(from - 1) === getEnd(to)) return []
+
     const logs = await request('eth_getLogs', {
       ...filter,
       fromBlock: hex(getEnd(from - 1) + 1),
@@ -82,6 +85,7 @@ export async function crowdExecution(chain: BenchChain) {
 
   /** What was asked, in order. A call is named by its contract and method. */
   const requests: string[] = []
+
   async function answer({ method, params: [first, second = 'latest'] = [] }: Request): Promise<unknown> {
     const { to = '', data = '' } =
       method === 'eth_call' ? (first as { readonly to?: string; readonly data?: string }) : {}
@@ -96,6 +100,7 @@ export async function crowdExecution(chain: BenchChain) {
       return request(method, { ...(first as object), gas: hex(CALL_GAS) }, hex(getEnd(getSlot(second))))
     return first === undefined ? request(method) : request(method, first)
   }
+
   const server = new TestServer((_, response, body) => {
     const request = JSON.parse(body) as Request
     void answer(request)

@@ -45,11 +45,13 @@ export const isEnding = (poolId: number): boolean => poolId <= ENDING
 /** Plants all producers and pools. Each producer has a peer id of its own, at this address. */
 export async function seedNetwork(execution: CrowdExecution, chain: BenchChain, address: string): Promise<void> {
   const producers: PlantedProducer[] = []
+
   for (const id of listIds<ProducerId>(PRODUCERS)) {
     const operator = privateKeyToAddress(getOtherOperatorKey(id))
     const seed = hash('sha256', `peer ${id}`, 'buffer')
     producers.push({ id, operator, peerAddress: await createPeerAddress({ address, seed, operator }) })
   }
+
   await plantProducers(execution, producers, PRODUCERS)
   await plantPools(
     execution,
@@ -84,7 +86,9 @@ export async function emitEvents(
     'checkIn',
     ...signCheckIn(judge, members, (chain.genesisTimeMs + slot * SLOT_MS) / 1_000),
   ])
+
   const poolId = nth + 1
+
   if (isEnding(poolId)) {
     await send(
       addresses.ceremonies,
@@ -93,5 +97,6 @@ export async function emitEvents(
         : ['clusters', 'beginTerm', poolId, chain.genesisValidatorsRoot],
     )
   }
+
   await execution.endSlot(slot)
 }

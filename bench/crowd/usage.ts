@@ -14,6 +14,7 @@ export function listProcessTree(pid: number): readonly number[] {
       return ''
     }
   }
+
   const isChild = (other: string): boolean => getStat(other).split(') ')[1]?.split(' ')[1] === String(pid)
   return [pid, ...readdirSync('/proc').filter(isChild).map(Number)]
 }

@@ -41,6 +41,7 @@ async function createMeasured(producer: ProducerId, pools: readonly BenchPool[])
   await storeShares(pools, files, [producer])
   files.bind(CHAIN_ID, ADDRESSES.registry)
   await recordVerification(files, { chainId: String(CHAIN_ID), registry: ADDRESSES.registry })
+
   const isOpen = hasOpenPort(producer)
   return { files, isOpen, ...(await files.reserveAddress(keys, [producer], { isOpen })) }
 }
@@ -106,6 +107,7 @@ export async function startCluster(chain: BenchChain, poolCount: number) {
   })
 
   const shutdown = new AbortController()
+
   async function connect(): Promise<void> {
     // The measured operator gets its share of the circuits only if it is up when the others choose their relays.
     for (const { operator } of operators)
@@ -115,9 +117,11 @@ export async function startCluster(chain: BenchChain, poolCount: number) {
     const client = createBeaconNode({ url: server.url, spec: await loadBeaconSpec(server.url), log })
     const all = dutyPools.map(({ validatorIndex }) => validatorIndex)
     const beacon = sharedBeacon(client, { chain, all, scheduler: { hold: (answer) => answer } })
+
     for (const { node, producer } of others) {
       const alone = { clusters: [], registered: peers.filter((peer) => peer.producer === producer) }
       node.follow(MEMBERS.includes(producer) ? oneCluster(peers.slice(0, MEMBERS.length)) : alone)
+
       const seats = {
         key: getOtherOperatorKey(producer),
         network: withDelays(node.forProducer(producer)),

@@ -42,6 +42,7 @@ export async function openMember(producer: ProducerId): Promise<Member> {
       for (const link of links.values()) link.tick(producer % SENTINEL_ONE_IN === 1)
     }, TICK_MS),
   ]
+
   if (producer % HEARTBEAT_ONE_IN === 0) {
     const heartbeats = new Heartbeats({ key, network: 'bench', since: Date.now() })
     const send = () => heartbeats.query([...links.keys()], AbortSignal.timeout(HEARTBEAT_MS), 0 as Slot)

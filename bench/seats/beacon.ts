@@ -49,6 +49,7 @@ export function benchChain(
   const epoch = (): number => Math.floor(head() / SLOTS_PER_EPOCH)
   const blockBefore = (at: number): Root => encodeRoot('beaconBlock', at * SLOTS_PER_EPOCH - 1)
   const checkpoint = (at: number) => ({ epoch: at as Epoch, root: encodeRoot('beaconBlock', at * SLOTS_PER_EPOCH) })
+
   /** Calls the listener with each new head. */
   const follow = (onHead: (event: HeadEvent) => void): void => {
     const slot = (head() + 1) as Slot
@@ -61,6 +62,7 @@ export function benchChain(
       follow(onHead)
     })
   }
+
   return {
     genesisTimeMs,
     slotMs,
@@ -115,8 +117,10 @@ function createBlockBuilder(chain: BenchChain) {
   const { body } = message
   body.syncAggregate.syncCommitteeBits = bits(512)
   body.executionPayload.transactions = [new Uint8Array(PAYLOAD_BYTES)]
+
   const aggregationBits = bits(COMMITTEES * COMMITTEE_SIZE)
   const committeeBits = bits(COMMITTEES)
+
   return (slot: number): Uint8Array => {
     const data = attestationDataToSsz(chain.attestation((slot - 1) as Slot))
     body.attestations = Array.from({ length: ATTESTATIONS }, () => ({
@@ -126,6 +130,7 @@ function createBlockBuilder(chain: BenchChain) {
       signature: new Uint8Array(96),
     }))
     Object.assign(message, { slot, parentRoot: hexToBytes(encodeRoot('beaconBlock', slot - 1)) })
+
     const timestamp = (chain.genesisTimeMs + slot * chain.slotMs) / 1_000
     Object.assign(body.executionPayload, {
       blockNumber: slot,
@@ -284,9 +289,11 @@ export function benchBeaconServer(
       }),
     ],
   ]
+
   const emit = (type: string, data: object): void => {
     for (const listener of listeners) listener.write(`event: ${type}\ndata: ${JSON.stringify(data)}\n\n`)
   }
+
   chain.follow(({ slot, block, previousDutyDependentRoot, currentDutyDependentRoot }) => {
     emit('head', {
       slot: String(slot),
@@ -296,6 +303,7 @@ export function benchBeaconServer(
       previous_duty_dependent_root: previousDutyDependentRoot,
       current_duty_dependent_root: currentDutyDependentRoot,
     })
+
     const { epoch, root } = served(chain.checkpoint(chain.finalized()))
     if (slot % SLOTS_PER_EPOCH === 0)
       emit('finalized_checkpoint', { block: root, state: encodeRoot('state', 0), epoch })
@@ -304,23 +312,28 @@ export function benchBeaconServer(
   return new TestServer(({ url = '', method }, response, body) => {
     const { pathname, searchParams: query } = new URL(url, 'http://node')
     const parts = pathname.split('/')
+
     if (pathname === '/eth/v1/events') {
       response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
       listeners.add(response)
       response.once('close', () => listeners.delete(response))
       return
     }
+
     // An operator is ready only if its node offers states. No bench has a proof due.
     if (pathname === '/eth/v2/debug/beacon/states/head') return void response.end()
+
     if (pathname.startsWith('/eth/v2/beacon/blocks/')) {
       const headers = { 'content-type': 'application/octet-stream', 'eth-consensus-version': 'fulu' }
       response.writeHead(200, headers).end(getBlock(getSlot(parts[5])))
       return
     }
+
     const found = answers.find(([path]) => {
       const segments = path.split('/')
       return segments.length === parts.length && segments.every((part, at) => part === '*' || part === parts[at])
     })
+
     if (found === undefined) {
       if (pathname === '/eth/v2/beacon/pool/attestations')
         onAttestation((Date.now() - chain.genesisTimeMs) % chain.slotMs)
@@ -328,6 +341,7 @@ export function benchBeaconServer(
       sendJson(response, {}, method === 'POST' ? 200 : 404)
       return
     }
+
     const [path, answer] = found
     const id = parts[path.split('/').indexOf('*')] ?? ''
     const decided = path.includes('/duties/') && { dependent_root: chain.dependentRoot(Number(id)) }

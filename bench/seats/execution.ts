@@ -51,6 +51,7 @@ function withZeroDefaults(type: ParamType, value: unknown): unknown {
       withZeroDefaults(part, (value as Readonly<Record<string, unknown>> | undefined)?.[part.name]),
     )
   if (value !== undefined) return value
+
   const { baseType } = type
   if (baseType === 'bool') return false
   if (baseType === 'string') return ''
@@ -135,23 +136,28 @@ export function createMockExecutionClient(
     'withdrawalQueue.finalize': () => [0],
   }
   const unknownCalls = new Set<string>()
+
   const refuse = (call: string): RpcRefusal => {
     unknownCalls.add(call)
     return new RpcRefusal(-32_601, `the bench has no answer to ${call}`)
   }
+
   const call = ({ to, data }: { readonly to: string; readonly data: string }): unknown => {
     const name = CONTRACTS.find((contract) => ADDRESSES[contract] === to)
     const method = name && getInterface(name).getFunction(data.slice(0, 10))
     if (!name || !method) return refuse(`${data.slice(0, 10)} of ${to}`)
     if (REVERTING_CALLS.includes(`${name}.${method.name}`)) return new RpcRefusal(3, 'execution reverted', '0x')
+
     const answer = answers[`${name}.${method.name}`]
     if (answer === undefined) return refuse(`${name}.${method.name}`)
+
     const values = answer(...(getInterface(name).decodeFunctionData(method, data).toArray() as never[]))
     return getInterface(name).encodeFunctionResult(
       method,
       method.outputs.map((type, at) => withZeroDefaults(type, values[at])),
     )
   }
+
   const methods: Parameters<typeof rpcServer>[0] = {
     web3_clientVersion: () => 'bench',
     eth_chainId: () => hex(chainId),

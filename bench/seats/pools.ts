@@ -46,11 +46,13 @@ function getMembers(at: number): readonly ProducerId[] {
 /** Makes the keys of the pool with the id `at + 1`. */
 export function createBenchPool(at: number, members = getMembers(at)): BenchPool {
   const coefficients = Array.from({ length: computeThreshold(CLUSTER_SIZE) }, (_, power) => scalar(`${at}/${power}`))
+
   const createKeys = (offset: bigint): BenchPool['group'] => {
     const secretAt: BenchPool['secretAt'] = (position) => {
       const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(position) + coefficient, 0n) + offset
       return blst.SecretKey.fromBytes(hexToBytes(`0x${(value % GROUP_ORDER).toString(16).padStart(64, '0')}`))
     }
+
     const publicKeyAt = (position: number): PublicKey =>
       toPublicKey(bytesToHex(secretAt(position).toPublicKey().toBytes()))
     return {
@@ -59,6 +61,7 @@ export function createBenchPool(at: number, members = getMembers(at)): BenchPool
       publicShares: members.map((_, position) => publicKeyAt(position + 1)),
     }
   }
+
   const tweak = scalar(`${at}/tweak`)
   return { id: toPoolId(at + 1), members, tweak, group: createKeys(0n), ...createKeys(tweak) }
 }
@@ -81,10 +84,12 @@ export async function storeShares(
       password,
       databaseId: readManifest(signer).databaseId,
     })
+
     for (const { id: poolId, members, group } of pools) {
       const { publicKey: groupKey, publicShares, secretAt } = group
       const position = members.indexOf(own[at] as ProducerId) + 1
       if (position === 0) continue
+
       const info = {
         poolId,
         drawId: DRAW_ID,
@@ -109,9 +114,11 @@ export const getOtherOperatorKey = (producer: ProducerId): Uint8Array =>
  */
 export function operatorKeys({ dataDir, password }: DataFolder): ReadonlyMap<ProducerId, Uint8Array> {
   const keys = new Map(OTHERS.map((producer) => [producer, getOtherOperatorKey(producer)]))
+
   for (const [at, folder] of listProducerDirs(dataDir).entries()) {
     const path = join(folder, SIGNER_DIR, FILES.operatorKey)
     keys.set(OWN[at] as ProducerId, decryptWallet({ text: readFileSync(path, 'utf8'), password, path }))
   }
+
   return keys
 }

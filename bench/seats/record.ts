@@ -41,6 +41,7 @@ const done = async (): Promise<void> => {}
 
 /** Group signatures by the partial signatures that they were made of. */
 const combined = new BoundedMap<string, BlsSignature>(4_096)
+
 /** Combines partial signatures once for all members of a cluster. */
 const combine: typeof combinePartials = (partials, threshold) => {
   const known = partials.find(({ signature }) => combined.has(signature))
@@ -95,14 +96,17 @@ export async function record({ genesisTimeMs, pools, keys }: Setting, untilMs: n
   const publicKeys = pools.map(({ publicKey }) => publicKey)
   const server = benchBeaconServer(chain, publicKeys, noop)
   await server.start()
+
   try {
     const client = createBeaconNode({ url: server.url, spec: await loadBeaconSpec(server.url), log: silentLog })
     const all = dutyPools.map(({ validatorIndex }) => validatorIndex)
     const beacon = sharedBeacon(client, { chain, scheduler, all })
+
     for (const [self, key] of keys) {
       const log = OWN.includes(self) ? capturingLog : silentLog
       startProducer({ key, clock, beacon, network: createNetwork(self), log, pools, dutyPools }, shutdown.signal)
     }
+
     await scheduler.run(untilMs, () => false)
     return { messages, duties }
   } finally {
@@ -140,11 +144,13 @@ type Sharing = {
 export function sharedBeacon(client: BeaconNode, { chain, scheduler, all }: Sharing): BeaconNode {
   // One request serves all members.
   const answers = new BoundedMap<string, Promise<unknown>>(64)
+
   const once = <T>(name: string, ask: () => Promise<T>): Promise<T> => {
     const answer = (answers.get(name) as Promise<T> | undefined) ?? scheduler.hold(ask())
     if (!answers.has(name)) answers.set(name, answer)
     return answer
   }
+
   const unpublished = <Task, Subject>(work: Aggregation<Task, Subject>): Aggregation<Task, Subject> => ({
     ...work,
     collect: (...args) => scheduler.hold(work.collect(...args)),

@@ -18,6 +18,7 @@ export function openOtherNodes(producers = OTHERS): Promise<readonly Other[]> {
       const seed = hash('sha256', `peer ${producer}`, 'buffer')
       const node = await startNetwork({ ownProducerIds: [producer], seed, listen: ['/ip4/127.0.0.1/tcp/0'], log })
       node.forProducer(producer).onMessage('duty', () => {})
+
       const [multiaddr = ''] = node.addresses()[0]?.split('/p2p/') ?? []
       const operator = privateKeyToAddress(getOtherOperatorKey(producer))
       return {
@@ -31,6 +32,7 @@ export function openOtherNodes(producers = OTHERS): Promise<readonly Other[]> {
 /** Sends each recorded message at its time, over the connection of its sender. */
 export function replay(messages: readonly Recorded[], others: readonly Other[], genesisTimeMs: number): void {
   const networks = new Map(others.map(({ node, card: { producer } }) => [producer, node.forProducer(producer)]))
+
   for (const { from, to, bytes, ms } of messages) {
     systemClock.at((genesisTimeMs + ms) as Milliseconds, () => networks.get(from)?.send(to, 'duty', bytes))
   }

@@ -32,6 +32,7 @@ function percentile(sorted: readonly number[], share: number): number {
  */
 export function figure(what: string, samples: readonly number[], unit: Unit = 'ms'): Figure {
   if (samples.length === 0) throw new Error(`expected samples of "${what}", got none`)
+
   const sorted = [...samples].sort((a, b) => a - b)
   const mean = sorted.reduce((sum, value) => sum + value, 0) / sorted.length
   const at = (share: number): number => rounded(percentile(sorted, share))
@@ -47,19 +48,24 @@ export function upperBound(failures: number, trials: number): number {
     // The first terms are too small for a double if failures are frequent.
     let logTerm = trials * Math.log1p(-rate)
     let sum = 0
+
     for (let count = 0; count <= failures; count++) {
       sum += Math.exp(logTerm)
       logTerm += Math.log(((trials - count) / (count + 1)) * (rate / (1 - rate)))
     }
+
     return sum
   }
+
   let low = 0
   let high = 1
+
   while (high - low > 1e-9) {
     const middle = (low + high) / 2
     if (binomialCdf(middle) > 0.05) low = middle
     else high = middle
   }
+
   return high
 }
 

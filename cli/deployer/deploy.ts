@@ -39,14 +39,18 @@ export async function deploy(flags: Flags): Promise<void> {
   assertDeclaredChain(chainId, flags)
   if (flags.network !== undefined) assertNetworkFitsChain(flags.network, chain, chainId)
   assertParametersFitChain(parameters, chainId)
+
   const signer = wallet?.connect(provider)
   if (signer !== undefined) await waitForPendingTransactions(signer)
+
   const request = { provider, deployer: address, chain, parameters }
   // With --print, the other wallet's creations may still be pending. They have to be counted too.
   await waitUntilEstimable(request)
+
   const deployed = await countDeployed(request)
   const prepared = await prepareNetwork({ ...request, deployed })
   const { addresses, creations } = prepared
+
   if (creations.length === 0) {
     writeExplorerFiles(flags.standardJson, { addresses, chain, parameters })
     console.error('Nothing was sent. For a second network with the same parameters, deploy from another account.')
@@ -54,6 +58,7 @@ export async function deploy(flags: Flags): Promise<void> {
     if (flags.print) return console.error(`The registry is ${addresses.registry}.`)
     return printRegistry(flags, 'deployed already', addresses)
   }
+
   const summary = [
     `Deploy ${creations.length} contracts with the parameters of ${flags.network ?? flags.parameters}. Nobody can change them afterwards.`,
     ...(deployed > 0
@@ -66,6 +71,7 @@ export async function deploy(flags: Flags): Promise<void> {
   const approved = await approve(flags, { provider, address }, { summary, transactions })
   if (approved === undefined || signer === undefined) return
   writeExplorerFiles(flags.standardJson, { addresses, chain, parameters })
+
   const { contracts } = await deployNetwork({
     signer,
     chain,
@@ -121,6 +127,7 @@ function assertNetworkFitsChain(network: DeployTarget, chain: ChainFacts, chainI
   const sets = listNetworksFor(chain, chainId)
   const fitting = Object.entries(DEPLOY_TARGETS).flatMap(([target, set]) => (sets.includes(set) ? [target] : []))
   if (fitting.includes(network)) return
+
   const message = `--network ${network} is not for chain ${chainId}, with epochs of ${chain.slotsPerEpoch} slots`
   throw new DeployError(
     'BAD_ARGUMENT',

@@ -21,10 +21,12 @@ export async function verify(flags: Flags): Promise<void> {
   const customSets =
     flags.parameters === undefined ? undefined : new Map([[flags.parameters, readParametersFile(flags.parameters)]])
   const { provider, chain } = await connectChain(flags)
+
   try {
     const verification = await verifyDeployment(provider, flags.registry)
     const { chainId } = verification
     for (const parameters of customSets?.values() ?? []) assertParametersFitChain(parameters, chainId)
+
     const networks = listNetworksFor(chain, chainId)
     const sets = customSets ?? new Map(networks.map((network) => [network, readParameters(network)]))
     const differences = findDifferences({ ...verification.chain, ...verification.parameters }, { chain, sets })

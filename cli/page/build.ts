@@ -27,6 +27,7 @@ const config: InlineConfig = {
 export async function buildPage(): Promise<readonly PageFile[]> {
   const built = await build({ ...config, define: { SOURCE: JSON.stringify(buildSourceManifest()) } })
   if (!('output' in built)) throw new Error('expected one build, got several')
+
   const files = built.output.map((file) => ({
     name: file.fileName,
     content: file.type === 'chunk' ? file.code : Buffer.from(file.source).toString(),

@@ -94,6 +94,7 @@ export function buildDocuments(assets: Assets): readonly PageFile[] {
 
   // The loop also visits the documents that it adds.
   const sources = new Set(GUIDE_NAMES.map((name) => `docs/${name}.md`))
+
   for (const source of sources) {
     const { html, linked } = renderGuide(source)
     files.push(renderDocument(toPagePath(source), html, assets))

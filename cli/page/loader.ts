@@ -29,6 +29,7 @@ async function buildInChildProcess(): Promise<readonly PageFile[]> {
           )
       },
     )
+
     try {
       if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
     } catch {
@@ -44,6 +45,7 @@ export function createPageLoader(
   build: () => Promise<readonly PageFile[]> = buildInChildProcess,
 ): () => Promise<readonly PageFile[]> {
   let built: Promise<readonly PageFile[]> | undefined
+
   return () => {
     built ??= build().catch((error: unknown) => {
       built = undefined

@@ -22,6 +22,7 @@ export async function page(flags: Flags): Promise<void> {
   const { rpcUrl, beaconUrl, port, write, publicRpcUrl } = flags
   if (publicRpcUrl !== undefined && write === undefined)
     throw new InvalidArgumentError('--public-rpc-url is only for a hosted page: add --write, or leave it out')
+
   const {
     chainId,
     provider,
@@ -31,7 +32,9 @@ export async function page(flags: Flags): Promise<void> {
   const deployment = { chainId, addresses, ...(!isVerified && { isLeaveOnly: true }) }
   if (!isVerified) console.error(`${UNVERIFIED_WARNING} The page offers only withdrawals.`)
   provider.destroy()
+
   const files = createPageLoader()
+
   if (write !== undefined) {
     if (publicRpcUrl !== undefined) await checkPublicRpcUrl(publicRpcUrl, rpcUrl, chainId)
     writePage(write, await files(), { ...deployment, publicRpcUrl })
@@ -40,6 +43,7 @@ export async function page(flags: Flags): Promise<void> {
       console.log('Visitors see no figures until they connect a wallet. To change that, add --public-rpc-url.')
     return
   }
+
   const prover = beaconUrl && {
     buildProofCall: createProofCallBuilder(
       { rpcUrls: [rpcUrl], beaconUrls: [beaconUrl], addresses },

@@ -18,6 +18,7 @@ export function writePage(directory: string, files: readonly PageFile[], setting
   const { publicRpcUrl } = settings
   const policy = publicRpcUrl === undefined ? OWN_HOST_ONLY : `${OWN_HOST_ONLY} ${new URL(publicRpcUrl).origin}`
   const json = JSON.stringify({ ...toPageSettings(settings), publicRpcUrl })
+
   for (const { name, content } of [...files, { name: 'network.json', content: json }]) {
     const path = join(directory, name)
     mkdirSync(dirname(path), { recursive: true })
@@ -35,6 +36,7 @@ function mayRevealKey(publicUrl: URL, privateUrl: URL): boolean {
   const longWords = decodeUrl(privateUrl.href).match(/[\w-]{16,}/g) ?? []
   // Words such as "ethereum-mainnet" are names.
   if (longWords.filter((word) => !/^[a-z]+(-[a-z]+)+$/.test(word)).some(isPublished)) return true
+
   // A short key looks like any other word, so it counts only together with its host and all other parts.
   const parts = decodeUrl(`${privateUrl.pathname}${privateUrl.search}`).match(/[^/?&]+/g)
   return publicUrl.host === privateUrl.host && parts !== null && parts.every(isPublished)
@@ -60,6 +62,7 @@ export async function checkPublicRpcUrl(publicRpcUrl: string, rpcUrl: string, ch
     new InvalidArgumentError(`--public-rpc-url ${problem}. Name a node that is meant for the public.`)
   const problem = findProblem(new URL(publicRpcUrl), new URL(rpcUrl), chainId)
   if (problem !== undefined) throw refuse(problem)
+
   const publicChainId = await new JsonRpc(publicRpcUrl)
     .request('eth_chainId', [])
     .then((id) => BigInt(String(id)))

@@ -9,6 +9,7 @@ import { formatCommand } from '../support/settings.ts'
 export function formatStartHint(dataDir: string, chainId: bigint | undefined): readonly string[] {
   const run = formatCommand(getRunArguments(chainId), dataDir)
   if (chainId === undefined || !isPublicChain(chainId) || process.env.OPENPOOLS_LAYOUT) return [run]
+
   const warning =
     'With --single-user, a compromised operator can read the keys. With real ETH, run it as a service instead:'
   const canInstall = existsSync('/run/systemd/system') && !hasInstallation()

@@ -23,6 +23,7 @@ export async function cancel(flags: WalletFlags & { readonly nonce: number }): P
   const minCeiling = signer === undefined ? 0n : (await stuck.getCancellationFees(signer, nonce)).maxFeePerGas
   const approved = await approve(flags, { provider, address }, { summary, transactions, minCeiling })
   if (approved === undefined || signer === undefined) return
+
   const receipt = await stuck.cancel(signer, nonce, approved.maxGasPrice)
   printResult(
     flags,

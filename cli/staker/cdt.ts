@@ -25,6 +25,7 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
       'INSUFFICIENT_BALANCE',
       `${address} holds ${formatExactEth(balance)} CDT: that is all it can lock`,
     )
+
   const summary = [
     `Lock ${formatExactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`,
   ]

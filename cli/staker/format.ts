@@ -20,6 +20,7 @@ export function formatRequest({ id, stage, amount, claimable }: WithdrawalReques
 export function formatPeriod({ from, to }: Period): string {
   const first = formatTime(from * 1_000)
   if (to === undefined) return `after ${first}`
+
   const last = formatTime(to * 1_000)
   return first === last ? `at about ${last}` : `between ${first} and ${last}`
 }

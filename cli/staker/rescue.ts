@@ -45,6 +45,7 @@ const STEP_MESSAGES: Readonly<Record<string, string>> = {
 /** Returns a function that passes a sentence on to `write`, unless it is the same as the one before. */
 function skipRepeats(write: (sentence: string) => void): (sentence: string) => void {
   let lastSentence = ''
+
   return (sentence) => {
     if (sentence !== lastSentence) write(sentence)
     lastSentence = sentence
@@ -55,16 +56,19 @@ function skipRepeats(write: (sentence: string) => void): (sentence: string) => v
 function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void) {
   const steps: { readonly call: string; readonly receipt: TransactionReceipt }[] = []
   const log = skipRepeats(write)
+
   const onSent: Progress['onSent'] = (call, receipt, sentence = STEP_MESSAGES[call] ?? call) => {
     steps.push({ call, receipt })
     log(`${sentence} ${formatGasFee(receipt.fee)}`)
   }
+
   return { steps, nodes: flags, progress: { onSent, onWaiting: log }, signal: new AbortController().signal }
 }
 
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
 async function printStep(account: UpkeepPayer, call: Call | undefined): Promise<void> {
   if (call === undefined) return console.error('no transaction is due now: call this again later')
+
   const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
   const warning = name === 'declare' ? WIND_DOWN_EFFECT : `It ${REDEMPTION}.`
   const summary = [
@@ -99,6 +103,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
   if (flags.print && amount !== 'all')
     console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
+
   const { overview, balance, wrapped } = await readHoldings(account)
   if (overview.isWoundDown && amount !== 'all') throw upkeep.createWoundDownError()
 
@@ -130,6 +135,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
     gas: STAKER_GAS_RESERVE + (await estimateProofGas(account)),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
+
   // The node may tell another story from now on, so the rescue is held to what the summary has shown.
   const approved = overview.isWoundDown
     ? { shouldRequest: false, mayDeclareWindDown: false }
@@ -150,6 +156,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const options = createRunOptions(flags, () => undefined)
   options.progress.onWaiting = skipRepeats(console.error)
   if (flags.print) return printStep(account, await getNextBalanceProofCall(account, options))
+
   const before = await getOverview(network, await getLatestView(network))
   const summary = [
     `Prove the balances of all pools, in several transactions. They were last proven ${formatRoughDuration(before.time - before.lastProofAt)} ago.`,
@@ -161,6 +168,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
   await proveBalancesNow(await openContext(account, options), options.progress.onWaiting)
+
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)
   const cost = sumGasFees(receipts)

@@ -39,6 +39,7 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
       'INSUFFICIENT_BALANCE',
       `${address} holds ${formatEth(balance)} as bETH: that is all it can wrap`,
     )
+
   const summary = [
     `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wbETH.`,
   ]
@@ -63,6 +64,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
       'INSUFFICIENT_BALANCE',
       `${address} holds ${formatExactEth(wrapped)} wbETH: that is all it can unwrap`,
     )
+
   const summary = [
     `Unwrap ${formatExactEth(amount)} wbETH. You receive ${formatEth(convertToAssets(overview, amount))} as bETH.`,
   ]
@@ -84,6 +86,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
 async function readNewBalance(account: Holder, token: 'bETH' | 'wbETH') {
   const holdings = await readHoldings(account).catch(() => null)
   if (holdings === null) return { balance: null, text: `run "openpools balance" to see your ${token}` }
+
   const balance = token === 'bETH' ? holdings.balance : holdings.wrapped
   const amount = token === 'bETH' ? `${formatEth(balance)} as bETH` : `${formatExactEth(balance)} wbETH`
   return { balance, text: `${account.address} now holds ${amount}` }

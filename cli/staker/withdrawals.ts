@@ -113,26 +113,32 @@ async function waitForPayment(
       await readOpenRequests(account, requestId === undefined ? undefined : new Set([requestId])),
     )
   let open = await readWanted()
+
   const describeUnpaid = (): string | undefined => {
     const isWaiting = open.length > 0 && open.every(({ stage, claimable }) => stage !== 'ready' && claimable === 0n)
     return isWaiting ? open.map(formatRequest).join('; ') : undefined
   }
+
   const unpaid = describeUnpaid()
   if (unpaid === undefined) return open
+
   const canAsk = process.stdin.isTTY && !flags.yes
   const agrees = flags.wait || (canAsk && (await askYesOrNo(`Your ${unpaid}. That can take days. Wait?`)))
+
   if (!agrees) {
     const advice = '"openpools claim --wait" waits for it, and "openpools requests" estimates how long'
     throw new StakerError('NOTHING_TO_CLAIM', `${account.address} has nothing to claim now: ${unpaid}. ${advice}`)
   }
 
   let shown: string | undefined
+
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(MAX_POLL_MS, pollMs * POLL_GROWTH)) {
     const status = describeUnpaid()
     if (status === undefined) return open
     if (status !== shown) console.error(`Your ${status}. You can stop with Ctrl-C, and claim later.`)
     shown = status
     await sleep(pollMs)
+
     try {
       open = await readWanted()
     } catch (error) {
@@ -148,10 +154,12 @@ export async function claim(requestId: bigint | undefined, flags: ClaimFlags): P
   const open = await waitForPayment(account, requestId, flags)
   const requestIds =
     requestId === undefined ? open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id) : [requestId]
+
   if (requestIds.length === 0) {
     const waiting = open.length === 0 ? '' : `: ${open.map(formatRequest).join('; ')}`
     throw new StakerError('NOTHING_TO_CLAIM', `${address} has nothing to claim now${waiting}`)
   }
+
   const payout = open.filter(({ id }) => requestIds.includes(id)).reduce((sum, { claimable }) => sum + claimable, 0n)
   const summary = [
     `Claim ${requestIds.length === 1 ? `request ${requestIds[0]}` : `${requestIds.length} requests`}. You receive ${formatEth(payout)}.`,

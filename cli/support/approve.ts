@@ -21,6 +21,7 @@ export async function resolvePayer({ from, keyFile, keyPasswordFile, print: isPr
   if (from !== undefined) return { address: getAddress(from) }
   if (keyFile === undefined)
     throw new InvalidArgumentError('which account pays? Give --key-file, or --print and --from for a wallet elsewhere')
+
   const wallet = openWallet(await withPassword({ keyFile, passwordFile: keyPasswordFile }))
   return { address: wallet.address, ...(isPrintOnly === undefined && { wallet }) }
 }
@@ -93,12 +94,15 @@ export async function approvePlan(
   const unsent = transactions.map((transaction) => Object.freeze(transaction))
   const value = transactions.reduce((sum, transaction) => sum + transaction.value, 0n)
   await assertBalance({ ...payer, value })
+
   const estimates: bigint[] = []
+
   for (const { estimate, ...transaction } of hasDependentTransaction ? transactions.slice(0, 1) : transactions) {
     // `eth_call` comes first because some clients omit the revert reason in `eth_estimateGas`.
     if (estimate === undefined) await provider.call({ ...transaction, from })
     estimates.push(estimate ?? (await provider.estimateGas({ ...transaction, from })))
   }
+
   while (estimates.length < transactions.length) estimates.push(DEPENDENT_GAS)
   const gas = estimates.reduce((sum, estimate) => sum + estimate, plan.gas ?? 0n)
   const [{ chainId }, quote] = await Promise.all([provider.getNetwork(), quoteGas(provider, options, plan.minCeiling)])
@@ -125,6 +129,7 @@ export async function approvePlan(
     ...quote,
     async send(wallet, transaction, sender = transact) {
       if (!isOpenEnded && transaction !== unsent[0]) throw new Error('this transaction was not approved')
+
       const { estimate: _, ...request } = transaction
       const receipt = await sender(wallet, request, { ...quote, shownGas: estimates[0] })
       unsent.shift()
@@ -143,6 +148,7 @@ export async function approve(flags: PayerFlags, payer: PayingAccount, plan: Pla
   const ask = (summary: readonly string[]) => confirm(summary, flags.print ? { yes: true } : flags)
   const approval = await approvePlan(payer, plan, { ...flags, ask })
   if (flags.print === undefined) return approval
+
   const { chainId } = await payer.provider.getNetwork()
   for (const { estimate: _, ...transaction } of plan.transactions)
     print({ json: true, text: [], data: { chainId, from: payer.address, ...transaction } })

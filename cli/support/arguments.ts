@@ -42,25 +42,31 @@ export function assertNoShellArtifacts(text: string): void {
 /** Returns the absolute path for a path argument. It expands `~`, which the shell leaves alone in `--flag=~/dir`. */
 export function parsePath(text: string): string {
   if (text.trim() === '') throw new InvalidArgumentError('Expected a path.')
+
   if (SECRET.test(text)) {
     // Commander would echo the value of an InvalidArgumentError, and so print the secret.
     const message =
       'expected the path of a file, got a secret itself: write it to a file, give its path, and clear your shell’s history'
     throw new CommanderError(1, 'openpools.secretTyped', message)
   }
+
   assertNoShellArtifacts(text)
   if (/^[a-z]+:\/\//i.test(text)) throw new InvalidArgumentError('Expected a path, got a URL.')
+
   const [first = ''] = text.split('/', 1)
+
   if (first === '~') {
     const home = findHomeDir()
     if (home === undefined) throw new InvalidArgumentError('Expected the whole path instead of ~, as HOME is not set.')
     return resolve(home, `.${text.slice(1)}`)
   }
+
   if (/^[~$%]/.test(first)) {
     throw new InvalidArgumentError(
       `Expected a path, got ${first}, which no shell has replaced: write the whole path, or ./${first} for a file of that name.`,
     )
   }
+
   return resolve(getInvocationDir(), text)
 }
 
@@ -84,6 +90,7 @@ export const shellQuote = (word: string): string =>
  */
 function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): string | undefined {
   if (process.env.npm_lifecycle_event !== name) return undefined
+
   // Some users have "yes" in their npm configuration. Losing --yes is harmless: the command prompts.
   const consumed = flags
     .filter((flag) => flag !== 'yes' && `npm_config_${flag.replaceAll('-', '_')}` in process.env)

@@ -29,6 +29,7 @@ export async function chooseNodes(command: Command): Promise<void> {
   const flags = command.opts<Flags>()
   const getUrls = (value: unknown): readonly string[] => (value instanceof Candidates ? value.urls : [])
   let nodes = { rpcUrls: getUrls(flags.rpcUrl), beaconUrls: getUrls(flags.beaconUrl) }
+
   if (nodes.rpcUrls.length > 1 || nodes.beaconUrls.length > 1) {
     const backup = command.name() === 'restore' ? flags.from : undefined
     const { rankNodes } = await import('#contracts/best-nodes.ts')
@@ -41,6 +42,7 @@ export async function chooseNodes(command: Command): Promise<void> {
     for (const note of ranked.notes) console.error(`Note: ${escapeControls(note)}.`)
     nodes = ranked
   }
+
   for (const [name, [best]] of [
     ['rpcUrl', nodes.rpcUrls],
     ['beaconUrl', nodes.beaconUrls],
@@ -52,6 +54,7 @@ export async function chooseNodes(command: Command): Promise<void> {
 /** Returns undefined if the keys cannot be read. The command itself says why, if it needs them. */
 async function findKeysNetwork(dataDir: string | undefined, from: string | undefined) {
   if (dataDir === undefined) return undefined
+
   const { checkDataDirNetwork } = await import('../producer/shared/network.ts')
   return checkDataDirNetwork({ dataDir, from }, {}, '--data-dir').catch(() => undefined)
 }

@@ -21,9 +21,11 @@ export async function confirm(summary: readonly string[], flags: { readonly yes?
   if (isDetachedFromRoot()) return confirmThroughRoot(summary)
   process.stderr.write(summary.map((line) => `${line}\n`).join(''))
   if (flags.yes === true) return
+
   if (process.stdin.isTTY !== true) {
     throw new ConfirmError('NO_TERMINAL', 'nothing was done, as there is no terminal to ask in: add --yes to go on')
   }
+
   if (!(await askYesOrNo('Go on?'))) throw new ConfirmError('DECLINED', 'nothing was done, as the answer was not yes')
 }
 

@@ -21,6 +21,7 @@ const MAX_DIGITS = 12
 function createParser<T>(read: (text: string) => T | undefined, expected: string): (text: string) => T {
   return (text) => {
     assertNoShellArtifacts(text)
+
     const value = read(text)
     if (value === undefined) throw new InvalidArgumentError(`Expected ${expected}.`)
     return value
@@ -95,6 +96,7 @@ const parseHexAddress = createParser<Address>((text) => {
 /** Reads an address. If it has upper and lower case, its checksum must be right (EIP-55). */
 export function parseAddress(text: string): Address {
   const address = parseHexAddress(text)
+
   try {
     getAddress(text)
   } catch {
@@ -102,21 +104,26 @@ export function parseAddress(text: string): Address {
       'Expected an address whose checksum (EIP-55, its upper and lower case) is right: look for a typo.',
     )
   }
+
   return address
 }
 
 /** Reads a TCP multiaddress without a peer id. */
 export function parseMultiaddr(text: string): string {
   assertNoShellArtifacts(text)
+
   const match = MULTIADDR.exec(text)
   if (match === null)
     throw new InvalidArgumentError('Expected a multiaddr without a peer id, such as /ip4/203.0.113.7/tcp/8640.')
+
   const [, kind = '', host = ''] = match
   const isHost = kind === 'ip4' ? isIPv4 : kind === 'ip6' ? isIPv6 : isHostName
   if (!isHost(host))
     throw new InvalidArgumentError(`Expected ${HOSTS[kind] ?? 'a host name'} after /${kind}/, got ${host}.`)
+
   const port = Number(match[3])
   if (port > 0 && port <= MAX_PORT) return text
+
   const hint = port === 0 ? ': others dial the port that was registered, so it cannot be left to chance' : ''
   throw new InvalidArgumentError(`Expected a TCP port from 1 to ${MAX_PORT}, got ${port}${hint}.`)
 }
@@ -142,6 +149,7 @@ export const DEFAULT_PORT = 8640
 export function parsePeerAddress(text: string): string {
   if (text === NO_ADDRESS) return ''
   if (text.startsWith('/')) return parseDialable(text)
+
   const [, named = text, port = DEFAULT_PORT] = /^(\[.*\]|[^:]*)(?::(\d+))?$/.exec(text) ?? []
   const host = named.replace(/^\[|\]$/g, '')
   return parseDialable(`/${isIPv4(host) ? 'ip4' : isIPv6(host) ? 'ip6' : 'dns'}/${host}/tcp/${port}`)
@@ -150,22 +158,27 @@ export function parsePeerAddress(text: string): string {
 /** Reads an amount of ETH. Returns wei. */
 function parseEth(allowZero: boolean): (text: string) => bigint {
   const expected = allowZero ? 'an amount of ETH such as 0.5' : 'an amount of ETH above 0, such as 26 or 10.5'
+
   return (text) => {
     const [, whole = '', fraction = ''] = /^(\d+)(?:\.(\d+))?$/.exec(text) ?? []
     if (whole === '') throw new InvalidArgumentError(`Expected ${expected}.`)
+
     if (fraction.length > ETH_DECIMALS) {
       throw new InvalidArgumentError(
         `Expected at most ${ETH_DECIMALS} digits after the point (a wei), got ${fraction.length}.`,
       )
     }
+
     if (whole.replace(/^0+/, '').length > MAX_DIGITS) {
       throw new InvalidArgumentError('Expected an amount of ETH that can exist: this one is too large.')
     }
+
     const wei = BigInt(whole) * 10n ** BigInt(ETH_DECIMALS) + BigInt(fraction.padEnd(ETH_DECIMALS, '0'))
     if (wei === 0n && !allowZero) throw new InvalidArgumentError(`Expected ${expected}.`)
     return wei
   }
 }
+
 export const parseAmount = parseEth(false)
 export const parseAmountOrZero = parseEth(true)
 
@@ -284,6 +297,7 @@ export const producerFlags = (): readonly Option[] => [
   setting('--data-dir <dir>', "directory of the operator's keys, which identify the producer").argParser(parsePath),
   flag('--producer <id>', 'the producer’s id, if you do not have its data directory').argParser(parseProducerId),
 ]
+
 /**
  * Returns the producer that the two flags name.
  * @throws InvalidArgumentError if neither is given.
@@ -297,6 +311,7 @@ export function resolveProducer(
     throw new InvalidArgumentError('which producer? Give --data-dir or --producer')
   return { ...(dir !== undefined && { dataDir: dir }), ...(producer !== undefined && { id: producer }) }
 }
+
 /** The wallet that sends a transaction and pays its gas. */
 export const walletKeyFile = (): Option =>
   setting('--key-file <file>', `key of the account that pays: ${KEY_FILE}`).argParser(parsePath)

@@ -12,6 +12,7 @@ function getProgramName({
   PATH = '',
 }: NodeJS.ProcessEnv): string {
   if (launcher === undefined) return script === 'openpools' ? 'npm run openpools --' : 'openpools'
+
   const isOnPath = launcher.startsWith('/') && PATH.split(delimiter).includes(dirname(launcher))
   return shellQuote(isOnPath ? basename(launcher) : launcher)
 }

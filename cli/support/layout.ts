@@ -47,10 +47,12 @@ const isSignerUser = (): boolean =>
 export function enterLayout({ command, dataDir, namesProducer }: Invocation): boolean {
   const isInstalled =
     dataDir === undefined ? hasInstallation() && (isRoot() || !hasOwnSettings()) : isInstalledDataDir(dataDir)
+
   if (!isInstalled) {
     if (dataDir !== undefined) assertSafeForRoot(join(dataDir, SETTINGS_FILE))
     return false
   }
+
   const needsSudo =
     SUDO_COMMANDS.includes(command) ||
     (PRODUCER_COMMANDS.includes(command) && !namesProducer) ||
@@ -58,11 +60,14 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
     isSignerUser()
   // A staker's command without sudo has nothing to do with the installation.
   if (isRoot() || needsSudo || SIGNER_USER_COMMANDS.includes(command)) process.env.OPENPOOLS_LAYOUT = 'systemd'
+
   if (command === 'run') {
     const message = 'systemd runs the operator of this machine: "openpools install" starts or restarts it'
     throw new LayoutError('RUNS_AS_SERVICE', message)
   }
+
   if (isRoot() || !needsSudo) return isRoot()
+
   const message = `the operator of this machine is installed as a service, so this command needs sudo: "openpools ${command}"`
   throw new LayoutError('NEEDS_SUDO', message)
 }
@@ -77,14 +82,17 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
 export async function continueAsSignerUser(flags: { readonly yes?: true }, prepare = async () => {}): Promise<void> {
   if (!isDetachedFromRoot()) {
     await prepare()
+
     const status = await relayCommand(flags)
     // Pipes are written asynchronously on some systems.
     await new Promise((resolve) => process.stdout.write('', resolve))
     process.exit(status)
   }
+
   becomeSignerUser()
   // The command ends when its work is done, although the channel to root is still open.
   process.channel?.unref()
+
   try {
     accessSync(import.meta.filename)
   } catch {
@@ -112,6 +120,7 @@ function relayCommand(flags: { readonly yes?: true }): Promise<number> {
 export async function prepareAction(name: string, action: Command, isInstalled: boolean): Promise<void> {
   if (isInstalled && SIGNER_USER_COMMANDS.includes(name)) await continueAsSignerUser(action.opts())
   if (isInstalled && SELF_CHECKING_COMMANDS.includes(name)) return
+
   for (const option of action.options.filter(({ parseArg }) => parseArg === parsePath)) {
     const path: unknown = action.getOptionValue(option.attributeName())
     const isPassedOn = (isInstalled || name === 'install') && SIGNER_PATHS.includes(option.attributeName())

@@ -12,6 +12,7 @@ export async function prompt(question: string, isSecret = false): Promise<string
   const output = isSecret ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stderr
   const terminal = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
   if (isSecret) process.stderr.write(question)
+
   const closed = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)))
   const answer = await Promise.race([terminal.question(question).catch(() => undefined), closed])
   terminal.close()

@@ -19,6 +19,7 @@ function describeUnknownArgument(program: Command, message: string): string {
     )
     return next === undefined ? parent : findInvoked(next)
   }
+
   const { args, registeredArguments } = findInvoked(program)
   const argument = args.find((word, index) => word.startsWith('-') || index >= registeredArguments.length)
   return argument === undefined || message.includes(argument) ? '' : `('${argument}' is not understood here)\n`
@@ -67,6 +68,7 @@ export function configureOutput(program: Command): Command {
 /** Runs a program. If it fails, the process ends with status 1 and a message on stderr. */
 export async function runProgram(program: Command, args: readonly string[] = process.argv.slice(2)): Promise<void> {
   rejectFlagsConsumedByNpm(program, program.name())
+
   try {
     await program.parseAsync(args, { from: 'user' })
   } catch (error) {
@@ -75,6 +77,7 @@ export async function runProgram(program: Command, args: readonly string[] = pro
     const isLocked = error instanceof OpenPoolsError && error.code === 'DATA_DIR_IN_USE'
     const message = `${describeFileError(error) ?? formatError(error)}${isLocked ? formatStopHint() : ''}`
     process.stderr.write(rewriteCommandName(`${program.name()}: ${message}\n`))
+
     // An error may come with the log lines of another process.
     const log = error instanceof OpenPoolsError ? error.data.log : undefined
     if (Array.isArray(log)) process.stderr.write(log.map((line) => `  | ${line}\n`).join(''))

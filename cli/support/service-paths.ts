@@ -35,6 +35,7 @@ export function findSignerUser(): UserIds | undefined {
   const options = { env: { PATH: SYSTEM_PATH }, encoding: 'utf8' } as const
   const { status, stdout } = spawnSync('getent', ['passwd', SIGNER_USER], options)
   if (status !== 0) return undefined
+
   const [, , uid, gid] = stdout.split(':')
   return { uid: Number(uid), gid: Number(gid) }
 }
@@ -60,6 +61,7 @@ export function findServiceWritablePart(
   const split = (text: string): string[] => text.split('/').filter((name) => name !== '')
   const names = split(path)
   let reached = '/'
+
   for (let links = 0; names.length > 0; ) {
     const next = join(reached, names.shift() ?? '')
     const stats = lstatSync(next, { throwIfNoEntry: false })
@@ -70,11 +72,13 @@ export function findServiceWritablePart(
     if (DYNAMIC_USER_DIRS.includes(next) || canServiceWrite(stats, signer)) return next
     if (stats.isSymbolicLink()) {
       if (++links > MAX_LINKS) return next
+
       const target = readlinkSync(next)
       names.unshift(...split(target))
       if (isAbsolute(target)) reached = '/'
     } else reached = next
   }
+
   return undefined
 }
 
@@ -100,6 +104,7 @@ export function assertNoServiceCanChange(
 ): void {
   const part = findServiceWritablePart(path, signer, options)
   if (part === undefined) return
+
   const message = `root does not use ${path}, because a service could change ${part}: choose a place that only you can write, such as your home directory or /mnt, or correct the owner and mode of ${part}`
   throw new LayoutError('UNSAFE_PATH', message, { path, part })
 }

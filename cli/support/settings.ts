@@ -67,28 +67,34 @@ function findFlagValue(args: readonly string[], long = ''): string | undefined {
  */
 function readSettings(file: string, dataDir: string, known: readonly Option[]): Map<string, string> {
   const settings = new Map<string, string>()
+
   for (const { name, value, line } of parseSettings(readText(file), file)) {
     const createError = (reason: string) => createLineError(file, line, reason)
     if (name === DATA_DIR)
       throw createError(`${name} cannot be set here, as the data directory is where this file is: remove the line`)
+
     const option = known.find(({ envVar }) => envVar === name)
     if (option === undefined)
       throw createError(`${name} is no setting: look for a typo. The flag --rpc-url is OPENPOOLS_RPC_URL, and so on`)
+
     try {
       parse(option, value)
     } catch (error) {
       if (!(error instanceof CommanderError)) throw error
       throw createError(`${name} is invalid. ${error.message}`)
     }
+
     // Relative paths are relative to the data directory, not to the working directory.
     settings.set(name, /_(FILE|DIR)$/.test(name) && !/^[/~]/.test(value) ? join(dataDir, value) : value)
   }
+
   return settings
 }
 
 /** Returns the path that a flag or its variable names. Null if it is invalid, which Commander reports later. */
 function findPath(args: readonly string[], long: string, variable: string): string | undefined | null {
   const text = findFlagValue(args, long) ?? process.env[variable]
+
   try {
     return text === undefined ? undefined : parsePath(text)
   } catch {
@@ -108,10 +114,12 @@ function findSource(command: string, args: readonly string[]): Source | undefine
   const configDir = command === 'run' ? findPath(args, '--config-dir', CONFIG_DIR) : undefined
   if (named === null || configDir === null) return undefined
   if (configDir !== undefined) return { file: join(configDir, SETTINGS_FILE), dataDir: named ?? getDefaultDataDir() }
+
   const namesProducer = (findFlagValue(args, '--producer') ?? process.env.OPENPOOLS_PRODUCER) !== undefined
   if (enterLayout({ command, dataDir: named, namesProducer }))
     return { file: INSTALLED_SETTINGS, dataDir: INSTALLED_DATA_DIR, isInstalled: true }
   if (named === undefined && findHomeDir() === undefined) return undefined
+
   const dataDir = named ?? getDefaultDataDir()
   // An additional producer's directory, producers/<n>, uses the settings of the data directory above it.
   const isExtraProducer = basename(dirname(dataDir)) === 'producers' && /^\d+$/.test(basename(dataDir))
@@ -123,6 +131,7 @@ function findSource(command: string, args: readonly string[]): Source | undefine
 /** Returns the settings of a file, plus derived ones: the data directory, the password file and the operator's URL. */
 function loadSettings(source: Source | undefined, known: readonly Option[]): ReadonlyMap<string, string> {
   const settings = new Map<string, string>()
+
   if (source !== undefined) {
     const { file, dataDir, isInstalled } = source
     settings.set(DATA_DIR, dataDir)
@@ -130,6 +139,7 @@ function loadSettings(source: Source | undefined, known: readonly Option[]): Rea
       settings.set('OPENPOOLS_PASSWORD_FILE', getDefaultPasswordFile(dataDir))
     for (const [name, value] of readSettings(file, dataDir, known)) settings.set(name, value)
   }
+
   const [host = '', port] = ['OPENPOOLS_HTTP_HOST', 'OPENPOOLS_HTTP_PORT'].map(
     (name) => process.env[name] ?? settings.get(name),
   )
@@ -145,13 +155,17 @@ function loadSettings(source: Source | undefined, known: readonly Option[]): Rea
 export function withSettings(program: Command): Command {
   return program.hook('preSubcommand', ({ args: words }, invoked) => {
     if (words[0] === 'help' || words.includes('--help') || words.includes('-h')) return
+
     for (const [name, value] of Object.entries(process.env)) {
       if (isServiceLink(name, value)) delete process.env[name]
     }
+
     const source = findSource(invoked.name(), words)
     invoked.hook('preAction', (_, action) => prepareAction(invoked.name(), action, source?.isInstalled === true))
     invoked.hook('preAction', (_, action) => chooseNodes(action))
+
     const settings = loadSettings(source, listCommands(program).flatMap(listSettings))
+
     for (const command of listCommands(invoked)) {
       if (
         !settings.has(DATA_DIR) &&
@@ -159,6 +173,7 @@ export function withSettings(program: Command): Command {
       ) {
         adviseInit(command)
       }
+
       for (const option of listSettings(command)) {
         const { envVar = '', long } = option
         const text = settings.get(envVar)
@@ -195,11 +210,13 @@ export function buildSettingsText(file: string, changes: ReadonlyMap<string, str
   const text = existsSync(file) ? readText(file) : HEADING.join('\n')
   const present = parseSettings(text, file)
   const lines: (string | undefined)[] = text.trimEnd().split(/\r?\n/)
+
   for (const [name, value] of changes) {
     const old = present.find((setting) => setting.name === name)
     if (old?.value === value) continue
     lines[old === undefined ? lines.length : old.line - 1] =
       value === undefined ? undefined : formatSetting(name, value)
   }
+
   return `${lines.filter((line) => line !== undefined).join('\n')}\n`
 }

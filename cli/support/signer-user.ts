@@ -39,6 +39,7 @@ function listInheritableDescriptors(): readonly number[] {
       return false
     }
   }
+
   return readdirSync('/proc/self/fdinfo').map(Number).filter(isInheritable)
 }
 
@@ -65,11 +66,13 @@ export function startSignerUserProcess(args: readonly string[], env: NodeJS.Proc
     stdio,
   })
   closeSync(devNull)
+
   for (const stream of ['stdout', 'stderr'] as const) {
     child[stream]?.setEncoding('utf8').on('data', (text: string) => {
       process[stream].write(text.split('\n').map(toPlainText).join('\n'))
     })
   }
+
   endWithThisProcess(child)
   return child
 }
@@ -86,15 +89,18 @@ function endWithThisProcess(child: ChildProcess): void {
     ...(hasTerminal ? ['SIGHUP' as const] : []),
   ]
   const kill = (): void => void child.kill('SIGKILL')
+
   const stopListening = (): void => {
     process.off('exit', kill)
     for (const signal of signals) process.off(signal, endBoth)
   }
+
   function endBoth(signal: NodeJS.Signals): void {
     kill()
     stopListening()
     process.kill(process.pid, signal)
   }
+
   process.on('exit', kill)
   for (const signal of signals) process.on(signal, endBoth)
   child.once('close', stopListening)

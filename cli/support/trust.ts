@@ -54,6 +54,7 @@ export async function assertDeploymentTrusted(
   const provider = await connectProvider(flags.rpcUrl)
   const { chainId } = await provider.getNetwork()
   const deployment = { chainId: String(chainId), registry: toAddress(flags.registry) }
+
   try {
     const listing = await readPlan(provider, flags.registry)
     const verified = await assertTrusted(provider, flags, listing).catch((error: unknown) => {

@@ -56,14 +56,18 @@ export async function forwardRpc(body: string, { rpcUrls, allowSend }: ForwardOp
     return JSON.stringify(
       toErrorResponse(null, INVALID_REQUEST, 'the body is neither a JSON-RPC request nor a batch of requests'),
     )
+
   const requests = [payload].flat()
+
   const failAll = (code: number, message: string) => {
     const failures = requests.map(({ id }) => toErrorResponse(id, code, message))
     return JSON.stringify(Array.isArray(payload) ? failures : failures[0])
   }
+
   const forbidden = requests.find(({ method }) => !READ_METHODS.has(method) && !(allowSend && method === SEND_METHOD))
   if (forbidden !== undefined)
     return failAll(METHOD_NOT_FOUND, `this page may not call ${forbidden.method}: use your wallet`)
+
   try {
     const request = (rpcUrl: string): Promise<HttpResponse> => post(rpcUrl, JSON.stringify(payload))
     const { status, text } = await withFailover({

@@ -64,16 +64,19 @@ export type PageHandler = (request: IncomingMessage, response: ServerResponse) =
 /** Returns a handler that serves the page, and forwards its JSON-RPC requests to the execution clients. */
 export function createPageHandler({ files, rpcUrls, buildProofCall, ...deployment }: PageSource): PageHandler {
   const isLocal = isLocalChain(deployment.chainId)
+
   const getContent = async (name: string): Promise<string | undefined> => {
     if (name === 'network.json') {
       const canProveBalances = buildProofCall !== undefined
       const walletRpcUrl = isLocal ? rpcUrls.find(isBareLoopbackUrl) : undefined
       return JSON.stringify({ ...toPageSettings(deployment), rpc: 'rpc', walletRpcUrl, canProveBalances })
     }
+
     return (await files()).find((file) => file.name === name)?.content
   }
 
   let isProving = false
+
   const prove = async (
     request: IncomingMessage,
     response: ServerResponse,
@@ -85,6 +88,7 @@ export function createPageHandler({ files, rpcUrls, buildProofCall, ...deploymen
       if (!response.headersSent) response.writeHead(status, { ...HEADERS, 'content-type': 'application/x-ndjson' })
       response.write(`${JSON.stringify(payload)}\n`)
     }
+
     const respond = (status: number, payload: object): void => {
       writeLine(status, payload)
       response.end()
@@ -96,6 +100,7 @@ export function createPageHandler({ files, rpcUrls, buildProofCall, ...deploymen
     // One proof at a time: a beacon state needs gigabytes of memory.
     if (isProving) return respond(429, { error: 'Another proof is being made. Try again in a few minutes.' })
     isProving = true
+
     try {
       const call = await buildCall(BigInt(proofRequest.request), (progress) => writeLine(200, { progress }))
       respond(200, { call: call ?? null })
@@ -111,12 +116,15 @@ export function createPageHandler({ files, rpcUrls, buildProofCall, ...deploymen
     if (request.method === 'POST' && request.headers['content-type'] !== 'application/json') {
       return void response.writeHead(415, HEADERS).end('the content type must be application/json')
     }
+
     if (request.method === 'POST' && path === '/rpc') {
       const body = await readBody(request)
       if (body === undefined) return void response.writeHead(413, HEADERS).end()
+
       const result = await forwardRpc(body, { rpcUrls, allowSend: isLocal })
       return void response.writeHead(200, { ...HEADERS, 'content-type': 'application/json' }).end(result)
     }
+
     if (request.method === 'POST' && path === '/proof' && buildProofCall !== undefined)
       return prove(request, response, buildProofCall)
     return sendFile(request, response, path, getContent)
@@ -136,6 +144,7 @@ export function createStatusPageHandler(files: PageSource['files']): PageHandler
     // With this attribute, dapp/src/main.tsx renders the status page instead of the app.
     return name === 'index.html' ? content?.replace('id="page"', 'id="page" data-status-only') : content
   }
+
   return restrictTo(hasLocalHost, (request, response, path) => sendFile(request, response, path, getContent))
 }
 
@@ -161,8 +170,10 @@ function restrictTo(
     if (!isAllowed(request)) {
       return void response.writeHead(403, HEADERS).end('Open this page on the machine that serves it, as 127.0.0.1.')
     }
+
     return handle(request, response, new URL(request.url ?? '/', 'http://localhost').pathname)
   }
+
   return (request, response) => {
     checkAndHandle(request, response).catch((error: Error) => {
       if (response.headersSent) response.destroy()
@@ -182,10 +193,12 @@ const isFromThisMachine = (request: IncomingMessage): boolean =>
 async function readBody(request: IncomingMessage): Promise<string | undefined> {
   const chunks: Buffer[] = []
   let size = 0
+
   for await (const chunk of request) {
     size += (chunk as Buffer).length
     if (size > MAX_BYTES) return undefined
     chunks.push(chunk as Buffer)
   }
+
   return Buffer.concat(chunks).toString()
 }

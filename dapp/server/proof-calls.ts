@@ -29,6 +29,7 @@ export function createProofCallBuilder(
     idleMs: IDLE_MS,
   })
   signal.addEventListener('abort', () => thread.close(), { once: true })
+
   return async (requestId, onProgress) => {
     const response = await thread.request(requestId, onProgress)
     if ('reason' in response) throw new Error(response.reason)

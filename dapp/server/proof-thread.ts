@@ -15,6 +15,7 @@ import { readWithdrawalRequest } from '#upkeep/tasks/withdrawals.ts'
 import type { ProofCall, ProofResponse } from './proof-calls.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
+
 const port = parentPort
 const config: Clients = workerData
 const { signal } = new AbortController()
@@ -42,13 +43,16 @@ async function buildNextCall(requestId: bigint): Promise<ProofCall | undefined> 
   const context = { payer, contracts, beacon, proofs, snapshots, signal, ...head }
   const { requestedAt } = await readWithdrawalRequest(context, requestId)
   if (requestedAt === 0n) return undefined
+
   const since = Number(requestedAt) + getPeriodSeconds({ contracts: deployment }, 'minRequestAge')
   if (since > getSlotTimestamp(context))
     throw new Error(
       `no balance proof can pay request ${requestId} before ${formatTime(Number(since) * 1_000)}, so try again then`,
     )
+
   const call = await getNextProofCall(context, { since })
   if (call === undefined) return undefined
+
   const { to, data } = toTransactionRequest(deployment, call)
   return { to, data }
 }

@@ -25,6 +25,7 @@ const POSSIBLY_REPLACED =
 function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {
   const hashes = hash === undefined ? transaction.hashes : [...transaction.hashes, hash]
   if (outcome !== 'done') return toFailed({ ...transaction, hashes }, FAILURE_MESSAGES[outcome])
+
   const next = { ...transaction, hashes, doneCount: transaction.doneCount + 1, sent: undefined, error: '' }
   if (transaction.sent?.isLast === true) return { ...next, stage: 'done' }
   return sendingIds.has(transaction.id) ? { ...next, stage: 'preparing' } : toFailed(next, INTERRUPTED)
@@ -68,10 +69,12 @@ export function followTransactions(): void {
     const network = readsPublicNode.value ? undefined : store.network.value
     const wallet = connection.value
     const outdated = new AbortController()
+
     for (const transaction of transactions.value) {
       if (network === undefined || transaction.sent === undefined) continue
       follow(transaction, transaction.sent, { network, wallet }, outdated.signal).catch(() => undefined)
     }
+
     return () => outdated.abort()
   })
 }

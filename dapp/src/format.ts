@@ -16,6 +16,7 @@ export function formatAmount(wei: bigint, digits = 4): string {
   const magnitude = toDisplayMagnitude(wei, digits)
   const unit = 10n ** BigInt(18 - digits)
   if (magnitude > 0n && magnitude < unit) return `< ${formatEther(unit)}`
+
   const [whole = '0', fraction = ''] = formatEther(magnitude - (magnitude % unit)).split('.')
   const decimals = fraction.replace(/0+$/, '')
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}${decimals === '' ? '' : `.${decimals}`}`

@@ -10,19 +10,23 @@ async function mount(page: HTMLElement): Promise<void> {
     const { OperatorPage } = await import('./screens/operator.tsx')
     return render(<OperatorPage />, page)
   }
+
   if (window.top !== window) {
     // Prevents clickjacking. `frame-ancestors` would too, but it needs a header, which not every web host can set.
     page.append('Open Pools works in a window of its own only, or as an app in Safe.')
     if (window.top !== window.parent) return
+
     const { connectToParentSafe } = await import('./safe.ts')
     await connectOnly(await connectToParentSafe())
     page.replaceChildren()
   }
+
   render(<App />, page)
   followTransactions()
   await startPolling()
 }
 
 protectTextNodes()
+
 const page = document.getElementById('page')
 if (page !== null) void mount(page)

@@ -67,6 +67,7 @@ export function getProducerFacts(
 
 function describeNextDuty({ nextDuty }: OperatorSummary): string {
   if (nextDuty === null) return 'none is known'
+
   const duty = nextDuty.type === 'proposal' ? 'a block' : 'an attestation'
   return `${duty} of pool ${nextDuty.poolId}, in ${formatDuration(nextDuty.at - Date.now())}`
 }

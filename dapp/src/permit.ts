@@ -49,11 +49,13 @@ export async function requestWrapPermit(
     nonce: await read('stakingPool', 'nonces', wallet.account),
     deadline,
   })
+
   try {
     const params = [wallet.account, JSON.stringify(typedData)]
     const signature: unknown = await wallet.provider.request({ method: 'eth_signTypedData_v4', params })
     // A smart account that is not deployed yet has no code, and returns a longer signature (ERC-6492).
     if (!isHexString(signature, SIGNATURE_BYTES)) return undefined
+
     const { v, r, s } = Signature.from(signature)
     return { deadline, v, r, s }
   } catch (error) {

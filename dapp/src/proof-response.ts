@@ -14,8 +14,10 @@ export async function readProofCall(
   // Not every browser can iterate over a stream.
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
   let text = ''
+
   for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
     text += chunk.value
+
     // What follows the last line break is not a whole line yet.
     const { progress } = parseLastLine(text.slice(0, text.lastIndexOf('\n') + 1))
     if (progress !== undefined) onProgress(progress)

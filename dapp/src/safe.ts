@@ -37,6 +37,7 @@ function requestFromSafe<T>(method: string, params?: object): Promise<T> {
       if (data.success === true) resolve(data.data as T)
       else reject(toProviderError(data.error))
     }
+
     addEventListener('message', listen)
     window.parent.postMessage({ id, method, params, env: { sdkVersion: SDK_VERSION } }, SAFE_ORIGIN)
   })
@@ -52,6 +53,7 @@ async function propose(calls: readonly Transaction[]): Promise<string> {
 export async function connectToParentSafe(): Promise<Wallet> {
   const safe = await requestFromSafe<{ readonly safeAddress: string; readonly chainId: number }>('getSafeInfo')
   const chainId = toQuantity(safe.chainId)
+
   const request = async ({
     method,
     params = [],
@@ -60,6 +62,7 @@ export async function connectToParentSafe(): Promise<Wallet> {
     readonly params?: unknown
   }): Promise<unknown> => {
     const [first] = params as readonly unknown[]
+
     switch (method) {
       case 'eth_accounts':
       case 'eth_requestAccounts':
@@ -85,5 +88,6 @@ export async function connectToParentSafe(): Promise<Wallet> {
         return requestFromSafe('rpcCall', { call: method, params })
     }
   }
+
   return { info: { uuid: SAFE_ORIGIN, rdns: 'global.safe', name: 'Safe' }, provider: { request } }
 }

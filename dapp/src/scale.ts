@@ -8,6 +8,7 @@ export function computeScale(values: readonly number[]): Scale {
   const lowest = values.reduce((a, b) => Math.min(a, b), 0)
   const highest = values.reduce((a, b) => Math.max(a, b), 0)
   if (lowest === highest) return { marks: [0, 1], digits: 0 }
+
   const minStep = (highest - lowest) / MAX_STEPS
   const power = 10 ** Math.floor(Math.log10(minStep))
   const step = power * ([1, 2, 5].find((factor) => factor * power >= minStep) ?? 10)

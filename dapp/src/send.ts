@@ -52,8 +52,10 @@ const verifiedNetworks = new WeakMap<Connection['provider'], Network>()
  */
 export async function assertSameDeployment(wallet: Connection, network: Network): Promise<void> {
   await assertChain(wallet)
+
   const { provider } = wallet
   if (verifiedNetworks.get(provider) === network) return
+
   const { addresses } = await openNetwork(getWalletNode(wallet), network.addresses.registry)
   if (listFalseAddresses(addresses, network.addresses).length > 0) throw new Error(DEPLOYMENT_MISMATCH)
   verifiedNetworks.set(provider, network)
@@ -72,6 +74,7 @@ async function prepare({ wallet, network }: Sending, call: Call) {
   // `eth_call` returns the revert reason, whereas some clients' `eth_estimateGas` succeeds for a call that reverts.
   await provider.call({ ...call, from: wallet.account })
   await assertSameDeployment(wallet, network)
+
   const [head, nonce] = await Promise.all([
     provider.getBlock('latest'),
     provider.getTransactionCount(wallet.account, 'pending'),
@@ -104,6 +107,7 @@ type WalletAnswer = Pick<Sent, 'hash' | 'batchId'> | undefined
 async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAnswer>): Promise<void> {
   if (!isActive(id)) return
   updateTransaction(id, { stage: 'confirming', sent })
+
   const isAwaited = () => findTransaction(id)?.sent === sent
   askWallet().then(
     (answer) => {
@@ -117,6 +121,7 @@ async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAns
       else updateTransaction(id, { stage: 'unknown', error: `${POSSIBLY_SENT} The error: ${describeError(error)}` })
     },
   )
+
   let unsubscribe = () => {}
   await new Promise<void>((resolve) => {
     unsubscribe = transactions.subscribe(() => {
@@ -137,6 +142,7 @@ async function sendCalls(sending: Sending, calls: Calls): Promise<void> {
   // A batch becomes one transaction, and a long one could exceed the gas cap. So only a pair is batched: an approval or
   // an unwrap, and the call to another contract that needs it.
   const [first, second, ...more] = list
+
   if (hasBatches && first !== undefined && second !== undefined && more.length === 0 && first.to !== second.to) {
     const { block, nonce } = await prepare(sending, first)
     await submit(id, { ...toStoredCall(second), block, nonce, isLast: true }, async () => {
@@ -160,6 +166,7 @@ async function sendCalls(sending: Sending, calls: Calls): Promise<void> {
     })
     if (!isActive(id)) return
   }
+
   updateTransaction(id, { stage: 'done' })
 }
 
@@ -178,11 +185,13 @@ type Request = Pick<Transaction, 'action' | 'figure' | 'subject'> & {
 export async function send({ wallet, network, buildCalls, ...action }: Request): Promise<boolean> {
   const id = beginTransaction({ ...action, account: wallet.account })
   sendingIds.add(id)
+
   try {
     await sendCalls({ id, wallet, network }, await buildCalls())
   } catch (error) {
     fail(id, error)
   }
+
   sendingIds.delete(id)
   return findTransaction(id)?.stage === 'done'
 }

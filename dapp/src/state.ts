@@ -128,6 +128,7 @@ export const getChainTime = (): number => (store.overview.value?.time ?? 0) + (p
 
 function updateGrowth(before: Overview | undefined, after: Overview): void {
   if (before === undefined || after.time <= before.time) return
+
   const getPrice = ({ totalAssets, totalShares }: Overview) => Number(totalAssets) / Number(totalShares)
   const growth = (getPrice(after) / getPrice(before) - 1) / (after.time - before.time)
   store.growth.value = Number.isFinite(growth) ? Math.max(0, growth) : 0
@@ -146,6 +147,7 @@ const readAccount = async (network: Network, view: BlockView, address: string): 
 export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
   let source: AbstractProvider | undefined
+
   try {
     const hadSettings = store.settings.value !== undefined
     const { registry, addresses } = await loadSettings()
@@ -154,10 +156,12 @@ export async function refresh(): Promise<void> {
 
     source = provider.value
     if (source === undefined) return
+
     const isPublic = readsPublicNode.value
     const opened = store.network.value ?? (await openNetwork(source, registry, { addresses }))
     if (source !== provider.value) return
     store.network.value ??= opened
+
     const network = store.network.value
     const view = await getLatestView(network)
     const address = connection.value?.account
@@ -228,11 +232,14 @@ export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefi
 /** Fetches the settings at its first call, and then loads what depends on them. */
 async function loadSettings(): Promise<Settings> {
   if (store.settings.value !== undefined) return store.settings.value
+
   const response = await fetch('./network.json')
   if (!response.ok) throw new ClientError('NO_ANSWER', {})
+
   const settings = (await response.json()) as Settings
   if (settings.addresses === undefined)
     throw new Error('This page’s network.json lists no addresses. Its host has to write the page again.')
+
   const rpcUrl = getHostRpcUrl(settings)
   const testAccount = rpcUrl && isLocalChain(BigInt(settings.chainId)) && (await import('./test-account.ts'))
   // Refreshes overlap, so another one may have been faster.
@@ -253,10 +260,12 @@ export async function startPolling(): Promise<void> {
     if (wallet?.account !== store.account.value?.address) store.account.value = undefined
     void refresh()
   })
+
   const poll = async () => {
     if (!document.hidden) await refresh()
     setTimeout(() => void poll(), POLL_MS)
   }
+
   setTimeout(() => void poll(), POLL_MS)
   document.addEventListener('visibilitychange', () => {
     if (!document.hidden) void refresh()

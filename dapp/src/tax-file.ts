@@ -46,12 +46,15 @@ function formatRow({ time, type, stakeChange, exitFee, claimed, stake, transacti
 /** Returns a CSV file with all deposits, transfers, withdrawals and rewards of an account, exact to the wei. */
 export function createTaxFile(gains: readonly Gain<RecordedMovement>[], claims: readonly Claim[]): string {
   const rows: Row[] = []
+
   for (const { time, gain, balance, movements } of gains) {
     for (const movement of movements) {
       rows.push({ ...movement, type: classifyMovement(movement), stakeChange: movement.amount })
     }
+
     rows.push({ time, type: 'reward', stakeChange: gain, stake: balance })
   }
+
   for (const claim of claims) rows.push({ ...claim, type: 'withdrawal claim', claimed: claim.amount })
   rows.sort((a, b) => a.time - b.time)
   return [HEADER, ...rows.map(formatRow), ''].join('\r\n')

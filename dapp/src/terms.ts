@@ -7,6 +7,7 @@ function findTermEnd(pool: Pool): { readonly time: number; readonly hasPassed: b
   const network = store.network.value
   const overview = store.overview.value
   if (network === undefined || overview === undefined) return undefined
+
   const time = getTermEnd(network, overview, pool)
   return time === undefined ? undefined : { time, hasPassed: time <= overview.time }
 }
@@ -21,6 +22,7 @@ export function describeTerm(pool: Pool): string {
 /** Like `describeTerm`, but short enough for a table. */
 export function formatTermEnd(pool: Pool): string {
   if (pool.members.length === 0 || isClosed(pool)) return '–'
+
   const end = findTermEnd(pool)
   if (end === undefined) return 'with the pool'
   return end.hasPassed ? 'any time now' : formatDate(end.time)

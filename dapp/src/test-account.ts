@@ -16,16 +16,19 @@ export function announceTestAccount(rpc: string, chainId: number): void {
     request: async ({ method, params = [] }: RpcRequest): Promise<unknown> => {
       if (method === 'eth_requestAccounts' || method === 'eth_accounts') return [wallet.address]
       if (method === 'eth_chainId') return toQuantity(chainId)
+
       if (method === 'eth_sendTransaction') {
         const { to, data, value, gas } = params[0] as Readonly<Record<'to' | 'data' | 'value' | 'gas', string>>
         return (await wallet.sendTransaction({ to, data, value, gasLimit: gas })).hash
       }
+
       if (method === 'eth_signTypedData_v4') {
         const { domain, types, message } = JSON.parse(String(params[1]))
         // ethers derives the domain's type itself, and rejects it as an argument.
         const { EIP712Domain: _, ...messageTypes } = types
         return wallet.signTypedData(domain, messageTypes, message)
       }
+
       // 4200 is EIP-1193's "unsupported method".
       if (method.startsWith('wallet_'))
         throw Object.assign(new Error('The test account cannot do this.'), { code: 4200 })

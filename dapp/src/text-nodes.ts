@@ -16,6 +16,7 @@ const isHole = (child: ComponentChild): boolean => child === undefined || child 
 function createText(text: string, position: number): ComponentChild {
   // A `span` of spaces would be one more item in a flex container.
   if (text.trim() === '') return text || null
+
   // `split` puts the figures at the odd indices.
   const parts = text
     .split(FIGURE)
@@ -33,6 +34,7 @@ function createFixedSpan(props: object, children: readonly ComponentChild[]): VN
 /** Joins each run of texts, so that it is translated as one sentence. All other children keep their positions. */
 function wrapTexts(children: readonly ComponentChild[]): ComponentChild[] {
   const wrapped = children.map((child) => (isText(child) ? null : child))
+
   for (let start = 0; start < children.length; ) {
     let end = start
     while (end < children.length && (isText(children[end]) || isHole(children[end]))) end++
@@ -41,18 +43,22 @@ function wrapTexts(children: readonly ComponentChild[]): ComponentChild[] {
     if (first >= start) wrapped[first] = createText(run.filter(isText).join(''), first)
     start = end + 1
   }
+
   return wrapped
 }
 
 /** Applies the rule above to all that is rendered from now on. */
 export function protectTextNodes(): void {
   const previous = options.vnode
+
   options.vnode = (vnode) => {
     const { type, props } = vnode
+
     if (type === Fragment || (typeof type === 'string' && !TEXT_ONLY.has(type))) {
       const children = Array.isArray(props.children) ? props.children : [props.children]
       if (children.some(isText)) props.children = wrapTexts(children)
     }
+
     previous?.(vnode)
   }
 }

@@ -91,6 +91,7 @@ export function dismiss(id: string): void {
 /** Records a new action, in place of the results of earlier ones. Returns its id. */
 export function beginTransaction(action: Pick<Transaction, 'account' | 'action' | 'figure' | 'subject'>): string {
   for (const earlier of transactions.value) if (!isOpen(earlier)) dismiss(earlier.id)
+
   const id = crypto.getRandomValues(new Uint32Array(2)).join('-')
   const progress = { stage: 'preparing', sent: undefined, doneCount: 0, hashes: [], error: '' } as const
   save({ ...action, ...progress, id, startedAt: Date.now() })
@@ -123,13 +124,17 @@ function readStored(key: string): Transaction | undefined {
 /** Loads the records of a deployment, and keeps them in sync with other tabs. */
 export function loadTransactions(chainId: number, registry: string): void {
   keyPrefix = `open-pools:transaction:${chainId}:${registry.toLowerCase()}:`
+
   const keys = withStorage((storage) => Object.keys(storage)) ?? []
+
   for (const stored of keys.filter((key) => key.startsWith(keyPrefix)).flatMap((key) => readStored(key) ?? [])) {
     // This is not saved: if another tab is still sending the action, its next write corrects it.
     show(stored.id, isOpen(stored) && stored.sent === undefined ? toFailed(stored, INTERRUPTED) : stored)
   }
+
   addEventListener('storage', ({ key }) => {
     if (!key?.startsWith(keyPrefix)) return
+
     const id = key.slice(keyPrefix.length)
     const stored = readStored(key)
     const own = sendingIds.has(id) ? findTransaction(id) : undefined

@@ -28,6 +28,7 @@ export function listAmountReadings(text: string, hasDecimalComma = usesComma()):
     .trim()
     .replaceAll(/[\s'’]/g, ' ')
   if (!/\d/.test(plain)) return []
+
   const readings = NOTATIONS.flatMap(({ point, pattern }) => {
     const [match, whole = '', decimals = ''] = pattern.exec(plain) ?? []
     // No token has that many digits, and ethers would throw.

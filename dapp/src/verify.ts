@@ -53,6 +53,7 @@ export async function verify(network: Network): Promise<Verdict> {
   const derived = creation === undefined ? {} : deriveAddresses({ creator: creation.from, nonce: creation.nonce })
   const misplaced = new Set([network.addresses, derived].flatMap((pinned) => listFalseAddresses(addresses, pinned)))
   const faults = [...misplaced].map((name) => `The contract “${name}” has a false address.`)
+
   for (const { name, hash, bytes, takes } of SOURCE.contracts) {
     const transaction = creations.get(String(addresses[name]).toLowerCase())
     const indices = takes.map((part) => PARTS.indexOf(part))
@@ -69,6 +70,7 @@ export async function verify(network: Network): Promise<Verdict> {
     if (!matchesSource) faults.push(`The contract “${name}” was not created by this source.`)
     else if (codes.get(name) === '0x') faults.push(`The contract “${name}” does not exist.`)
   }
+
   // With other parameters than mainnet's a few producers could hold all keys, so they need a chain without real ETH.
   const isAllowed: Readonly<Record<string, boolean>> = {
     mainnet: true,
@@ -80,6 +82,7 @@ export async function verify(network: Network): Promise<Verdict> {
   const [nearest] = sets.sort((a, b) => a.wrong.length - b.wrong.length)
   const wrong = nearest?.wrong ?? []
   if (wrong.length > 0) faults.push(`Parameters differ from those of ${nearest?.name}: ${wrong.join(', ')}.`)
+
   const chainConstants = SOURCE.chains[String(network.chainId)]
   const wrongConstants = chainConstants === undefined ? [] : listDifferences(chain, chainConstants)
   if (wrongConstants.length > 0) faults.push(`The contracts are wrong about their chain: ${wrongConstants.join(', ')}.`)

@@ -64,9 +64,12 @@ export function isRefusedUnsigned(error: unknown): boolean {
 export function describeError(error: unknown): string {
   if (isDeclined(error)) return 'You declined in your wallet. Nothing was sent.'
   if (isUnsupported(error)) return 'Your wallet does not support this request. Try another wallet.'
+
   const code = getErrorCode(error)
+
   if (code === WALLET_ERROR.transactionRejected) {
     return `Your wallet’s node rejected the transaction: ${explainError(error)}`
   }
+
   return MESSAGES.get(code) ?? explainError(error)
 }

@@ -53,11 +53,14 @@ let exclusiveWallet: Wallet | undefined
 export function findWallets(): void {
   const found: Wallet[] = [...announcements.getProviders()]
   const { ethereum } = window as { readonly ethereum?: Provider }
+
   if (typeof ethereum?.request === 'function' && !found.some(({ provider }) => provider === ethereum)) {
     found.push({ info: INJECTED_INFO, provider: ethereum })
   }
+
   wallets.value = exclusiveWallet === undefined ? found : [exclusiveWallet]
 }
+
 findWallets()
 announcements.subscribe(findWallets)
 // The browsers of some wallet apps set `window.ethereum` only after the page has loaded.
@@ -79,6 +82,7 @@ async function readConnection(
 ): Promise<Connection | undefined> {
   const accounts = await provider.request({ method })
   if (!Array.isArray(accounts)) throw new Error(INVALID_RESPONSE)
+
   const [account] = accounts
   if (account === undefined) return undefined
   if (!isAddress(account)) throw new Error(INVALID_RESPONSE)
@@ -94,14 +98,18 @@ function watchWallet(wallet: Wallet): void {
   const { provider } = wallet
   if (watchedProviders.has(provider)) return
   watchedProviders.add(provider)
+
   let lastEventId = 0
+
   const sync = async () => {
     if (selectedProvider !== provider) return
+
     const eventId = ++lastEventId
     const current = await readConnection(wallet, 'eth_accounts').catch(() => undefined)
     // During the await, the user may have disconnected, or a later event may have made this result outdated.
     if (selectedProvider === provider && eventId === lastEventId) connection.value = current
   }
+
   for (const event of EVENTS) provider.on?.(event, () => void sync())
 }
 
@@ -132,10 +140,12 @@ export async function reconnect(): Promise<void> {
     const wallet = wallets.value.find(({ info }) => info.rdns === rdns)
     if (wallet === undefined || connection.value !== undefined) return
     selectedProvider = wallet.provider
+
     const current = await readConnection(wallet, 'eth_accounts').catch(() => undefined)
     if (selectedProvider === wallet.provider) connection.value ??= current
     watchWallet(wallet)
   }
+
   wallets.subscribe(() => void tryReconnect())
   await Promise.race([tryReconnect(), sleep(RECONNECT_TIMEOUT_MS)])
 }
@@ -157,20 +167,24 @@ export async function switchChain({ provider }: Connection, chainId: bigint, rpc
   const id = toQuantity(chainId)
   const name = getChainName(chainId)
   const requestSwitch = () => provider.request({ method: 'wallet_switchEthereumChain', params: [{ chainId: id }] })
+
   try {
     await requestSwitch()
   } catch (error) {
     if (isUnsupported(error)) throw new Error(`This page cannot switch your wallet. Select ${name} in the wallet.`)
     if (getErrorCode(error) !== WALLET_ERROR.unrecognizedChain) throw error
+
     if (rpcUrl === undefined) {
       throw new Error(`Your wallet does not know ${name}. Add a network with chain ID ${chainId} in its settings.`)
     }
+
     const nativeCurrency = { name: 'Ether', symbol: 'ETH', decimals: 18 }
     const chain = { chainId: id, chainName: 'Open Pools devnet', rpcUrls: [rpcUrl], nativeCurrency }
     await provider.request({ method: 'wallet_addEthereumChain', params: [chain] })
     // Adding a chain need not select it.
     await requestSwitch()
   }
+
   const currentChainId = await readChainId(provider)
   if (connection.value?.provider === provider) connection.value = { ...connection.value, chainId: currentChainId }
 }
@@ -183,15 +197,19 @@ const walletNodes = new WeakMap<Provider, Map<bigint, NodeProvider>>()
 /** Returns an ethers provider that reads through the wallet's node. There is one instance per wallet and chain. */
 export function getWalletNode({ provider, chainId }: Connection): NodeProvider {
   const byChain = walletNodes.get(provider) ?? new Map<bigint, NodeProvider>()
+
   const request = async (method: string, params: readonly unknown[]) => {
     // The user may switch chains while a transaction is pending. The account's nonce on the other chain would then
     // look as if the transaction had been replaced.
     const current = connection.value
+
     if (current?.provider === provider && current.chainId !== chainId) {
       throw new ChainError('OTHER_CHAIN', 'the wallet uses another chain now')
     }
+
     return createWalletTransport(provider).request(method, params)
   }
+
   const node = byChain.get(chainId) ?? new NodeProvider(withTimeout({ request }, READ_TIMEOUT_MS), chainId)
   walletNodes.set(provider, byChain.set(chainId, node))
   return node
@@ -219,6 +237,7 @@ type Capabilities = Readonly<Record<string, { readonly atomic?: { readonly statu
  */
 export async function canBatch({ provider, account, chainId }: Connection): Promise<boolean> {
   const id = toQuantity(chainId)
+
   try {
     const byChain: Capabilities = await provider.request({ method: 'wallet_getCapabilities', params: [account, [id]] })
     return byChain[id]?.atomic?.status === 'supported'
@@ -245,6 +264,7 @@ export async function sendBatch(
     atomicRequired: true,
     calls: calls.map(({ to, data, value }) => ({ to, data, value: toQuantity(value) })),
   }
+
   try {
     const result = await provider.request({ method: 'wallet_sendCalls', params: [batch] })
     // Version 1 of EIP-5792 returns the bare id.

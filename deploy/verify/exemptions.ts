@@ -28,6 +28,7 @@ export function findExemption(
  */
 export function assertDeclaredChain(chainId: bigint, { testChain }: Pick<TrustRequest, 'testChain'>): void {
   if (testChain === undefined || testChain === chainId) return
+
   const fix =
     chainId === MAINNET
       ? 'To use mainnet, remove --test-chain'

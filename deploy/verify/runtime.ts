@@ -13,22 +13,26 @@ const METADATA_BYTES = 12
  */
 export function matchesInitCode(code: Uint8Array, initCode: Uint8Array): boolean {
   if (code.length <= METADATA_BYTES) return false
+
   const metadataOffset = Buffer.from(initCode.buffer, initCode.byteOffset, initCode.byteLength).lastIndexOf(
     code.subarray(-METADATA_BYTES),
   )
   const start = metadataOffset + METADATA_BYTES - code.length
   if (metadataOffset < 0 || start < 0) return false
+
   for (let offset = 0; offset < code.length; offset++) {
     if (isPlaceholder(initCode, start + offset)) {
       if (code[offset] !== PUSH32) return false
       offset += WORD
     } else if (code[offset] !== initCode[start + offset]) return false
   }
+
   return true
 }
 
 function isPlaceholder(initCode: Uint8Array, at: number): boolean {
   if (initCode[at] !== PUSH32) return false
+
   const word = initCode.subarray(at + 1, at + 1 + WORD)
   return word.length === WORD && word.every((byte) => byte === 0)
 }

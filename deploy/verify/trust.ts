@@ -51,9 +51,11 @@ export async function assertTrusted(
   // Transactions are signed for this chain id, so a malicious client gains nothing by reporting a local one.
   const { chainId } = await provider.getNetwork()
   assertDeclaredChain(chainId, request)
+
   const listing = known ?? (await readPlan(provider, registry))
   const { addresses } = listing
   assertAddresses(addresses, { registry })
+
   const accept = (description: string, origin?: Origin) =>
     ({ ...listing, chainId, description, origin }) as VerifiedDeployment
   const refuse = (why: string): DeployError =>
@@ -61,6 +63,7 @@ export async function assertTrusted(
 
   const origin = findPublishedOrigin(registry) ?? (await findOrigin(provider, listing).catch(ignorePrunedHistory))
   if (origin !== undefined) assertAddresses(addresses, deriveAddresses(origin))
+
   const exemption = findExemption(chainId, request)
   if (exemption === 'builtIn') return accept('is built into this release')
 
@@ -75,6 +78,7 @@ export async function assertTrusted(
   const chain = KNOWN_CHAINS.get(chainId)
   if (chain === undefined)
     throw refuse(`this release does not know chain ${chainId}, so it cannot check the deposit contract${hint}`)
+
   const sets = new Map(listNetworksFor(chain, chainId).map((network) => [network, readParameters(network)]))
   const { network, expected } = findDifferences({ ...listing.chain, ...listing.parameters }, { chain, sets })
   const wrong = Object.keys(expected)

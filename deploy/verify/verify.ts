@@ -51,16 +51,20 @@ export async function verifyListing(provider: JsonRpcProvider, listing: Registry
 
   const creations = planCreations(listing)
   const contracts: VerifiedContract[] = []
+
   for (const name of CONTRACT_NAMES) {
     const address = addresses[name]
     const code = await provider.getCode(address)
     const faults = findFaults({ code, creation: creations[name], transaction: transactions.get(address.toLowerCase()) })
+
     if (name === 'clock' && code !== '0x' && (await provider.getCode(getProbeAddress(address))) !== PROBE_CODE) {
       faults.push('its probe is not this source’s')
     }
+
     if (misplaced.includes(name)) faults.push('its address does not follow from the registry’s creator and nonce')
     contracts.push({ name, address, codeHash: keccak256(code), faults })
   }
+
   const { chainId } = await provider.getNetwork()
   return { chainId, deploymentBlock, origin, addresses, contracts, chain, parameters }
 }
@@ -92,6 +96,7 @@ type OnChainContract = {
 
 function findFaults({ code, creation, transaction }: OnChainContract): string[] {
   if (code === '0x') return ['there is no contract at this address']
+
   const faults: string[] = []
   if (!matchesInitCode(getBytes(code), getBytes(creation.data))) faults.push('its code is not this source’s')
   if (transaction === undefined) faults.push('the transaction that created it was not found')

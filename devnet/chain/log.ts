@@ -11,5 +11,6 @@ export function createLog(options: { readonly verbose: boolean }): Log {
     (message: string, data: Readonly<Record<string, unknown>> = {}) => {
       process.stderr.write(`${JSON.stringify({ time: new Date().toISOString(), level, message, ...data })}\n`)
     }
+
   return { error: write('error'), info: write('info'), verbose: options.verbose ? write('debug') : () => {} }
 }

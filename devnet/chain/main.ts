@@ -9,9 +9,11 @@ import { type ChainCommand, DEFAULT_OPTIONS, NO_GLOAS } from './options.ts'
 function createIntegerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
+
     if (!Number.isInteger(value) || value < min || value > max) {
       throw new InvalidArgumentError(`expected a whole number from ${min} to ${max}`)
     }
+
     return value
   }
 }
@@ -91,18 +93,22 @@ for (const option of program.options)
 
 async function main(): Promise<void> {
   rejectFlagsConsumedByNpm(program, 'chain')
+
   const starting = startNode(program.parse().opts())
   let stopping = false
+
   const stop = async (exitCode: number): Promise<void> => {
     if (stopping) return
     stopping = true
     await (await starting).stop()
     process.exit(exitCode)
   }
+
   process.on('SIGTERM', () => void stop(0))
   process.on('SIGINT', () => void stop(0))
   // Started by another Node process over IPC: end when that one does, however it ends.
   process.once('disconnect', () => void stop(0))
+
   const node = await starting
   void node.failed.then(async (reason) => {
     if (stopping) return

@@ -42,6 +42,7 @@ export async function startNode(options: ChainOptions): Promise<Node> {
   const log = createLog(options)
   const { host, slotSeconds, slotnumEpoch } = options
   const slotChanges = parseSlotSchedule(options.slotSchedule)
+
   for (const listener of [
     { name: '--beacon-port', host, port: options.beaconPort },
     { name: '--execution-port', host, port: options.executionPort },
@@ -49,6 +50,7 @@ export async function startNode(options: ChainOptions): Promise<Node> {
   ]) {
     if (listener.port !== 0) await assertPortFree(listener)
   }
+
   const temporary = options.dataDir === undefined
   const dataDir =
     options.dataDir === undefined ? await mkdtemp(join(tmpdir(), 'local-chain-')) : resolve(options.dataDir)
@@ -67,6 +69,7 @@ export async function startNode(options: ChainOptions): Promise<Node> {
     stateHistory: options.stateHistory,
   })
   const controller = new AbortController()
+
   const cleanUp = async (): Promise<void> => {
     controller.abort()
     await execution.stop()
@@ -87,12 +90,14 @@ export async function startNode(options: ChainOptions): Promise<Node> {
       entryQueueEpochs,
     })
     const clock = new Clock({ genesisTime, slotSeconds, slotChanges })
+
     if (slotnumEpoch !== undefined) {
       await writeFile(
         join(dataDir, SLOTNUM_FILE),
         JSON.stringify({ from: slotnumEpoch * SLOTS_PER_EPOCH, times: clock.times }),
       )
     }
+
     const { aggregators, orphanLateBlocks } = options
     const chain = new BeaconChain({ config, clock, engine, genesis: state, aggregators, orphanLateBlocks })
     const attestations = new AttestationPool()
@@ -123,11 +128,13 @@ export async function startNode(options: ChainOptions): Promise<Node> {
       execution.ended.then((reason) => `The execution client ${reason}`),
       slots.then(() => new Promise<never>(() => {})).catch((error: unknown) => `The slots ended: ${String(error)}`),
     ])
+
     const stop = async (): Promise<void> => {
       controller.abort()
       await Promise.all([api.stop(), prunedApi.stop()])
       await cleanUp()
     }
+
     const { executionUrl, engineUrl } = execution
     const ready: ChainReady = {
       beaconUrl: api.url,

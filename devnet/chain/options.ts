@@ -77,11 +77,13 @@ export function parseSlotSchedule(text: string | undefined): readonly SlotChange
   let previousEpoch = 0
   return (text?.split(',') ?? []).map((entry) => {
     const [epoch = 0, seconds = 0] = /^(\d{1,7}):(\d{1,2})$/.exec(entry)?.slice(1).map(Number) ?? []
+
     if (epoch <= previousEpoch || seconds < 1 || seconds > 12) {
       throw new Error(
         `--slot-schedule expects rising epochs from 1 on, each with 1 to 12 seconds, such as 8:10,16:8. Got ${text}`,
       )
     }
+
     previousEpoch = epoch
     return { epoch, seconds }
   })

@@ -31,6 +31,7 @@ export async function startChain(
   const { verbose = false, logFile, ...values } = options
   const flags = Object.entries(values).flatMap(([name, value]) => {
     if (value === undefined || value === false) return []
+
     const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`
     return value === true ? [flag] : [flag, String(value)]
   })
@@ -41,6 +42,7 @@ export async function startChain(
   const ended = once(child, 'exit').then(([code]) => code as number | null)
   const { stdout, stderr } = child
   if (stdout === null || stderr === null) throw new Error('The chain was started without pipes')
+
   let lastOutput = ''
   stderr.on('data', (chunk: Buffer) => {
     lastOutput = (lastOutput + chunk.toString()).slice(-2_000)
@@ -54,15 +56,18 @@ export async function startChain(
     ),
   ])
   if (logFile !== undefined) stderr.pipe(createWriteStream(logFile))
+
   const stop = async (): Promise<void> => {
     child.kill('SIGTERM')
     if ((await Promise.race([ended.then(() => true), sleep(STOP_GRACE_MS, false, { ref: false })])) === true) return
     child.kill('SIGKILL')
     await ended
   }
+
   const run = async (command: ChainCommand): Promise<void> => {
     child.send(command)
     await once(child, 'message')
   }
+
   return { ...(JSON.parse(line) as ChainReady), pid: child.pid ?? 0, ended, run, stop }
 }

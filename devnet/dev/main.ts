@@ -31,9 +31,11 @@ const program = new Command('npm run dev --')
   .addHelpText('after', `\nCommands that you can type while it runs:\n  ${COMMAND_HELP.join('\n  ')}`)
 
 rejectFlagsConsumedByNpm(program, 'dev')
+
 const flags = program.parse().opts<{ readonly port: number; readonly pagePort: number }>()
 
 console.log(`Deploying the contracts on Hardhat’s node, with ${HISTORY_DAYS} days of history …`)
+
 const files = createPageLoader()
 // A failed build is tried again at the first request, which then shows the error.
 const [network] = await Promise.all([startDevNetwork(await choosePort(flags.port)), files().catch(() => undefined)])

@@ -61,6 +61,7 @@ export async function startDevNetwork(port: number): Promise<DevNetwork> {
   )
   const server = await hardhat.network.createServer('default', LOCALHOST, port)
   await server.listen()
+
   try {
     const rpcUrl = `http://${LOCALHOST}:${port}`
     const deployed = await deployTestNetwork(await provider, { pools: POOLS })
@@ -96,6 +97,7 @@ async function createAccountHistory(network: DevNetwork): Promise<void> {
   await earnDaily(network, 2 * SECONDS_PER_DAY)
   await node.send(requestWithdrawal(network, parseEther('2')), TEST_ACCOUNT)
   await network.payRequests()
+
   const { lastRequestId } = await readOverview(network)
   await node.send(claim(network, [lastRequestId], TEST_ACCOUNT), TEST_ACCOUNT)
 }
@@ -132,15 +134,18 @@ export async function skipTime(network: DevNetwork, seconds: number): Promise<vo
 export async function runUpkeep(network: DevNetwork): Promise<string | undefined> {
   const { lastRequestId, lastProofAt, time } = await readOverview(network)
   const withdrawalQueue = BINDINGS.withdrawalQueue.connect(network.addresses.withdrawalQueue, network.provider)
+
   if ((await withdrawalQueue.nextRequestId()) <= lastRequestId) {
     await network.payRequests()
     return `paid the withdrawal requests up to number ${lastRequestId}: they can be claimed`
   }
+
   if (time - lastProofAt >= SECONDS_PER_DAY) {
     await network.passTime(1)
     await runProducers(network.fork)
     return 'proved the balances of all pools'
   }
+
   await new JsonRpc(network.rpcUrl).request('evm_mine', [])
   return undefined
 }

@@ -38,10 +38,12 @@ async function endTerm(fork: Fork, { id, index }: { readonly id: number; readonl
 /** Checks all simulated producers in, and gives a new cluster to each pool whose term is over. */
 export async function runProducers(fork: Fork): Promise<void> {
   await checkIn(fork)
+
   const { node, parameters, clock } = fork
   const clusters = connectClusters(fork)
   const [pools, epoch] = await Promise.all([readPools(fork), clock.epoch()])
   const active = pools.filter(hasValidator)
+
   for (const pool of active) {
     const { termStart } = await clusters.getTerm(pool.id)
     if (epoch < termStart + parameters.term) continue
@@ -55,6 +57,7 @@ export async function runProducers(fork: Fork): Promise<void> {
 export async function giveEarnedCdt(fork: Fork, producerId: number, account: string): Promise<void> {
   const { node, network, addresses } = fork
   await node.send(claimPay(network, producerId))
+
   const cdt = BINDINGS.cdt.connect(addresses.cdt, node.provider)
   await node.send(cdt.transfer.populateTransaction(account, await cdt.balanceOf(HELPER_ACCOUNT)))
 }

@@ -79,6 +79,7 @@ export async function createOperator(input: {
     '--light-kdf',
     '--json',
   ])
+
   const [p2pPort = 0, httpPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 2 })
   const home = input.createHome?.(p2pPort) ?? LOOPBACK.createHome(1, { port: p2pPort, isOpen: true })
 
@@ -123,11 +124,13 @@ export async function registerOperator(operator: Operator, network: Endpoints, p
  */
 function renameByProducerId(operator: Operator): void {
   const { producerId, owner } = operator
+
   const move = (path: string, name: string): string => {
     const to = join(dirname(path), name)
     renameSync(path, to)
     return to
   }
+
   operator.name = `operator-${producerId}`
   operator.dataDir = move(operator.dataDir, operator.name)
   operator.owner = { ...owner, name: `owner-${producerId}`, keyFile: move(owner.keyFile, `owner-${producerId}.json`) }

@@ -58,6 +58,7 @@ export class Processes {
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     this.#running.add(child)
+
     let output = ''
     let errors = ''
     child.stdout.on('data', (chunk: Buffer) => {
@@ -66,6 +67,7 @@ export class Processes {
     child.stderr.on('data', (chunk: Buffer) => {
       errors = (errors + chunk.toString()).slice(-2_000)
     })
+
     const [code] = (await once(child, 'close')) as [number | null]
     this.#running.delete(child)
     if (code !== 0) throw new Error(`${script} ${args[0] ?? ''} ended with status ${code}: ${errors.trim()}`)
@@ -97,6 +99,7 @@ export class Processes {
     this.#running.add(child)
     child.stdout?.pipe(log, { end: false })
     child.stderr?.pipe(log, { end: false })
+
     const ended = once(child, 'exit').then(([code]) => {
       this.#running.delete(child)
       log.end()
@@ -117,6 +120,7 @@ export class Processes {
       const exited = once(child, 'exit')
       child.kill('SIGCONT')
       child.kill('SIGTERM')
+
       const timer = setTimeout(() => child.kill('SIGKILL'), STOP_GRACE_MS)
       await exited
       clearTimeout(timer)

@@ -53,6 +53,7 @@ async function measureIdleCores(): Promise<number> {
   const before = readIdleMs()
   // Some sandboxes report no CPU times.
   if (before === 0) return availableParallelism()
+
   const start = performance.now()
   await sleep(IDLE_SAMPLE_MS)
   // A container sees the idle time of cores that it may not use.

@@ -59,6 +59,7 @@ export function createFullStory(
     .add(rewardStage, { epochs: 0 })
     .add(termStage, { epochs: 11 })
   if (!options.canWithdraw) return rotated.add(accountingStage, { epochs: 0 })
+
   const checked = rotated
     .add(requestStage, { epochs: 1 })
     .add(claimStage, { epochs: 5 })

@@ -43,10 +43,12 @@ export function wasMachineBusy(
 export function judgeDuties({ all, keptUp }: { readonly all: Duties; readonly keptUp: Duties }): Verdict {
   const broken: string[] = []
   const open: string[] = []
+
   for (const { duty, name, percent, enough } of RULES) {
     const meetsTarget = ({ due, included }: Tally): boolean => included * 100 >= due * percent
     const { due, included } = keptUp[duty]
     if (meetsTarget(all[duty]) || (meetsTarget(keptUp[duty]) && due >= enough)) continue
+
     // One miss among a few duties is too small a sample to fail on. The verdict waits for up to twice `enough` duties,
     // unless those could not make up for the misses.
     const sample = Math.max(due, 2 * enough)
@@ -54,5 +56,6 @@ export function judgeDuties({ all, keptUp }: { readonly all: Duties; readonly ke
       broken.push(`at least ${percent} % of the ${name} included, got ${included} of ${due}`)
     else open.push(`${name} ${included} of ${due}`)
   }
+
   return { broken, open }
 }

@@ -9,6 +9,7 @@ const POLL_MS = 300
 export async function until<T>(probe: () => Promise<T | undefined>, signal: AbortSignal, pollMs = POLL_MS): Promise<T> {
   for (;;) {
     signal.throwIfAborted()
+
     const value = await probe()
     if (value !== undefined) return value
     await sleep(pollMs, undefined, { signal })
@@ -26,6 +27,7 @@ export async function mapWithProgress<Item, Result>(input: {
   const remaining = input.items.entries()
   let done = 0
   input.onProgress(done)
+
   const runWorker = async (): Promise<void> => {
     for (const [index, item] of remaining) {
       results[index] = await input.work(item)
@@ -33,6 +35,7 @@ export async function mapWithProgress<Item, Result>(input: {
       input.onProgress(done)
     }
   }
+
   await Promise.all(Array.from({ length: input.concurrency }, runWorker))
   return results
 }

@@ -29,6 +29,7 @@ export async function createAccount(input: {
   const keyFile = join(input.dataDir, `${input.name}.json`)
   const passwordFile = join(input.dataDir, 'password.txt')
   writeFileSync(passwordFile, PASSWORD, { mode: 0o600 })
+
   const json = await encryptKeystoreJson({ address: wallet.address, privateKey: wallet.privateKey }, PASSWORD, {
     scrypt: SCRYPT,
   })

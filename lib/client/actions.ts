@@ -112,6 +112,7 @@ export async function claimInBatches(
   }
   const calls: LeavingCall[] = []
   const remaining = [...requestIds]
+
   while (remaining.length > 0) {
     const buildClaim = (size: number) => claim(network, remaining.slice(0, size), owner)
     const batch = await cutBatch({ items: remaining.length, buildCall: buildClaim }, measure)
@@ -119,6 +120,7 @@ export async function claimInBatches(
     calls.push(batch.call)
     remaining.splice(0, batch.size)
   }
+
   return calls
 }
 

@@ -42,18 +42,22 @@ export async function cutBatch<Call>(
   measure: Measure<Call>,
 ): Promise<Cut<Call> | undefined> {
   let firstFailing: Cut<Call> | undefined
+
   for (let size = items; ; ) {
     const call = await buildCall(size)
     if (call === undefined) return firstFailing
     if (size <= 1 && firstFailing === undefined) return { call, size }
+
     // The factor by which the call exceeds a limit. The next size is divided by it, so 2 halves the batch.
     let overrun = measure.bytes(call) / MAX_CALL_BYTES
+
     if (overrun <= 1) {
       const gas = await measure.gas(call)
       if (gas === undefined) firstFailing ??= { call, size }
       else if (size <= 1) return { call, size }
       overrun = gas === undefined ? 2 : Number(gas) / Number(MAX_CALL_GAS)
     }
+
     if (overrun <= 1) return { call, size }
     if (size <= 1) return firstFailing
     size = Math.max(1, Math.floor(size / overrun))

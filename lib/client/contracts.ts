@@ -103,6 +103,7 @@ export function createContractReader<Name extends ContractName>(
 ): ReadContract<Name> {
   return async (contract, method, ...args) => {
     const result = await call(addresses[contract] as Address, encodeCall(contract, method, args))
+
     try {
       // The ABI and the result type are generated from the same source.
       return decodeResult(getInterface(contract), method, result) as never

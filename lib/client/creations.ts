@@ -22,21 +22,26 @@ export async function findCreations(
   const wantedAddresses = new Set(addresses.map((address) => address.toLowerCase()))
   const creations = new Map<string, TransactionResponse>()
   const lastBlock = Math.min(await provider.getBlockNumber(), fromBlock + blocks - 1)
+
   for (let blockNumber = fromBlock; blockNumber <= lastBlock && creations.size < wantedAddresses.size; blockNumber++) {
     const block = await provider.getBlock(blockNumber, true).catch((error: unknown) => {
       // Clients refuse a pruned block with code 4444, or with an error of their own.
       if (isRefusal(error)) return null
       throw error
     })
+
     if (block === null) {
       const message = `this cannot be checked here, as the node does not give block ${blockNumber}: use a node that keeps old blocks`
       throw new ChainError('HISTORY_PRUNED', message, { block: blockNumber })
     }
+
     for (const transaction of block.prefetchedTransactions) {
       if (transaction.to !== null) continue
+
       const created = getCreateAddress(transaction).toLowerCase()
       if (wantedAddresses.has(created)) creations.set(created, transaction)
     }
   }
+
   return creations
 }

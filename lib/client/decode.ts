@@ -29,9 +29,11 @@ export function decodeLog(
 
 function readValue(values: readonly unknown[], index: number, type: ParamType): unknown {
   if (type.type === 'string') return readString(values, index)
+
   const value = values[index]
   if (type.isTuple()) return toStruct(value as readonly unknown[], type.components)
   if (!type.isArray()) return value
+
   const items = value as readonly unknown[]
   return Array.from({ length: items.length }, (_, at) => readValue(items, at, type.arrayChildren))
 }

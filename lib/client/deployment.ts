@@ -83,6 +83,7 @@ export class DeploymentError extends OpenPoolsError<'NOT_A_REGISTRY' | 'FALSE_AD
 export function assertAddresses(reported: PinnedAddresses, pinned: PinnedAddresses): void {
   const contracts = listFalseAddresses(reported, pinned).join(', ')
   if (contracts === '') return
+
   const message = `the execution client reports a false address for ${contracts}. Either the client lies, or the registry ${reported.registry} is a fake: check --registry, and use another --rpc-url`
   throw new DeploymentError('FALSE_ADDRESS', message, { contracts })
 }
@@ -112,9 +113,11 @@ export async function readRegistry(call: EthCall, registry: string, pinned: Pinn
     // Another contract reverts or returns something else, and an address without code returns nothing.
     const isOtherResult = error instanceof ChainError && 'hasNoCode' in error.data
     if (!isRevert(error) && !isOtherResult) throw error
+
     const message = `there is no registry of an Open Pools deployment at ${registry}`
     throw new DeploymentError('NOT_A_REGISTRY', message, { registry }, { cause: error })
   })
+
   // An attacker's contract could list the genuine registry next to its own staking pool. Whoever then verified
   // `addresses.registry` would check the genuine deployment, and send ETH to the attacker's.
   if (addresses.registry.toLowerCase() !== registry.toLowerCase()) {

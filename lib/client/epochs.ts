@@ -27,10 +27,12 @@ export async function computeEpochAnchor(
   const { genesisTime, secondsPerEpoch, slotsPerEpoch } = genesis
   const epoch = Math.floor(slot / slotsPerEpoch)
   const genesisSlotSeconds = secondsPerEpoch / slotsPerEpoch
+
   // If the slot is the one that the genesis timing predicts, the slot length has not changed.
   if (slot === Math.floor((time - genesisTime) / genesisSlotSeconds)) {
     return { epoch, time: genesisTime + epoch * secondsPerEpoch, secondsPerEpoch }
   }
+
   const parent = await readParent()
   const measured = (time - parent.time) / (slot - parent.slot)
   // The clock's slot jumps in the block in which it adopts SLOTNUM (EIP-7843), so the measured length is wrong there.

@@ -101,6 +101,7 @@ async function syncLogs(
   const isCanonical = cached !== undefined && (await provider.getBlock(cached.blockNumber))?.hash === cached.blockHash
   if (isCanonical && cached.blockNumber >= block.number) return cached
   if (!isCanonical) await assertServesOldLogs(network, view)
+
   const base = isCanonical ? cached : { blockNumber: fromBlock - 1, logs: [] }
   const newLogs = await getLogsPaged(provider, filter, { from: base.blockNumber + 1, to: block.number })
   return { blockNumber: block.number, blockHash: block.hash, logs: [...base.logs, ...newLogs] }
@@ -129,6 +130,7 @@ export async function getEventLogs<C extends ContractName, E extends EventName<C
   const filter = { address: network.addresses[contract], topics: abi.encodeFilterTopics(event, indexed) }
   const cache = caches.get(network) ?? new Map<string, Promise<CachedLogs | undefined>>()
   caches.set(network, cache)
+
   const key = JSON.stringify([filter, lookbackBlocks])
   const fromBlock = Math.max(network.deploymentBlock, view.block.number - lookbackBlocks)
   const previous = cache.get(key) ?? Promise.resolve(undefined)
@@ -136,6 +138,7 @@ export async function getEventLogs<C extends ContractName, E extends EventName<C
   // After a failed read, the next one continues from the last good state.
   const next = syncing.catch(() => previous)
   cache.set(key, next)
+
   const { logs } = await syncing
   return logs.filter((log) => log.blockNumber <= view.block.number)
 }

@@ -19,10 +19,12 @@ export function formatError(thrown: unknown): string {
   if (refusal !== undefined) return refusal
   if (isError(thrown, 'CALL_EXCEPTION') && isRevert(thrown))
     return `the contract refused${thrown.reason ? `: ${quote(thrown.reason)}` : ', without a reason'}`
+
   if (isError(thrown, 'UNKNOWN_ERROR') || isError(thrown, 'CALL_EXCEPTION') || thrown instanceof ChainError) {
     const answer = findRpcError(thrown)
     if (typeof answer?.message === 'string') return `the execution client refused: ${quote(answer.message)}`
   }
+
   if (thrown instanceof Error && 'shortMessage' in thrown) return quote(String(thrown.shortMessage))
   // Node throws this if a host name has several IP addresses and none accepts the connection.
   if (thrown instanceof AggregateError && thrown.errors.length > 0) return formatError(thrown.errors[0])

@@ -33,9 +33,11 @@ const WORDS_PER_POINT = 3
 export async function getPriceHistory(view: Pick<BlockView, 'read' | 'readWords'>): Promise<readonly PricePoint[]> {
   const length = toBoundedCount(await view.read('accounting', 'historyLength'), MAX_HISTORY_LENGTH)
   const pages: Promise<readonly bigint[]>[] = []
+
   for (let first = 0n; first < length; first += PAGE_SIZE) {
     pages.push(view.readWords('accounting', 'history', first, PAGE_SIZE))
   }
+
   const words = (await Promise.all(pages)).flat()
   return Array.from({ length: words.length / WORDS_PER_POINT }, (_, index) => {
     const start = index * WORDS_PER_POINT
@@ -66,9 +68,11 @@ export type Rate = {
 export function computeNetRate(points: readonly PricePoint[], days: number): Rate | undefined {
   const last = points.at(-1)
   if (last === undefined) return undefined
+
   const getDistance = ({ time }: PricePoint) => Math.abs(last.time - days * SECONDS_PER_DAY - time)
   const first = points.reduce((nearest, point) => (getDistance(point) < getDistance(nearest) ? point : nearest))
   if (first.time === last.time) return undefined
+
   const growth = toPrice(last) / toPrice(first) - 1
   const seconds = last.time - first.time
   return { growth, yearly: (growth * SECONDS_PER_YEAR) / seconds, days: seconds / SECONDS_PER_DAY }
@@ -100,9 +104,11 @@ export function findEarningsGap(
 ): number | undefined {
   const last = points.at(-1)
   if (last === undefined) return undefined
+
   const start = points.findLastIndex(({ time }) => time <= last.time - EARNING_INTERVALS * balanceProofInterval)
   const first = points[start]
   if (first === undefined) return undefined
+
   // Only rises count, so that one loss does not hide that the validators still earn.
   const rises = points.map((point, index) => Math.max(0, toPrice(point) / toPrice(points[index - 1] ?? point) - 1))
   const hasEarned = rises.slice(0, start + 1).some((rise) => rise > MIN_RISE)
@@ -145,10 +151,12 @@ function decodeMovements(network: Network, logs: readonly Log[], sign: 1n | -1n)
   const queueTopic = zeroPadValue(withdrawalQueue, 32)
   return logs.flatMap((log, index): readonly LoggedMovement[] => {
     if (log.topics[0] !== TRANSFER_TOPIC) return []
+
     const value = decodeFirstWord(log)
     const next = logs[index + 1]
     const otherUnit = next === undefined || next.topics[0] === TRANSFER_TOPIC ? undefined : sign * decodeFirstWord(next)
     if (log.address === wrappedBondEther) return [{ log, shares: sign * value, amount: otherUnit }]
+
     const exitFee = log.topics.includes(queueTopic) ? -sign * computeExitFee(network, value) : undefined
     return [{ log, shares: otherUnit ?? 0n, amount: sign * value, exitFee }]
   })
@@ -157,6 +165,7 @@ function decodeMovements(network: Network, logs: readonly Log[], sign: 1n | -1n)
 /** Drops the pairs of movements by which an account wraps or unwraps: the same shares go out and come in. */
 function dropWrapping(movements: readonly LoggedMovement[]): readonly LoggedMovement[] {
   const kept: LoggedMovement[] = []
+
   for (const movement of movements) {
     const previous = kept.at(-1)
     const isReversal =
@@ -164,6 +173,7 @@ function dropWrapping(movements: readonly LoggedMovement[]): readonly LoggedMove
     if (isReversal && previous.exitFee === undefined && movement.exitFee === undefined) kept.pop()
     else kept.push(movement)
   }
+
   return kept
 }
 
@@ -192,12 +202,14 @@ export async function getMovements(
   if (movements.reduce((sum, movement) => sum + movement.shares, 0n) !== shares + wrapped)
     throw createMissingLogsError()
   movements.sort((a, b) => compareLogs(a.log, b.log))
+
   // Anybody can log a transfer of nothing from or to any account, even one that looks like its withdrawal request.
   const realMovements = dropWrapping(movements).filter((movement) => movement.shares !== 0n)
   const blockTimes = new Map<number, Promise<number>>()
   return readEach(realMovements, async ({ log, ...movement }) => {
     const time = blockTimes.get(log.blockNumber) ?? getBlockTime(network, log.blockNumber)
     blockTimes.set(log.blockNumber, time)
+
     const [, from = '', to = ''] = log.topics
     const counterparty = getAddress(dataSlice(to.toLowerCase() === accountTopic ? from : to, 12))
     return { time: await time, ...movement, transactionHash: log.transactionHash, counterparty }
@@ -246,22 +258,27 @@ export function computeGains<M extends Movement>(
   let balance = 0n
   // Before the first balance proof, one share is worth one wei.
   let previous: PricePoint = { time: movements[0]?.time ?? 0, totalAssets: 1n, totalShares: 1n }
+
   for (const point of [...points.filter(({ time }) => time < now.time), now]) {
     let netDeposits = 0n
     let exitFee = 0n
     const valued: (M & { readonly amount: bigint })[] = []
+
     for (let next = movements[index]; next !== undefined && next.time <= point.time; next = movements[++index]) {
       shares += next.shares
       exitFee += next.exitFee ?? 0n
+
       const amount = next.amount ?? interpolateValue(next, previous, point)
       netDeposits += amount
       valued.push({ ...next, amount })
     }
+
     const value = convertToAssets(point, shares)
     const gain = value - balance - netDeposits
     balance = value
     previous = point
     if (shares > 0n || valued.length > 0) gains.push({ time: point.time, gain, exitFee, balance, movements: valued })
   }
+
   return gains
 }

@@ -47,6 +47,7 @@ const STEP_TEXTS: Readonly<Record<LaunchStep, string>> = {
 export function describeLaunch(launch: Launch, minProducers: number, time: number): string {
   const { step, producers } = launch
   if (step === 'entryQueue') return STEP_TEXTS[step]
+
   const missing = step === 'request' ? listMissingForRequest(launch, minProducers, time) : []
   return [
     ...(missing.length > 0 ? missing : [STEP_TEXTS[step]]),
@@ -63,16 +64,19 @@ function listMissingForRequest(
   const missing: string[] = []
   const checkedIn = producers.filter(({ eligible }) => time < eligible.until)
   const drawableAt = checkedIn.map(({ eligible }) => eligible.from).sort((a, b) => a - b)[minProducers - 1]
+
   if (drawableAt === undefined) {
     const registered = producers.length > checkedIn.length ? ` (${producers.length} registered)` : ''
     missing.push(`${checkedIn.length} of ${minProducers} producers have checked in${registered}`)
   } else if (drawableAt > time) {
     missing.push(`the first draw is possible in ${formatRoughDuration(drawableAt - time)}`)
   }
+
   if (freeEther < minPoolSize) {
     const rounded = ((minPoolSize - freeEther + ROUNDING_STEP - 1n) / ROUNDING_STEP) * ROUNDING_STEP
     missing.push(`${formatEth(rounded)} more are needed`)
   }
+
   return missing
 }
 
@@ -94,6 +98,7 @@ export async function getLaunch({ read }: Reader, minProducers: number, time: nu
   const { producerId: lastProducerId, poolId: lastPoolId } = await read('views', 'lastIds')
   const step = await getStep({ read }, lastPoolId)
   if (step === undefined || (await read('stakingPool', 'isWoundDown'))) return undefined
+
   const [freeEther, minPoolSize, producers] = await Promise.all([
     read('stakingPool', 'freeEther'),
     read('stakingPool', 'minPoolSize'),
@@ -128,15 +133,19 @@ async function readEnoughProducers(
 /** Returns undefined at the first pool that has had a validator, so that a large network costs one call. */
 async function getStep({ read }: Reader, lastPoolId: bigint): Promise<LaunchStep | undefined> {
   const pools = []
+
   for (const [firstId = 1, ...otherIds] of paginateIds(lastPoolId, IDS_PER_CALL)) {
     const words = await read('pools', 'pools', firstId, otherIds.length + 1)
     const page = [...words].map((word, index) => unpackPool(word, firstId + index))
     if (page.some(({ stage }) => !STAGES_WITHOUT_VALIDATOR.includes(stage))) return undefined
     pools.push(...page)
   }
+
   if (pools.some(({ stage }) => stage === 'deposited')) return 'entryQueue'
+
   const requested = pools.find(({ stage }) => stage === 'requested')
   if (requested === undefined) return 'request'
+
   const clusterStage = decodeStage(CLUSTER_STAGES, (await read('clusters', 'cluster', requested.id)).stage)
   if (clusterStage === 'drawing') return 'draw'
   return clusterStage === 'ceremony' ? 'keyGeneration' : 'deposit'

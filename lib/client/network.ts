@@ -82,7 +82,9 @@ function createTransport(node: Eip1193Provider | string): Transport {
 async function toProvider(node: AbstractProvider | Eip1193Provider | string): Promise<AbstractProvider> {
   // Not `instanceof`: the caller may have another copy of ethers.
   if (typeof Object(node).getNetwork === 'function') return node as AbstractProvider
+
   const transport = createTransport(node as Eip1193Provider | string)
+
   try {
     return new NodeProvider(transport, BigInt(String(await transport.request('eth_chainId', []))))
   } catch (error) {
@@ -193,11 +195,14 @@ export async function getLatestView(network: Network, after?: { readonly blockNu
   const { provider, addresses } = network
   let block = await provider.getBlock('latest')
   const isBehind = (): boolean => after !== undefined && (block?.number ?? 0) < after.blockNumber
+
   for (let retries = 0; isBehind() && retries < CATCH_UP.retries; retries++) {
     await sleep(CATCH_UP.delayMs)
     block = await provider.getBlock('latest')
   }
+
   if (block === null || isBehind()) throw new ClientError('NO_ANSWER', {})
+
   const call = createProviderCall(provider, block.number)
   return { block, read: createContractReader(addresses, call), readWords: createWordReader(addresses, call) }
 }

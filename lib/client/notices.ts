@@ -88,10 +88,12 @@ function describeWait(
   { ether, period }: TextStyle,
 ): string {
   if (overview.isSlashingPaused) return `${SLASHING_PAUSE_NOTICE} No request is paid until then.`
+
   if (payout <= overview.freeEther) {
     const proofPeriod = period(estimateProofPeriod(network, overview, overview.time))
     return `The ETH is there. A balance proof pays it, at least ${formatRoughDuration(network.minRequestAge)} after the request: expected ${proofPeriod}.`
   }
+
   const free = overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} are free.` : 'No ETH is free.'
   const allocated =
     overview.allocatedEther > 0n

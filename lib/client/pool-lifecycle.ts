@@ -120,11 +120,13 @@ export async function getSeats(view: BlockView, producerIds: readonly number[]):
   const search = (poolIds: readonly number[]) => view.read('views', 'poolsFor', producerIds, poolIds)
   const found = await Promise.all(splitIntoPages(openPoolIds, POOLS_PER_SEARCH).map(search))
   const seats = new Map<number, readonly Pool[]>()
+
   for (const pool of await getPools(view, found.flat().map(Number))) {
     for (const id of new Set([...pool.members, ...(pool.ceremony?.members ?? [])])) {
       if (producerIds.includes(id)) seats.set(id, [...(seats.get(id) ?? []), pool])
     }
   }
+
   return seats
 }
 

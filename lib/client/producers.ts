@@ -88,14 +88,17 @@ async function getPayments(
   const begun = new Set(termsBegun)
   const membersByPool = new Map<number, readonly bigint[]>()
   const payments: Payment[] = []
+
   // A large network has thousands of these logs, and the general decoder of ethers would block the page for seconds.
   for (const log of [...termsPaid, ...termsBegun].sort(compareLogs)) {
     const poolId = Number(log.topics[1])
+
     if (begun.has(log)) {
       const [_takeover, _offset, _length, ...producerIds] = splitWords(log.data)
       membersByPool.set(poolId, producerIds)
       continue
     }
+
     const [_termStart, _offset, shares = 0n, _cdt, _returned, _length, ...participation] = splitWords(log.data)
     const members = (membersByPool.get(poolId) ?? []).map((producerId, index) => {
       const basisPoints = participation[index] ?? 0n
@@ -104,6 +107,7 @@ async function getPayments(
     })
     payments.push({ block: log.blockNumber, poolId, members })
   }
+
   return payments
 }
 
@@ -143,9 +147,11 @@ export async function getPayByProducer(
   const terms = new Map<number, readonly MemberPay[]>()
   // A slot has at most one block.
   const lookbackBlocks = RECENT_TERMS * network.term * network.slotsPerEpoch
+
   for (const { members } of await getPayments(network, view, overview, { indexed: [], lookbackBlocks })) {
     for (const pay of members) terms.set(pay.producerId, [...(terms.get(pay.producerId) ?? []), pay])
   }
+
   return terms
 }
 
@@ -161,10 +167,12 @@ export async function findProducersOf(network: Network, view: BlockView, address
     getEvents(network, view, { contract: 'producers', event: 'OwnerChanged', indexed: [] }),
   ])
   const ids = new Set(registrations.map(({ values }) => values.producerId))
+
   for (const { values } of transfers) {
     if (values.newOwner.toLowerCase() === address.toLowerCase()) ids.add(values.producerId)
     else ids.delete(values.producerId)
   }
+
   if (operatedId !== 0n) ids.add(operatedId)
   return [...ids].map(Number).sort((a, b) => a - b)
 }
@@ -252,6 +260,7 @@ export function parsePrintedCalls(
 ): readonly PrintedCall[] | undefined {
   const ownOperators = new Set(operators.map((operator) => operator.toLowerCase()))
   let transferred = 0n
+
   const parseCall = (json: string): PrintedCall => {
     const {
       chainId: callChainId,
@@ -259,6 +268,7 @@ export function parsePrintedCalls(
       data,
       value,
     } = JSON.parse(json) as { readonly chainId: string; readonly to: Hex; readonly data: Hex; readonly value: string }
+
     if (data === '0x' && BigInt(callChainId) === chainId && ownOperators.has(to.toLowerCase())) {
       transferred += BigInt(value)
       if (BigInt(value) < 0n || transferred > MAX_PASTED_GAS) throw new TypeError('transfers more than gas needs')
@@ -269,18 +279,22 @@ export function parsePrintedCalls(
         move: undefined,
       }
     }
+
     const parsed = getInterface('producers').parseTransaction({ data })
     const title = CALL_TITLES[parsed?.name as keyof typeof CALL_TITLES]
     const isOurs = BigInt(callChainId) === chainId && to.toLowerCase() === addresses.producers.toLowerCase()
     if (parsed === null || title === undefined || !isOurs) throw new TypeError('not a known call of this network')
+
     const { owner, operator, producerId, peerAddress } = parsed.args.toObject()
     if (parsed.name === 'register') ownOperators.add(operator.toLowerCase())
+
     const move =
       parsed.name === 'setPeerAddress'
         ? { producerId: Number(producerId), address: stripPeerId(peerAddress) }
         : undefined
     return { call: { to, data, value: BigInt(value) }, title, owner, move }
   }
+
   try {
     return text.split(/(?<=})\s*(?={)/).map(parseCall)
   } catch {

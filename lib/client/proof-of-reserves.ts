@@ -63,6 +63,7 @@ export function decodeBalances(
   const leafIndices = [...new Set(proven.map(getLeafIndex))].sort((a, b) => a - b)
   if (leafIndices.length !== leaves.length - 1)
     throw new ClientError('NO_ANSWER', { expected: leafIndices.length + 1, actual: leaves.length })
+
   const leavesByIndex = new Map(leafIndices.map((leafIndex, position) => [leafIndex, leaves[position]]))
   return new Map(
     proven.map((pool) => [
@@ -87,6 +88,7 @@ const PROOF_ARGUMENTS = [
 function decodeProof(calldata: string): { readonly first: bigint; readonly leaves: readonly BytesLike[] } | undefined {
   try {
     if (getInterface('accounting').getFunctionName(dataSlice(calldata, 0, 4)) !== 'proveBalances') return undefined
+
     const { first, proof } = AbiCoder.defaultAbiCoder().decode(PROOF_ARGUMENTS, dataSlice(calldata, 4))
     return { first, leaves: [...proof.balances.leaves] }
   } catch {
@@ -112,6 +114,7 @@ async function readProvenPools(
   // If the proof went through another contract, the calldata can hold forged balances next to the verified ones.
   const proof = sent?.to === addresses.accounting ? decodeProof(sent.data) : undefined
   if (proof === undefined) return addedPools.map(({ id }) => ({ id, kind: 'unread', transaction }))
+
   // The proof can start before `firstPoolId`, with pools that an earlier call has already added.
   const balances = decodeBalances(proof.leaves, selectPools(proof.first, lastPoolId))
   return addedPools.map(({ id, sent: deposit }) => {
@@ -130,6 +133,7 @@ export async function getLastBalanceProof(
   { lastProvenSnapshotId }: Overview,
 ): Promise<BalanceProof | undefined> {
   if (lastProvenSnapshotId === 0n) return undefined
+
   const [snapshot, allPools] = await Promise.all([
     view.read('accounting', 'getSnapshot', lastProvenSnapshotId),
     getPackedPools(view),
@@ -148,6 +152,7 @@ export async function getLastBalanceProof(
   })
   const completion = logs.find(({ topics }) => topics[0] === completedTopic)
   if (completion === undefined) throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
+
   // `deposited`, `closed` and snapshot ids are serial numbers from one counter, with 0 for "not yet". Keep the pools
   // that deposited before the snapshot, and were not closed before it.
   const snapshotPools = allPools.filter(

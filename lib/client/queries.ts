@@ -210,6 +210,7 @@ export async function getWithdrawalRequests(
 ): Promise<readonly WithdrawalRequest[]> {
   const requests = await getRequestsById(view, overview, await getOwnedRequestIds(view, overview, owner))
   if (requests.length <= limit) return requests
+
   // Anybody can give an account thousands of tiny requests, which must not hide its own.
   const largest = new Set(requests.toSorted((a, b) => Number(sumRequest(b) - sumRequest(a))).slice(0, limit))
   return requests.filter((request) => largest.has(request))
@@ -223,11 +224,13 @@ export async function getOwnedRequestIds(
 ): Promise<readonly bigint[]> {
   const ownedCount = Number(await read('withdrawalQueue', 'balanceOf', owner))
   const requestIds: bigint[] = []
+
   // Scan from the newest id down and stop when all are found: most accounts have only recent requests, or none.
   for (let last = lastRequestId; requestIds.length < ownedCount && last > 0n; last -= PAGE_SIZE) {
     const first = last > PAGE_SIZE ? last - PAGE_SIZE + 1n : 1n
     requestIds.unshift(...(await readWords('withdrawalQueue', 'requestsOf', owner, first, last - first + 1n)))
   }
+
   return requestIds
 }
 
@@ -282,11 +285,13 @@ export async function getCdtPositions(
   owner: string,
 ): Promise<readonly CdtPosition[]> {
   const positionIds: bigint[] = []
+
   for (;;) {
     const page = await read('cdtStaking', 'positionsOf', owner, positionIds.length, PAGE_SIZE)
     positionIds.push(...page)
     if (BigInt(page.length) !== PAGE_SIZE) break
   }
+
   const positions = await Promise.all(
     positionIds.map(async (id) => {
       const { amount, start, unlockableAt, earned } = await read('cdtStaking', 'position', id)

@@ -45,11 +45,13 @@ export function checkWithdrawal(
   const { amount, balance } = request
   const { minRequest } = network
   if (isWoundDown) return REVERT_MESSAGES.WoundDown()
+
   // The contract forgives an excess that is only a rounding error, and takes the whole balance.
   if (amount > balance + MAX_REQUEST_EXCESS) {
     const [balanceText, amountText] = formatEthPair(balance, amount)
     return `You have ${balanceText} staked, less than ${amountText}.`
   }
+
   if (amount - computeExitFee(network, amount) < minRequest)
     return REVERT_MESSAGES.RequestTooSmall({ minimum: minRequest, actual: amount })
   return undefined

@@ -153,6 +153,7 @@ export function decodeRevert(data: string): CustomError | undefined {
     ...INHERITED_ERRORS,
     ...LIBRARY_ERRORS,
   ])
+
   try {
     const error = allErrors.parseError(data)
     // ethers also decodes Solidity's `Error(string)` and `Panic(uint256)`. Any contract can choose that string.

@@ -22,6 +22,7 @@ export async function getTermGrowth(
   const proven = proof.pools.find(({ id }) => id === pool.id)
   if (proven?.kind !== 'validator') return 'unproven'
   if (pool.stage !== 'indexed') return 'withdrawal'
+
   const [baseline, request] = await Promise.all([
     read('payroll', 'getBaseline', pool.id),
     read('poolWithdrawals', 'lastBeaconWithdrawal', pool.id),

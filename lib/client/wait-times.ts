@@ -81,6 +81,7 @@ async function estimateEtherPeriod(
 function findEarliestEpoch(network: Network, epoch: number, pools: readonly PackedPool[]): number {
   const open = pools.filter((pool) => !isClosed(pool))
   if (open.length === 0 || open.some(({ penaltyEpoch }) => penaltyEpoch === 0)) return epoch + network.exitDelay
+
   // States show the correlated penalty from one epoch after the middle of the delay on.
   const firstPenalty = open.reduce((first, { penaltyEpoch }) => Math.min(first, penaltyEpoch), Number.POSITIVE_INFINITY)
   return Math.max(epoch, firstPenalty - 1 + network.slashingDelay / 2)
@@ -98,6 +99,7 @@ export function estimateProofPeriod(
   const eligibleAt = requestedAt + minRequestAge
   const from = Math.max(time, eligibleAt, lastProofAt + balanceProofInterval)
   if (isSlashingPaused) return { from, to: undefined }
+
   // If the request is not old enough yet, a balance proof may come just before `eligibleAt` and miss it. Operators send
   // the next proof at most two `balanceProofInterval`s after the previous one.
   const last = eligibleAt > time ? eligibleAt : lastProofAt

@@ -12,10 +12,12 @@ export class BoundedMap<K, V> extends Map<K, V> {
 
   override set(key: K, value: V): this {
     super.set(key, value)
+
     for (const oldest of this.keys()) {
       if (this.size <= this.#maxSize) break
       this.delete(oldest)
     }
+
     return this
   }
 }

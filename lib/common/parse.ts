@@ -23,12 +23,14 @@ export class ParseError extends OpenPoolsError<'NOT_AN_ID' | 'NOT_HEX' | 'NOT_A_
 
 function parseInteger(kind: string, value: unknown, min: number): number {
   const number = typeof value === 'bigint' || (typeof value === 'string' && /^\d+$/.test(value)) ? Number(value) : value
+
   if (typeof number !== 'number' || !Number.isSafeInteger(number) || number < min) {
     throw new ParseError('NOT_AN_ID', `expected a ${kind} (a whole number from ${min}), got ${String(value)}`, {
       kind,
       value,
     })
   }
+
   return number
 }
 
@@ -40,6 +42,7 @@ function parseHex(kind: string, bytes: number, value: unknown): Hex {
       { kind },
     )
   }
+
   return value.toLowerCase() as Hex
 }
 

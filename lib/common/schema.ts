@@ -106,9 +106,11 @@ export function record<F extends Fields, G extends Fields>(
   fields: F,
   optionalFields: G,
 ): Schema<InferFields<F> & Partial<InferFields<G>>>
+
 export function record(fields: Fields, optionalFields: Fields = {}): Schema<unknown> {
   const required = Object.entries(fields)
   const optionals = Object.entries(optionalFields)
+
   return (value, path) => {
     const present = [...required, ...optionals.filter(([name]) => getOwnField(value, name, path) !== undefined)]
     return Object.fromEntries(

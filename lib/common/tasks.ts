@@ -58,13 +58,17 @@ export class TaskMonitor implements TaskReporter {
   begin(task: TaskInfo): (outcome: TaskOutcome) => void {
     const entry = this.#entries.get(task.name) ?? { task, runs: new Set(), hasSucceeded: false, failure: undefined }
     this.#entries.set(task.name, entry)
+
     const run = { startedAt: this.#now() }
     if (!task.mayWait) entry.runs.add(run)
+
     return (outcome) => {
       entry.runs.delete(run)
       if (outcome === 'skipped') return
+
       const now = this.#now()
       entry.hasSucceeded ||= outcome === 'succeeded'
+
       // A run that has timed out was in trouble from its start, unless it may wait.
       const firstAt = entry.failure?.firstAt ?? (task.mayWait ? now : run.startedAt)
       entry.failure = outcome === 'succeeded' ? undefined : { reason: outcome.failure, firstAt, lastAt: now }

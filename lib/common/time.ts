@@ -11,10 +11,12 @@ export function sleep(clock: Clock, afterMs: number, signal: AbortSignal): Promi
       reject(signal.reason)
       return
     }
+
     const abort = (): void => {
       cancel()
       reject(signal.reason)
     }
+
     const cancel = clock.at((clock.now() + afterMs) as Milliseconds, () => {
       signal.removeEventListener('abort', abort)
       resolve()
@@ -35,11 +37,13 @@ export function raceAbort<T>(
   if (signal === undefined) return promise
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(failure())
+
     if (signal.aborted) {
       // Nobody waits for the promise any more, so its failure is ignored.
       promise.catch(() => undefined)
       return onAbort()
     }
+
     signal.addEventListener('abort', onAbort, { once: true })
     void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   })

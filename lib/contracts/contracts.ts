@@ -37,6 +37,7 @@ export function createReader({
     getCalldataSize: (call) => dataLength(toTransactionRequest(deployment, call).data),
     async estimate(call, from) {
       const { to, data, value } = toTransactionRequest(deployment, call)
+
       try {
         return parseQuantity(
           'eth_estimateGas',

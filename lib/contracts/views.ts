@@ -53,11 +53,13 @@ export async function readPoolsFor(
 ): Promise<readonly PoolId[]> {
   const ascending = producers.toSorted((a, b) => a - b)
   const found: PoolId[] = []
+
   for (const page of splitIntoPages(pools, POOLS_PER_FILTER_CALL)) {
     const ids = await read({ contract: 'views', method: 'poolsFor', args: [ascending, page] }, block)
     const matching = new Set(ids.map(Number))
     found.push(...page.filter((id) => matching.has(id)))
   }
+
   return found
 }
 
@@ -67,15 +69,19 @@ export async function readPoolsFor(
  */
 export async function readNetwork({ read }: Reader, ids: Ids, block: BlockId): Promise<NetworkState> {
   const producers: Producer[] = []
+
   for (const page of splitIntoPages(ids.producers, IDS_PER_CALL)) {
     const views = await read({ contract: 'views', method: 'producers', args: [page] }, block)
     producers.push(...parseViews('producers', page, views, parseProducerWithKey))
   }
+
   const pools: Pool[] = []
+
   for (const page of splitIntoPages(ids.pools, IDS_PER_CALL)) {
     const views = await read({ contract: 'views', method: 'pools', args: [page] }, block)
     pools.push(...parseViews('pools', page, views, parsePool))
   }
+
   return {
     producers: new Map(producers.map((producer) => [producer.id, producer])),
     pools: new Map(pools.map((pool) => [pool.id, pool])),

@@ -39,6 +39,7 @@ export async function trackTask<T>(
   judge: (result: T) => TaskOutcome = (result) => (result === SKIPPED ? 'skipped' : 'succeeded'),
 ): Promise<T> {
   const end = log.tasks?.begin(task)
+
   try {
     const result = await work()
     end?.(judge(result))

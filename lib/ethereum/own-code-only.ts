@@ -13,6 +13,7 @@ const PACKAGE_NAME = /^(?![./#]|\w+:)(@[^/]+\/)?[^/]+/
 
 function isOwnCode(specifier: string, url: string): boolean {
   if (!url.startsWith('file:')) return isBuiltin(url)
+
   const path = fileURLToPath(url)
   const name = PACKAGE_NAME.exec(specifier)?.[0]
   // Without the second check, a stranger's link could choose which of our files runs in place of a missing package.
@@ -25,6 +26,7 @@ if (existsSync(`${ROOT}sbom.cdx.json`)) {
     resolve(specifier, context, nextResolve) {
       const resolved = nextResolve(specifier, context)
       if (isOwnCode(specifier, resolved.url)) return resolved
+
       // With Node's own code for a missing module, a library goes on without its optional package.
       const error = new Error(`Cannot find module '${specifier}' in ${ROOT}: unpack the whole archive again`)
       throw Object.assign(error, { code: 'MODULE_NOT_FOUND' })

@@ -7,9 +7,11 @@ export async function mapInSlices<T, U>(
   transform: (entry: T) => U,
 ): Promise<readonly U[]> {
   const results: U[] = []
+
   for (let start = 0; start < entries.length; start += sliceSize) {
     if (start > 0) await nextTurn()
     results.push(...entries.slice(start, start + sliceSize).map(transform))
   }
+
   return results
 }

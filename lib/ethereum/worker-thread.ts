@@ -44,10 +44,12 @@ export function openThread<Request, Answer, Notice = never>(options: ThreadOptio
     running = undefined
     idleMs = options.idleMs
   }
+
   const ensureStarted = (): Running => {
     clearTimeout(idle)
     idle = setTimeout(end, idleMs).unref()
     if (running !== undefined) return running
+
     const thread = start(options)
     running = thread
     thread.ended.catch(() => {
@@ -58,6 +60,7 @@ export function openThread<Request, Answer, Notice = never>(options: ThreadOptio
 
   async function handleRequest(request: Request, onNotice?: (notice: Notice) => void): Promise<Answer> {
     if (isClosed) throw new ThreadError('THREAD_ENDED', `cannot ${options.task}: the operator is shutting down`)
+
     const { worker, ready, ended } = ensureStarted()
     clearTimeout(idle)
     // The process may end while the thread is idle, but not while it works.
@@ -65,10 +68,12 @@ export function openThread<Request, Answer, Notice = never>(options: ThreadOptio
 
     const startedAt = performance.now()
     const answered = Promise.withResolvers<Answer>()
+
     const onMessage = (message: unknown): void => {
       if (typeof message === 'object' && message !== null && 'notice' in message) onNotice?.(message.notice as Notice)
       else answered.resolve(message as Answer)
     }
+
     try {
       await Promise.race([ready, ended])
       worker.on('message', onMessage)
@@ -83,6 +88,7 @@ export function openThread<Request, Answer, Notice = never>(options: ThreadOptio
       if (running !== undefined) ensureStarted()
     }
   }
+
   return {
     /**
      * Sends a request to the thread. Requests run one at a time.
@@ -103,6 +109,7 @@ export function openThread<Request, Answer, Notice = never>(options: ThreadOptio
 
 async function withTimeout<T>({ task, timeoutMs }: ThreadOptions, answer: Promise<T>): Promise<T> {
   if (timeoutMs === undefined) return answer
+
   let timer: NodeJS.Timeout | undefined
   const timeout = new Promise<never>((_, reject) => {
     const error = new ThreadError('THREAD_TOO_SLOW', `cannot ${task} within ${timeoutMs} ms`, { timeoutMs })
@@ -114,6 +121,7 @@ async function withTimeout<T>({ task, timeoutMs }: ThreadOptions, answer: Promis
 function start({ task, module, data, heapMb }: ThreadOptions): Running {
   const worker = new Worker(module, { workerData: data, resourceLimits: { maxOldGenerationSizeMb: heapMb } })
   worker.unref()
+
   const ready = new Promise((resolve) => worker.once('message', resolve))
   const ended = new Promise<never>((_, reject) => {
     const fail = (reason: unknown): void =>

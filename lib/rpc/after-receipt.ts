@@ -41,13 +41,16 @@ export function keepAfterReceipts(send: Send): Send {
     const readHead = async (): Promise<string> =>
       toQuantity(Math.max(min, parseSafeQuantity('eth_blockNumber', await send('eth_blockNumber', [], signal))))
     if (method === 'eth_blockNumber') return readHead()
+
     if (method === 'eth_getBlockByNumber') {
       const latest = await send(method, params, signal)
       if (Number(Object(latest).number) >= min) return latest
+
       const block = await send(method, params.with(0, toQuantity(min)), signal)
       if (block !== null) return block
       throw new ChainError('BEHIND', `the node lacks block ${min}, of which it has shown a transaction: try again`)
     }
+
     const position = BLOCK_PARAMETERS[method] ?? 0
     // The receipt's own block would not do as a fallback: it soon has an old nonce and an old time.
     const head = await readHead().catch(
@@ -55,6 +58,7 @@ export function keepAfterReceipts(send: Send): Send {
     )
     const answer = await send(method, params.toSpliced(position, 1, head), signal)
     if (params[position] !== 'pending') return answer
+
     // A lagging node's pending nonce may be one that is used.
     const pending = await send(method, params, signal)
     return Number(pending) > Number(answer) ? pending : answer
@@ -67,8 +71,10 @@ export function keepAfterReceipts(send: Send): Send {
       } catch (error) {
         if (retries === MAX_RETRIES || !lacksHead(error)) throw error
       }
+
       await sleep(RETRY_MS, signal)
     }
+
     const answer = await send(method, params, signal)
     const isTransaction = method === 'eth_getTransactionReceipt' || method === 'eth_getTransactionByHash'
     const block = isTransaction ? Number(Object(answer).blockNumber) : 0
@@ -80,8 +86,10 @@ export function keepAfterReceipts(send: Send): Send {
 function asksForLatest(method: string, params: readonly unknown[]): boolean {
   if (method === 'eth_blockNumber') return true
   if (method === 'eth_getBlockByNumber') return params[0] === 'latest'
+
   const position = BLOCK_PARAMETERS[method]
   if (position === undefined) return false
+
   const block = params[position] ?? 'latest'
   return block === 'latest' || (block === 'pending' && method === 'eth_getTransactionCount')
 }

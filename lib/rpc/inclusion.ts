@@ -56,6 +56,7 @@ const isSameHex = (a: string | null, b: string): boolean => a?.toLowerCase() ===
  */
 function containsCall({ from, to, data, value }: TransactionResponse, { account, call }: SentCall): boolean {
   if (isSameHex(to, call.to)) return isSameHex(from, account) && isSameHex(data, call.data) && value === call.value
+
   const parts = [call.to, call.data, toBeHex(call.value, 32)]
   return (isSameHex(from, account) || isSameHex(to, account)) && parts.every((part) => data.includes(toHexDigits(part)))
 }
@@ -82,11 +83,13 @@ async function readMinedOutcome(
  */
 async function findByNonce(provider: Provider, account: string, nonce: number, blocks: BlockRange) {
   let { from, to } = blocks
+
   while (from < to) {
     const middle = Math.floor((from + to) / 2)
     if ((await provider.getTransactionCount(account, middle)) > nonce) to = middle
     else from = middle + 1
   }
+
   const block = await provider.getBlock(to, true)
   if (block === null) throw new ChainError('BEHIND', `the node lacks block ${to}`)
   return block.prefetchedTransactions.find(
@@ -114,14 +117,18 @@ export async function waitForOutcome(
 
   const pollReceipt = async (): Promise<TransactionReceipt | null> => {
     if (hash === undefined) return null
+
     const receipt = await provider.getTransactionReceipt(hash).catch(ignoreIndexingError)
+
     if (receipt === null && nonce === undefined) {
       const pending = await provider.getTransaction(hash).catch(ignoreIndexingError)
+
       if (pending !== null && isSameHex(pending.from, account)) {
         nonce = pending.nonce
         uncheckedNonce = nonce
       }
     }
+
     return receipt
   }
 
@@ -129,15 +136,19 @@ export async function waitForOutcome(
 
   const findHashInLogs = async (head: number): Promise<string | undefined> => {
     const range = { from: Math.max(before.block + 1, readUntil - OVERLAP_BLOCKS), to: head }
+
     for (const log of await getLogsPaged(provider, { address: call.to }, range)) {
       if (checkedHashes.has(log.transactionHash)) continue
+
       const transaction = await provider.getTransaction(log.transactionHash)
       if (transaction === null) throw new ChainError('BEHIND', `the node lacks transaction ${log.transactionHash}`)
+
       // An identical call with a lower nonce was already pending, and is not ours.
       const isOlder = isSameHex(transaction.from, account) && transaction.nonce < (nonce ?? before.nonce)
       if (!isOlder && containsCall(transaction, sent)) return log.transactionHash
       checkedHashes.add(log.transactionHash)
     }
+
     readUntil = head
     return undefined
   }
@@ -148,6 +159,7 @@ export async function waitForOutcome(
    */
   const findReceiptByNonce = async (usedNonces: number, head: number): Promise<TransactionReceipt | null> => {
     if (uncheckedNonce >= usedNonces) return null
+
     const transaction = await findByNonce(provider, account, uncheckedNonce, { from: before.block + 1, to: head })
     if (transaction !== undefined && containsCall(transaction, sent))
       return provider.getTransactionReceipt(transaction.hash)
@@ -157,30 +169,38 @@ export async function waitForOutcome(
 
   const poll = async (): Promise<InclusionResult | undefined> => {
     const receipt = await pollReceipt()
+
     if (receipt !== null) {
       const outcome = await readMinedOutcome(receipt, sent)
       return outcome && { outcome, hash }
     }
+
     const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
     if (walletOutcome === 'failed') return { outcome: walletOutcome }
+
     if (walletOutcome === 'done') {
       const finding = readHead().then(findHashInLogs)
       return { outcome: walletOutcome, hash: await finding.catch(() => undefined) }
     }
+
     const head = await readHead()
     const minedHash = await findHashInLogs(head).catch(() => undefined)
     if (minedHash !== undefined) return { outcome: 'done', hash: minedHash }
+
     const usedNonces = await provider.getTransactionCount(account, head)
     const ownReceipt = await findReceiptByNonce(usedNonces, head).catch(() => null)
+
     if (ownReceipt !== null) {
       const outcome = await readMinedOutcome(ownReceipt, sent)
       return outcome && { outcome, hash: ownReceipt.hash }
     }
+
     // Without a hash the call's nonce is unknown. The wallet may still be asking the user, or this is a batch, whose
     // account upgrade (EIP-7702) uses a nonce too.
     const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
     replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
     if (replacedPolls < POLLS_UNTIL_REPLACED) return undefined
+
     // Missing logs prove nothing, as some wallets serve none. A transaction that could not be read may be the call
     // itself, sped up. If that were reported as replaced, the user would pay again.
     const isNonceTakenByOther = nonce !== undefined && uncheckedNonce > nonce
@@ -189,6 +209,7 @@ export async function waitForOutcome(
     sent.onPossiblyReplaced?.()
     return undefined
   }
+
   return (
     (await poll().catch(() => undefined)) ??
     (await waitUntilIncluded({ receipt: poll, pollMs: POLL_MS }, signal)) ?? { outcome: 'replaced' }

@@ -37,10 +37,12 @@ export class JsonRpc {
       const sentAt = await this.#limiter.waitForTurn(signal)
       const received = await this.#post(method, params, signal)
       const answer = parseResponse(received.text)
+
       if (received.status !== TOO_MANY_REQUESTS && answer?.error?.code !== TOO_MANY_REQUESTS) {
         this.#limiter.speedUp()
         return this.#extractResult(method, received, answer)
       }
+
       if (attempt === MAX_ATTEMPTS)
         throw this.#createStatusError(TOO_MANY_REQUESTS, method, extractMessage(received, answer))
       this.#limiter.slowDown(sentAt, Math.min(MAX_WAIT_MS, 1_000 * (Number(received.headers.get('retry-after')) || 0)))
@@ -50,6 +52,7 @@ export class JsonRpc {
   async #post(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<HttpResponse> {
     const { url, headers } = toFetchTarget(this.#url)
     const timeout = AbortSignal.timeout(TIMEOUT_MS)
+
     try {
       const response = await fetch(url, {
         method: 'POST',
@@ -68,6 +71,7 @@ export class JsonRpc {
       signal?.throwIfAborted()
       if (timeout.aborted)
         throw new ChainError('TIMEOUT', `${method}: no answer within ${TIMEOUT_MS} ms`, { method }, { cause: error })
+
       const message = `no execution client answers at ${redactUrl(this.#url)}: ${getFetchErrorMessage(error)}`
       throw new ChainError('UNREACHABLE', message, { method }, { cause: error })
     }
@@ -76,18 +80,23 @@ export class JsonRpc {
   #extractResult(method: string, received: HttpResponse, answer: RpcResponse | undefined): unknown {
     const { status, headers, text } = received
     const location = headers.get('location')
+
     if (location !== null && status >= 300 && status < 400) {
       const message = describeRedirect("the execution client's URL", status, location)
       throw new ChainError(isPermanentRedirect(status) ? 'WRONG_ENDPOINT' : 'UNREACHABLE', message, { method, status })
     }
+
     // A hosted endpoint refuses a bad API key with 401 and a JSON-RPC error, or with an error status and any other
     // body.
     if (status === 401 || (status >= 400 && answer?.error === undefined))
       throw this.#createStatusError(status, method, extractMessage(received, answer))
+
     if (answer?.error != null) {
       throw toRefusedError(method, answer.error)
     }
+
     if (answer !== undefined && 'result' in answer) return answer.result
+
     const problem = `${redactUrl(this.#url)} answers, but not as the JSON-RPC endpoint of an execution client`
     throw new ChainError('MALFORMED', `${problem}: ${method} got ${text.slice(0, 120)}`, { method, status })
   }

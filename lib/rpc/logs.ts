@@ -41,8 +41,10 @@ export class LogPager {
     readPage: (page: BlockRange) => Promise<readonly T[]>,
   ): Promise<readonly T[]> {
     const logs: T[] = []
+
     for (let first = from; first <= to; ) {
       const last = Math.min(to, first + this.#pageSize - 1)
+
       try {
         for (const log of await readPage({ from: first, to: last })) logs.push(log)
       } catch (error) {
@@ -52,9 +54,11 @@ export class LogPager {
         if (isTooLarge) continue
         throw error
       }
+
       first = last + 1
       if (++this.#successes % SUCCESSES_TO_GROW === 0) this.#pageSize = Math.min(this.#maxPageSize, 2 * this.#pageSize)
     }
+
     return logs
   }
 }

@@ -41,6 +41,7 @@ function dropAuthorizations(answer: unknown): unknown {
  */
 function completeBlock(block: unknown, wantsTransactions: boolean): unknown {
   if (typeof block !== 'object' || block === null) return block
+
   const { transactions, gasUsed } = Object(block)
   if (!wantsTransactions) return { ...block, transactions: transactions ?? [] }
 
@@ -88,10 +89,12 @@ export class NodeProvider extends JsonRpcProvider {
   #toEthersError(method: string, params: unknown[], error: unknown): unknown {
     const answer = findRpcError(error)
     if (!(error instanceof ChainError) || answer === undefined) return error
+
     if (isRevert(error)) {
       const data = typeof error.data.revert === 'string' ? error.data.revert : null
       return AbiCoder.getBuiltinCallException(method === 'eth_call' ? 'call' : 'estimateGas', Object(params[0]), data)
     }
+
     const rpcError = { code: Number(answer.code), message: String(answer.message) }
     const ethersError = this.getRpcError({ id: 0, jsonrpc: '2.0', method, params }, { id: 0, error: rpcError })
     return isError(ethersError, 'CALL_EXCEPTION') || isError(ethersError, 'UNKNOWN_ERROR') ? error : ethersError

@@ -7,6 +7,7 @@ import { ChainError } from './errors.ts'
  */
 export function parseQuantity(what: string, answer: unknown): bigint {
   if (typeof answer === 'string' && /^0x[0-9a-fA-F]{1,64}$/.test(answer)) return BigInt(answer)
+
   const got = JSON.stringify(answer)?.slice(0, 120)
   throw new ChainError('MALFORMED', `${what}: expected a number in hex from the execution client, got ${got}`, { what })
 }
@@ -26,6 +27,7 @@ export function parseSafeQuantity(what: string, answer: unknown): number {
  */
 export function parseHexData(what: string, answer: unknown): Hex {
   if (typeof answer === 'string' && /^0x([0-9a-fA-F]{2})*$/.test(answer)) return answer.toLowerCase() as Hex
+
   const got = JSON.stringify(answer)?.slice(0, 120)
   throw new ChainError('MALFORMED', `${what}: expected bytes in hex from the execution client, got ${got}`, { what })
 }

@@ -11,14 +11,18 @@ export async function readText(response: Response, maxCharacters = MAX_CHARACTER
   let length = 0
   // Not every browser can iterate over a stream.
   const reader = response.body?.getReader()
+
   for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
     const part = decoder.decode(chunk.value, { stream: true })
     length += part.length
+
     if (length > maxCharacters) {
       await reader?.cancel()
       throw new RangeError(`the answer is longer than the limit of ${maxCharacters} characters`)
     }
+
     parts.push(part)
   }
+
   return [...parts, decoder.decode()].join('')
 }

@@ -43,14 +43,17 @@ export async function waitUntilIncluded<Receipt>(
 ): Promise<Receipt | undefined> {
   const { pollMs = POLL_MS, maxReceiptPolls = Number.POSITIVE_INFINITY, timeoutMs = Number.POSITIVE_INFINITY } = watch
   const deadline = Date.now() + timeoutMs
+
   for (let polls = 0; polls < maxReceiptPolls && Date.now() < deadline; ) {
     await sleep(pollMs, signal)
+
     try {
       if ((await watch.isNonceUsed?.()) === false) {
         polls = 0
         await watch.onPending?.()
         continue
       }
+
       const receipt = await watch.receipt()
       if (receipt !== undefined) return receipt
       polls++
@@ -58,6 +61,7 @@ export async function waitUntilIncluded<Receipt>(
       watch.onError?.(error)
     }
   }
+
   return undefined
 }
 
@@ -80,6 +84,7 @@ export async function findReceipt<Hash, Receipt>(
   getReceipt: (hash: Hash) => Promise<Receipt | null>,
 ): Promise<{ readonly hash: Hash; readonly receipt: Receipt } | undefined> {
   const errors: unknown[] = []
+
   for (const hash of [...hashes].reverse()) {
     try {
       const receipt = await getReceipt(hash).catch(ignoreIndexingError)
@@ -88,6 +93,7 @@ export async function findReceipt<Hash, Receipt>(
       errors.push(error)
     }
   }
+
   if (errors.length > 0) throw errors[0]
   return undefined
 }
@@ -98,6 +104,7 @@ export async function findReceipt<Hash, Receipt>(
  */
 export function requireSuccess(receipt: TransactionReceipt): TransactionReceipt {
   if (receipt.status !== 0) return receipt
+
   const message = `transaction ${receipt.hash} was included, but reverted: it cost its gas and did nothing else`
   throw new ReceiptError('REVERTED', message, { hash: receipt.hash })
 }
@@ -113,12 +120,15 @@ export async function waitForReceipt(
 ): Promise<TransactionReceipt> {
   let lastError = ''
   const poll = async () => (await provider.getTransactionReceipt(hash)) ?? undefined
+
   const onError = (error: unknown): void => {
     lastError = ` (when last asked: ${getErrorMessage(error)})`
   }
+
   const receipt =
     (await poll().catch(onError)) ?? (await waitUntilIncluded({ receipt: poll, onError, timeoutMs, pollMs }))
   if (receipt !== undefined) return requireSuccess(receipt)
+
   const message = `transaction ${hash} was sent, but not seen in a block within ${timeoutMs / 1000} s${lastError}`
   throw new ReceiptError('NOT_INCLUDED', `${message}: it may still be included, so look for it before you try again`, {
     hash,

@@ -42,6 +42,7 @@ export function findRpcError(thrown: unknown): RpcError | undefined {
       ? { code: thrown.data.rpcCode, message: thrown.data.rpcMessage ?? thrown.message }
       : undefined
   }
+
   const { error, info } = Object(thrown) as { readonly error?: RpcError; readonly info?: { readonly error?: RpcError } }
   return error ?? info?.error
 }
@@ -51,6 +52,7 @@ export function isRevert(thrown: unknown): boolean {
   const rpcError = findRpcError(thrown)
   if (thrown instanceof ChainError)
     return thrown.data.isRevert === true || (rpcError !== undefined && indicatesRevert(rpcError))
+
   // ethers reports every failure of an `eth_call` as CALL_EXCEPTION, even a timeout.
   const { code, data } = Object(thrown) as RpcError
   return code === 'CALL_EXCEPTION' && (data !== null || rpcError === undefined || indicatesRevert(rpcError))

@@ -5,10 +5,12 @@
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted()
+
     const abort = (): void => {
       clearTimeout(timer)
       reject(signal?.reason)
     }
+
     const timer = setTimeout(() => {
       signal?.removeEventListener('abort', abort)
       resolve()

@@ -45,12 +45,15 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
   const { view, backoff, snapshots, stability, turns, run } = upkeep
   const provable = await getProvableSlot(ports.beacon, signal)
   if (provable === undefined || signal.aborted) return
+
   const stableEpochs = stability.recordHead(provable)
   const networkReader = await createNetworkReader(ports.contracts, view.head)
   const due: (readonly [Task, Turn])[] = []
+
   for (const task of listTasks(networkReader, ports)) {
     const number = Math.floor(view.headBlock / getTurnBlocks(task, ports))
     const isNew = (): boolean => (turns.get(task.id)?.number ?? -1) < number
+
     if (isNew()) {
       const isOwn =
         task.isExemptFromTurns ??
@@ -58,15 +61,18 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
       // Check again after the await: a run for a newer block may have stored this turn meanwhile.
       if (isNew()) turns.set(task.id, { number, isOwn, hasSent: false })
     }
+
     const turn = turns.get(task.id)
     if (turn?.isOwn && !turn.hasSent) due.push([task, turn])
   }
+
   const runInTurn = ([task, turn]: (typeof due)[number]): Promise<void> => {
     const sendInTurn = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await send(ports, { ...(task.urgency && { urgency: task.urgency }), ...call }, signal)
       turn.hasSent ||= outcome.hash !== undefined
       return outcome
     }
+
     return run(task, {
       ...ports,
       ...provable,
@@ -79,6 +85,7 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
       send: sendInTurn,
     })
   }
+
   await Promise.all(due.map(runInTurn))
 }
 
@@ -105,10 +112,12 @@ async function isOwnTurn(
   // Candidates after this operator's last one cannot change the result. Usually the operator has no candidate, so
   // `lastOwn` is −1 and nothing is read.
   const lastOwn = candidates.findLastIndex((candidate) => ownProducerIds.includes(candidate))
+
   for (const id of candidates.slice(0, lastOwn + 1)) {
     const [producer] = await networkReader.getProducers([id])
     if (producer?.isBondWithdrawn === false) return ownProducerIds.includes(id)
   }
+
   return false
 }
 
@@ -122,10 +131,12 @@ async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promis
   const fundedCall = value === 0n ? unpaidCall : { ...unpaidCall, value: await capRequestFee(ports, value) }
   const label = `${call.contract}.${call.method}`
   const outcome = await contracts.send(fundedCall, signal)
+
   if (outcome.status === 'refused') {
     log.debug('upkeep not due', { call: label, error: outcome.error })
     return outcome
   }
+
   log.info('upkeep done', { call: label, hash: outcome.hash, gasUsed: outcome.gasUsed.toString() })
   onSent?.(label)
   return outcome

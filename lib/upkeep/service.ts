@@ -26,6 +26,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
   async function run(task: Task, context: TaskContext): Promise<void> {
     if (running.has(task.id)) return
     running.add(task.id)
+
     try {
       // Other operators take their turns, so no seat depends on this operator's tasks.
       await trackTask({ ...tracking, name: `the upkeep task ${task.id}`, isOptional: true }, async () => {
@@ -57,6 +58,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
       (error: unknown) => fail('listTasks', error),
     )
   }
+
   const stop = ports.chain.onChange(onHead)
   signal.addEventListener('abort', stop, { once: true })
 }

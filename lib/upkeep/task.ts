@@ -154,6 +154,7 @@ export async function getProvableSlot(beacon: BeaconNode, signal: AbortSignal): 
   const next = head && (await beacon.getHeader(head.parentRoot, signal))
   const provable = next && (await beacon.getHeader(next.parentRoot, signal))
   if (provable === undefined) return undefined
+
   const { slot } = provable
   const { finalized } = await beacon.getFinality(signal)
   return { slot, epoch: toEpoch(Math.floor(slot / beacon.spec.slotsPerEpoch)), finalizedEpoch: finalized.epoch }
@@ -229,6 +230,7 @@ export async function sendBatch(
   if (hasSent?.() || backoff.isDelayed(id, epoch)) return undefined
   // Begin the backoff first, so that an attempt that throws is not repeated in this epoch either.
   backoff.begin(id, epoch)
+
   const fitted = await context.proofs.runStep(() => fitBatch(context, batch))
   const outcome = fitted && (await send(fitted.call))
   if (outcome?.status === 'included') backoff.end(id)

@@ -14,6 +14,7 @@ export const systemClock: Clock = {
   now: () => Date.now() as Milliseconds,
   at(time, callback) {
     let timer: NodeJS.Timeout
+
     const arm = (limitMs = Number.POSITIVE_INFINITY): void => {
       const remainingMs = Math.min(time - Date.now(), limitMs)
       timer =
@@ -22,12 +23,14 @@ export const systemClock: Clock = {
           : setTimeout(fire, Math.max(0, remainingMs))
       timer.unref()
     }
+
     // `setTimeout` can fire a fraction of a millisecond early, and a slot must not begin before its time.
     const fire = (): void => {
       const remainingMs = time - Date.now()
       if (remainingMs > 0 && remainingMs < CLOCK_STEP_MS) arm()
       else callback()
     }
+
     arm()
     return () => clearTimeout(timer)
   },

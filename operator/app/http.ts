@@ -51,16 +51,19 @@ export async function startHttp(options: {
     const route = routes.get(url.split('?', 1)[0] ?? '')
     if (route === undefined) return page(request, response)
     if (method !== 'GET' && method !== 'HEAD') return void response.writeHead(405, { allow: 'GET, HEAD' }).end()
+
     const send = ({ code, type, text }: HttpResponse): void =>
       void response.writeHead(code, { 'content-type': type }).end(text)
     route().then(send, (error: unknown) => send(json({ error: getErrorMessage(error) }, 500)))
   })
+
   try {
     await once(server.listen({ host, port }), 'listening')
   } catch (cause) {
     const message = `cannot serve HTTP on ${host}:${port}: ${describeListenFailure(cause)}; give another --http-host or --http-port`
     throw new HttpError('CANNOT_LISTEN', message, { host, port }, { cause })
   }
+
   // The system may fail to accept a connection. That must not end the process.
   server.on('error', () => undefined)
   return { close: () => new Promise((resolve) => server.close(() => resolve()).closeAllConnections()) }

@@ -50,6 +50,7 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
       dropped++
       return
     }
+
     const lines = dropped
     const notice =
       lines === 0
@@ -60,19 +61,23 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
       if (error) dropped += lines + 1
     })
   }
+
   const createWriter =
     (severity: Severity, bindings: LogData) =>
     (msg: string, data: LogData = {}): void => {
       if (SEVERITIES.indexOf(severity) < SEVERITIES.indexOf(minLevel)) return
       write({ level: severity, time: new Date(), msg, data: { ...bindings, ...data } })
     }
+
   const isRepeat = (msg: string, data: LogData = {}): boolean => {
     if (outage === undefined || !('reason' in data) || 'producer' in data) return false
+
     const isKnown = outage.warnings.has(msg)
     outage.warnings.add(msg)
     if (isKnown) outage.repeats++
     return isKnown
   }
+
   const createChild = (bindings: LogData): Log => ({
     debug: createWriter('debug', bindings),
     info: createWriter('info', bindings),

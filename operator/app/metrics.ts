@@ -44,6 +44,7 @@ export type NodeMetrics = {
 export function createMetrics(registry: Registry = new Registry()): NodeMetrics {
   // By default the event loop's lag is sampled every 10 ms, which wakes an idle process 1,200 times in a slot.
   collectDefaultMetrics({ register: registry, prefix: 'openpools_', eventLoopMonitoringPrecision: 100 })
+
   const updateGauges = createGauges(registry)
   const updateAnswers = createAnswerGauges(registry)
   return {
@@ -136,10 +137,12 @@ function createBlockMetrics(registry: Registry): DutyMetrics['proposed'] {
   )
   const own = gauge('own_block_value_eth', 'What the block of this node would have paid in the same slot', [])
   const latest = new BoundedMap<number, ProposedBlock>(MAX_EXPORTED_BLOCKS)
+
   return (block) => {
     latest.set(block.slot, block)
     paid.reset()
     own.reset()
+
     for (const { poolId, slot, builtBy, value, valueSource, ownValue } of latest.values()) {
       const labels = { pool: poolId, slot, built_by: builtBy }
       paid.set({ ...labels, source: valueSource }, Number(value) / 1e18)
@@ -206,6 +209,7 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
 
   // Each seat of a pool reports the same verdict of the chain.
   const judged = new BoundedMap<string, true>(MAX_COUNTED_DUTIES)
+
   const isFirstVerdict = (id: string): boolean => {
     const isFirst = !judged.has(id)
     judged.set(id, true)
@@ -228,6 +232,7 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
     },
     messageDropped: (reason) => dropped.inc({ reason }),
   } satisfies Partial<DutyMetrics>
+
   return (producer) => {
     for (const series of listSeries({ ...producerLabels, producer: [producer] }))
       for (const metric of [due, completed]) metric.inc(series, 0)
@@ -275,11 +280,14 @@ function createAnswerGauges(registry: Registry): (status: OperatorStatus) => voi
     for (const verdict of STOP_VERDICTS) stop.set({ verdict }, Number(verdict === status.stop.verdict))
 
     for (const metric of [heard, needed, silent]) metric.reset()
+
     const seen = clusters.filter(({ state }) => state !== 'unknown' && state !== 'cut off')
+
     for (const cluster of seen.slice(0, MAX_EXPORTED_IDS)) {
       heard.set({ pool: cluster.poolId }, cluster.heard.length)
       needed.set({ pool: cluster.poolId }, cluster.quorum)
     }
+
     const absences = [...Map.groupBy(seen.flatMap(listSilentOthers), (member) => member)]
     for (const [member, { length }] of absences.slice(0, MAX_EXPORTED_IDS)) silent.set({ member }, length)
 
@@ -287,6 +295,7 @@ function createAnswerGauges(registry: Registry): (status: OperatorStatus) => voi
       running.set({ producer }, toEth(pay.runningPay))
       paid.set({ producer }, toEth(pay.paid?.pooledEth))
     }
+
     payment.set(toSeconds(findEarliestPayment(status)))
   }
 }
@@ -357,6 +366,7 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     'pool',
     'reason',
   ])
+
   return (status) => {
     for (const { producerId: producer, earned: pay, bond, participation, ...dates } of status.producers) {
       const isActive = dates.bondUnlocksAt === null
@@ -370,14 +380,17 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
       participationRatio.set({ producer }, participation ?? Number.NaN)
       for (const share of ['yes', 'no']) seats.set({ producer, share }, 0)
     }
+
     termEnd.reset()
     stalled.reset()
+
     for (const { producerId: producer, poolId: pool, phase, members, share, termEndsAt, stall } of status.pools) {
       if (stall !== null) stalled.set({ producer, pool, reason: stall.code }, 1)
       if (termEndsAt !== null) termEnd.set({ producer, pool }, toSeconds(termEndsAt))
       // A member of the next cluster has no duties yet.
       if (phase === 'active' && members.includes(producer)) seats.inc({ producer, share: share ? 'yes' : 'no' })
     }
+
     backedUp.set(toSeconds(status.backedUpAt))
     lastProof.set(toSeconds(status.lastProofAt))
     fork.set(toSeconds(status.unknownFork?.at))
@@ -393,9 +406,11 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     known.set(status.peersKnown)
     relayed.set(status.peersRelayed)
     circuits.set(status.circuits)
+
     for (const [kind, servers] of Object.entries(status.endpoints)) {
       for (const { name: server, state } of servers) endpoint.set({ endpoint: kind, server }, state === 'up' ? 1 : 0)
     }
+
     pools.reset()
     for (const { producerId: producer, phase } of status.pools) pools.inc({ producer, phase })
     block.set({ tag: 'head' }, status.head.block ?? 0)

@@ -32,21 +32,27 @@ export const createLineError = (file: string, line: number, reason: string): Set
  */
 export function parseSettings(text: string, file: string): readonly SettingsLine[] {
   const settings: SettingsLine[] = []
+
   for (const [index, content] of text.split('\n').entries()) {
     if (/^\s*(#|$)/.test(content)) continue
+
     const line = index + 1
     const [, name, rest = ''] = ASSIGNMENT.exec(content.trim()) ?? []
     if (name === undefined)
       throw createLineError(file, line, 'the line is neither NAME=value nor a comment that begins with #')
+
     const match = VALUE.exec(rest)
+
     if (match === null) {
       const reason = `the value of ${name} has a #, a backslash or a stray quote: put the whole value in single quotes, and a space before a comment`
       throw createLineError(file, line, reason)
     }
+
     if (settings.some((earlier) => earlier.name === name))
       throw createLineError(file, line, `${name} is set twice: keep one line`)
     settings.push({ name, value: match[1] ?? match[2] ?? match[3] ?? '', line })
   }
+
   return settings
 }
 
@@ -65,6 +71,7 @@ export function formatSetting(name: string, value: string): string {
   if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}`
   if (!/['\n]/.test(value)) return `${name}='${value}'`
   if (!/["\\\n]/.test(value)) return `${name}="${value}"`
+
   const message = `the value of ${name} has quotes or backslashes that ${SETTINGS_FILE} cannot hold: choose another`
   throw new SettingsError('BAD_SETTING', message)
 }

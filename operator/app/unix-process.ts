@@ -14,6 +14,7 @@ export const hasTerminal = isatty(1) || isatty(2)
 
 // Without a listener, SIGUSR1 opens the debugger to every user of the machine. logrotate sends it.
 process.on('SIGUSR1', ignore)
+
 // The debugger is open already if that signal came during Node's start, or if NODE_OPTIONS has
 // --inspect. Only "node --inspect" itself shows that somebody wants to debug this very process.
 if (process.features.inspector && !process.execArgv.some((flag) => flag.startsWith('--inspect'))) {

@@ -17,6 +17,7 @@ export function getVersion(): string {
 function readCommit(gitDir: string): string | undefined {
   // A release must not start whichever git is on the PATH, least of all as root.
   if (!existsSync(gitDir)) return undefined
+
   try {
     const args = [`--git-dir=${gitDir}`, 'rev-parse', '--short=8', 'HEAD']
     return execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()

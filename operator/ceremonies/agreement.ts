@@ -96,6 +96,7 @@ export class Agreement {
 
   constructor(options: AgreementOptions) {
     this.#options = options
+
     const { run, maxValueBytes, send } = options
     const { ports, ceremony } = run
     const { members, context } = ceremony
@@ -157,6 +158,7 @@ export class Agreement {
   /** Starts to vote. After a restart it resumes from the messages that the signer has recorded. */
   start(): void {
     if (this.#decision !== undefined) return
+
     const { log } = this.#options.run.ports
     this.#resuming ??= this.#resume().catch((error) =>
       log.error('QBFT has failed in a ceremony', { reason: String(error) }),
@@ -186,10 +188,12 @@ export class Agreement {
   /** Validates all proposals again, and proposes if it now can. */
   reconsider(): void {
     if (!this.#started || this.#decision !== undefined) return
+
     if (this.#isInSession) {
       this.#needsReconsider = true
       return
     }
+
     this.#step(() => {
       this.#propose()
       this.#session.reconsider()
@@ -203,6 +207,7 @@ export class Agreement {
 
   #reportSilent(): void {
     if (!this.#started || this.#decision !== undefined) return
+
     const { size, self } = this.#options.run.ceremony.context
     const others = listMemberIndices(size).filter((member) => member !== self)
     this.#options.onSilent?.(others.filter((member) => (this.#lastRounds.get(member) ?? 0) < this.#round))
@@ -241,6 +246,7 @@ export class Agreement {
   #runInSession<T>(action: () => T): T {
     const wasInSession = this.#isInSession
     this.#isInSession = true
+
     try {
       return action()
     } finally {
@@ -256,6 +262,7 @@ export class Agreement {
   /** Accepts a proven decision before this node takes part, so that a late member need not wait for its own checks. */
   #receiveDecision(from: MemberIndex, message: DecidedMessage): void {
     if (this.#decision !== undefined || this.#invalidDeciders.has(from)) return
+
     const settings = { quorum: this.#options.run.ceremony.context.threshold, computeRoot: computeValueRoot }
     if (justifyDecision(message, settings, this.#identity.verify) !== undefined) this.#decide(message)
     else this.#invalidDeciders.add(from)

@@ -93,6 +93,7 @@ export class Blame {
       const flaw = this.#findFlaw(hashed.dealing)
       if (flaw === undefined) continue
       this.blame(dealer, 'BAD_DEALING', `dealt badly: ${flaw.message}`)
+
       // The contract judges only two of these faults: a commitment that is not a valid point, and a constant term
       // that is not the dealer's share.
       if (flaw.code === 'BAD_COMMITMENT') {
@@ -112,6 +113,7 @@ export class Blame {
   blame(member: MemberIndex, rule: CeremonyRule, description: string): boolean {
     const fault = { member, rule, reason: `member ${member} ${description}` }
     if (!this.faults.add(fault)) return false
+
     const { context, members } = this.#ceremony
     this.#ports.log.warn('a member broke a rule of the ceremony', {
       pool: context.poolId,
@@ -137,6 +139,7 @@ export class Blame {
     const hashed = this.#board.getStatements('dealing', dealer).find(({ hash }) => hash === about)
     const address = members[member - 1]?.operator
     if (hashed === undefined || address === undefined || !this.#complaintBudget.has(from)) return
+
     const digest = computeComplaintDigest(context, complaint, about)
     if (this.#judged.has(digest)) return
     this.#complaintBudget.spend(from)
@@ -158,10 +161,12 @@ export class Blame {
     // still be sent to the contract, or the dealer would escape its penalty.
     const memberJoin = this.#findJoinForContract(member, hashed.dealing)?.signature
     const isNewEvidence = memberJoin !== undefined && !this.#reported.has(`${culprit}/${rule}`)
+
     if (guilty === 'dealer' && (isNewFault || isNewEvidence)) {
       this.#board.rebroadcastStatements('dealing', dealer)
       this.#board.rebroadcast(bytes)
     }
+
     if (!isNewEvidence) return
     this.#reported.add(`${culprit}/${rule}`)
     this.#raise(culprit, hashed, { complaint, signature, memberJoin })
@@ -193,6 +198,7 @@ export class Blame {
     const ids = members.map(({ id }) => id)
     const guilty = ids[member - 1]
     if (guilty === undefined || dealerJoin === undefined) return
+
     const ceremony = { poolId, attempt, drawId, members: ids.slice(0, size), currentMembers: ids.slice(size), guilty }
     const { disputes, log } = this.#ports
     disputes

@@ -132,18 +132,22 @@ export class BulletinBoard<Kinds extends object> {
     const { kind, author, body, bytes, signed } = posting
     const participant = this.#options.participants[author - 1]
     if (this.#closed || participant === undefined) return 'forged'
+
     const stored = this.#getOrCreateStored(kind, author)
     if (this.isFull(kind, author, body) || stored.some((entry) => Buffer.compare(entry.bytes, bytes) === 0))
       return 'known'
+
     if (signed === null) {
       if (participant.id !== from) return 'forged'
       if (stored.length > 0) return 'known'
       this.#store(stored, { body, bytes, digest: undefined })
       return 'new'
     }
+
     const digest = signed.digest()
     if (!this.#options.verifyEcdsa({ digest, signature: signed.signature, address: participant.operator }))
       return 'forged'
+
     const [first] = stored
     // The bytes differ but the signed content is the same, for example with a second signature. This is no
     // equivocation.
@@ -159,10 +163,12 @@ export class BulletinBoard<Kinds extends object> {
   /** Returns the first statement of each author, for one kind. */
   getFirstStatements<K extends keyof Kinds & string>(kind: K): ReadonlyMap<MemberIndex, Kinds[K]> {
     const found = new Map<MemberIndex, Kinds[K]>()
+
     for (const author of this.listAuthors()) {
       const [first] = this.getStatements(kind, author)
       if (first !== undefined) found.set(author, first)
     }
+
     return found
   }
 
@@ -246,6 +252,7 @@ export class BulletinBoard<Kinds extends object> {
         this.#waiters.delete(check)
         signal.removeEventListener('abort', abort)
       }
+
       const check = (): void => {
         try {
           const value = probe()
@@ -257,10 +264,12 @@ export class BulletinBoard<Kinds extends object> {
           reject(error)
         }
       }
+
       const abort = (): void => {
         stop()
         reject(signal.reason)
       }
+
       if (signal.aborted) return abort()
       signal.addEventListener('abort', abort, { once: true })
       this.#waiters.add(check)

@@ -56,8 +56,10 @@ export function prepareAgreement(run: AttemptRun, { context, verified, early }: 
     try {
       const choice = decodeChoice(context, value)
       if (justified) return true
+
       const chosen = findChosen(choice, listAcceptable())
       if (chosen === undefined) return false
+
       const dealings = chosen.map(({ dealing }) => dealing)
       if (countServed(session.listJoins(), dealings) < context.threshold) return false
       checkChoice(context, chosen, signers)
@@ -103,6 +105,7 @@ export function prepareAgreement(run: AttemptRun, { context, verified, early }: 
 
   return async () => {
     agreement.start()
+
     // Later messages may make a proposal acceptable, or an own one possible.
     const value = await session.board.until(() => {
       agreement.reconsider()

@@ -42,6 +42,7 @@ export function trackEarlyJoins(
   const stored = loadRecordAndPrune(run, key)
   // After a restart, replay the stored joins. Each carries its sender's signature, so who delivers it does not matter.
   for (const join of stored?.joins ?? []) session.receive(ports.self, hexToBytes(join))
+
   let waitEndsAt = stored?.waitEndsAt
   let members = stored?.members ?? []
   let storedJoinCount = stored?.joins.length ?? 0
@@ -49,10 +50,13 @@ export function trackEarlyJoins(
   function update(): undefined {
     // The list grows until the grace period ends, and is frozen afterwards. `waitEndsAt` is undefined before it starts.
     if (waitEndsAt === undefined || clock.now() <= waitEndsAt) members = session.listJoined()
+
     const messages = members.flatMap((member) => session.board.getStatements('join', member))
     if (waitEndsAt === undefined || messages.length === storedJoinCount) return
     storedJoinCount = messages.length
+
     const joins = messages.map((message) => bytesToHex(encodeCeremony(context, message)))
+
     try {
       store.put(
         STORE_SPACE,
@@ -77,6 +81,7 @@ export function trackEarlyJoins(
   // subscription for the whole attempt. Both promises reject only when the attempt is over.
   enoughJoined.then(startGracePeriod, () => undefined)
   session.board.until(update, signal).catch(() => undefined)
+
   return () => {
     update()
     return members
@@ -86,10 +91,12 @@ export function trackEarlyJoins(
 /** Returns the record of an attempt, and deletes those of attempts in which a vote can no longer lead to a result. */
 function loadRecordAndPrune({ ports: { store, clock } }: AttemptRun, key: string): EarlyJoinsRecord | undefined {
   let found: EarlyJoinsRecord | undefined
+
   for (const [storedKey, json] of store.list(STORE_SPACE)) {
     const record: EarlyJoinsRecord = JSON.parse(json)
     if (storedKey === key) found = record
     else if (record.attemptEndsAt < clock.now()) store.delete(STORE_SPACE, storedKey)
   }
+
   return found
 }

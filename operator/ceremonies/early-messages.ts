@@ -16,6 +16,7 @@ export class EarlyMessages<From, Message> {
       this.#handler(from, message)
       return
     }
+
     const buffered = this.#buffered.get(from) ?? []
     if (buffered.length < this.#maxPerSender) this.#buffered.set(from, [...buffered, message])
   }
@@ -23,6 +24,7 @@ export class EarlyMessages<From, Message> {
   /** Delivers the buffered messages in each sender's order, and then all new ones. There is only one handler. */
   listen(handler: (from: From, message: Message) => void): void {
     this.#handler = handler
+
     const buffered = [...this.#buffered]
     this.#buffered.clear()
     for (const [from, messages] of buffered) for (const message of messages) handler(from, message)

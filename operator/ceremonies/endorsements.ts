@@ -77,6 +77,7 @@ export class Endorsements {
     const received = [...session.board.getFirstStatements('signature').values()]
     // Verification is expensive, so it waits until enough signatures have arrived.
     if (this.#selectSigners(received) === undefined) return undefined
+
     const signers = this.#selectSigners(
       this.#filterValid(received, ({ member, signature }) => [ceremony.members[member - 1]?.signingKey, signature]),
     )
@@ -125,10 +126,12 @@ export class Endorsements {
     const { poolId, drawId, threshold } = this.#run.ceremony.context
     const all = this.#listResults()
     if (all.length < threshold) return undefined
+
     const result = all.find(
       (candidate) => all.filter((other) => this.#getDigest(other) === this.#getDigest(candidate)).length >= threshold,
     )
     if (result === undefined) return undefined
+
     const matchesKey = this.#matchesKey(result)
     if (!matchesKey)
       this.#run.ports.log.error('the drawn members have proven shares of another key', { pool: poolId, drawId })
@@ -139,6 +142,7 @@ export class Endorsements {
   #matchesKey({ groupKey, publicShares }: CeremonyResult): boolean {
     const { context } = this.#run.ceremony
     if (context.current !== undefined && groupKey !== context.current.groupKey) return false
+
     try {
       return haveDegreeBelow(context.threshold, [g1FromCompressed(groupKey), ...publicShares.map(g1FromPublicShare)])
     } catch {
@@ -154,15 +158,18 @@ export class Endorsements {
     const { ports, ceremony } = this.#run
     const digest = this.#quorumResult?.digest
     if (digest === undefined) return []
+
     const unverified = all.flatMap((message) => {
       const [publicKey, signature] = getKeyAndSignature(message)
       return publicKey === undefined || this.#verdicts.has(message) ? [] : [{ message, publicKey, signature }]
     })
     const areAllValid = unverified.length > 1 && ports.scheme.verifyEach(unverified, digest)
+
     for (const { message, publicKey, signature } of unverified) {
       const isValid = areAllValid || ports.scheme.verify(publicKey, digest, signature)
       this.#verdicts.set(message, isValid)
       if (isValid) continue
+
       const { poolId, drawId } = ceremony.context
       const producer = ceremony.members[message.member - 1]?.id
       ports.log.warn('a member sent an invalid signature of a ceremony result, which is ignored', {
@@ -172,6 +179,7 @@ export class Endorsements {
         producer,
       })
     }
+
     return all.filter((message) => this.#verdicts.get(message))
   }
 }

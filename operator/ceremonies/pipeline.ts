@@ -25,6 +25,7 @@ export function beginAttempt(ports: CeremonyPorts, ceremony: Ceremony, signal: A
   const session = new Session(ports, ceremony)
   const progress = new Progress(ports, ceremony, session.faults)
   const run = { ports, ceremony, session, progress, signal }
+
   const takePart = async (): Promise<never> => {
     progress.enter('join')
     // In a rotation (`context.current` is set) the dealers are the cluster that holds the key now. A dealer first
@@ -33,5 +34,6 @@ export function beginAttempt(ports: CeremonyPorts, ceremony: Ceremony, signal: A
     signal.throwIfAborted()
     return Promise.race([makeShares(run), publish(run)])
   }
+
   return { session, progress, running: takePart() }
 }

@@ -33,8 +33,10 @@ export function toPosting(
   if (message.kind === 'result' || message.kind === 'signature') {
     return { kind: message.kind, author: message.member, body: message, bytes, signed: null }
   }
+
   const signed = { digest: () => computeCeremonyDigest(context, message), signature: message.signature }
   if (message.kind === 'join') return { kind: 'join', author: message.member, body: message, bytes, signed }
+
   const { dealing, signature } = message
   return {
     kind: 'dealing',

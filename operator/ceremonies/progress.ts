@@ -59,6 +59,7 @@ export class Progress {
    */
   enter(stage: CeremonyStage, timeoutMs: number | null = null): void {
     if (CEREMONY_STAGES.indexOf(stage) < CEREMONY_STAGES.indexOf(this.#stageState.stage)) return
+
     const since = this.#ports.clock.now()
     const timeoutAt = timeoutMs === null ? null : ((since + timeoutMs) as Milliseconds)
     this.#set({ stage, since, timeoutAt, waitingFor: [] })

@@ -41,6 +41,7 @@ async function waitUntil<T>(run: AttemptRun, probe: () => T | undefined, time: M
     isOver = true
     board.notifyWaiters()
   })
+
   try {
     const outcome = await board.until(() => {
       const value = probe()
@@ -58,13 +59,16 @@ export async function waitForMembers(run: AttemptRun, listReady: () => readonly 
   const { size } = ceremony.context
   const { spec } = ports.beacon
   const getCurrentEpoch = (): number => getEpochAt(spec, ports.clock.now())
+
   const isEnough = (): true | undefined => {
     const ready = listReady()
     progress.setWaitingFor(listMemberIndices(size).filter((member) => !ready.includes(member)))
+
     // An attempt that lacked members until its last epoch has no result, so nobody should deal in it afterwards.
     const epoch = Math.min(getCurrentEpoch(), ceremony.until - 1)
     return ready.length >= getRequiredMemberCount(size, ceremony, epoch) ? true : undefined
   }
+
   // Check again at the start of each epoch, because fewer members are required as time passes.
   while ((await waitUntil(run, isEnough, getEpochStartTime(spec, getCurrentEpoch() + 1))) === undefined);
 }

@@ -40,11 +40,13 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
   const sessions = new Map<PoolId, OpenSession>()
 
   const getFinalEpoch = (): Epoch => getFinalizedEpochAt(spec, chain.view().finalizedTimestamp)
+
   const isOver = (attempt: AttemptId): boolean => {
     const pool = chain.view().finalized.pools.get(attempt.poolId)
     // The view drops a pool in which this node has neither a seat nor a share any more.
     return pool === undefined || isAttemptOver({ pool, epoch: getFinalEpoch() }, attempt, attemptLength)
   }
+
   const getPoolAtHead = (poolId: PoolId): Pool | undefined => chain.view().head.pools.get(poolId)
   const hasResult = ({ poolId, drawId }: AttemptId): boolean =>
     getPoolAtHead(poolId)?.terms.some((term) => term.drawId === drawId) ?? false
@@ -57,9 +59,11 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
 
   function beginOpenAttempts(): void {
     const epoch = getFinalEpoch()
+
     for (const pool of chain.view().finalized.pools.values()) {
       const ceremony = findCeremony(ports, { pool, epoch })
       if (ceremony === undefined || signal.aborted) continue
+
       const key = getAttemptKey(ceremony.context)
       if (busy.has(key) || sessions.has(pool.id) || isGivenUp(ceremony.context)) continue
       if (clock.now() >= (getExpiryTime(ceremony) ?? Infinity)) continue
@@ -85,15 +89,19 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
     const { session, progress, running } = beginAttempt(ports, ceremony, AbortSignal.any([signal, attemptEnd.signal]))
     const producers = new Set(members.map(({ id }) => id))
     sessions.set(context.poolId, { key: getAttemptKey(context), session, producers })
+
     let isResultReported = false
+
     const onChainChange = (): void => {
       if (hasResult(context) && !isResultReported) observer.onEnded(context, { registered: true })
       isResultReported = hasResult(context)
       if (isOver(context) || isGivenUp(context)) attemptEnd.abort()
     }
+
     const unsubscribes = [chain.onChange(onChainChange)]
     const expiryTime = getExpiryTime(ceremony)
     if (expiryTime !== undefined) unsubscribes.push(clock.at(expiryTime, () => attemptEnd.abort()))
+
     const failure = await running.catch((error: unknown) => error)
     const hasFailed = !attemptEnd.signal.aborted
     attemptEnd.abort() // Stops the stages that are still waiting.
@@ -102,10 +110,12 @@ export function startCeremonies(ports: CeremonyPorts, signal: AbortSignal): void
     sessions.delete(context.poolId)
     if (signal.aborted) return
     reportTask({ log, name: 'taking part in a ceremony' }, hasFailed ? getErrorMessage(failure) : undefined)
+
     if (!hasResult(context)) {
       const reason = isGivenUp(context) ? 'the pool has expired, or was asked to exit' : progress.describeFailure()
       observer.onEnded(context, { registered: false, reason: hasFailed ? getErrorMessage(failure) : reason })
     }
+
     if (!hasFailed) return
     log.error('ceremony failed', {
       pool: context.poolId,
@@ -139,15 +149,18 @@ function findCeremony({ self, contracts, chain }: CeremonyPorts, final: FinalPoo
   const { ceremony } = pool
   const attempt = getFinalizedAttempt(final, contracts.parameters.attemptLength)
   if (ceremony === undefined || attempt === undefined) return undefined
+
   const context = getCeremonyContext(
     pool,
     { chainId: contracts.chainId, contract: contracts.addresses.ceremonies, attempt: attempt.number },
     self,
   )
   if (context === undefined) return undefined
+
   const ids = listParticipants(pool)
   const members = ids.flatMap((id) => chain.view().head.producers.get(id) ?? [])
   if (members.length < ids.length) return undefined
+
   const span = getSpan(pool, ceremony, contracts.parameters)
   return { context, members, ...span, from: attempt.from, until: attempt.until }
 }

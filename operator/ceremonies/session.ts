@@ -94,6 +94,7 @@ export class Session {
   /** Handles a message from a producer of the ceremony. Drops anything that is malformed or invalid. */
   receive(from: ProducerId, bytes: Uint8Array): void {
     if (this.board.hasBytes(bytes)) return
+
     try {
       const message = decodeCeremony(bytes, this.#ceremony.context)
       if (message.kind === 'qbft') this.#receiveQbft(from, message.message)
@@ -143,6 +144,7 @@ export class Session {
    */
   choose(choice: Choice): void {
     this.#chosen = choice.map(({ dealer }) => dealer)
+
     for (const { dealer, hash } of choice) {
       this.board.expect('dealing', dealer, (body) => body.hash === hash)
       this.board.expect('join', dealer, ({ joinKey }) =>
@@ -160,6 +162,7 @@ export class Session {
 
   #receiveStatement(from: ProducerId, message: BoardMessage, bytes: Uint8Array): void {
     if (message.kind === 'join' && !this.#isValidNewJoin(from, message)) return
+
     const received = this.board.receive(from, toPosting(this.#ceremony.context, message, bytes))
     if (received === 'forged' && message.kind === 'join') this.#joinBudget.spend(from)
     if (received !== 'new' && received !== 'conflict') return
@@ -181,6 +184,7 @@ export class Session {
     // In a rotation, a dealer (index above `size`) sends its cluster's public shares with its join. They are needed to
     // check its dealing, and the join is dropped unless they match the hash on the chain.
     if (join.member > context.size && !this.blame.setCurrentPublicShares(join.publicShares)) return false
+
     const isKnown = this.board.getStatements('join', join.member).some(({ joinKey }) => joinKey === join.joinKey)
     if (isKnown || !this.#joinBudget.has(from) || this.board.isFull('join', join.member, join)) return false
     if (verifyPossession(context, join)) return true
@@ -210,6 +214,7 @@ export class Session {
     if (id === undefined || this.#joinedProducers.has(id)) return
     this.#joinedProducers.set(id, member)
     this.board.sendBacklog(member)
+
     const others = this.#joined.filter((joined) => joined !== this.#ceremony.context.receiver)
     this.board.forward(member, 'join', others)
   }
@@ -233,13 +238,16 @@ export class Session {
     const { context } = this.#ceremony
     const { size, receiver } = context
     if (receiver === undefined) return
+
     const drawn = listMemberIndices(size)
     this.#repeats += 1
+
     if (this.#repeats % size !== receiver % size) {
       const isOverdue = this.#ports.clock.now() - this.#resentAt >= slotsToMs(this.#ports, size)
       if (this.#chosen !== undefined && isOverdue) this.#resendDealings(this.board.listMissing('result', drawn))
       return
     }
+
     // A member that restarts after its result needs the dealings again to sign. A signature alone shows no share
     // either, because a producer in both clusters of a rotation can sign without one.
     const waiting = drawn.filter((member) => !this.board.has('result', member) || !this.board.has('signature', member))
@@ -254,6 +262,7 @@ export class Session {
     const decision = this.agreement?.decision
     const dealers = this.#chosen ?? [...new Set(this.listCandidates().map(({ dealing }) => dealing.dealer))]
     this.#resentAt = this.#ports.clock.now()
+
     for (const to of members) {
       this.board.forward(to, 'join')
       if (decision !== undefined) this.board.send(to, encodeCeremony(context, { kind: 'qbft', message: decision }))

@@ -48,10 +48,12 @@ export async function makeShares(run: AttemptRun): Promise<never> {
   const sharing = { ...run, context, waits, gathered }
   const parts: Promise<unknown>[] = [gathered]
   if (isDealer) parts.push(deal(sharing))
+
   if (ceremony.context.receiver !== undefined) {
     const findings: Findings = { shares: new Map(), windowEnded: new Set() }
     parts.push(openDealings(sharing, findings), receiveShare(sharing, findings))
   }
+
   await Promise.all(parts)
   // Stay pending until the attempt is over, so that the caller's race with `publish` does not end here.
   return waitForEnd(run)
@@ -68,19 +70,23 @@ async function join({ ports, ceremony, session, signal }: AttemptRun): Promise<b
   const isDealer =
     context.dealer !== undefined &&
     (context.current === undefined || session.blame.setCurrentPublicShares(currentPublicShares))
+
   if (context.dealer !== undefined && !isDealer) {
     // The rotation needs only t dealers, so it can succeed without this node.
     const { poolId: pool, drawId } = context
     ports.log.error('cannot deal in a rotation: this node has no share of the current cluster', { pool, drawId })
   }
+
   for (const { member, proof } of proofs) {
     const isCurrentSeat = member > context.size
     if (isCurrentSeat && !isDealer) continue
     signal.throwIfAborted()
+
     const statement = { kind: 'join', member, joinKey } as const
     const signature = await ports.operatorKey.sign({ kind: 'ceremony', context, statement })
     session.post({ ...statement, proof, publicShares: isCurrentSeat ? currentPublicShares : [], signature })
   }
+
   return isDealer
 }
 
@@ -90,17 +96,21 @@ async function deal(run: SharingRun): Promise<void> {
   const { context } = ceremony
   await run.gathered
   progress.enter('join', slotsToMs(ports, waits.join))
+
   const haveAllJoined = (): true | undefined => {
     const missing = session.board.listMissing('join', listMemberIndices(context.size))
     if (progress.state.stage === 'join') progress.setWaitingFor(missing)
     return missing.length === 0 ? true : undefined
   }
+
   await waitForSlots(run, haveAllJoined, waits.join)
+
   const joins = await session.board.until(() => {
     const knownJoins = session.listJoins()
     return knownJoins.filter((join) => join !== null).length >= context.threshold ? knownJoins : undefined
   }, signal)
   if (progress.state.stage === 'join') progress.enter('deal')
+
   const statement = { kind: 'dealing', dealing: await ports.secrets.deal(context, joins) } as const
   signal.throwIfAborted()
   session.post({ ...statement, signature: await ports.operatorKey.sign({ kind: 'ceremony', context, statement }) })
@@ -114,21 +124,25 @@ async function deal(run: SharingRun): Promise<void> {
 async function openDealings(run: SharingRun, { shares, windowEnded }: Findings): Promise<never> {
   const { ports, ceremony, session, signal, waits } = run
   const { context } = ceremony
+
   for (;;) {
     const next = await session.board.until(() => session.listCandidates().find(({ hash }) => !shares.has(hash)), signal)
     const { dealing, signature, possession, hash } = next
     // A dealer could withhold its dealing from the member whose share is bad, to prevent a complaint. So everybody
     // forwards it.
     if (dealing.dealer !== context.dealer) session.forwardDealing(dealing.dealer)
+
     const endWindow = (): void => {
       windowEnded.add(hash)
       session.board.notifyWaiters()
     }
+
     sleepSlots(run, waits.complaint).then(endWindow, () => undefined)
 
     const opened = await ports.secrets.open(context, { dealing, signature }, possession)
     signal.throwIfAborted()
     shares.set(hash, opened.share)
+
     if (opened.share !== 'good') {
       const producer = ceremony.members[dealing.dealer - 1]?.id
       ports.log.warn('a dealer has given this member no valid share', {
@@ -138,10 +152,12 @@ async function openDealings(run: SharingRun, { shares, windowEnded }: Findings):
         share: opened.share,
       })
     }
+
     if (opened.share === 'bad') {
       const statement = { kind: 'complaint', complaint: opened.complaint, about: hash } as const
       session.complain({ ...statement, signature: await ports.operatorKey.sign({ ...statement, context }) })
     }
+
     session.board.notifyWaiters()
   }
 }
@@ -172,10 +188,13 @@ async function receiveShare(run: SharingRun, findings: Findings): Promise<void> 
   await waitForDealers((hash) => windowEnded.has(hash))
 
   progress.enter('agree')
+
   const choice = await agree()
   session.choose(choice)
   progress.setQualifiedDealers(choice.map(({ dealer }) => dealer))
+
   const chosen = await board.until(() => findOpened(run, choice, findings), signal)
+
   if (chosen.some(({ hash }) => shares.get(hash) !== 'good')) {
     // The cluster has chosen a dealing without a good share for this member, whose join or complaint came too late.
     ports.log.warn('this member gets no share from the agreed dealings, so it cannot sign with their key', {
@@ -186,6 +205,7 @@ async function receiveShare(run: SharingRun, findings: Findings): Promise<void> 
   }
 
   progress.enter('result')
+
   const dealings = chosen.map(({ dealing, signature }) => ({ dealing, signature }))
   postShareProof(run, await ports.secrets.commit(ceremony.context, dealings, context.currentPublicShares))
 }

@@ -58,6 +58,7 @@ export function startCheckIns(
     if (view.headBlock < nextPollBlock) return
     // No further poll starts until this one has finished.
     nextPollBlock = Number.POSITIVE_INFINITY
+
     const task = { log: ports.log, name: 'checking in', mayWait: true, signal }
     startTask(task, () =>
       checkIns.poll(view).finally(() => {
@@ -98,10 +99,13 @@ class CheckIns {
     const { producers, log } = this.#ports
     const now = view.headTimestamp
     if (now === undefined) return SKIPPED
+
     const candidates: Candidate[] = []
+
     for (const own of producers) {
       const known = view.head.producers.get(own.self)
       if (known === undefined) continue
+
       const obstacle = await this.#findObstacle({ own, known }, now)
       const hasChanged = obstacle !== undefined && obstacle !== 'LEFT' && obstacle !== this.obstacles.get(own.self)
       if (hasChanged && this.#computeLateness(known, now) >= 0)
@@ -109,6 +113,7 @@ class CheckIns {
       this.obstacles.set(own.self, obstacle)
       if (obstacle === undefined) candidates.push({ own, known })
     }
+
     const mostOverdue = candidates
       .sort((a, b) => this.#computeLateness(b.known, now) - this.#computeLateness(a.known, now))
       .slice(0, MAX_PRODUCERS_PER_CALL)
@@ -127,10 +132,13 @@ class CheckIns {
     const { contracts, health } = this.#ports
     if (known.left !== undefined) return 'LEFT'
     if (known.penalties > contracts.parameters.bond / 2n) return 'PENALTIES'
+
     const findings = health.findObstacles('check-ins', own.self)
     if (findings.length > 0) return findings.some(({ subject }) => subject === 'peers') ? 'NOT_REACHED' : 'NOT_READY'
+
     const eligibleUntil = known.eligible.until
     if (known.checkedIn === undefined || now < eligibleUntil) return undefined
+
     // The last check-in has expired. The contract refuses a new one while a draw that was requested before the expiry
     // is still open. Without any open draw, `oldestRequest` is the highest uint256.
     const oldestRequest = await contracts.read({ contract: 'clusters', method: 'oldestRequest', args: [] })
@@ -143,6 +151,7 @@ class CheckIns {
    */
   #computeLateness({ registered, checkedIn }: Producer, now: number): number {
     if (checkedIn === undefined) return (now - registered) / Math.max(1, this.#activationDelay)
+
     const interval = this.#validity / CHECK_INS_PER_VALIDITY
     return (now - checkedIn - interval) / (this.#validity - interval)
   }
@@ -151,6 +160,7 @@ class CheckIns {
     const { contracts, log } = this.#ports
     if (now < this.#timestamp || now - this.#timestamp > this.#validity * TIMESTAMP_REUSE_FRACTION)
       this.#timestamp = now
+
     const timestamp = this.#timestamp
     const domainSeparator = getDomainSeparator({ chainId: contracts.chainId, contract: contracts.addresses.producers })
     const signatures = await Promise.all(

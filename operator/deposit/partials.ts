@@ -40,25 +40,31 @@ export class DepositPartials {
     const { promise, resolve } = Promise.withResolvers<BlsSignature>()
     /** Each member's first partial signature for this root. Undefined once it has turned out to be invalid. */
     const received = new Map<MemberIndex, DepositMessage['signature'] | undefined>()
+
     const tryCombine = (): void => {
       const fresh = [...this.#latest].filter(([member, message]) => message.root === root && !received.has(member))
       if (fresh.length === 0) return
       for (const [member, { signature }] of fresh) received.set(member, signature)
+
       const usable = [...received].flatMap(([index, signature]) =>
         signature === undefined ? [] : [{ index, signature }],
       )
       const { signature, culprits } = combineChecked(this.#scheme, key, root, usable)
+
       for (const member of culprits) {
         received.set(member, undefined)
         this.#onCulprit(member)
       }
+
       this.#signers = usable.map(({ index }) => index).filter((index) => !culprits.includes(index))
       if (signature === undefined) return
       this.#onMessage = undefined
       resolve(signature)
     }
+
     this.#onMessage = tryCombine
     tryCombine()
+
     try {
       return await raceAbort(promise, signal)
     } finally {

@@ -153,6 +153,7 @@ export async function signAndShare(
   const bytes = encodeDepositMessage(own)
   for (const member of members) if (member !== ports.self) ports.network.send(member, 'deposit', bytes)
   partials.receive(memberIndex, own)
+
   return (signal: AbortSignal): Promise<BlsSignature> => {
     const key = {
       publicKey,
@@ -185,10 +186,12 @@ export async function sendDeposit(
     DEPOSIT_GAS_LIMIT,
   )
   if (sent === undefined) return 'too late'
+
   if (sent.status === 'included') {
     log.info('pool deposited', { poolId, block: sent.blockNumber, hash: sent.hash, gasUsed: sent.gasUsed })
     return 'deposited'
   }
+
   log.info('deposit missed its block, or another came first', { poolId, after: parent.number, hash: sent.hash })
   return 'missed'
 }

@@ -97,17 +97,21 @@ export class DepositService {
   /** Runs at the start of each slot. A try is aborted at the end of its slot, when the next block is built. */
   #tick(signal: AbortSignal): void {
     if (signal.aborted) return
+
     const { clock, beacon, log } = this.#ports
     const slot = getSlotAt(beacon.spec, clock.now())
     const turn = new AbortController()
+
     const end = (): void => {
       signal.removeEventListener('abort', end)
       cancel()
       turn.abort()
       this.#tick(signal)
     }
+
     const cancel = clock.at(getSlotStartTime(beacon.spec, Math.max(0, slot + 1)), end)
     signal.addEventListener('abort', end, { once: true })
+
     const task = { log, name: 'looking for pools that wait for their deposit', mayWait: true, signal }
     startTask(task, () => this.#takeTurn(slot, turn.signal, signal))
   }
@@ -119,10 +123,12 @@ export class DepositService {
     const pools = listWaitingPools(chain.view(), epoch, contracts.parameters.deadline)
     this.#waiting = new Map(pools.flatMap((pool) => this.#findSeat(pool).map((seat) => [pool.id, seat])))
     if (this.#waiting.size === 0) return
+
     const ids = pools.map(({ id }) => id)
     const poolId = selectPool(ids, slot)
     const waiting = poolId && this.#waiting.get(poolId)
     if (!poolId || !waiting) return
+
     const task = { log, name: 'depositing', mayWait: true, signal }
     const outcome = await trackTask(task, () => this.#tryDeposit(waiting, slot, turn), toTaskOutcome).catch(
       (error: unknown): DepositOutcome => {
@@ -151,10 +157,13 @@ export class DepositService {
     const anchor = (await withinSlot(reading)) ?? 'no block'
     if (anchor === 'not waiting') return undefined
     if (typeof anchor === 'string') return anchor
+
     const combine = await withinSlot(signAndShare(ports, waiting, anchor))
     if (combine === undefined) throw new Error('the signer has not answered in time')
+
     const senders = selectSenders({ poolId, members, slot, tries: ++waiting.tries })
     if (!senders.includes(ports.self) || slot < waiting.backoffUntil) return 'signed'
+
     const signature = await withinSlot(combine(turn))
     const signers = waiting.partials.listSigners()
     waiting.silent =
@@ -172,8 +181,10 @@ export class DepositService {
   #findSeat(pool: Pool): readonly WaitingPool[] {
     const { self, signer, scheme, log } = this.#ports
     if (!pool.members.includes(self)) return []
+
     const known = this.#waiting.get(pool.id)
     if (known !== undefined) return [known]
+
     const share = signer
       .pools()
       .find(
@@ -182,6 +193,7 @@ export class DepositService {
       )
     if (share === undefined) return []
     log.info('pool waits for its deposit', { poolId: pool.id })
+
     const warnOfBadPartial = (member: MemberIndex): void =>
       log.warn('a cluster member sent a bad partial signature', {
         poolId: pool.id,

@@ -53,16 +53,21 @@ export function startDisputes({ self, clock, chain, contracts, beacon, queue, lo
     // Written by `raise` below, into this node's own store.
     const { guilty, others, call }: DisputeJob = JSON.parse(String(data.job))
     if (guilty === self) return { done: true }
+
     const rank = computeRank({ taskId: id, self, producers: others })
     const blocks = getBlocksUntilTurn({ rank, count: others.length }, chain.view().headBlock - Number(data.raisedIn))
     if (blocks > 0)
       return { done: false, retryInMs: slotsToMs({ clock, beacon }, blocks), reason: "another member's turn" }
+
     const outcome = await contracts.send({ ...call, urgency: DEADLINE_URGENCY }, signal)
+
     if (outcome.status === 'included') {
       log.info('dispute sent', { dispute: id, gasUsed: outcome.gasUsed.toString(), hash: outcome.hash })
       return { done: true }
     }
+
     if (FINAL_ERRORS.includes(outcome.error)) return { done: true }
+
     if (attempt >= MAX_ATTEMPTS) {
       log.warn('giving up a dispute, so this operator will not get the bad dealer penalized', {
         dispute: id,
@@ -70,6 +75,7 @@ export function startDisputes({ self, clock, chain, contracts, beacon, queue, lo
       })
       return { done: true }
     }
+
     return { done: false, retryInMs: slotsToMs({ clock, beacon }, TURN_BLOCKS), reason: outcome.error }
   })
   return {
@@ -78,6 +84,7 @@ export function startDisputes({ self, clock, chain, contracts, beacon, queue, lo
       const id = getDisputeId(dispute)
       const others = [...new Set([...members, ...currentMembers])].filter((member) => member !== guilty)
       const job: DisputeJob = { guilty, others, call: buildDisputeCall(dispute) }
+
       try {
         await queue.add(QUEUE, id, { job: JSON.stringify(job), raisedIn: chain.view().headBlock })
       } catch (error) {
@@ -105,6 +112,7 @@ export function buildDisputeCall(dispute: DealingDispute): Call {
     return { contract, method: 'disputeCommitment', args: [poolId, signed, against.commitmentIndex] }
   if ('publicShares' in against)
     return { contract, method: 'disputeConstantTerm', args: [poolId, signed, against.publicShares] }
+
   const { member, sharedPoint, proof } = against.complaint
   const complaint = {
     member,

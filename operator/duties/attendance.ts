@@ -39,6 +39,7 @@ export class AttendanceBook {
   /** Counts the attestations that can still be signed, and forgets old ones. Call it at the start of each slot. */
   update(now: Slot): void {
     const { slotsPerEpoch } = this.#ports
+
     for (const [poolId, entries] of this.#entries) {
       const kept = entries.filter(({ duty }) => duty.slot <= now && now - duty.slot < ATTENDANCE_EPOCHS * slotsPerEpoch)
       if (kept.length === 0) this.#entries.delete(poolId)

@@ -121,11 +121,13 @@ export class BeaconView {
         signal.removeEventListener('abort', abort)
         resolve()
       }
+
       const abort = (): void => {
         cancel()
         stop()
         reject(signal.reason)
       }
+
       const cancel = clock.at(time, finish)
       const stop = this.onChange(() => this.#headSlot >= slot && finish())
       signal.addEventListener('abort', abort, { once: true })
@@ -201,6 +203,7 @@ export class BeaconView {
     entry.hasFailed = false
     entry.nextRequestAt = clock.now() + entry.delayMs
     entry.delayMs = getNextBackoff(entry.delayMs, { max: slotMs })
+
     try {
       const view = await pending
       entry.views.push(view)
@@ -217,6 +220,7 @@ export class BeaconView {
   async #lookUpBlock(block: Root): Promise<void> {
     if (this.#pendingLookups.has(block)) return
     this.#pendingLookups.add(block)
+
     const header = await this.#beacon.getHeader(block).catch(() => undefined)
     this.#pendingLookups.delete(block)
     if (header === undefined || header.slot < this.#time.now() - this.#time.slotsPerEpoch) return

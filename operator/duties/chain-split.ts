@@ -44,6 +44,7 @@ export class ChainSplits {
   /** Counts and logs a split, once in an epoch. Returns it as the reason of a missed duty. */
   report(slot: Slot, detail: string): DutyError {
     const { time, metrics, log } = this.#ports
+
     if (time.getEpoch(slot) > this.#lastReportedEpoch) {
       this.#lastReportedEpoch = time.getEpoch(slot)
       log.warn('chain split', {
@@ -53,6 +54,7 @@ export class ChainSplits {
       })
       metrics.chainSplit()
     }
+
     return new DutyError('CHAIN_SPLIT', detail)
   }
 
@@ -88,6 +90,7 @@ export class ChainSplits {
       if (count > maxFaulty)
         found = this.report(slot, `${count} of ${pool.members.length} members are on another chain than this node`)
     }
+
     const pollUntilOver = async (): Promise<void> => {
       do {
         await sleepOrThrow(time.clock, SETTLED_SLOTS * time.slotMs, signal, () => new DutyError('LATE'))
@@ -95,6 +98,7 @@ export class ChainSplits {
         await check().catch(() => undefined)
       } while (!isOver && found === undefined)
     }
+
     pollUntilOver().catch(logFailure(log, 'looking for a chain split', signal))
     return {
       onMessage(from, message) {
@@ -115,6 +119,7 @@ export class ChainSplits {
     const head = await beacon.getHeader('head', signal)
     // Without a block of this epoch, the beacon node may only be behind.
     if (head === undefined || time.getEpoch(head.slot) < time.getEpoch(slot)) return 0
+
     const nonCanonical = new Set<Root>()
     for (const target of new Set(targets)) if (!(await isCanonical(beacon, target, signal))) nonCanonical.add(target)
     return targets.filter((target) => nonCanonical.has(target)).length

@@ -139,10 +139,12 @@ export class Consensus {
     const producer = key.pool.members[from - 1]
     if (producer === undefined) return
     this.#lastSeen.set(producer, this.#ports.clock.now())
+
     if (instance.receive !== undefined) {
       instance.receive(from, body)
       return
     }
+
     const early = instance.early.get(from) ?? { producer, bodies: [], bytes: 0 }
     const size = body.length + EARLY_OVERHEAD_BYTES
     const producerBytes = (this.#earlyBytes.get(producer) ?? 0) + size
@@ -168,6 +170,7 @@ export class Consensus {
     const instance = this.#getInstance(duty)
     for (const producer of duty.pool.members)
       if (!this.#lastSeen.has(producer)) this.#lastSeen.set(producer, this.#ports.clock.now())
+
     const progress = {
       responders: new Set<MemberIndex>(),
       refused: new Set<Uint8Array>(),
@@ -178,6 +181,7 @@ export class Consensus {
     const { promise, resolve } = Promise.withResolvers<Decision>()
     const { firstRoundMs } = this.#ports.settings
     let latestRequest = 0
+
     /**
      * Fetches this member's input and hands it to QBFT. If the fetch fails, it falls back on the previous input, or
      * retries with backoff if there is none. A newer call cancels the retries of older ones.
@@ -194,6 +198,7 @@ export class Consensus {
         },
         (failure) => {
           progress.inputFailure = failure
+
           if (progress.input !== undefined) session.propose(progress.input)
           else {
             const isWanted = (): boolean =>
@@ -204,8 +209,10 @@ export class Consensus {
         },
       )
     }
+
     const getRoundLeader = createLeaderSchedule(toQbftInstance(duty), duty.pool.members.length)
     let lastRound = 0
+
     const onRound = (round: number): void => {
       const { members } = duty.pool
       this.#ports.log.debug(round === lastRound ? 'QBFT round extended' : 'QBFT round started', {
@@ -217,12 +224,14 @@ export class Consensus {
       lastRound = round
       if (fetchEveryRound || getRoundLeader(round) === duty.pool.self) propose()
     }
+
     const isValid = (value: Uint8Array, justified: boolean): boolean => {
       const valid = request.isValid(value, justified)
       if (valid) progress.refused.delete(value)
       else progress.refused.add(value)
       return valid
     }
+
     const onRefused = (refusal: unknown): void => {
       // After a reboot or a restore this refusal is expected, and was already logged at start-up.
       const level = refusal instanceof OpenPoolsError && refusal.code === 'RECORDS_LOST' ? 'debug' : 'warn'
@@ -232,6 +241,7 @@ export class Consensus {
       })
       progress.signerRefusal = refusal
     }
+
     // In a leaderless round 1 every member sends a message, so a later leader that has sent none is most likely down.
     const allPropose = ALL_PROPOSE.has(duty.type)
     const isAway = (member: MemberIndex): boolean =>
@@ -240,21 +250,27 @@ export class Consensus {
     const identity = this.#openIdentity(duty, onRefused)
     const session = this.#openSession(duty, identity, { isValid, isAway, onDecided: resolve, onRound })
     instance.close = () => session.close()
+
     // Ask the signer what this member has already signed in this instance, in case the node has restarted. Until it
     // answers, `instance.receive` stays unset, so incoming messages are still buffered as early ones.
     const resumption = await raceAbort(identity.resume(), signal, createSignerTimeoutError)
     if (resumption === undefined) throw explainFailure(progress, duty.pool)
+
     const stop = onChange(() => session.reconsider())
+
     instance.receive = (from, body) => {
       progress.responders.add(from)
+
       const message = decodeQbftBody(body, getLimits(duty))
       instance.voters.add(from)
       request.onMessage?.(from, message)
       session.receive(from, message)
     }
+
     session.start(resumption)
     for (const [from, { bodies }] of instance.early) for (const body of bodies) this.#replay(instance, from, body)
     this.#releaseEarly(instance)
+
     try {
       const decision = await raceAbort(promise, signal, () =>
         session.isSigning ? createSignerTimeoutError() : explainFailure(progress, duty.pool),
@@ -283,6 +299,7 @@ export class Consensus {
   /** Closes the instances of earlier slots. Returns the senders of messages about duties that never started here. */
   prune(before: (type: ConsensusType) => number): readonly ProducerId[] {
     const senders: ProducerId[] = []
+
     for (const [id, instance] of this.#instances) {
       if (instance.slot >= before(instance.type)) continue
       instance.close()
@@ -290,6 +307,7 @@ export class Consensus {
       this.#releaseEarly(instance)
       this.#instances.delete(id)
     }
+
     return senders
   }
 
@@ -370,6 +388,7 @@ export class Consensus {
   #getInstance(key: Pick<ConsensusDuty, 'type' | 'pool' | 'slot'>): Instance {
     const id = getDutyId(key)
     let instance = this.#instances.get(id)
+
     if (instance === undefined) {
       const decided = Promise.withResolvers<Uint8Array>()
       instance = {
@@ -383,6 +402,7 @@ export class Consensus {
       }
       this.#instances.set(id, instance)
     }
+
     return instance
   }
 
@@ -393,6 +413,7 @@ export class Consensus {
       if (remaining > 0) this.#earlyBytes.set(producer, remaining)
       else this.#earlyBytes.delete(producer)
     }
+
     early.clear()
   }
 
@@ -430,6 +451,7 @@ function explainFailure(
 ): DutyError {
   if (signerRefusal !== undefined) return new DutyError('SIGNER_REFUSED', getErrorMessage(signerRefusal))
   if (input === undefined && inputFailure instanceof DutyError) return inputFailure
+
   // `responders` does not include this member.
   const respondingCount = responders.size + 1
   if (respondingCount < pool.quorum)

@@ -23,6 +23,7 @@ export function getDueTimes(beacon: Pick<BeaconNode, 'spec' | 'hasSeparatePayloa
     const configured = Number(beacon.spec.values[name]) / BASIS_POINTS
     return configured > 0 && configured < 1 ? configured : fallback
   }
+
   const payload = (getFraction('PAYLOAD_DUE_BPS', 1 / 2) + getFraction('PAYLOAD_ATTESTATION_DUE_BPS', 3 / 4)) / 2
   return beacon.hasSeparatePayloads(slot)
     ? {
@@ -55,6 +56,7 @@ export const SELECTION_LOOKAHEAD_SLOTS = 3
  */
 export function isCurrent(type: DutyType, slot: Slot, time: Pick<SlotClock, 'now' | 'slotsPerEpoch'>): boolean {
   const now = time.now()
+
   switch (type) {
     case 'randao':
     case 'preferences':

@@ -32,6 +32,7 @@ export class DroppedMessages {
   record(producer: ProducerId, reason: DropReason): void {
     const { metrics, log } = this.#ports
     metrics.messageDropped(reason)
+
     const id = `${producer}/${reason}`
     const count = (this.#counts.get(id) ?? 0) + 1
     this.#counts.set(id, count)

@@ -129,6 +129,7 @@ export class DutyTable {
     const known = this.#tables[kind].get(epoch)
     if (validators === '' || (known?.validators === validators && !known.isDoubtful)) return undefined
     if (kind === 'payload committee' && !this.hasSeparatePayloads(epoch)) return undefined
+
     const id = `${kind}/${epoch}`
     const movedTo = known?.isDoubtful ? known.root : undefined
     const pending =
@@ -143,6 +144,7 @@ export class DutyTable {
    */
   async ensurePast(epoch: Epoch, signal: AbortSignal): Promise<void> {
     if (this.#refusedEpochs.has(epoch)) return
+
     const failure = await this.ensure('attester', epoch, signal)
     if (failure instanceof BeaconError && (failure.code === 'REFUSED' || failure.code === 'NOT_FOUND'))
       this.#refusedEpochs.add(epoch)
@@ -155,6 +157,7 @@ export class DutyTable {
   onHead(event: HeadEvent, epoch: Epoch, signal: AbortSignal): Promise<unknown> | undefined {
     const roots = listDependentRoots(this.#beacon, event, epoch)
     this.#head = { block: event.block, roots }
+
     const moved = roots.filter((entry) => this.#dropIfMoved(entry))
     return moved.length === 0
       ? undefined
@@ -165,6 +168,7 @@ export class DutyTable {
     for (const table of Object.values(this.#tables)) {
       for (const epoch of table.keys()) if (epoch < before) table.delete(epoch)
     }
+
     for (const epoch of this.#refusedEpochs) if (epoch < before) this.#refusedEpochs.delete(epoch)
   }
 
@@ -192,6 +196,7 @@ export class DutyTable {
     const validators = this.#getValidatorsKey(epoch)
     const indices = this.#pools.at(epoch).map(({ validatorIndex }) => validatorIndex)
     const eventBefore = this.#head
+
     const readEntry = async <D>(head: Root, request: () => Promise<Duties<D>>): Promise<Entry<D>> => {
       const first = await request()
       const event = this.#head !== eventBefore || eventBefore?.block === head ? this.#head : undefined
@@ -200,19 +205,23 @@ export class DutyTable {
       const { duties, dependentRoot } = first.dependentRoot === root ? first : await request().catch(() => first)
       return { duties, validators, root, isDoubtful: dependentRoot !== root }
     }
+
     const task = { log: this.#log, name: `fetching ${kind} duties` }
     // Not every beacon node serves the duties of a past epoch.
     let isPast = false
+
     try {
       const head = await this.#beacon.getHeader('head', signal)
       const headEpoch = Math.floor((head?.slot ?? 0) / this.#beacon.spec.slotsPerEpoch)
       isPast = epoch < headEpoch
+
       // An epoch's duties follow from the blocks up to the epoch before. A beacon node without
       // these blocks gives wrong duties, without a warning.
       if (head === undefined || headEpoch < epoch - 1) {
         this.#log.debug('duties wait until the beacon node has caught up', { kind, epoch, headEpoch })
         return undefined
       }
+
       if (kind === 'attester') {
         this.#tables.attester.set(
           epoch,
@@ -240,6 +249,7 @@ export class DutyTable {
       if (!isPast) reportTask(task, getErrorMessage(failure))
       return failure
     }
+
     if (!isPast) reportTask(task)
     return undefined
   }

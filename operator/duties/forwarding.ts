@@ -82,6 +82,7 @@ export class Forwarding {
   /** Remembers a frame that has come from its author through a relay, so that its copies need no signature check. */
   noteOriginal(duty: DutyKey, from: MemberIndex, frame: Uint8Array): void {
     if (this.#isDirect(duty.pool, from)) return
+
     const messages = this.#getState(duty, from)?.messages
     if (messages !== undefined && messages.size < MAX_COPIES) messages.add(getMessageId(frame, 0))
   }
@@ -107,8 +108,10 @@ export class Forwarding {
 
     const id = getMessageId(copy.frame, copy.repetition)
     if (!isFromAuthor && author.messages.has(id)) return undefined
+
     const reachable = isFromAuthor ? copy.to.filter((member) => this.#isDirect(pool, member)) : [pool.self]
     if (reachable.length === 0) return undefined
+
     const recipients = author.budget.listAllowed(reachable, copy.frame)
     if (recipients.length === 0) return 'too-many-copies'
 
@@ -120,6 +123,7 @@ export class Forwarding {
       this.#send(pool, recipients, bytes)
       return undefined
     }
+
     author.messages.add(id)
     return copy
   }
@@ -127,6 +131,7 @@ export class Forwarding {
   /** Call it when a slot begins. Forgets the duties before the previous slot, which are no longer urgent. */
   onSlot(now: number): void {
     this.#firstSlot = now - 1
+
     for (const [id, { type, slot, members }] of this.#duties) {
       if (slot < this.#firstSlot) this.#duties.delete(id)
       // Members repeat their requests for a RANDAO reveal for many slots, so one budget would not last until the block.
@@ -164,10 +169,12 @@ export class Forwarding {
     if (!(type in MAX_COPIED_BYTES) || slot < this.#firstSlot) return undefined
 
     const id = `${getDutyId(duty)}@${pool.drawId}`
+
     if (!this.#duties.has(id) && this.#ports.hasDuty(duty)) {
       const createState = (): MemberState => ({ budget: new CopyBudget(type), messages: new Set(), hasForged: false })
       this.#duties.set(id, { type, slot, members: pool.members.map(createState) })
     }
+
     return this.#duties.get(id)?.members[member - 1]
   }
 }

@@ -67,8 +67,10 @@ export class HeadChoice {
     const choice = this.#getChoice(duty)
     const won = new AbortController()
     const ended = AbortSignal.any([signal, won.signal])
+
     choice.reconsider = () => {
       if (ended.aborted) return
+
       for (const head of this.#selectMoreHeads(duty, choice)) {
         this.sign(duty, head)
           .then((signedHead) => ended.aborted || this.#send(duty, signedHead, ended))
@@ -77,6 +79,7 @@ export class HeadChoice {
           .catch(() => undefined)
       }
     }
+
     const stops = [
       view.onChange(() => choice.reconsider()),
       time.clock.at(this.#getLateTime(duty), () => choice.reconsider()),
@@ -96,6 +99,7 @@ export class HeadChoice {
    */
   async aggregate(duty: SyncMessageDuty, signal: AbortSignal): Promise<BlsSignature> {
     const { winner, signers } = this.#getChoice(duty)
+
     const createError = (): DutyError => {
       const maxSigners = Math.max(0, ...[...signers.values()].map(({ size }) => size))
       return new DutyError(
@@ -103,6 +107,7 @@ export class HeadChoice {
         `${maxSigners} of ${duty.pool.quorum} for one head, ${signers.size} heads`,
       )
     }
+
     return (await raceAbort(winner.promise, signal, createError)).signature
   }
 
@@ -144,6 +149,7 @@ export class HeadChoice {
     const { pool, slot } = duty
     const responders = new Set([...signers.values()].flatMap((members) => [...members]))
     if (responders.size < pool.quorum || [...signers.keys()].every((root) => own.has(root))) return []
+
     // A member signs no block that its own beacon node does not have.
     const knownBlocks = new Map(
       view.getLatestBlocks(slot).map((block) => [this.#computeSigningRoot(duty, block.root), block]),
@@ -169,6 +175,7 @@ export class HeadChoice {
   #getChoice(key: DutyKey): Choice {
     const id = `${getDutyId(key)}@${key.pool.drawId}`
     let choice = this.#choices.get(id)
+
     if (choice === undefined) {
       choice = {
         slot: key.slot,
@@ -179,6 +186,7 @@ export class HeadChoice {
       }
       this.#choices.set(id, choice)
     }
+
     return choice
   }
 }

@@ -41,6 +41,7 @@ export class InclusionReader {
   async readBranch(head: Root, from: number, signal: AbortSignal): Promise<readonly BranchBlock[]> {
     const headers: BeaconHeaderInfo[] = []
     let root = head
+
     while (headers.length < MAX_BRANCH_LENGTH) {
       const header = this.#headers.get(root) ?? (await this.#beacon.getHeader(root, signal))
       if (header === undefined) break
@@ -49,6 +50,7 @@ export class InclusionReader {
       if (header.slot < from) break
       root = header.parentRoot
     }
+
     return headers.map((header, index) => ({ ...header, parentSlot: headers[index - 1]?.slot }))
   }
 
@@ -59,6 +61,7 @@ export class InclusionReader {
   async readInclusion(duty: VisibleDuty, block: BranchBlock, signal: AbortSignal): Promise<Inclusion> {
     const isFirstAfter = (slot: number): boolean =>
       block.parentSlot !== undefined && block.parentSlot <= slot && slot < block.slot
+
     switch (duty.type) {
       case 'proposal':
         if (block.slot !== duty.slot) return isFirstAfter(duty.slot) ? 'excluded' : 'open'
@@ -66,13 +69,17 @@ export class InclusionReader {
       case 'payload':
         if (block.parentRoot !== duty.block.blockRoot) return isFirstAfter(duty.slot) ? 'excluded' : 'open'
         return (await this.#beacon.hasParentPayload(block.root, signal)) ? 'included' : 'excluded'
+
       case 'sync-message': {
         if (block.slot !== duty.slot + 1) return isFirstAfter(duty.slot) ? 'void' : 'open'
+
         const signed = await this.#beacon.getIncludedSyncPositions(block.root, signal)
         return duty.member.positions.some((position) => signed.includes(position)) ? 'included' : 'excluded'
       }
+
       case 'attestation': {
         if (block.slot <= duty.slot) return 'open'
+
         const committees = await this.#beacon.getIncludedAttesters(block.root, signal)
         const hasVote = committees.some(
           ({ slot, committeeIndex, positions }) =>

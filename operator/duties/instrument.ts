@@ -27,6 +27,7 @@ export function instrumentStages<D extends Duty, V>(
 
   async function run<T>(duty: D, stage: Stage, work: () => Promise<T>): Promise<T> {
     const start = stopwatch()
+
     try {
       const result = await work()
       log.debug('stage done', describe(duty, stage, start))

@@ -46,8 +46,10 @@ async function buildFromNode(beacon: BeaconNode, slot: Slot, signal?: AbortSigna
       const header = await beacon.getHeader(String(candidate), signal)
       if (header !== undefined) return header
     }
+
     throw createError(slot, `the beacon node has no block of the ${slotsPerEpoch} slots before slot ${from}`)
   }
+
   const target = await findLatestBlock(epoch * slotsPerEpoch)
   const block = head.slot <= slot ? head : await findLatestBlock(slot)
   // If the head changed between the requests, the fields could come from two branches, and match no other member's.

@@ -73,6 +73,7 @@ export class Partials {
     const collection = this.#getCollection(key)
     // `wanted` means that the sender still lacks partial signatures, and asks for this member's.
     if (message.wanted) this.#reply(collection, from)
+
     const signed = { root: message.root, partial: message.signature }
     this.#checkForDoubleVote(collection, from, signed)
     if (collection.isClosed || collection.culprits.has(from)) return
@@ -100,12 +101,14 @@ export class Partials {
    */
   aggregate(duty: DutyKey, signal: AbortSignal): Promise<BlsSignature> {
     const { own, partials, signature } = this.#getCollection(duty)
+
     const createError = (): DutyError => {
       const matching = [...partials.values()].filter(({ root }) => root === own?.root).length
       const isSplit = duty.type === 'proposal' && partials.size >= duty.pool.quorum
       const detail = `${matching} of ${duty.pool.quorum}${nameSilentMembers(duty.pool, partials)}`
       return new DutyError(isSplit ? 'DIFFERENT_BLOCKS' : 'TOO_FEW_PARTIALS', detail)
     }
+
     return raceAbort(signature.promise, signal, createError)
   }
 
@@ -143,15 +146,18 @@ export class Partials {
   #tryCombine(collection: Collection): void {
     const { key, own, partials } = collection
     if (own === undefined || collection.complete) return
+
     const usable = [...partials]
       .filter(([, { root }]) => root === own.root)
       .map(([index, { partial }]) => ({ index, signature: partial }))
     const { signature, signers, culprits } = combineChecked(this.#ports.scheme, key.pool, own.root, usable)
+
     for (const member of culprits) {
       partials.delete(member)
       collection.culprits.add(member)
       this.#logBadPartial(key, member)
     }
+
     if (signature === undefined) return
     collection.complete = true
     collection.cancelResend()
@@ -169,13 +175,16 @@ export class Partials {
     const { clock, graceMs, participationObserver } = this.#ports
     const { key, combined } = collection
     const duty = toObservedDuty(key)
+
     if (duty === undefined) {
       collection.isClosed = true
       return
     }
+
     clock.at((clock.now() + graceMs) as Milliseconds, () => {
       collection.isClosed = true
       for (const member of this.#verifyLatePartials(collection, root)) combined.add(member)
+
       const signers = duty.members.filter((_, index) => combined.has((index + 1) as MemberIndex))
       participationObserver.onSigned(duty, signers)
     })
@@ -209,17 +218,21 @@ export class Partials {
    */
   #checkForDoubleVote({ key, own, otherVotes }: Collection, member: MemberIndex, { root, partial }: Signed): void {
     if (key.type !== 'attestation' || own === undefined || root === own.root || otherVotes.has(member)) return
+
     const { scheme, metrics, log } = this.#ports
     const { members, publicShares, quorum } = key.pool
     const share = publicShares[member - 1]
     const isValid = share !== undefined && scheme.verify(share, root, partial)
     otherVotes.set(member, isValid ? root : undefined)
+
     if (!isValid) {
       this.#logBadPartial(key, member)
       return
     }
+
     const otherSigners = members.filter((_, index) => otherVotes.get((index + 1) as MemberIndex) === root)
     const fields = { duty: getDutyId(key), ownRoot: own.root, otherRoot: root, otherSigners: otherSigners.join(',') }
+
     if (otherSigners.length === members.length - quorum) {
       metrics.doubleVoteSuspected()
       log.warn(
@@ -261,6 +274,7 @@ export class Partials {
   #getCollection(key: DutyKey): Collection {
     const id = `${getDutyId(key)}@${key.pool.drawId}/${key.root ?? ''}`
     let collection = this.#collections.get(id)
+
     if (collection === undefined) {
       const signature = Promise.withResolvers<BlsSignature>()
       const empty = {
@@ -281,6 +295,7 @@ export class Partials {
       }
       this.#collections.set(id, collection)
     }
+
     return collection
   }
 }

@@ -33,9 +33,11 @@ export async function performDuty<D extends Duty, V>(
   signal: AbortSignal,
 ): Promise<Agreed<V>> {
   await stages.wait(duty, signal)
+
   const agreed = await stages.agree(duty, () => stages.fetch(duty, signal), signal)
   const signed = await signWithRetry(ports, duty, () => stages.sign(duty, agreed.value, signal), signal)
   stages.share(duty, signed, signal)
+
   const signature = await stages.aggregate(duty, signal)
   await stages.broadcast(duty, agreed.value, signature, signal)
   return agreed

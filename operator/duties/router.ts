@@ -64,17 +64,22 @@ export function createDutyRouter({
   function deliver(from: ProducerId, { kind, instance, body }: DutyFrame, bytes: Uint8Array): DropReason | undefined {
     const type = TYPES.get(instance.duty)
     if (type === undefined) return 'malformed'
+
     const slot = instance.height as Slot
     // Check the slot first: listing an epoch's pools is expensive, and only cached for current epochs.
     if (!isCurrent(type, slot)) return 'not-now'
+
     const pool: DutyPool | undefined = pools.at(getEpoch(slot)).find(({ poolId }) => poolId === instance.poolId)
     if (pool === undefined) return 'unknown-pool'
+
     const index = pool.members.indexOf(from) + 1
     if (index === 0 || index === pool.self) return 'not-a-member'
     if (instance.protocol !== pool.protocol) return 'other-protocol'
+
     const member = index as DutyPool['self']
     if (kind === 'copy') return deliverCopy({ type, pool, slot }, member, bytes)
     forwarding.noteOriginal({ type, pool, slot }, member, bytes)
+
     const signatures = type === 'sync-message' ? heads : partials
     if (kind === 'partial') signatures.receive({ type, pool, slot }, member, decodePartialBody(body))
     else if (kind === 'offer' && type === 'proposal') offers.receive({ type, pool, slot }, member, decodeOffer(body))
@@ -87,6 +92,7 @@ export function createDutyRouter({
   function deliverCopy(duty: DutyKey, from: MemberIndex, bytes: Uint8Array): DropReason | undefined {
     const outcome = forwarding.receive(duty, from, bytes)
     if (typeof outcome !== 'object') return outcome
+
     const author = duty.pool.members[outcome.author - 1]
     if (author !== undefined) route(author, outcome.frame)
     return undefined

@@ -155,19 +155,23 @@ export class DutyService {
     this.#table = new DutyTable(ports)
     this.#syncPeriods = new SyncPeriods(ports)
     this.#forwarding = new Forwarding({ ...ports, hasDuty: (duty) => this.#hasDuty(duty), signal: this.#end.signal })
+
     const sender = createDutySender(network, this.#forwarding)
     this.#consensus = new Consensus({
       ...ports,
       sender,
       awayAfterMs: AWAY_EPOCHS * this.#time.slotsPerEpoch * this.#time.slotMs,
     })
+
     const timeouts = { resendMs: settings.firstRoundMs, maxResendMs: this.#time.slotMs, graceMs: this.#time.slotMs }
     this.#partials = new Partials({ ...ports, ...timeouts, sender })
     this.#offers = new BlockOffers({ beacon, sender, log, view: this.#view, time: this.#time })
+
     const { signer } = ports
     this.#heads = new HeadChoice({ beacon, signer, partials: this.#partials, view: this.#view, time: this.#time })
     this.#preferences = new PublishedPreferences(ports)
     this.#tracker = new DutyTracker(ports)
+
     const { slotsPerEpoch } = this.#time
     this.#attendance = new AttendanceBook({
       consensus: this.#consensus,
@@ -221,6 +225,7 @@ export class DutyService {
     const { beacon, network, pools } = this.#ports
     this.#firstSlot = this.#time.now()
     signal.addEventListener('abort', () => this.#end.abort(), { once: true })
+
     const getEpoch = (slot: Slot): Epoch => this.#time.getEpoch(slot)
     const handlers = { consensus: this.#consensus, partials: this.#partials, heads: this.#heads, offers: this.#offers }
     const router = createDutyRouter({
@@ -243,6 +248,7 @@ export class DutyService {
    */
   #tick(signal: AbortSignal): void {
     if (signal.aborted) return
+
     const now = this.#time.now()
     const { clock } = this.#ports
     // It also ticks before genesis, because such a clock may be wrong and get corrected.
@@ -260,18 +266,22 @@ export class DutyService {
       signal.removeEventListener('abort', cancel)
       this.#tick(signal)
     })
+
     const cancel = (): void => {
       cancelLateWork()
       cancelTick()
     }
+
     signal.addEventListener('abort', cancel, { once: true })
     if (now < 0) return
+
     const slot = now as Slot
     this.#tickedSlot = slot
     this.#attendance.update(slot)
     this.#prune(slot)
     this.#testConnections(slot)
     this.#startDueDuties(signal)
+
     const task = { log: this.#ports.log, name: 'scheduling duties', signal }
     startTask(task, () => this.#fetchUpcomingDuties(slot, signal))
   }
@@ -295,6 +305,7 @@ export class DutyService {
     // After a reboot the signer signs nothing up to the last reserved slot. If the clock were years ahead, reserving
     // its slot would silence this node for years.
     if (last > this.#view.headSlot + MAX_RESERVED_EPOCHS * this.#time.slotsPerEpoch) return
+
     const { sourceEpoch } = this.#view
     const vote = sourceEpoch === undefined ? {} : { vote: { sourceEpoch, targetEpoch: this.#time.getEpoch(last) } }
     this.#ports.operatorKey.reserveSlots({ slot: last, ...vote }).catch((failure: unknown) => {
@@ -322,6 +333,7 @@ export class DutyService {
     // From Gloas on, the proposer preferences of the next epoch must be published ahead.
     if (this.#table.hasSeparatePayloads(next))
       await this.#table.ensure('proposer', next, signal).then(() => this.#startDueDuties(signal))
+
     const ahead = [epoch, next]
       .flatMap((dutyEpoch) => this.#table.getAttestations(dutyEpoch))
       .filter((duty) => duty.slot > slot)
@@ -329,11 +341,13 @@ export class DutyService {
     subscribeToAttestationSubnets(this.#ports, ahead, signal).catch(this.#logFailure('subscribing to subnets', signal))
     await this.#fetchPastDuties(slot, signal)
     if (!this.#time.isLastOfEpoch(slot)) return
+
     // This slot's block settles the proposers of the next epoch. Then their RANDAO reveals can be
     // signed ahead.
     const late = this.#time.getStartTime(slot + 2 / 3)
     this.#ports.clock.at(late, () => {
       if (signal.aborted) return
+
       const fetched = this.#table.ensure('proposer', next, signal).then(() => this.#startDueDuties(signal))
       fetched.catch(this.#logFailure('fetching the next proposers', signal))
     })
@@ -359,14 +373,17 @@ export class DutyService {
   #onHead(event: HeadEvent, signal: AbortSignal): void {
     // The machine may have slept, or its clock was set. Then the next tick may be a slot away.
     if (this.#time.now() > this.#tickedSlot) this.#startDueDuties(signal)
+
     const isFirst = this.#view.headSlot < 0
     this.#view.onHead(event)
     this.#startPayloadAttestations(signal)
     if (isFirst) this.#reserveSlots(Math.max(0, this.#time.now()) as Slot)
+
     const moved = this.#table
       .onHead(event, this.#time.getEpoch(event.slot), signal)
       ?.then(() => this.#startDueDuties(signal))
     moved?.catch(this.#logFailure('refetching duties', signal))
+
     // Reading a block's attestations is slow. Delay it, because this slot's own attestation is triggered by the same
     // event.
     const later = (this.#ports.clock.now() + this.#time.slotMs / 4) as Milliseconds
@@ -380,7 +397,9 @@ export class DutyService {
   #startDueDuties(signal: AbortSignal): void {
     const now = this.#time.now()
     if (signal.aborted || now < 0) return
+
     const epoch = this.#time.getEpoch(now as Slot)
+
     for (const dutyEpoch of [epoch - 1, epoch, epoch + 1]) {
       for (const duty of this.#table.getAttestations(dutyEpoch as Epoch)) {
         if (duty.slot <= now && duty.slot >= now - this.#time.slotsPerEpoch) this.#startOnce(duty, signal)
@@ -388,6 +407,7 @@ export class DutyService {
           this.#startOnce({ ...duty, type: 'selection' }, signal)
       }
     }
+
     for (const duty of [...this.#table.getProposals(epoch), ...this.#table.getProposals((epoch + 1) as Epoch)]) {
       // A signed RANDAO reveal is known to the whole cluster, so those of the next epoch are only signed in the last
       // slot of this one.
@@ -395,11 +415,14 @@ export class DutyService {
       if (duty.slot >= now && isSoon) this.#startOnce({ ...duty, type: 'randao' }, signal)
       if (duty.slot <= now) this.#startOnce(duty, signal)
     }
+
     for (const duty of this.#listUpcomingPreferences()) this.#startOnce(duty, signal)
+
     for (const duty of this.#syncPeriods.getMessageDuties(now as Slot)) {
       this.#startOnce(duty, signal)
       this.#startOnce({ ...duty, type: 'sync-selection' }, signal)
     }
+
     this.#startPayloadAttestations(signal)
   }
 
@@ -430,6 +453,7 @@ export class DutyService {
   #startOnce(duty: Duty, serviceSignal: AbortSignal): void {
     const id = getDutyId(duty)
     if (this.#started.has(id)) return
+
     const until = this.#getDeadline(duty)
     const late = this.#ports.clock.now() >= until
     // Duties that were due before this process started are not reported.
@@ -439,11 +463,13 @@ export class DutyService {
     const started: StartedDuty = { slot: duty.slot, ended, startedAt: this.#ports.clock.now() }
     this.#started.set(id, started)
     this.#tracker.due(duty)
+
     if (late) {
       this.#tracker.missed(duty, new DutyError('LATE'))
       end(new DutyError('LATE'))
       return
     }
+
     // The members may have sent their messages about an earlier slot while this process did not listen.
     if (duty.type === 'attestation' && duty.slot > this.#firstSlot && duty.slot === this.#time.now())
       this.#attendance.open(duty)
@@ -479,6 +505,7 @@ export class DutyService {
     if (earlier === undefined || !(failure instanceof DutyError)) return failure
 
     const hasTimedOut = this.#ports.clock.now() >= this.#getDeadline(duty)
+
     if (earlier.completedAt !== undefined) {
       const neededAt = this.#getDeadline(duty) - this.#time.slotMs * MIN_WORK_FRACTION
       const wasDelayed = earlier.startedAt < neededAt && earlier.completedAt > neededAt
@@ -496,6 +523,7 @@ export class DutyService {
   async #aggregateIfSelected(duty: SelectionDuty | SyncSelectionDuty, signal: AbortSignal): Promise<void> {
     const proof = await this.#partials.aggregate(duty, signal)
     const { aggregates, contributions } = this.#ports.beacon
+
     if (duty.type === 'selection') {
       if (aggregates.isSelected(duty.attester, proof)) this.#startOnce({ ...duty, type: 'aggregate', proof }, signal)
     } else if (contributions.isSelected({ ...duty.member, slot: duty.slot }, proof)) {
@@ -541,10 +569,12 @@ export class DutyService {
       offers: this.#offers,
       splits: new ChainSplits({ ...this.#ports, view: this.#view, time: this.#time }),
     }
+
     const instrument = <D extends Duty, V>(type: DutyType, stages: DutyStages<D, V>): Perform<D> => {
       const instrumented = instrumentStages(type, stages, this.#ports)
       return (duty, signal) => performDuty(ports, duty, instrumented, signal)
     }
+
     const pipelines: { readonly [T in DutyType]: Perform<Extract<Duty, { readonly type: T }>> } = {
       attestation: instrument('attestation', createAttestationStages(ports)),
       selection: instrument('selection', createSelectionStages(ports)),

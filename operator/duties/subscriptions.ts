@@ -32,6 +32,7 @@ export async function prepareProposers(
   const recipients = new Map(pools.map(({ validatorIndex, feeRecipient }) => [validatorIndex, feeRecipient]))
   const entries = [...recipients].map(([validatorIndex, feeRecipient]) => ({ validatorIndex, feeRecipient }))
   if (entries.length === 0) return
+
   const register = (): Promise<void> =>
     beacon.prepareProposers(entries, signal).catch((failure: unknown) => {
       if (!beacon.hasSeparatePayloads(slot) || !lacksRoute(failure)) throw failure
@@ -39,6 +40,7 @@ export async function prepareProposers(
         reason: getErrorMessage(failure),
       })
     })
+
   try {
     await trackTask({ log, name: 'registering the fee recipients', signal }, register)
   } catch (failure) {
@@ -59,6 +61,7 @@ export async function subscribeToAttestationSubnets(
   signal: AbortSignal,
 ): Promise<void> {
   if (duties.length === 0) return
+
   try {
     await trackTask({ log, name: 'subscribing to the attestation subnets', signal }, () =>
       beacon.subscribeToCommittees(
@@ -110,6 +113,7 @@ export class PublishedPreferences {
   async resend({ slot, dependentRoot }: PreferencesDuty, signal: AbortSignal): Promise<void> {
     const signed = this.#bySlot.get(slot)
     if (signed?.preferences.dependentRoot !== dependentRoot) return
+
     try {
       await this.#ports.beacon.publishPreferences(signed.preferences, signed.signature, signal)
     } catch (failure) {

@@ -64,9 +64,12 @@ export class SyncPeriods {
       ...new Set(epochs.flatMap((epoch) => this.#pools.at(epoch)).map(({ validatorIndex }) => validatorIndex)),
     ]
     if (indices.length === 0) return
+
     const validators = indices.sort((a, b) => a - b).join(',')
+
     for (const dutyEpoch of epochs) {
       if (this.#findPeriod(dutyEpoch)?.validators === validators) continue
+
       try {
         const task = { log: this.#log, name: 'fetching sync committee duties', signal }
         const period = await trackTask(task, () => this.#beacon.getSyncPeriod(dutyEpoch, indices, signal))

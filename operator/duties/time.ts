@@ -60,9 +60,11 @@ export function withDeadline(
   const cancel = clock.at(time, abort)
   if (parent.aborted) abort()
   parent.addEventListener('abort', abort, { once: true })
+
   const done = (): void => {
     cancel()
     parent.removeEventListener('abort', abort)
   }
+
   return { signal: controller.signal, done }
 }

@@ -113,7 +113,9 @@ export class DutyTracker {
     const id = getDutyId(duty)
     const pending = this.#awaited.get(id)
     if (isOwnFailure(failure)) reportTask(this.#toTask(duty), getErrorMessage(failure))
+
     const isRefused = failure instanceof DutyError && UNPUBLISHED_REASONS.has(failure.code)
+
     if (duty.type !== 'sync-message' && !((duty.type === 'attestation' || duty.type === 'payload') && isRefused)) {
       this.#markMissed(duty, failure)
     } else if (this.#records.get(id)?.included) {
@@ -149,7 +151,9 @@ export class DutyTracker {
   /** Judges all pending duties by the branch of a new head. Never rejects. */
   async onHead(head: Root, signal: AbortSignal): Promise<void> {
     if (this.#awaited.size === 0) return
+
     const from = Math.min(...[...this.#awaited.values()].map(({ duty }) => duty.slot))
+
     try {
       // The pay depends on it.
       const task = { log: this.#ports.log, name: 'checking the inclusion of duties', signal }
@@ -163,9 +167,11 @@ export class DutyTracker {
   /** Gives up on duties that no block can include any more, and on verdicts that no head has confirmed. */
   prune(now: Slot): void {
     const timeoutSlots = TIMEOUT_EPOCHS * this.#ports.beacon.spec.slotsPerEpoch
+
     for (const [id, pending] of this.#awaited) {
       const { duty, verdict } = pending
       if (now <= (verdict ?? duty).slot + timeoutSlots) continue
+
       if (verdict?.inclusion === 'included') {
         // The beacon node has stopped since, so the block may or may not have been orphaned. It counts as neither.
         this.#setVerdict(pending, undefined)
@@ -184,13 +190,16 @@ export class DutyTracker {
     const head = branch.at(-1)
     const [oldest] = branch
     if (head === undefined || oldest === undefined) return
+
     const confirmedSlot = head.slot - CONFIRMATION_EPOCHS * this.#ports.beacon.spec.slotsPerEpoch
     const undecided = new Set(this.#awaited.values())
     let failure: unknown
+
     // Blocks are the outer loop, because the beacon client caches only the last few bodies.
     for (const block of branch) {
       for (const pending of undecided) {
         if (block.slot < pending.duty.slot) continue
+
         try {
           if (!pending.blocks.has(block.root))
             pending.blocks.set(block.root, await this.#reader.readInclusion(pending.duty, block, signal))
@@ -199,6 +208,7 @@ export class DutyTracker {
           signal.throwIfAborted()
           failure = error
         }
+
         const inclusion = pending.blocks.get(block.root) ?? 'open'
         if (inclusion === 'open') continue
         undecided.delete(pending)
@@ -206,10 +216,12 @@ export class DutyTracker {
         else this.#setVerdict(pending, { inclusion, slot: block.slot })
       }
     }
+
     // An earlier verdict on these duties came from an orphaned block, unless the branch does not reach back to it.
     for (const pending of undecided) {
       if (pending.verdict !== undefined && pending.verdict.slot >= oldest.slot) this.#setVerdict(pending, undefined)
     }
+
     if (failure !== undefined) throw failure
   }
 
@@ -219,12 +231,15 @@ export class DutyTracker {
     // Two heads can be judged at the same time, and the other may have settled the duty.
     if (!this.#awaited.has(id)) return
     pending.verdict = verdict
+
     if (verdict?.inclusion === 'included' && pending.failure !== undefined) {
       pending.failure = undefined
       this.completed(pending.duty, 0)
     }
+
     const known = this.#records.get(id)
     if (known === undefined) return
+
     const { included: _, ...record } = known
     const isDecided = verdict !== undefined && verdict.inclusion !== 'void'
     this.#records.set(id, isDecided ? { ...record, included: verdict.inclusion === 'included' } : record)
@@ -238,12 +253,15 @@ export class DutyTracker {
     this.#setVerdict(pending, verdict)
     if (!this.#awaited.delete(id)) return
     if (pending.failure !== undefined) this.#markMissed(duty, pending.failure)
+
     if (verdict.inclusion === 'included') {
       metrics.included(duty.type, verdict.slot - duty.slot, id)
+
       const observedDuty = toObservedDuty(duty)
       if (observedDuty !== undefined) participationObserver.onIncluded(observedDuty)
     } else if (verdict.inclusion === 'excluded') {
       metrics.notIncluded(duty.type, id)
+
       // A duty that this node has not published keeps its own reason.
       const reason = this.#records.get(id)?.reason ?? 'NOT_INCLUDED'
       if (this.#records.has(id)) this.#record(duty, { state: 'missed', reason })

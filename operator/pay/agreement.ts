@@ -102,10 +102,12 @@ export class Agreement {
    */
   async requestVotes(): Promise<readonly ParticipationReport[]> {
     await this.#signOwnReport()
+
     const { size, self } = this.#options
     const reports = [...this.#reports.values()].sort((a, b) => a.memberIndex - b.memberIndex)
     const participation = computeAgreedParticipation(reports, size)
     if (this.#ballot?.participation.join() !== participation.join()) this.#ballot = { participation, votes: new Map() }
+
     // Hold on to this ballot's votes: a concurrent call may replace `#ballot` while the signer is awaited.
     const { votes } = this.#ballot
     const own = await this.#voteFor(self, reports)
@@ -133,10 +135,12 @@ export class Agreement {
   addVote(vote: Vote): SignedParticipation | undefined {
     const { size, signer } = this.#options
     if (this.#ballot === undefined) return undefined
+
     const { participation, votes } = this.#ballot
     if (!votes.has(vote.memberIndex) && signer.verify('Participation', participation, vote))
       votes.set(vote.memberIndex, vote.signature)
     if (votes.size < computeThreshold(size)) return undefined
+
     const all = [...votes]
       .map(([memberIndex, signature]) => ({ memberIndex, signature }))
       .sort((a, b) => a.memberIndex - b.memberIndex)
@@ -160,12 +164,14 @@ export class Agreement {
     const { size, timeoutBlocks, signer } = this.#options
     // Wait for all reports at first: a missing one counts as full participation, which would favour absent members.
     if (reports.length < (this.#blocks < timeoutBlocks ? size : computeThreshold(size))) return undefined
+
     const participation = computeAgreedParticipation(reports, size)
     const cached = this.#votes.get(participation.join())
     const votesUsed = this.#votesFor.get(member) ?? 0
     if (cached !== undefined || votesUsed >= INITIAL_VOTE_BUDGET + Math.floor(this.#blocks / BLOCKS_PER_EXTRA_VOTE))
       return cached
     this.#votesFor.set(member, votesUsed + 1)
+
     const signature = signer.sign('Participation', participation)
     this.#votes.set(participation.join(), signature)
     signature.catch(() => this.#votes.delete(participation.join()))
@@ -174,6 +180,7 @@ export class Agreement {
 
   #isAuthentic({ participation, ...vote }: ParticipationReport): boolean {
     if (participation.length !== this.#options.size) return false
+
     const stored = this.#reports.get(vote.memberIndex)
     if (stored?.signature === vote.signature && stored.participation.join() === participation.join()) return true
     return this.#options.signer.verify('SeenParticipation', participation, vote)

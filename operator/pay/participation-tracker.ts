@@ -111,6 +111,7 @@ export class ParticipationTracker implements ParticipationObserver {
     // counted.
     if (termStart === undefined || slot < Math.max(termStart, terms.at(-1)?.from ?? 0) * this.#ports.slotsPerEpoch)
       return
+
     const before = this.#getRecord({ poolId, termStart })
     const took = {
       ...before.took,
@@ -122,6 +123,7 @@ export class ParticipationTracker implements ParticipationObserver {
   #getRecord(term: TermId): TermRecord {
     const unsaved = this.#unsaved.get(toStoreKey(term))
     if (unsaved !== undefined) return unsaved
+
     const text = this.#ports.store.get(STORE_NAMESPACE, toStoreKey(term))
     return text === undefined ? { duties: 0, took: {} } : (JSON.parse(text) as TermRecord)
   }

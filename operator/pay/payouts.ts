@@ -86,7 +86,9 @@ export class Payouts {
     // The producer id shifts the period, so that not all producers claim in the same epoch.
     const period = Math.floor(((epoch + self) * CLAIMS_PER_TERM) / contracts.parameters.term)
     if (period === this.#lastClaimPeriod) return
+
     const { shares } = await contracts.read({ contract: 'payroll', method: 'claimablePay', args: [self] })
+
     if (shares > 0n) {
       const value = await contracts.read({
         contract: 'stakingPool',
@@ -96,6 +98,7 @@ export class Payouts {
       if (value >= MIN_CLAIM_RATIO * CLAIM_GAS * (await gasPrice()))
         await this.#send({ contract: 'payroll', method: 'claimPay', args: [self] })
     }
+
     this.#lastClaimPeriod = period
   }
 

@@ -75,10 +75,13 @@ export class TermEnd {
     this.#ports = ports
     this.#signer = createParticipationSigner(ports, term)
     this.#peers = [...new Set([...members, ...next])].filter((id) => id !== ports.self)
+
     const stored = ports.participation.getSigned(term)
     if (stored !== undefined && isValidParticipation(stored, members.length, this.#signer)) this.#signed = stored
+
     const self = findMemberIndex(members, ports.self)
     if (self === undefined || this.#signed !== undefined) return
+
     const timeoutBlocks = ports.beacon.spec.slotsPerEpoch
     this.#agreement = new Agreement({
       size: members.length,
@@ -103,6 +106,7 @@ export class TermEnd {
     this.#blocks += 1
     this.#agreement?.nextBlock()
     if (this.#signed !== undefined) return
+
     if (this.#agreement === undefined) {
       const peerIndex = (this.#blocks + self) % this.#peers.length
       this.#send(this.#peers.slice(peerIndex, peerIndex + 1), { kind: 'request' })
@@ -119,6 +123,7 @@ export class TermEnd {
     const count = this.#messageCounts.get(from) ?? 0
     if (count >= MAX_MESSAGES_PER_BLOCK || !this.#peers.includes(from)) return
     this.#messageCounts.set(from, count + 1)
+
     const senderIndex = findMemberIndex(this.term.members, from)
     if (this.#signed !== undefined) {
       if (message.kind === 'reports' || message.kind === 'request')

@@ -61,11 +61,14 @@ class PayService implements TermEvidence {
     const { chain, proofs, contracts, beacon } = this.#ports
     const validator = chain.view().head.pools.get(poolId)?.validatorIndex
     if (validator === undefined) return EMPTY_END_TERM_ARGS
+
     const signed = this.#termEnds.get(poolId)?.signed
     if (signed === undefined) return undefined
+
     const balance = await proofs.proveValidatorBalance(validator, signal)
     if (balance === undefined)
       throw new BeaconError('NOT_FOUND', 'the beacon node has no state that a block proves yet')
+
     // The contract accepts a proof that is up to `maxProofAge` epochs old. The comparison is strict to leave one epoch
     // of margin, because the call may be included only in the next epoch.
     const isFresh =
@@ -83,8 +86,10 @@ class PayService implements TermEvidence {
     const epoch = this.#getCurrentEpoch()
     const { pools } = view.head
     for (const poolId of this.#termEnds.keys()) if (!pools.has(poolId)) this.#termEnds.delete(poolId)
+
     let failure: string | undefined
     const task = { log: this.#ports.log, name: 'agreeing on participation' }
+
     for (const pool of pools.values()) {
       try {
         this.#advance(pool, view)
@@ -93,6 +98,7 @@ class PayService implements TermEvidence {
         logFailure(task.log, task.name, this.#signal)(error)
       }
     }
+
     reportTask(task, failure)
     this.#run('reading the pay of last terms', () => this.#payouts.readLastTerms(view, epoch))
     if (epoch === this.#lastEpoch) return
@@ -115,8 +121,10 @@ class PayService implements TermEvidence {
   #advance(pool: Pool, view: ChainView): void {
     const term = this.#findEndedTerm(pool)
     const termEnd = this.#termEnds.get(pool.id)
+
     if (term !== undefined && termEnd !== undefined && JSON.stringify(termEnd.term) === JSON.stringify(term)) {
       termEnd.onBlock()
+
       const { signed } = termEnd
       if (signed !== undefined && this.#payouts.isWaiting(pool))
         this.#run(
@@ -126,6 +134,7 @@ class PayService implements TermEvidence {
         )
       return
     }
+
     this.#termEnds.delete(pool.id)
     if (term !== undefined) this.#termEnds.set(pool.id, new TermEnd(this.#ports, term))
   }
@@ -138,6 +147,7 @@ class PayService implements TermEvidence {
   #findEndedTerm(pool: Pool): EndedTerm | undefined {
     const { id: poolId, termStart, members, ceremony } = pool
     if (termStart === undefined || !(ceremony?.isRotation || this.#payouts.isWaiting(pool))) return undefined
+
     const next = ceremony?.members ?? []
     return members.includes(this.#ports.self) || next.includes(this.#ports.self)
       ? { poolId, termStart, members, next }
@@ -148,6 +158,7 @@ class PayService implements TermEvidence {
   #isOver({ poolId, termStart }: TermId, view: ChainView): boolean {
     const pool = view.finalized.pools.get(poolId)
     if (pool?.termStart === undefined) return false
+
     // The pool gets no further cluster and this producer is not in its last one, so the producer has no pay to split.
     const wasNeverMember = pool.clusterStage === 'retired' && !pool.members.includes(this.#ports.self)
     return termStart < pool.termStart || wasNeverMember || this.#payouts.isSettled(poolId, view)
@@ -158,6 +169,7 @@ class PayService implements TermEvidence {
     const key = `${name}/${poolId}`
     if (this.#running.has(key)) return
     this.#running.add(key)
+
     const task = { log: this.#ports.log, name, isOptional: true, mayWait: true, signal: this.#signal }
     startTask(task, () => work().finally(() => this.#running.delete(key)))
   }

@@ -64,17 +64,21 @@ export async function backUp(
   const target = join(to, SIGNER_DIR)
   const files = await readdir(target).catch(ignoreNotFound)
   const backupManifest = await readFile(join(target, FILES.manifest)).catch(ignoreNotFound)
+
   // Refuse a target that is a live data directory, or a backup with another database id. Keys that were recreated from
   // the recovery phrase have a new id and no shares, and must not overwrite the backup that has the shares.
   if (files?.includes(FILES.database) || (backupManifest !== undefined && !backupManifest.includes(keys.databaseId))) {
     const message = `${target} holds a live data directory or the backup of other keys: choose another directory`
     throw new KeyFileError('KEYS_EXIST', message, { target })
   }
+
   const sharesDir = join(target, FILES.shares)
   await createDirectory(sharesDir)
   for (const [path, content] of keys.contents) await writeIfChanged(join(to, path), content)
+
   const network = readKeysNetwork(from)
   if (network !== undefined) await writeIfChanged(join(target, FILES.network), Buffer.from(formatKeysNetwork(network)))
+
   const verification = readVerification(source, keys.operatorAddress)
   if (verification !== undefined)
     await writeIfChanged(join(target, FILES.verification), Buffer.from(formatVerification(verification)))
@@ -88,6 +92,7 @@ export async function backUp(
   for (const name of listed.filter((name) => SHARE_FILE_PATTERN.test(`${name}.json`) && !names.includes(name)))
     await eraseShare(sharesDir, name)
   await writeIfChanged(listPath, Buffer.from(names.join('\n')))
+
   for (const { name, description, keystore } of shares) {
     // A retry of a ceremony creates a different share with the same name. Erase the old share first, so that a crash
     // cannot leave the old description next to the new keystore.
@@ -95,6 +100,7 @@ export async function backUp(
       await eraseShare(sharesDir, name)
       await writeIfChanged(join(sharesDir, `${name}.keystore.json`), keystore)
     }
+
     await writeIfChanged(join(sharesDir, `${name}.json`), description)
   }
 }
@@ -109,6 +115,7 @@ const hasContent = async (path: string, content: Buffer): Promise<boolean> =>
 /** Opens a file or a directory, lets `write` change it, and fsyncs it. */
 async function withSync(path: string, flags: string, write?: (file: FileHandle) => Promise<unknown>): Promise<void> {
   const file = await open(path, flags, 0o600)
+
   try {
     await write?.(file)
     await file.sync()
@@ -128,6 +135,7 @@ async function createDirectory(path: string): Promise<void> {
 /** Atomically replaces a file's content, unless it is equal already. */
 async function writeIfChanged(targetPath: string, content: Buffer): Promise<void> {
   if (await hasContent(targetPath, content)) return
+
   const path = (await realpath(targetPath).catch(ignoreNotFound)) ?? targetPath
   await withSync(`${path}.tmp`, 'w', (file) => file.writeFile(content))
   await rename(`${path}.tmp`, path)
@@ -137,6 +145,7 @@ async function writeIfChanged(targetPath: string, content: Buffer): Promise<void
 async function eraseShare(directory: string, name: string): Promise<void> {
   await rm(join(directory, `${name}.json`), { force: true })
   await withSync(directory, 'r')
+
   for (const path of ['', '.tmp'].map((suffix) => join(directory, `${name}.keystore.json${suffix}`))) {
     await withSync(path, 'r+', async (file) => file.write(randomBytes((await file.stat()).size))).catch(ignoreNotFound)
     await rm(path, { force: true })
@@ -173,26 +182,33 @@ export async function restoreBackup({ from, to }: Directories): Promise<void> {
     readManifest(target).operatorAddress === manifest.operatorAddress &&
     // A directory that has lost only its records has the only copy of its newest shares.
     listShares(to).every((name) => names.includes(name))
+
   if (existsSync(target) && !isReplaceable()) {
     const message = `there are keys in ${target}, perhaps newer than the backup: leave --from out to go on with them, or choose another directory`
     throw new KeyFileError('KEYS_EXIST', message, { target })
   }
+
   for (const leftover of [unfinished, replaced]) shredKeys(leftover)
   createPrivateDirectory(join(unfinished, FILES.shares))
+
   for (const name of [FILES.manifest, FILES.operatorKey, FILES.signingKey]) {
     await writeDurably(join(unfinished, name), readFileWithPath(join(source, name)))
   }
+
   if (network !== undefined) await writeDurably(join(unfinished, FILES.network), formatKeysNetwork(network))
+
   // `init --recover` may have written a record that the backup lacks.
   const verification = [target, source]
     .map((dir) => readVerification(dir, manifest.operatorAddress))
     .find((found) => found !== undefined && isSameDeployment(found, network ?? found))
   if (verification !== undefined)
     await writeDurably(join(unfinished, FILES.verification), formatVerification(verification))
+
   for (const { name, description, keystore } of shares) {
     await writeDurably(join(unfinished, FILES.shares, `${name}.keystore.json`), keystore)
     await writeDurably(join(unfinished, FILES.shares, `${name}.json`), description)
   }
+
   await writeDurably(join(unfinished, BACKED_UP_LIST), names.join('\n'))
   await writeDurably(join(to, PEER_IDENTITY), readFileWithPath(join(from, PEER_IDENTITY)))
   if (existsSync(target)) renameSync(target, replaced)

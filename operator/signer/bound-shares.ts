@@ -22,6 +22,7 @@ import type { ValidatorKeys } from './protection/validator-keys.ts'
 function addTweak({ secret }: Share, tweak: bigint): NativeSecretKey {
   const untweaked = secret.toBytes()
   const tweaked = scalarToBytes(computeBoundShare(scalarFromBytes(untweaked), tweak))
+
   try {
     return blst.SecretKey.fromBytes(tweaked)
   } finally {
@@ -35,15 +36,18 @@ function addTweak({ secret }: Share, tweak: bigint): NativeSecretKey {
  */
 export function createBoundSecretCache(terms: Pick<ShareTerms, 'getTweak'>, keys: Pick<ValidatorKeys, 'bind'>) {
   const cache = new WeakMap<Share, { readonly tweak: Hex; readonly secret: NativeSecretKey }>()
+
   return (share: Share): NativeSecretKey | undefined => {
     const tweak = terms.getTweak(share)
     if (tweak === undefined) return undefined
+
     // A reorganization can give the pool another tweak, until its deposit is final.
     if (cache.get(share)?.tweak !== tweak) {
       const { groupKey } = share.info
       keys.bind(groupKey, g1ToCompressed(computeBoundKey(g1FromCompressed(groupKey), BigInt(tweak))))
       cache.set(share, { tweak, secret: addTweak(share, BigInt(tweak)) })
     }
+
     return cache.get(share)?.secret
   }
 }
@@ -60,12 +64,14 @@ export function createDepositSigner(shares: Pick<ShareStore, 'get'>, terms: Depo
       const { poolId, drawId } = request
       const share = shares.get(poolId, drawId)
       const domain = terms.getTerms()?.domain
+
       if (share === undefined || domain === undefined || !terms.awaitsDeposit(share)) {
         throw new DepositError(
           'NOT_WAITING',
           `draw ${drawId} of pool ${poolId} has no final key that waits for its deposit, or this signer has no share of it`,
         )
       }
+
       const { tweak, signingRoot } = computeBoundDeposit(domain, share.info.groupKey, request)
       return signDutyWith(addTweak(share, tweak), signingRoot)
     },

@@ -35,6 +35,7 @@ const sync = promisify(fsync)
 /** Like `syncDirectory`, without blocking the main thread. */
 async function syncDirectoryAsync(path: string): Promise<void> {
   const descriptor = openSync(path, 'r')
+
   try {
     await sync(descriptor)
   } finally {
@@ -45,6 +46,7 @@ async function syncDirectoryAsync(path: string): Promise<void> {
 /** Fsyncs a directory, which makes created, renamed and removed files durable. */
 export function syncDirectory(path: string): void {
   const descriptor = openSync(path, 'r')
+
   try {
     fsyncSync(descriptor)
   } finally {
@@ -68,6 +70,7 @@ export function createPrivateDirectory(path: string): void {
   } catch (cause) {
     if (getErrorCode(cause) === 'EEXIST' && statSync(path).isDirectory()) return
     if (getErrorCode(cause) !== 'ENOENT' || path === '') throw cause
+
     if (existsSync(dirname(path))) {
       throw new KeyFileError(
         'NO_DATA_DIR',
@@ -76,9 +79,11 @@ export function createPrivateDirectory(path: string): void {
         { cause },
       )
     }
+
     createPrivateDirectory(dirname(path))
     createPrivateDirectory(path)
   }
+
   syncDirectory(dirname(path))
 }
 
@@ -90,12 +95,14 @@ export function createPrivateDirectory(path: string): void {
 export function closeToOthers(path: string): boolean {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0
   if ((mode & (WRITABLE_BY_ALL | WRITABLE_BY_GROUP)) === 0 || (mode & STICKY) !== 0) return false
+
   try {
     chmodSync(path, OWNER_ONLY_DIRECTORY)
     return true
   } catch (cause) {
     // A container may get its volume through a group, without owning it.
     if ((mode & WRITABLE_BY_ALL) === 0) return false
+
     const message = `every user can change ${path}: give it to this user with chown, and run "chmod 700" on it`
     throw new KeyFileError('NO_DATA_DIR', message, { path }, { cause })
   }
@@ -106,12 +113,14 @@ export async function writeDurably(target: string, content: Uint8Array | string)
   const path = resolveSymlink(target)
   const temporary = `${path}.${randomBytes(6).toString('hex')}${TEMP_SUFFIX}`
   const descriptor = openSync(temporary, 'wx', OWNER_ONLY_FILE)
+
   try {
     writeAll(descriptor, typeof content === 'string' ? Buffer.from(content, 'utf8') : content)
     await sync(descriptor)
   } finally {
     closeSync(descriptor)
   }
+
   renameSync(temporary, path)
   await syncDirectoryAsync(dirname(path))
 }
@@ -136,12 +145,14 @@ export function readIfPresent(path: string): Buffer | undefined {
 /** Overwrites a file with random bytes, and returns its open descriptor. Undefined if there is no such file. */
 function overwrite(path: string): number | undefined {
   let descriptor: number
+
   try {
     descriptor = openSync(path, 'r+')
   } catch (error) {
     if (isNotFound(error)) return undefined
     throw error
   }
+
   try {
     writeAll(descriptor, randomBytes(fstatSync(descriptor).size))
     return descriptor
@@ -158,12 +169,14 @@ function overwrite(path: string): number | undefined {
 export function shred(path: string): void {
   const descriptor = overwrite(path)
   if (descriptor === undefined) return
+
   try {
     fsyncSync(descriptor)
     ftruncateSync(descriptor)
   } finally {
     closeSync(descriptor)
   }
+
   unlinkSync(path)
   syncDirectory(dirname(path))
 }
@@ -177,12 +190,14 @@ export function shredUnfinished(directory: string): void {
 export async function shredAsync(path: string): Promise<void> {
   const descriptor = overwrite(path)
   if (descriptor === undefined) return
+
   try {
     await sync(descriptor)
     ftruncateSync(descriptor)
   } finally {
     closeSync(descriptor)
   }
+
   unlinkSync(path)
   await syncDirectoryAsync(dirname(path))
 }

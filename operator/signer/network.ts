@@ -64,6 +64,7 @@ const getPath = (producerDir: string): string => join(producerDir, SIGNER_DIR, F
 export function readKeysNetwork(producerDir: string): KeysNetwork | undefined {
   const path = getPath(producerDir)
   const content = readIfPresent(path)
+
   try {
     return content && networkFile(JSON.parse(content.toString('utf8')), 'the file')
   } catch (cause) {
@@ -84,6 +85,7 @@ export function assertNetworkMatches(
 ): void {
   for (const field of Object.keys(FIELD_NAMES) as (keyof KeysNetwork)[]) {
     if (!(field in found) || found[field] === network[field]) continue
+
     const message = `the keys in ${dir} belong to the ${FIELD_NAMES[field]} ${network[field]}, not ${found[field]}: check ${flags}. Another network needs new keys, in another --data-dir`
     throw new ChainError('OTHER_CHAIN', message, { field })
   }
@@ -100,12 +102,14 @@ export function checkKeysNetwork(
   flags: string,
 ): KeysNetwork | undefined {
   let known: KeysNetwork | undefined
+
   for (const dir of producerDirs) {
     const network = readKeysNetwork(dir)
     if (network === undefined) continue
     assertNetworkMatches({ dir, network }, { ...known, ...found }, flags)
     known = network
   }
+
   return known
 }
 
@@ -115,6 +119,7 @@ export function checkKeysNetwork(
  */
 export async function bindKeysToNetwork(producerDirs: readonly string[], network: KeysNetwork): Promise<void> {
   checkKeysNetwork(producerDirs, network, '--rpc-url and --registry')
+
   for (const dir of producerDirs) {
     if (readKeysNetwork(dir) === undefined) await writeDurably(getPath(dir), formatKeysNetwork(network))
   }

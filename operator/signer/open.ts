@@ -126,21 +126,26 @@ export async function createSigner(options: {
       `${directory} holds keys already: choose another data directory for new keys`,
       { directory },
     )
+
   const unfinished = `${directory}.${randomBytes(6).toString('hex')}.tmp`
   createPrivateDirectory(unfinished)
+
   try {
     const privateKey = secrets?.operatorKey ?? randomOperatorKey()
     const operatorAddress = privateKeyToAddress(privateKey)
     await writeDurably(join(unfinished, FILES.operatorKey), encryptWallet({ privateKey, password, cost }))
     privateKey.fill(0)
+
     const secret = secrets?.signingKey ?? blst.SecretKey.fromKeygen(randomBytes(32))
     const signingKey = createSigningKey(secret).publicKey
     const path = join(unfinished, FILES.signingKey)
     const derived = await deriveKey(password, cost)
     await writeKeystore({ path, secret, password: derived, description: 'Open Pools signing key' })
     derived.key.fill(0)
+
     const databaseId = randomBytes(16).toString('hex')
     if (options.wasUsed !== true) createDatabase(join(unfinished, FILES.database), databaseId)
+
     const manifest = { version: 1, databaseId, operatorAddress, signingKey, ...(secrets && { fromPhrase: true }) }
     await writeDurably(join(unfinished, FILES.manifest), `${JSON.stringify(manifest, null, 2)}\n`)
     renameSync(unfinished, directory)
@@ -162,6 +167,7 @@ export function readManifest(directory: string): Infer<typeof manifestFile> {
     throw new KeyFileError('NO_KEYS', `there are no keys in ${directory}: make them with "openpools init"`, {
       directory,
     })
+
   try {
     return manifestFile(JSON.parse(manifestText), 'the manifest')
   } catch (cause) {
@@ -198,12 +204,14 @@ function decryptOperatorKey(signerDir: string, password: string, operatorAddress
     path: walletPath,
   })
   assertPrivateKey(privateKey)
+
   // The checksum of a key file leaves out its IV. With a damaged IV the file gives another key.
   if (privateKeyToAddress(privateKey) !== operatorAddress) {
     throw new KeyFileError('BAD_FILE', `${walletPath} does not hold the key of ${operatorAddress}: put a backup back`, {
       path: walletPath,
     })
   }
+
   return privateKey
 }
 
@@ -251,6 +259,7 @@ export async function openSigner(options: {
   readonly isOwn?: (account: Address) => boolean
 }): Promise<Signer> {
   assertNativeBls()
+
   const {
     password,
     boot = readBootId(),
@@ -261,6 +270,7 @@ export async function openSigner(options: {
   const signerDir = join(options.dataDir, SIGNER_DIR)
   const { databaseId, operatorAddress } = readManifest(signerDir)
   const database = openDatabase(join(signerDir, FILES.database), databaseId)
+
   try {
     const privateKey = decryptOperatorKey(signerDir, password, operatorAddress)
     const { signingKey, derivedKey, storageKey } = await openSigningKey(join(signerDir, FILES.signingKey), password)
@@ -278,12 +288,15 @@ export async function openSigner(options: {
     const reservations = openReservations(database, boot)
     const protection = createSlashingProtection(database, reservations)
     const validatorKeys = createValidatorKeys(database, protection)
+
     const raiseWatermarks = (): void => {
       for (const { info } of shareStore.list()) protection.raiseWatermark(info.groupKey, reservations.lost)
     }
+
     // Records up to `reservations.lost` may be missing, after a reboot or a restore. Raise each key's low watermark to
     // that bound, so that nothing within it is signed again. Its slot is −1 if nothing was ever lost.
     if (reservations.lost.slot >= 0) database.record(raiseWatermarks)
+
     const clockJumps = watchClockJumps()
     const terms = createShareTerms({
       shares: shareStore,
@@ -308,15 +321,18 @@ export async function openSigner(options: {
     // Without a chain the signer only serves a CLI command of its own user, whose slots need no check.
     const checkScope = (scope: SigningScope): void => chain && assertNotInFuture(scope, chainTracker.getState())
     const consumeRecordBudget = createRecordRateLimit()
+
     const sign: typeof shares.sign = (duty) => {
       if (duty.message.type === 'attestation' || duty.message.type === 'block') consumeRecordBudget()
       return shares.sign(duty)
     }
+
     const signOnce: GatedKey['signOnce'] = (key, digest, body) => {
       if (key.slot !== undefined) checkScope({ slot: key.slot })
       consumeRecordBudget(body)
       return operatorKey.signOnce(key, digest, body)
     }
+
     return {
       operatorKey: {
         ...createTypedOperatorKey(
@@ -368,6 +384,7 @@ export async function openSigner(options: {
       },
       resume(current, expected) {
         checkScope(current)
+
         // The records are trusted only if they were in use until just now, and if peers remember no later heartbeat
         // than the records do. Otherwise they may be an old copy, and everything up to `current` is assumed to be
         // signed.
@@ -377,12 +394,14 @@ export async function openSigner(options: {
           reservations.heartbeat >= expected.heartbeat
         // A newly created database also fails that test, but the caller should not report it as a possible rollback.
         const isFirstStart = reservations.isUnused() && expected.heartbeat < 0
+
         if (!isRecent) {
           database.record(() => {
             reservations.markLost(current)
             raiseWatermarks()
           })
         }
+
         clockJumps.accept()
         return !isRecent && !isFirstStart
       },

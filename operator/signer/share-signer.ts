@@ -41,6 +41,7 @@ function checkNotInFuture(message: DutyMessage, epoch: number, view: KnownTerms)
 /** Refuses proposer preferences that would make builders pay anybody but the stakers. */
 function checkFeeRecipient(message: DutyMessage, view: KnownTerms): Refusal | undefined {
   if (message.type !== 'preferences') return undefined
+
   const { feeRecipient } = message.preferences
   if (feeRecipient.toLowerCase() === view.feeRecipient) return undefined
   return { rule: 'PAYS_OTHERS', reason: `expected the fee recipient ${view.feeRecipient}, got ${feeRecipient}` }
@@ -71,6 +72,7 @@ export function createShareSigner({
     rule: 'UNKNOWN_POOL',
     reason: `this node holds no share of pool ${poolId} of draw ${drawId}`,
   })
+
   /** Applies all rules except those that need the slashing protection records. Returns the secret to sign with, or a refusal. */
   const admit = ({ poolId, drawId, message, fork }: DutyToSign): Allowed | Refusal => {
     // Computing the root also validates each field, so the values that are checked below are those that get signed.
@@ -82,6 +84,7 @@ export function createShareSigner({
         rule: 'CLOCK_JUMPED',
         reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile',
       }
+
     // Get the secret before the records are checked. `getSecret` calls `ValidatorKeys.bind`, which moves records that
     // were imported under the validator's key to the group key, where the checks find them.
     const secret = getSecret(share)
@@ -93,13 +96,17 @@ export function createShareSigner({
       terms.findRefusal(share, epoch)
     if (refusal !== undefined) return refusal
     if (secret === undefined) return { rule: 'NOT_DEPOSITED', reason: `pool ${poolId} has not deposited` }
+
     const allowed = { secret, signingRoot }
     const signed = { publicKey: share.info.groupKey, signingRoot }
+
     if (message.type === 'block') {
       const block = { ...signed, slot: message.header.slot }
       return { ...allowed, check: () => protection.checkBlock(block), record: () => protection.recordBlock(block) }
     }
+
     if (message.type !== 'attestation') return allowed
+
     const vote = { ...signed, sourceEpoch: message.data.source.epoch, targetEpoch: message.data.target.epoch }
     const records = { check: () => protection.checkAttestation(vote), record: () => protection.recordAttestation(vote) }
     return checkAcrossClusters(vote, terms.getTakeoverEpoch(share)) ?? { ...allowed, ...records }

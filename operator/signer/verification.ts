@@ -45,6 +45,7 @@ export function readVerification(signerDir: string, operator: Address): SignedRe
   try {
     const content = readIfPresent(join(signerDir, VERIFICATION_FILE))
     if (content === undefined) return undefined
+
     const found = recordFile(JSON.parse(content.toString('utf8')), 'the file')
     return verifyEcdsa({ digest: computeDigest(found), signature: found.signature, address: operator })
       ? found

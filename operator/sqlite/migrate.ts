@@ -14,11 +14,13 @@ export type Migrations = {
 export function migrate(database: DatabaseSync, { first, steps }: Migrations): boolean {
   const version = getSchemaVersion(database)
   if (version < first || version > first + steps.length) return false
+
   try {
     for (const [index, step] of steps.entries()) {
       if (first + index >= version)
         database.exec(`BEGIN IMMEDIATE; ${step}; PRAGMA user_version = ${first + index + 1}; COMMIT`)
     }
+
     return true
   } catch (error) {
     // After some errors, such as a full disk, SQLite has already rolled back.

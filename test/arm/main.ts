@@ -46,6 +46,7 @@ const report = (event: string): void => console.log(`${Math.round(process.uptime
 function buildArchive(): string {
   const flags = ['--platform', 'linux-arm64', '--to', cluster.folder]
   execFileSync(process.execPath, ['tools/release.ts', ...flags], { stdio: 'inherit' })
+
   const { version } = JSON.parse(readFileSync('package.json', 'utf8'))
   return join(cluster.folder, `open-pools-${version}-linux-arm64.tar.gz`)
 }
@@ -83,8 +84,10 @@ async function runCluster(launcher: string): Promise<void> {
 }
 
 for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => cluster.end(new Error('interrupted')))
+
 try {
   report(`logs are in ${cluster.folder}`)
+
   const launcher = unpack(archive ?? buildArchive())
   setTimeout(() => cluster.end(new Error(`not done after ${MAX_SLOTS} slots`)), MAX_SLOTS * slotSeconds * 1_000).unref()
   await runCluster(launcher)
@@ -93,4 +96,5 @@ try {
   console.error(`test:arm: ${getErrorMessage(cluster.signal.reason ?? error)}`)
   process.exitCode = 1
 }
+
 await cluster.stop({ keep: process.exitCode === 1 })

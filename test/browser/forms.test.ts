@@ -47,11 +47,13 @@ describe('the page', {
   const createTab = async (staked = 0n, options: TabOptions = {}) => {
     const user = await chain.createUser(10n * ETH)
     if (staked > 0n) await (await chain.stakingPool.connect(user).deposit({ value: staked })).wait()
+
     const tab = await visit.tab({ user, ...options })
     pages.push(tab.page)
     await tab.page.setViewportSize(LAPTOP)
     return { ...tab, user }
   }
+
   const openConnected = async (screen: string, staked = 0n) => {
     const tab = await createTab(staked)
     await tab.to(screen)
@@ -59,23 +61,28 @@ describe('the page', {
     await tab.waitForText('You have')
     return tab
   }
+
   const getWrapper = (user: BaseWallet) => WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, user)
+
   const assertOnFirstScreen = async (locator: Locator) => {
     const box = await locator.boundingBox()
     const { height } = locator.page().viewportSize() ?? LAPTOP
     assert.ok(box !== null && box.y >= 0 && box.y + box.height <= height, `${locator}: ${JSON.stringify(box)}`)
   }
+
   const getPreviewRows = (page: Page) => page.locator('.preview dt:visible').allTextContents()
 
   describe('on a laptop', () => {
     it('shows the form, what is different, and one APR of 7 days without scrolling', async () => {
       const tab = await createTab()
       await tab.to('stake')
+
       const history = await getPriceHistory(
         await getLatestView(await openNetwork(chain.provider, chain.addresses.registry)),
       )
       const apr = formatPercent(computeNetRate(history, 7)?.yearly ?? 0)
       await assertOnFirstScreen(tab.page.getByText(`APR${apr}last 7 days, after fees`))
+
       for (const text of [
         'Liquid staking on distributed validators',
         /^Earn .*\. Withdrawals can take months/,
@@ -85,6 +92,7 @@ describe('the page', {
       ]) {
         await assertOnFirstScreen(tab.page.getByText(text))
       }
+
       await assertOnFirstScreen(tab.button('Connect a wallet'))
       assert.equal(await tab.page.getByText(/last \d+ days/).count(), 1)
     })
@@ -99,9 +107,11 @@ describe('the page', {
         await tab.page.getByLabel('Amount').fill('1')
         await tab.waitForText('Network fee')
         assert.deepEqual(await getPreviewRows(tab.page), rows)
+
         await assertOnFirstScreen(tab.button(button))
         await tab.page.getByText('Details').click()
         assert.ok((await getPreviewRows(tab.page)).length > rows.length)
+
         await assertPageReadable(tab.page, screen)
       })
     }
@@ -117,11 +127,13 @@ describe('the page', {
   it('shows the chain, the APR and the amount field on a phone’s first screen, to a newcomer and a staker', async () => {
     const tab = await createTab(3n * ETH, { isPhone: true })
     await tab.page.setViewportSize(PHONE)
+
     const check = async () => {
       await assertOnFirstScreen(tab.page.getByText('Local test chain'))
       await assertOnFirstScreen(tab.page.getByText(/^APR\d.*after fees$/))
       await assertOnFirstScreen(tab.page.locator('.field'))
     }
+
     await createPaidRequest(tab.user)
     await tab.to('stake')
     await check()
@@ -144,13 +156,16 @@ describe('the page', {
       await tab.to(screen)
       await tab.connect()
       await tab.waitForText('You have')
+
       const enterAmount = async () => {
         await tab.page.getByLabel('Amount').fill('1.5')
         await tab.waitForText('Network fee')
         await assertOnFirstScreen(tab.button(button))
+
         const [field, box] = [await tab.page.locator('.field').boundingBox(), await tab.button(button).boundingBox()]
         assert.ok(field !== null && box !== null && field.y >= 0 && field.y + field.height <= box.y)
       }
+
       await enterAmount()
       await tab.button(button).click()
       await tab.page.locator('footer').scrollIntoViewIfNeeded()
@@ -166,7 +181,9 @@ describe('the page', {
     await createPaidRequest(tab.user)
     await tab.to('stake')
     await tab.connect()
+
     const notice = tab.page.getByText('0.4997 ETH can be claimed.')
+
     for (const screen of [
       'wrap',
       'rewards',
@@ -181,6 +198,7 @@ describe('the page', {
       await tab.page.evaluate(`location.hash = '${screen}'`)
       await assertOnFirstScreen(notice)
     }
+
     await assertPageReadable(tab.page, 'the notice')
     await tab.page.getByRole('link', { name: 'Go to claim' }).click()
     await tab.button('Claim 0.4997 ETH').click()
@@ -193,7 +211,9 @@ describe('the page', {
   it('submits each amount field with Enter, but only an amount that its button would send', async () => {
     const tab = await openConnected('stake', 3n * ETH)
     await chain.giveCdt(tab.user.address, 5n * ETH)
+
     const field = tab.page.getByLabel('Amount')
+
     for (const [screen, unit, button, done] of [
       ['stake', 'ETH', 'Stake 1 ETH', 'Done. 1 ETH is staked'],
       ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH are now wbETH.'],
@@ -202,15 +222,19 @@ describe('the page', {
     ] as const) {
       await tab.to(screen)
       await tab.waitForText(new RegExp(`^You have [\\d.]+ ${unit}$`))
+
       const requestCount = tab.wallet.transactionRequests
+
       for (const invalid of ['', '1,000', '50']) {
         await field.fill(invalid)
         await field.press('Enter')
         assert.equal(await field.inputValue(), invalid)
       }
+
       await field.fill('1')
       await tab.button(button).click({ trial: true })
       assert.equal(tab.wallet.transactionRequests, requestCount)
+
       await field.press('Enter')
       await tab.waitForText(done)
     }
@@ -229,15 +253,19 @@ describe('the page', {
     it('lead to guides that are served with the page, and whose own links all resolve', async () => {
       const tab = await createTab()
       await tab.to('stake')
+
       const opened = tab.page.context().waitForEvent('page')
       await tab.page.getByRole('link', { name: 'Read the stakers’ guide' }).click()
+
       const guide = await opened
       await guide.locator('main h1').waitFor()
       await assertPageReadable(guide, 'the stakers’ guide')
 
       const paths = visit.files.map(({ name }) => `/${name}`)
+
       for (const { name, content } of visit.files.filter(({ name }) => name.startsWith('docs/'))) {
         assert.doesNotMatch(content, /<script/, name)
+
         for (const [, href = ''] of content.matchAll(/ href="([^"]*)"/g)) {
           const { pathname, host } = new URL(href, `http://page/${name}`)
           assert.ok(host !== 'page' || pathname === '/' || paths.includes(pathname), `${name} links to ${href}`)
@@ -250,9 +278,11 @@ describe('the page', {
       await tab.to('stake')
       await tab.page.getByRole('link', { name: 'Contracts' }).click()
       await tab.page.getByRole('row', { name: `StakingPool ${chain.addresses.stakingPool}` }).waitFor()
+
       const source = visit.files.find(({ name }) => name === 'docs/source.html')?.content ?? ''
       const links = await tab.page.locator('.contracts a').all()
       assert.equal(links.length, Object.keys(chain.addresses).length)
+
       for (const link of links) {
         const name = await link.textContent()
         assert.equal(await link.getAttribute('href'), `docs/source.html#${name}`)
@@ -277,14 +307,17 @@ describe('the page', {
   describe('wrapping', () => {
     it('takes one permit and one transaction, and gives what the preview shows', async () => {
       const tab = await openConnected('wrap', 3n * ETH)
+
       // The second permit needs the next nonce.
       for (const [index, amount] of ['1', '0.5'].entries()) {
         const before = await getWrapper(tab.user).balanceOf(tab.user)
         await tab.page.getByLabel('Amount').fill(amount)
+
         const preview = await tab.page.getByText(/^about .* wbETH$/).textContent()
         await tab.button(`Wrap ${amount} bETH`).click()
         await tab.waitForText(`Done. ${amount} bETH are now wbETH.`)
         assert.deepEqual([tab.wallet.signatures, tab.wallet.transactionRequests], [index + 1, index + 1])
+
         const received = (await getWrapper(tab.user).balanceOf(tab.user)) - before
         // The price moves a little until the transaction's block.
         const difference = received - parseEther(preview?.split(' ')[1] ?? '')
@@ -347,11 +380,13 @@ describe('the page', {
     const request = await queue.requestWithdrawal(ETH)
     await chain.wait({ seconds: DAY })
     await chain.earn(ETH / 1_000n)
+
     const requestId = await pool.lastRequestId()
     const { claimable } = await queue.request(requestId)
     const claim = await queue.claimWithdrawals([requestId], user)
 
     await tab.to(`rewards/${user.address}`)
+
     const rows = await downloadTaxFile(tab.page)
     const transactions = rows.filter(({ type }) => type !== 'reward')
     assert.deepEqual(
@@ -377,6 +412,7 @@ describe('the page', {
       ],
     )
     assert.equal(transactions.at(-1)?.claimed, claimable)
+
     const shares = (await pool.sharesOf(user)) + (await getWrapper(user).balanceOf(user))
     assert.equal(
       rows.reduce((sum, { stakeChange }) => sum + stakeChange, 0n),
@@ -388,6 +424,7 @@ describe('the page', {
     it('explains each standard error of a transaction, and can send afterwards', async () => {
       const tab = await openConnected('stake')
       await tab.page.getByLabel('Amount').fill('1')
+
       for (const [error, text] of [
         [{ code: 4001 }, 'You declined in your wallet.'],
         [{ code: 4100 }, 'has not authorized this page'],
@@ -404,6 +441,7 @@ describe('the page', {
         await tab.waitForText(text)
         await tab.button('Dismiss').click()
       }
+
       delete tab.wallet.errors.eth_sendTransaction
       await tab.button('Stake 1 ETH').click()
       await tab.waitForText('Done. 1 ETH is staked')
@@ -417,6 +455,7 @@ describe('the page', {
       await tab.connect()
       await tab.button('Switch to').click()
       await tab.button(/^Stake$/).waitFor()
+
       const [added] = tab.wallet.addedChains
       assert.deepEqual([added?.chainId, added?.rpcUrls], [toQuantity(chain.chainId), [chain.rpcUrl]])
     })
@@ -426,6 +465,7 @@ describe('the page', {
       tab.wallet.chainId = OTHER_CHAIN
       await tab.to('stake')
       await tab.connect()
+
       for (const [error, text] of [
         [{ code: 4902, message: 'Unrecognized chain ID' }, 'Add a network with chain ID 31337'],
         [UNSUPPORTED, 'Select chain 31337 in the wallet.'],
@@ -434,6 +474,7 @@ describe('the page', {
         await tab.button('Switch to').click()
         await tab.waitForText(text)
       }
+
       assert.deepEqual(tab.wallet.addedChains, [])
     })
 

@@ -56,6 +56,7 @@ describe('the page on a web host', {
       host.close()
       rmSync(dir, { recursive: true })
     })
+
     const network = ['--rpc-url', `${chain.rpcUrl}/${API_KEY}`, '--registry', chain.addresses.registry]
     const { stderr } = await openpools(['page', ...network, '--write', join(dir, 'stake'), ...flags])
     const written = globSync('**/*.*', { cwd: dir }).map((name) => readFileSync(join(dir, name), 'utf8'))
@@ -66,6 +67,7 @@ describe('the page on a web host', {
   it('shows the APR, the total and the reserves without a wallet, from the node of --public-rpc-url', async (t) => {
     const node = await servePublicNode(chain.rpcUrl)
     t.after(node.close)
+
     const { url } = await writeAndHost(t, ['--public-rpc-url', node.url])
     const page = await newPage(visit.browser)
     t.after(() => page.close())
@@ -74,6 +76,7 @@ describe('the page on a web host', {
     await page.getByText(/^Total staked\d/).waitFor()
     await page.getByRole('link', { name: 'Reserves' }).click()
     await page.getByText('It adds up, to the wei.').waitFor()
+
     // The content security policy allows no other node.
     const other = JSON.stringify(chain.rpcUrl)
     assert.equal(
@@ -91,11 +94,13 @@ describe('the page on a web host', {
     const { dir, requests, url } = await writeAndHost(t, [])
     const page = await newPage(visit.browser)
     t.after(() => page.close())
+
     const wallet = await installWallet(page, user, toQuantity(chain.chainId))
     // Some people forbid all pages to store anything.
     await page.addInitScript(
       "Object.defineProperty(window, 'localStorage', { get: () => { throw new DOMException('denied') } })",
     )
+
     const button = (name: string) => page.getByRole('button', { name }).first()
     await page.goto(`${url}/stake/#network`)
     await button('Connect a wallet').click()
@@ -109,6 +114,7 @@ describe('the page on a web host', {
       requests.every((path) => /^\/stake\/[\w./-]*$/.test(path) && !path.endsWith('/rpc')),
       requests.join(),
     )
+
     // The wallet disappears.
     wallet.isLocked = true
     await page.evaluate("dispatchEvent(new Event('test:accountsChanged'))")
@@ -124,12 +130,14 @@ describe('the page on a web host', {
       tab.wallet.chainId = OTHER_CHAIN
       await tab.to('stake')
       if (isConnected) await tab.connect()
+
       for (const { name, route } of ROUTES) {
         await tab.to(route)
         await tab.waitForText(NEEDS_WALLET)
         await tab.button(isConnected ? 'Switch to' : 'Connect a wallet').waitFor()
         assert.equal(await tab.page.title(), `${SCREEN_TITLES[name]} · Open Pools`)
       }
+
       await assertPageReadable(tab.page, 'a screen that needs a wallet')
     })
   }
@@ -139,6 +147,7 @@ describe('the page on a web host', {
       const staker = await chain.createUser(10n * ETH)
       const tab = await openTab(t, { user: staker })
       await misdirect(tab.page, { real: chain.addresses.stakingPool, other: `0x${'ba'.repeat(20)}` })
+
       const bodies: string[] = []
       tab.page.on('request', (request) => bodies.push(request.postData() ?? ''))
       if (isOnOtherChain) tab.wallet.chainId = OTHER_CHAIN
@@ -150,6 +159,7 @@ describe('the page on a web host', {
       await tab.button('Stake 1 ETH').click()
       await tab.waitForText('Done. 1 ETH is staked')
       assert.ok((await chain.stakingPool.balanceOf(staker)) > ETH - 10n)
+
       const account = staker.address.slice(2).toLowerCase()
       assert.ok(!bodies.some((body) => body.toLowerCase().includes(account)))
     })
@@ -162,6 +172,7 @@ describe('the page on a web host', {
 
     await tab.waitForText('Is this deployment genuine?')
     assert.equal(await tab.button('Check it').count(), 0)
+
     await tab.button('Connect a wallet').waitFor()
   })
 
@@ -175,6 +186,7 @@ describe('the page on a web host', {
     await tab.page.getByLabel('Amount').fill('1')
     await tab.button('Stake 1 ETH').click()
     await tab.waitForText('Waiting for Ethereum')
+
     const bodies: string[] = []
     tab.page.on('request', (request) => bodies.push(request.postData() ?? ''))
     tab.wallet.isLocked = true
@@ -192,15 +204,18 @@ describe('the page on a web host', {
     const owner = await chain.createUser(ETH)
     await chain.producers.connect(await chain.as((await chain.producers.producer(2)).owner)).proposeOwner(2, owner)
     await chain.producers.connect(owner).acceptOwner(2)
+
     const tab = await openTab(t, { user: owner })
     const views = getInterface('views')
     const counts: number[] = []
+
     tab.wallet.nodeError = (method, [call]) => {
       const { to, data } = Object(call)
       const parsed = to?.toLowerCase() === chain.addresses.views.toLowerCase() ? views.parseTransaction({ data }) : null
       if (parsed?.name === 'producers') counts.push(parsed.args[0].length)
       return method === 'eth_getLogs' ? { code: 4444, message: 'pruned history unavailable' } : undefined
     }
+
     await tab.to('producer')
     await tab.connect()
     await tab.page.getByRole('heading', { name: /^Producer 2 / }).waitFor()

@@ -84,6 +84,7 @@ async function startLargeNetwork() {
   const target = { connection, addresses: network.addresses }
   const producers = listIds(1, PRODUCERS).map((id) => ({ id, operator: getOperator(id), peerAddress: '' }))
   await plantProducers(target, producers, PRODUCERS)
+
   const pools = listIds(2, POOLS).map((id) => {
     const first = (((id - 1) * CLUSTER_SIZE) % PRODUCERS) + 1
     return { id, members: listIds(first, first + CLUSTER_SIZE - 1), termStart: 0, validator: FIRST_VALIDATOR + id }
@@ -102,6 +103,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
 
   before(async () => {
     chain = await startLargeNetwork()
+
     const { chainId, addresses, url } = chain
     provider = new JsonRpcProvider(url, chainId, { staticNetwork: true, cacheTimeout: -1, batchMaxCount: 1 })
     visit = await openVisit({ chainId, registry: addresses.registry, rpcUrl: url, user: OWNER.connect(provider) })
@@ -120,27 +122,33 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await tab.page.addInitScript("Object.defineProperty(document, 'hidden', { value: true })")
     // Without polling nothing is tried again, so no request may time out on a busy machine.
     await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
+
     let cost = { requests: 0, pools: 0, producers: 0 }
     tab.page.on('request', (request) => {
       if (!request.url().endsWith('/rpc') || request.method() !== 'POST') return
       cost.requests++
+
       const [{ to, data } = { to: undefined, data: '' }] = request.postDataJSON().params
       if (to?.toLowerCase() !== chain.addresses.views.toLowerCase()) return
+
       const call = getInterface('views').parseTransaction({ data })
       if (call?.name === 'pools' || call?.name === 'producers') cost[call.name] += call.args[0].length
     })
     await tab.to(screen)
+
     const takeCost = () => {
       const measured = cost
       cost = { requests: 0, pools: 0, producers: 0 }
       return measured
     }
+
     return { ...tab, takeCost }
   }
 
   it('reads and renders one page of each table, and little more for the next page or a search', async (t) => {
     const { page, waitForText, takeCost } = await open('network')
     t.after(() => page.close())
+
     const pools = page.getByRole('region', { name: 'Pools' })
     const producers = page.getByRole('region', { name: 'Producers' })
     const waitForRow = (name: RegExp) =>
@@ -152,6 +160,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await waitForRow(/^Pool.10 Validating 1500010 480\.0000 /)
     await waitForRow(/^Producer.10 Can be drawn \d \d+ \w+ ago – /)
     await waitForText('10,000 registered')
+
     const { requests, ...records } = takeCost()
     t.diagnostic(`${requests} requests for the first screen`)
     assert.ok(requests < 90, `${requests} requests`)
@@ -167,6 +176,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await producers.getByRole('button', { name: 'Next' }).click()
     await waitForRow(/^Producer.20 Can be drawn \d /)
     assert.deepEqual(takeCost(), { requests: 8, pools: 4, producers: PAGE_SIZE })
+
     await assertPageReadable(page, 'network')
 
     await pools.getByRole('searchbox').fill('1,501,000')
@@ -176,6 +186,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await producers.getByRole('searchbox').fill(getOperator(6_000))
     await waitForRow(/^Producer.6000 Can be drawn 2 /)
     assert.ok(takeCost().requests < 20)
+
     await producers.getByRole('searchbox').fill('10000')
     await waitForRow(/^Producer.10000 Can be drawn 1 /)
     assert.equal(await page.locator('.paged tbody tr').count(), 2)
@@ -189,6 +200,7 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await tab.connect()
     return tab
   }
+
   async function measureLoad({ page, to }: Tab, route: string): Promise<Cost> {
     await to(route)
     await page.locator('footer code').waitFor()
@@ -196,10 +208,12 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await page.getByText(/…$/).first().waitFor({ state: 'detached' })
     return page.evaluate('takeCost()')
   }
+
   async function measureRefresh({ page }: Tab): Promise<Cost> {
     await provider.send('evm_mine', [])
     return page.evaluate(`document.hidden = false; ${REFRESH}; document.hidden = true; takeCost()`)
   }
+
   function assertWithin(t: TestContext, what: string, cost: Cost, budget: Cost): void {
     const text = `${what}: ${cost[0]} requests, ${cost[1]} kB`
     t.diagnostic(text)

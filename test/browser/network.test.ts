@@ -44,11 +44,13 @@ describe('the page of a network with pools', {
   })
 
   const getTable = (name: 'Pools' | 'Producers') => visit.page.getByRole('region', { name })
+
   const readProvenPools = async () => {
     const network = await openNetwork(chain.provider, chain.addresses.registry)
     const view = await getLatestView(network)
     return (await getLastBalanceProof(network, view, await getOverview(network, view)))?.pools ?? []
   }
+
   /** Matches the row's cells, joined by spaces. */
   const waitForRow = (table: 'Pools' | 'Producers', name: RegExp) =>
     getTable(table)
@@ -66,6 +68,7 @@ describe('the page of a network with pools', {
       await getTable('Pools').getByRole('link', { name: '↗' }).getAttribute('href'),
       `https://hoodi.beaconcha.in/validator/${(await chain.pools.pool(1)).validator}`,
     )
+
     const [member] = await chain.clusters.getMembers(1)
     await waitForRow('Producers', new RegExp(`^Producer.${member} Can be drawn [1-3] \\d+ \\w+ ago – 4\\.\\d{4}$`))
     await visit.page.getByRole('link', { name: 'Pool 4' }).click()
@@ -77,12 +80,14 @@ describe('the page of a network with pools', {
       await visit.page.locator('.cluster a').allTextContents(),
       (await chain.clusters.getMembers(1)).map(String),
     )
+
     await visit.waitForText('Any 3 of the 4 can sign.')
     await visit.waitForText(/^ends \w+ \d+/)
   })
 
   it('shows the network and a producer, whatever bytes that producer has registered as its address', async () => {
     const owner = await chain.as((await chain.producers.producer(1)).owner)
+
     for (const bytes of Object.values(HOSTILE_TEXTS)) {
       await setRawPeerAddress(owner, chain.addresses.producers, 1, bytes)
       await visit.to('network')
@@ -104,6 +109,7 @@ describe('the page of a network with pools', {
         .getAttribute('href'),
       `https://hoodi.etherscan.io/address/${chain.addresses.stakingPool}`,
     )
+
     await tab.button('Check it').click()
     await tab.waitForText('No. Do not stake here.')
     // On a public chain the devnet's parameters are not accepted, so the testnet's are the nearest.
@@ -115,6 +121,7 @@ describe('the page of a network with pools', {
     await chain.earn(ETH / 100n)
     await visit.to('reserves')
     await visit.waitForText('It adds up, to the wei.')
+
     const row = (name: RegExp) => visit.page.getByRole('row', { name })
     // The second pool has left the entry queue, and the other two have not deposited.
     await row(/^In validators 2 pools 192\.\d{6}$/).waitFor()
@@ -123,6 +130,7 @@ describe('the page of a network with pools', {
       .waitFor()
     await visit.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()
     await row(/^Pool.2 Validating .* 96\.\d{4} /).waitFor()
+
     const link = row(/^Pool.1 /).getByRole('link', { name: '↗' })
     assert.equal(
       await link.getAttribute('href'),
@@ -134,9 +142,11 @@ describe('the page of a network with pools', {
     t.after(await chain.save())
     await chain.advance({ epochs: 20 })
     await chain.count()
+
     const { amount = assert.fail('expected a balance') } = (await readProvenPools())[0] ?? {}
     const growth = amount - chain.parameters.maxPoolSize
     assert.ok(growth > ETH / 10_000n)
+
     await visit.to('network')
     await waitForRow(
       'Pools',
@@ -156,6 +166,7 @@ describe('the page of a network with pools', {
 
   it('shows the rewards of any address, without a wallet', async () => {
     await visit.page.getByRole('link', { name: 'Rewards' }).click()
+
     const field = visit.page.getByLabel('Rewards of any address')
     await field.fill(chain.staker.address.slice(0, -1))
     await field.press('Enter')
@@ -175,6 +186,7 @@ describe('the page of a network with pools', {
     await visit.page.getByLabel('Producers', { exact: true }).fill('3')
     await visit.page.getByLabel('Stakers’ ETH for each bonded ETH', { exact: true }).fill('7')
     await visit.page.getByLabel('Gas price').fill('0.5')
+
     const model = toModelNetwork(chain.parameters)
     const earnings = computeExcessEarnings(model, { bond: 3 * model.bond, leverage: 7 }, { ...BASELINE, gasPrice: 0.5 })
     await visit.waitForText(`${earnings.toFixed(3).replace('-', '−')} ETH, `)
@@ -185,6 +197,7 @@ describe('the page of a network with pools', {
       const printed = async (owner: string) => printCall(chain, await buildRegistration(chain, owner))
       await visit.to('producer')
       await visit.connect()
+
       const field = visit.page.getByLabel('Paste its output')
       await field.fill('openpools: wrong password')
       await visit.waitForText('Paste all that the command has printed')
@@ -200,24 +213,30 @@ describe('the page of a network with pools', {
 
     await t.test('changes the address with what the command line prints, for the owner alone', async () => {
       const moved = '/dns4/pools.example.org/tcp/9000/p2p/12D3#proof'
+
       const printed = async (producer: number) => {
         const { to, data } = await chain.producers.setPeerAddress.populateTransaction(producer, moved)
         return JSON.stringify({ chainId: String(chain.chainId), to, data, value: '0' })
       }
+
       await visit.page.getByText('Change the address').click()
+
       const field = visit.page.getByLabel('Paste its output')
       await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
       await visit.waitForText('Paste all that the command has printed, for this network.')
       await field.fill(await printed(1))
+
       const requestCount = visit.wallet.transactionRequests
       await visit.button('Change the address').click()
       await visit.waitForText('This producer belongs to another account')
       assert.equal(visit.wallet.transactionRequests, requestCount)
+
       await field.fill(await printed(10))
       await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
       await visit.button('Change the address').click()
       await visit.waitForText('Done. If you start the operator with --address, give it the new one from now on.')
       assert.equal((await chain.producers.producer(10)).peerAddress, moved)
+
       await visit.page.getByRole('definition').getByText('/dns4/pools.example.org/tcp/9000').waitFor()
     })
 
@@ -227,13 +246,16 @@ describe('the page of a network with pools', {
       await visit.waitForText('its pool lost balance during a term')
       await visit.button(/^Top up with/).click()
       await visit.waitForText('Done. The bond is full again.')
+
       const [hash] = (await chain.provider.getBlock('latest'))?.transactions ?? []
       assert.equal(
         await visit.page.locator('.transaction a').getAttribute('href'),
         `https://hoodi.etherscan.io/tx/${hash}`,
       )
+
       const { shares, penalties } = await chain.producers.producer(10)
       assert.equal(penalties, 0n)
+
       const bond = (shares * (await chain.stakingPool.totalSupply())) / (await chain.stakingPool.totalShares())
       assert.ok(bond + 10n ** 9n >= chain.parameters.bond, `expected a whole bond, got ${bond}`)
     })
@@ -252,6 +274,7 @@ describe('the page of a network with pools', {
 
   it('shows a producer its seats, and what its terms have paid', async () => {
     await visit.ensureConnected()
+
     const { producers, payroll, clusters, stakingPool } = chain
     const member = (await clusters.getMembers(1))[1] ?? 0n
     const { owner: earlierOwner } = await producers.producer(member)
@@ -263,8 +286,10 @@ describe('the page of a network with pools', {
     await chain.advance({ epochs: chain.parameters.term })
     await chain.rotate(1, { participation: [10_000, 9_750, 10_000, 10_000] })
     await visit.to('producer')
+
     const seat = visit.page.getByRole('row', { name: /^Pool.1 paid on/ })
     await seat.getByText('97.50 %').waitFor()
+
     const { shares } = await payroll.claimablePay(member)
     const earned = formatEther((shares * (await stakingPool.totalSupply())) / (await stakingPool.totalShares()))
     const pay = earned.slice(0, earned.indexOf('.') + 7)
@@ -280,14 +305,17 @@ describe('the page of a network with pools', {
     await visit.page.locator('.tiles').getByText('97.50 %').waitFor()
     // The table finds a producer by its operator and by its present owner, but not by an earlier one.
     await visit.to('network')
+
     const search = visit.page.getByLabel('Search producers')
     const memberRow = new RegExp(`^Producer.${member} .* 97\\.50 % 1 term`)
+
     for (const address of [(await producers.producer(member)).operator, user.address.toLowerCase()]) {
       await search.fill(randomWallet().address)
       await visit.waitForText('Nothing matches your search.')
       await search.fill(address)
       await waitForRow('Producers', memberRow)
     }
+
     await search.fill(earlierOwner)
     await visit.page.getByText('Reading the logs').waitFor({ state: 'detached' })
     assert.equal(
@@ -296,6 +324,7 @@ describe('the page of a network with pools', {
         .count(),
       0,
     )
+
     for (const kind of ['pool', 'producer']) {
       await visit.page.evaluate(`location.hash = '${kind}s/99'`)
       await visit.waitForText(`There is no such ${kind}`)
@@ -304,6 +333,7 @@ describe('the page of a network with pools', {
 
   it('locks CDT, and gives it back', async () => {
     await visit.ensureConnected()
+
     const cdt = Cdt__factory.connect(chain.addresses.cdt, chain.provider)
     await chain.giveCdt(user.address, 500n * ETH)
     await visit.to('cdt')
@@ -311,12 +341,15 @@ describe('the page of a network with pools', {
     await visit.button('Lock 200 CDT').click()
     await visit.waitForText('locked until')
     assert.equal(await cdt.balanceOf(user.address), 300n * ETH)
+
     await chain.earn(ETH / 10n)
+
     const before = await chain.stakingPool.sharesOf(user.address)
     await visit.to('cdt')
     await visit.button('Claim what it earned').click()
     await visit.waitForText('Done. It is in your stake.')
     assert.ok((await chain.stakingPool.sharesOf(user.address)) > before)
+
     await chain.wait({ epochs: 3 })
     await chain.earn(ETH / 10n)
     await visit.to('cdt')
@@ -334,8 +367,10 @@ describe('the page of a network with pools', {
     await visit.ensureConnected()
     await (await chain.stakingPool.connect(user).deposit({ value: 2n * ETH })).wait()
     await (await chain.withdrawalQueue.connect(user).requestWithdrawal(ETH / 2n)).wait()
+
     const wrapper = WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, user)
     await (await wrapper.depositEth(user.address, { value: ETH })).wait()
+
     const dust = [2n * 10n ** 9n, 2n * 10n ** 9n]
     await (await chain.withdrawalQueue.connect(chain.staker).requestWithdrawals(dust, user.address)).wait()
     await chain.wait({ epochs: 1_001 })
@@ -343,8 +378,10 @@ describe('the page of a network with pools', {
     await visit.to('stake')
     await visit.waitForText('This network is wound down')
     assert.equal(await visit.page.getByRole('link', { name: /^Stake( ETH)?$/ }).count(), 0)
+
     const before = await chain.provider.getBalance(user.address)
     await visit.button('Redeem my ETH').waitFor()
+
     // The part that is shown has that of wbETH in it.
     const parts = await Promise.all([user.address, wrapper].map((owner) => chain.windDown.redeemable(owner)))
     await visit.waitForText(`${formatAmount(parts.reduce((sum, part) => sum + part))} ETH`)
@@ -354,6 +391,7 @@ describe('the page of a network with pools', {
     assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
     assert.ok((await chain.provider.getBalance(user.address)) > before + ETH)
     assert.equal(await chain.withdrawalQueue.balanceOf(user.address), 2n, 'a stranger’s dust costs no transaction')
+
     await visit.assertReadable(['stake'])
     await visit.assertKeyboard(['stake'])
     await visit.to('cdt')

@@ -38,6 +38,7 @@ async function open({ page }: Tab, route: string): Promise<void> {
   if (!page.url().endsWith(`#${route}`))
     await page.evaluate(`document.querySelector('h1').dataset.old = ''; location.hash = '${route}'`)
   await page.locator('h1:not([data-old])').waitFor()
+
   const reading = page.getByText(/^Reading the .* …$/)
   await reading.first().waitFor({ state: 'detached' })
 }
@@ -48,6 +49,7 @@ const forge = ({ page }: Tab, method: string, change: (result: object) => object
     '**/rpc',
     untilClosed(async (route) => {
       if (route.request().postDataJSON().method !== method) return route.fallback()
+
       const response = await route.fetch()
       const { result, ...envelope } = await response.json()
       await route.fulfill({ response, json: { ...envelope, ...change(result) } })
@@ -81,6 +83,7 @@ describe('the hosted page with a wallet that serves no history', {
     const tab = await visit.tab(options)
     t.after(() => tab.page.close())
     if (logs === 'refused') tab.wallet.errors.eth_getLogs = { code: -32_602, message: 'Invalid request method' }
+
     tab.wallet.rewriteAnswer = (method, answer) => {
       if (method === 'eth_getLogs') return []
       return method.startsWith('eth_getBlockBy') && answer ? { ...answer, transactions: undefined } : answer
@@ -90,6 +93,7 @@ describe('the hosted page with a wallet that serves no history', {
     tab.page.on('request', (request) => {
       if (request.url().endsWith('/rpc')) requests.push(request.postData()?.toLowerCase() ?? '')
     })
+
     const hasRevealed = ({ address }: BaseWallet) => requests.join().includes(address.slice(2).toLowerCase())
     return { ...tab, requests, hasRevealed }
   }
@@ -123,6 +127,7 @@ describe('the hosted page with a wallet that serves no history', {
     for (const hosting of ['wallet', 'public'] as const) {
       it(`works with ${logs} logs, ${hosting === 'public' ? 'with' : 'without'} a public node`, async (t) => {
         const tab = await openConnected(t, 'stake', { logs, hosting })
+
         for (const { name, route } of ROUTES) {
           await t.test(`shows the screen "${name}"`, async () => {
             await open(tab, route)
@@ -131,6 +136,7 @@ describe('the hosted page with a wallet that serves no history', {
             assert.equal(await tab.page.getByText(NOTICE).isVisible(), name === 'reserves' && hosting === 'public')
           })
         }
+
         await t.test('stakes, withdraws and claims', () => stakeWithdrawAndClaim(tab))
         await t.test('has not revealed the account', () => assert.ok(!tab.hasRevealed(user)))
       })
@@ -172,6 +178,7 @@ describe('the hosted page with a wallet that serves no history', {
   it('keeps the lies of a public node on the two screens that name it', async (t) => {
     const tab = await openConnected(t, 'rewards')
     await tab.button(CONSENT).waitFor()
+
     const falseHash = toBeHex(0xbad, 32)
     await forge(tab, 'eth_getLogs', (logs) => ({
       result: Object.values(logs).map((log) => ({ ...log, transactionHash: falseHash })),
@@ -196,11 +203,13 @@ describe('the hosted page with a wallet that serves no history', {
 
     await t.test('neither asks that node nor shows its answers on any other screen', async () => {
       tab.requests.length = 0
+
       for (const { name, route } of ROUTES.filter((screen) => screen.name !== 'reserves')) {
         await open(tab, route)
         await tab.waitForText(SCREEN_TEXTS[name].public ?? SCREEN_TEXTS[name].wallet)
         assert.equal(await tab.page.getByText(falseHash).count(), 0, name)
       }
+
       assert.deepEqual(tab.requests, [])
     })
 

@@ -128,8 +128,10 @@ describe('the operator’s status page', {
 
   it('names the reason of each missed duty, and the producers for which a key waits', async () => {
     await openDetails()
+
     const missed = page.getByRole('row', { name: /201/ })
     assert.match((await missed.textContent()) ?? '', /^no decision in timeproposal: no quorum1201$/)
+
     await page.getByText('What that means').click()
     await waitForText(/^The cluster did not decide on a value before the deadline/)
     await waitForText('step 2 of 8, deal, waits for producers 2, 3')
@@ -185,6 +187,7 @@ describe('the operator’s status page', {
       await waitForText('Who signs?')
       assert.equal(await page.locator('button, input, textarea, a').count(), 0)
     }
+
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }
     for (const path of ['rpc', 'proof']) assert.equal((await fetch(`${url}${path}`, post)).status, 404)
     assert.equal((await fetch(`${url}network.json`)).status, 404)

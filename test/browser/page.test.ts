@@ -59,6 +59,7 @@ describe('the page', {
       await visit.page.keyboard.type('0.001')
       await visit.waitForText('The smallest deposit is 0.01 ETH.')
       assert.equal(visit.wallet.transactionRequests, 0)
+
       await visit.page.keyboard.press('Control+A')
       await visit.page.keyboard.type('1.5')
       await visit.tabTo('Details')
@@ -98,6 +99,7 @@ describe('the page', {
       await chain.earn(ETH)
       await visit.to('stake')
       await visit.page.locator('.growing .unit').waitFor()
+
       const before = await readDisplayed()
       await chain.wait({ seconds: HOUR })
       await visit.page.evaluate(REFRESH)
@@ -120,6 +122,7 @@ describe('the page', {
       await visit.to('rewards')
       await visit.waitForText('You have earned')
       await visit.page.locator('.chart').waitFor()
+
       const rows = await downloadTaxFile(visit.page)
       const balance = await balanceOf()
       assert.ok(balance > (3n * ETH) / 2n)
@@ -136,12 +139,14 @@ describe('the page', {
       await visit.waitForText('Done. 0.25 bETH are now wbETH.')
       assert.equal(visit.wallet.signatures, 0)
       assert.equal(visit.wallet.batches, 1)
+
       await visit.waitForText(/held as 1\.2\d+ bETH and 0\.2\d+ wbETH/)
     })
 
     await t.test('requests a withdrawal with one transaction, and shows its steps', async () => {
       await visit.to('withdraw')
       await visit.waitForText(/You have 1\.5/)
+
       const requestCount = visit.wallet.transactionRequests
       await visit.tabTo('Amount')
       await visit.page.keyboard.type('0.5')
@@ -155,12 +160,14 @@ describe('the page', {
       await visit.page.keyboard.press('Enter')
       await visit.waitForText('Done. Your request is listed under Withdraw.')
       assert.equal(visit.wallet.transactionRequests, requestCount + 1, 'one signature')
+
       await visit.page.locator('[aria-current=step]').filter({ hasText: 'Balances proven' }).waitFor()
     })
 
     await t.test('has a reminder for the calendar, and the command for stakers who do not want to wait', async () => {
       const downloading = visit.page.waitForEvent('download')
       await visit.button(/^Remind me on/).click()
+
       const file = readFileSync(await (await downloading).path(), 'utf8')
       const [, day = ''] = /DTSTART;VALUE=DATE:(\d{8})\r\n/.exec(file) ?? []
       const due = (await chain.networkHelpers.time.latest()) + 48 * HOUR + 3_840
@@ -170,6 +177,7 @@ describe('the page', {
         'two proof intervals after minRequestAge',
       )
       assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
+
       await visit.page.getByText('Do not wait for the next balance proof').click()
       await visit.waitForText('No proof can pay your last request before')
       await visit.waitForText(`./openpools prove-balances --registry ${chain.addresses.registry} --rpc-url …`)
@@ -179,11 +187,13 @@ describe('the page', {
       await chain.wait({ seconds: 2 * HOUR })
       await chain.proveBalances()
       await visit.to('withdraw')
+
       const before = await chain.provider.getBalance(user.address)
       await visit.button('Claim 0.4997 ETH').waitFor()
       await visit.tabTo('Claim 0.4997 ETH')
       await visit.page.keyboard.press('Enter')
       await visit.waitForText('Done. 0.4997 ETH are in your account.')
+
       const paid = (await chain.provider.getBalance(user.address)) - before
       assert.ok(paid > (ETH * 49n) / 100n, `expected 0.5 ETH less gas, got ${paid} wei`)
     })
@@ -214,6 +224,7 @@ describe('the page', {
       await visit.button('Max').click()
       await visit.button(/^Stake 0\.9/).click()
       await visit.waitForText(/held as 0\.\d+ wbETH/)
+
       const left = await chain.provider.getBalance(user.address)
       assert.ok(left > 0n && left < ETH / 50n, `expected some gas, got ${left} wei`)
     })
@@ -268,6 +279,7 @@ describe('the page', {
     await visit.to('stake')
     await visit.waitForText('You have 10 ETH')
     await visit.page.getByLabel('Amount').fill('1')
+
     const requestCount = visit.wallet.transactionRequests
     visit.wallet.chainId = OTHER_CHAIN
     await visit.button('Stake 1 ETH').click()
@@ -280,6 +292,7 @@ describe('the page', {
   it('shows in each tab what was done in another, and what a reorganization has undone', async () => {
     await visit.ensureConnected()
     await chain.networkHelpers.setBalance(user.address, 10n * ETH)
+
     const undo = await chain.save()
     const tab = await visit.tab()
     await tab.to('stake')
@@ -307,6 +320,7 @@ describe('the page', {
     await tab.button('Stake 1 ETH').click()
     await tab.waitForText('one of them is wrong. Nothing was sent.')
     assert.equal(tab.wallet.transactionRequests, 0)
+
     await tab.page.close()
   })
 
@@ -315,28 +329,35 @@ describe('the page', {
     await tab.to('stake')
     await tab.connect()
     await tab.waitForText('You have')
+
     const errors: string[] = []
     tab.page.on('pageerror', ({ message }) => errors.push(message))
+
     // With words of all f or all 0, the first refresh fails already, so one screen is enough.
     const screensByDigit = {
       f: ['stake'],
       0: ['stake'],
       1: ['stake', 'wrap', 'rewards', 'reserves', 'network', 'producer', 'cdt'],
     }
+
     for (const [digit, screens] of Object.entries(screensByDigit)) {
       const word = digit === '1' ? '1'.padStart(64, '0') : digit.repeat(64)
       const settled = await corruptResponses(tab.page, { word, registry: chain.addresses.registry })
       await tab.page.reload()
+
       for (const screen of screens) {
         await tab.page.evaluate(`location.hash = '#${screen}'`)
         await settled()
         await tab.page.locator('h1, .empty').first().waitFor()
       }
+
       await tab.page.unrouteAll({ behavior: 'wait' })
     }
+
     await tab.to('stake')
     await tab.waitForText('You have')
     assert.deepEqual(errors, [])
+
     await tab.page.close()
   })
 

@@ -26,9 +26,11 @@ it('a real operator shows its state and its peer on its status page', { skip }, 
     await Promise.all([processes.stopAll(), running.stop()])
     rmSync(dataDir, { recursive: true, force: true })
   })
+
   const { executionUrl, beaconUrl, mnemonic } = running
   const { chain, provider } = await connectChain({ rpcUrl: executionUrl, beaconUrl })
   t.after(() => provider.destroy())
+
   const signer = deriveWallet(mnemonic, 0).connect(provider)
   const { addresses } = await deployNetwork({ signer, chain, parameters: readParameters('devnet') })
   const network = { executionUrl, beaconUrl: running.prunedBeaconUrl, registry: addresses.registry, pageUrl: '' }
@@ -51,6 +53,7 @@ it('a real operator shows its state and its peer on its status page', { skip }, 
 
   const browser = await openBrowser()
   t.after(() => browser.close())
+
   const page = await newPage(browser)
   await page.goto(`http://127.0.0.1:${first.httpPort}/#operator`)
   await page.getByText(/^Ready, with .* about this machine$/).waitFor()

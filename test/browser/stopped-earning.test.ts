@@ -15,14 +15,17 @@ describe('a network whose validators have exited in a fork, although no proof ca
   it('still takes deposits, so the page and "openpools stake" warn', async (t) => {
     const chain = await serveNetwork({ parameters: SMALL })
     t.after(() => chain.close())
+
     const { registry } = chain.addresses
     const user = await chain.createUser(parseEther('2'))
+
     async function planDeposit(): Promise<string> {
       const flags = ['--rpc-url', chain.rpcUrl, '--registry', registry, '--print', '--from', user.address]
       const { status, stderr } = await openpools(['stake', '1', ...flags])
       assert.equal(status, 0, stderr)
       return stderr
     }
+
     async function passDays(days: number): Promise<void> {
       for (let day = 0; day < days; day++) await chain.advance({ days: 1 })
     }
@@ -33,6 +36,7 @@ describe('a network whose validators have exited in a fork, although no proof ca
     chain.beacon.removeBls({ delay: 16_384, reshaped: ['validators'] })
     await passDays(6)
     assert.match(await planDeposit(), WARNING)
+
     const visit = await openVisit({ ...chain, registry, user })
     t.after(() => visit.close())
     await visit.waitForText(WARNING)

@@ -7,6 +7,7 @@ import { openVisit } from '#test/support/browser/visit.ts'
 async function visitNewNetwork(t: TestContext, chainId: number) {
   const chain = await serveNetwork({ base: 'testnet', pools: 0, chainId })
   t.after(() => chain.close())
+
   const user = await chain.createUser(parseEther('1'))
   const visit = await openVisit({ ...chain, registry: chain.addresses.registry, user })
   t.after(() => visit.close())

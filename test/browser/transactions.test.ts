@@ -38,6 +38,7 @@ describe('a transaction on the page', {
     const user = await chain.createUser(10n * ETH)
     const tab = await visit.tab({ user })
     t.after(() => tab.page.close().then(undo))
+
     const scene = { chain, user, tab }
     const { arrange, screen, fill } = ACTION_CASES[name]
     await arrange?.(scene)
@@ -61,15 +62,18 @@ describe('a transaction on the page', {
   ) {
     const { broadcast } = tab.wallet
     let held: Parameters<typeof broadcast> | undefined
+
     tab.wallet.broadcast = (...signed) => {
       if (tab.wallet.transactionRequests !== earlierCalls + 1) return broadcast(...signed)
       held = signed
       return answer()
     }
+
     await tab.button(ACTION_CASES[name].button).dblclick()
     await fastForwardUntil(tab.page, 'the wallet is asked', () => held !== undefined).catch(async () =>
       assert.fail(`the page says "${await tab.page.locator('main').textContent()}"`),
     )
+
     const signed = held ?? assert.fail()
     return { hash: keccak256(signed[0]), include: () => broadcast(...signed) }
   }
@@ -100,6 +104,7 @@ describe('a transaction on the page', {
       await tab.waitForTextFast(result)
       assert.equal(await tab.page.locator('.transaction code').last().textContent(), hash)
       assert.equal(tab.wallet.transactionRequests, earlierCalls + 1)
+
       await assertTranslated(tab.page)
       await tab.button('Dismiss').click()
       await tab.page.locator('.transaction').waitFor({ state: 'detached' })
@@ -131,6 +136,7 @@ describe('a transaction on the page', {
     const { include } = await sendAndHold(scene, 'stake', { answer: () => Promise.reject(new Error('Timed out')) })
     await scene.tab.waitForText('This may have been sent despite an error.')
     assert.ok(await scene.tab.button('Check your wallet').isDisabled())
+
     await assertPageReadable(scene.tab.page, 'an unknown result')
     await include()
     await scene.tab.waitForTextFast('Done. 1.5 ETH is staked')
@@ -195,13 +201,16 @@ describe('a transaction on the page', {
       method === 'eth_getTransactionReceipt' && failed++ < 2 ? { code: -32_000, message: 'No.' } : undefined
     await sendAndHold(scene, 'stake')
     await fastForwardUntil(tab.page, 'more requests for the receipt', () => failed > 2)
+
     for (const { route } of ROUTES) {
       await open(tab, route)
       await waitForStep(tab, 'Pending')
     }
+
     await tab.page.clock.fastForward('02:00')
     await tab.waitForTextFast('It is still pending.')
     await tab.button('Dismiss').click()
+
     // A record that is damaged is ignored.
     const key = `open-pools:transaction:${chain.chainId}:${chain.addresses.registry.toLowerCase()}:1`
     await tab.page.evaluate(`localStorage.setItem('${key}', '{"action":"other"}')`)
@@ -215,8 +224,10 @@ describe('a transaction on the page', {
     const { tab } = scene
     const opened = tab.page.waitForEvent('popup')
     await tab.page.evaluate('void open(location.href)')
+
     const other = await opened
     await other.getByText('Lock CDT, earn ETH').waitFor()
+
     const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
     await other.locator('.transaction [aria-current=step]', { hasText: 'Pending' }).waitFor()
     await include()
@@ -233,6 +244,7 @@ describe('a transaction on the page', {
     await control.to('stake')
     await control.connect()
     await chain.giveCdt(user.address, ETH)
+
     /** The last digits of a balance run by each tab's own clock. */
     const readText = async ({ page }: Tab) =>
       String(await page.locator('main').textContent()).replace(/(Your stake\d+\.\d\d)\d+/, '$1')
@@ -241,12 +253,14 @@ describe('a transaction on the page', {
         const [translated, plain] = await Promise.all([readText(tab), readText(control)])
         return translated === plain && plain !== '' && !plain.includes(' …')
       })
+
     for (const { route } of ROUTES) {
       for (const each of [tab, control]) await open(each, route)
       await waitForSameText(route)
       await chain.stakingPool.connect(user).deposit({ value: ETH / 8n })
       await chain.wait({ seconds: 600 })
       await chain.earn(ETH / 100n)
+
       const before = await readText(control)
       for (const each of [tab, control]) await each.page.evaluate(REFRESH)
       if (route !== 'contracts' && route !== 'cdt')

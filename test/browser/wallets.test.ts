@@ -43,24 +43,29 @@ describe('the page with real wallets', {
 
   const pool = (user = otherUser) => StakingPool__factory.connect(chain.addresses.stakingPool, user)
   const wrapper = (user = otherUser) => WrappedBondEther__factory.connect(chain.addresses.wrappedBondEther, user)
+
   const newTab = async (options: TabOptions = {}, ether = 10n * ETH) => {
     const user = await chain.createUser(ether)
     const tab = await visit.tab({ user, ...options })
     pages.push(tab.page)
     return { ...tab, user }
   }
+
   const enter = async (tab: Tab, screen = 'stake') => {
     await tab.to(screen)
     await tab.connect()
   }
+
   const stake = async (tab: Tab, amount: string) => {
     await tab.page.getByLabel('Amount').fill(amount)
     await tab.button(`Stake ${amount} ETH`).click()
   }
+
   const listHostedFiles = () => {
     const settings = toPageSettings(chain)
     return [...visit.files, { name: 'network.json', content: JSON.stringify(settings) }]
   }
+
   const gain = async (amount: bigint) => {
     await chain.wait({ seconds: 20 * HOUR })
     await chain.earn(amount)
@@ -87,6 +92,7 @@ describe('the page with real wallets', {
       await tab.button(button).click()
       await tab.waitForText(done)
     }
+
     assert.deepEqual(signedTypes, ['Permit'])
     assert.ok((await wrapper().balanceOf(tab.user)) > 0n)
     assert.equal(await chain.withdrawalQueue.balanceOf(tab.user.address), 1n)
@@ -95,12 +101,15 @@ describe('the page with real wallets', {
   it('stakes even if the transaction needs more gas in its block than it was estimated at', async (t) => {
     const tab = await newTab()
     await enter(tab)
+
     const { broadcast } = tab.wallet
     // A deposit costs more gas if the account has no shares. Another account takes them meanwhile.
     await pool(tab.user).deposit({ value: ETH })
     await pool(tab.user).approve(otherUser, 2n * ETH)
+
     const estimates: bigint[] = []
     const estimate = async () => estimates.push(await pool(tab.user).deposit.estimateGas({ value: ETH }))
+
     tab.wallet.broadcast = async (signed, transaction) => {
       await estimate()
       await pool().transferSharesFrom(tab.user, otherUser, await pool().sharesOf(tab.user))
@@ -108,8 +117,10 @@ describe('the page with real wallets', {
       t.diagnostic(`gas before and after: ${estimates.join(', ')}; limit: ${transaction.gasLimit}`)
       return broadcast(signed, transaction)
     }
+
     await stake(tab, '1')
     await tab.waitForText('Done. 1 ETH is staked')
+
     const [first = 0n, needed = 0n] = estimates
     assert.ok(needed > first, 'expected a bare estimate to be too little')
   })
@@ -118,6 +129,7 @@ describe('the page with real wallets', {
     const tab = await newTab()
     await tab.page.clock.install()
     await enter(tab)
+
     for (const [isPublic, isCancelled, amount] of [
       [true, false, '0.1'],
       [false, false, '0.2'],
@@ -126,15 +138,19 @@ describe('the page with real wallets', {
     ] as const) {
       const first = Promise.withResolvers<[hash: string, transaction: TransactionLike]>()
       await chain.provider.send('evm_setAutomine', [false])
+
       tab.wallet.broadcast = async (signed, transaction) => {
         if (isPublic) await chain.provider.broadcastTransaction(signed)
         first.resolve([keccak256(signed), transaction])
       }
+
       await stake(tab, amount)
       await tab.waitForText('Waiting for Ethereum')
+
       const [firstHash, sent] = await first.promise
       // The node forgets a replaced transaction. If the page has not read its nonce by then, it is like a private one.
       if (isPublic) await until('the page has read the deposit', () => tab.wallet.servedTransactions.has(firstHash))
+
       const fees = {
         maxFeePerGas: 2n * BigInt(sent.maxFeePerGas ?? 0),
         maxPriorityFeePerGas: 2n * BigInt(sent.maxPriorityFeePerGas ?? 0),
@@ -148,8 +164,10 @@ describe('the page with real wallets', {
       await pool().deposit({ value: parseEther(amount), gasLimit: 500_000 })
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
+
       const cancelled = isPublic ? 'This transaction was cancelled' : 'may have replaced this transaction'
       await tab.waitForTextFast(isCancelled ? cancelled : `Done. ${amount} ETH is staked`)
+
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
       const hashes = await tab.page.locator('.transaction code').allTextContents()
       if (isPublic || !isCancelled) assert.deepEqual(hashes, isCancelled ? [] : [hash])
@@ -160,10 +178,12 @@ describe('the page with real wallets', {
     const tab = await newTab()
     await tab.page.clock.install()
     await enter(tab)
+
     const held = Promise.withResolvers<TransactionLike>()
     tab.wallet.broadcast = async (_, transaction) => held.resolve(transaction)
     await stake(tab, '0.5')
     await tab.waitForText('Waiting for Ethereum')
+
     const sent = await held.promise
     // The node has seen neither transaction, so the page cannot know that the deposit has the second nonce.
     await tab.user.sendTransaction({ to: tab.user.address, nonce: sent.nonce ?? 0 })
@@ -178,6 +198,7 @@ describe('the page with real wallets', {
     await chain.provider.send('hardhat_setCode', [tab.user.address, delegation])
     await tab.page.clock.install()
     await enter(tab)
+
     // As in a bundle, the relayer's transaction goes to another contract, and the pool logs a deposit in it.
     const send = async () => (await wrapper().depositEth(otherUser.address, { value: ETH })).hash
     const cases: readonly (readonly [statuses: unknown[], amount: string, text: string])[] = [
@@ -185,6 +206,7 @@ describe('the page with real wallets', {
       [[100, 200], '0.2', 'Done. 0.2 ETH is staked'],
       [['CONFIRMED'], '0.3', 'Done. 0.3 ETH is staked'],
     ]
+
     for (const [statuses, amount, text] of cases) {
       tab.wallet.relayer = { send, getStatus: () => (statuses.length > 1 ? statuses.shift() : statuses[0]) }
       await stake(tab, amount)
@@ -201,10 +223,12 @@ describe('the page with real wallets', {
     await stake(tab, '1')
     await tab.waitForText('Waiting for Ethereum')
     assert.equal(safe.proposals[0]?.calls[0]?.gas, undefined)
+
     await pool().depositFor(safe.address, { value: ETH })
     await tab.page.clock.fastForward('02:00:00')
     await tab.waitForTextFast('your Safe needs more signatures')
     assert.ok(await tab.button('Waiting for Ethereum').isDisabled())
+
     const hash = await safe.execute()
     await tab.waitForTextFast('Done. 1 ETH is staked')
     assert.deepEqual(await tab.page.locator('.transaction code').allTextContents(), [hash])
@@ -216,15 +240,19 @@ describe('the page with real wallets', {
     const getContent = (wanted: string) => visit.files.find((file) => file.name === wanted)?.content
     const { name, description, iconPath } = JSON.parse(getContent('manifest.json') ?? '')
     assert.ok(name && description && getContent(iconPath))
+
     await tab.page.clock.install()
     await openAsSafeApp(tab.page, safe, { files: listHostedFiles(), screen: 'stake' })
+
     const app = tab.page.frameLocator('iframe')
+
     const submit = async (button: string | RegExp, text: string, owners: () => unknown = safe.execute) => {
       await app.getByRole('button', { name: button }).click()
       await app.getByText('Waiting for Ethereum').waitFor()
       await owners()
       await tab.waitForTextFast(text, app)
     }
+
     await app.getByLabel('Amount').fill('1')
     await submit('Stake 1 ETH', 'Done. 1 ETH is staked')
     await app.getByRole('link', { name: 'Wrap or unwrap' }).click()
@@ -239,10 +267,12 @@ describe('the page with real wallets', {
     )
     await submit('Request 0.5 ETH', 'Done. Your request')
     assert.equal(await chain.withdrawalQueue.balanceOf(safe.address), 1n)
+
     await chain.wait({ seconds: 20 * HOUR })
     await chain.proveBalances()
     await tab.waitForTextFast('ETH are ready for you', app)
     await submit(/^Claim 0\.4997/, 'ETH are in your account.')
+
     const paid = (await chain.provider.getBalance(safe.address)) - 9n * ETH
     assert.ok(
       paid >= parseEther('0.49975') - 2n && paid <= parseEther('0.49975'),
@@ -279,12 +309,14 @@ describe('the page with real wallets', {
     Object.assign(tab.wallet, { atomic: 'supported', batchError: UPGRADE_DECLINED, declinesAfter: 3 })
     await enter(tab, 'wrap')
     await tab.waitForText('You have')
+
     const wrap = async (text: string, transactions: number) => {
       await tab.page.getByLabel('Amount').fill('0.1')
       await tab.button('Wrap 0.1 bETH').click()
       await until('the transactions', () => tab.wallet.transactionRequests === transactions)
       await tab.waitForText(text)
     }
+
     await wrap('Done. 0.1 bETH are now wbETH.', 2)
     await wrap('The first transaction is done, but not the next. You declined in your wallet.', 4)
   })
@@ -301,6 +333,7 @@ describe('the page with real wallets', {
     await tab.page.getByLabel('Amount').fill('2,000')
     await tab.waitForText('Which do you mean?')
     assert.ok(await tab.button(/^Stake$/).isDisabled())
+
     await tab.button(/^2000 ETH$/).click()
     await tab.button('Stake 2,000 ETH').waitFor()
   })
@@ -322,9 +355,11 @@ describe('the page with real wallets', {
   it('offers only withdrawals from a deployment that is not verified', async () => {
     const tab = await newTab()
     await pool(tab.user).deposit({ value: ETH })
+
     const json = { ...toPageSettings(chain), isLeaveOnly: true }
     await tab.page.route('**/network.json', (route) => route.fulfill({ json }))
     await enter(tab, 'withdraw')
+
     for (const screen of ['stake', 'wrap', 'producer', 'cdt']) {
       await tab.to(screen)
       await tab.waitForText('You can only withdraw here.')
@@ -358,6 +393,7 @@ describe('the page with real wallets', {
     tab.page.on('request', (request) => requests.push(new URL(request.url()).origin))
     await tab.to('stake')
     await tab.button('Connect').first().click()
+
     const getHref = (name: string) => tab.page.getByRole('link', { name }).getAttribute('href')
     const { host, origin } = new URL(visit.urls.wallet)
     assert.equal(await getHref('MetaMask'), `https://link.metamask.io/dapp/${host}/wallet/`)
@@ -387,6 +423,7 @@ describe('the page with real wallets', {
     const queue = chain.withdrawalQueue.connect(tab.user)
     await pool(tab.user).deposit({ value: 5n * ETH })
     await queue.requestWithdrawal(ETH)
+
     const { selector } = queue.interface.getFunction('requestsOf')
     const release = Promise.withResolvers<void>()
     let reads = 0
@@ -395,6 +432,7 @@ describe('the page with real wallets', {
         reads++
         await release.promise
       }
+
       await route.fallback()
     })
     await tab.to('withdraw')
@@ -402,11 +440,14 @@ describe('the page with real wallets', {
     await tab.page.evaluate('void (AbortSignal.timeout = () => new AbortController().signal)')
     await tab.connect()
     await until('the first read', () => reads > 0)
+
     for (const left of [/You have (2\.5|2\.49)/, /You have (1 |1\.00|0\.99)/]) {
       await queue.requestWithdrawal((3n * ETH) / 2n)
       await tab.waitForText(left)
     }
+
     assert.equal(reads, 1)
+
     release.resolve()
     await tab.page.locator('.request').nth(2).waitFor()
   })
@@ -421,16 +462,19 @@ describe('the page with real wallets', {
     await gain(ETH / 1_000n)
     await chain.wait({ seconds: 30 * HOUR })
     await chain.proveBalances()
+
     const shares = (await pool().sharesOf(user.address)) + (await wrapper().balanceOf(user.address))
     const whole = await pool().getPooledEthByShares(shares)
     await enter(tab)
     await tab.page.locator('.growing', { hasText: /^3\.00/ }).waitFor()
     await tab.page.getByRole('link', { name: 'Rewards' }).click()
+
     const rows = await downloadTaxFile(tab.page)
     assert.ok(whole > 3n * ETH)
     assert.deepEqual([sumRewards(rows), rows.at(-1)?.stake], [whole - 3n * ETH, whole])
     // Unwrapping does not change the stake, so it has no row.
     assert.equal(rows.filter(({ type }) => type !== 'reward').length, 1)
+
     await tab.page.getByRole('link', { name: 'Withdraw' }).click()
     await tab.page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await tab.page.getByLabel('Amount').fill('2')
@@ -445,16 +489,20 @@ describe('the page with real wallets', {
     it(`works if ${hasServer ? 'the page’s' : 'the wallet’s'} node fails one call in ten, and gives logs for 5,000 blocks at a time`, async () => {
       const tab = await newTab({ hosting })
       await chain.provider.send('hardhat_mine', ['0x2000', '0x1'])
+
       let calls = 0
       let refused = 0
+
       const getNodeError = (method: string, [first]: readonly unknown[]): RpcError | undefined => {
         if (++calls % 20 === 1) return { code: -32_000, message: 'header not found' }
         if (calls % 20 === 11) return { code: -32_005, message: 'limit exceeded' }
+
         const { fromBlock, toBlock } = Object(first)
         if (method !== 'eth_getLogs' || toBlock - fromBlock < 5_000) return undefined
         refused++
         return { code: -32_005, message: 'block range is too wide' }
       }
+
       tab.wallet.nodeError = getNodeError
       await tab.page.route('**/rpc', (route) => {
         const { id, method, params } = route.request().postDataJSON()
@@ -467,6 +515,7 @@ describe('the page with real wallets', {
       await tab.page.getByRole('link', { name: 'Rewards' }).click()
       await tab.waitForText('You have earned')
       assert.ok(refused > 0)
+
       await tab.page.getByRole('link', { name: 'Reserves' }).click()
       await tab.waitForText('It adds up, to the wei.')
       await tab.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()

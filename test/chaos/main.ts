@@ -39,9 +39,11 @@ if (obstacle !== undefined) program.error(obstacle)
 
 const [faketime] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
 if (faketime === undefined) console.log('The package faketime is missing: no clock moves.')
+
 const random = new Random(seed)
 const kinds = ALL_KINDS.filter((kind) => kind !== 'clock moved' || faketime !== undefined)
 console.log(`seed ${seed}, ${lengthMs / 60_000} minutes after the cluster has started`)
+
 const faults = flags.soak ? [] : planFaults({ random: random.fork(), kinds, lengthMs })
 const isGood = await runChaos({ faults, random, lengthMs, slotSeconds, faketime })
 if (!isGood && !flags.soak)

@@ -111,6 +111,7 @@ export function planFaults({
 }): readonly Fault[] {
   const faults: Fault[] = []
   let from = FIRST_MS
+
   while (from < lengthMs) {
     const kind = random.pick(kinds)
     const { members: count, durationMs, part, stops } = KINDS[kind]
@@ -124,9 +125,11 @@ export function planFaults({
         KINDS[fault.kind].part !== part || String(fault.members) !== String(members) || getEnd(fault, 0) < from,
     )
     if (isFree && until < lengthMs) faults.push(fault)
+
     const next = stops ? NEXT_MS.afterStop : NEXT_MS.otherwise
     from += random.int(next.min, next.max)
   }
+
   return faults
 }
 

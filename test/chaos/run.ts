@@ -50,10 +50,12 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
   const interrupt = (): void => cluster.end(new Error('interrupted'))
   process.on('SIGINT', interrupt)
   process.on('SIGTERM', interrupt)
+
   const starting = setTimeout(
     () => cluster.end(new Error(`the cluster did not start within ${START_TIMEOUT_MS / 60_000} minutes`)),
     START_TIMEOUT_MS,
   )
+
   try {
     console.log('A cluster starts, and its pools deposit. This takes some minutes.')
     await cluster.start({
@@ -68,6 +70,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
     })
     await cluster.attestOn()
     clearTimeout(starting)
+
     const { chain, duties, beacon, slotsPerEpoch, validators, heads, operators } = cluster.parts
     let nextSlot = 1
     const blocks = new Set<number>()
@@ -79,6 +82,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
         blocks.add(header.slot)
       }
     })
+
     const startedAt = Date.now()
     const slotMs = slotSeconds * 1_000
     const getStart = (slot: number): number => chain.genesisTime * 1_000 + slot * slotMs - startedAt
@@ -91,6 +95,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       ticks: readCpuTicks,
     })
     machine = watch
+
     const elapsed = (): number => Date.now() - startedAt
     const usage: Usage[] = []
     const sampling = setInterval(() => {
@@ -99,9 +104,11 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       } catch {
         // The operator has ended, which breaks the run off.
       }
+
       watch.sample()
     }, SAMPLE_MS)
     const wait = (until: number) => sleep(Math.max(0, until - elapsed()), undefined, { signal })
+
     const injectFault = async (fault: Fault): Promise<void> => {
       await wait(fault.from)
       console.log(`${formatElapsed(elapsed())}  ${formatFault(fault)}`)
@@ -109,14 +116,17 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       await wait(fault.until)
       await injector.end(fault)
     }
+
     const reportProgress = async (): Promise<void> => {
       for (let time = 0; time < lengthMs; time += PROGRESS_MS) {
         await wait(time)
         console.log(`${formatElapsed(time)}  slot ${cluster.slotNow()}, ${formatElapsed(lengthMs - time)} left`)
       }
     }
+
     await Promise.all([wait(lengthMs), reportProgress(), ...faults.map(injectFault)])
     clearInterval(sampling)
+
     const last = cluster.slotNow()
     // An attestation can be included for an epoch.
     await cluster.eventually(async () => cluster.slotNow() >= last + slotsPerEpoch || undefined)
@@ -138,6 +148,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
       isSoak: faults.length === 0,
     }
     isGood = judge(verdict)
+
     for (const { type, slot } of judged.missed.slice(0, MAX_LISTED_MISSES)) {
       const why = listFaultsNear(slot).map(formatFault).join('; ') || 'no fault'
       console.log(
@@ -152,6 +163,7 @@ export async function runChaos({ faults, random, lengthMs, slotSeconds, faketime
     await injector.close()
     tap?.close()
   }
+
   const overload = machine?.describeOverload()
   if (!isGood && overload !== undefined) console.log(overload)
   if (!isGood)
@@ -183,10 +195,12 @@ function judge({ filled, reader, read, unread, all, judged, usage, isSoak }: Ver
   })
   const done = summarize(judged)
   const whole = summarize(all)
+
   const growthRow = (figure: keyof Usage, name: string, isJudged: boolean) => {
     const { before, after, isFlat } = judgeGrowth(usage, figure)
     return [isJudged ? isFlat : undefined, name, `${before} in the second quarter, ${after} in the last`] as const
   }
+
   const percent = done.due === 0 ? 0 : (100 * done.included) / done.due
   const count = ({ included, due }: { readonly included: number; readonly due: number }): string =>
     `${included} of ${due}`

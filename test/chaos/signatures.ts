@@ -27,15 +27,18 @@ export class SignatureReader {
     const earlier = this.#attestations.get(attestation.validator) ?? new Map<string, SignedAttestation>()
     this.#attestations.set(attestation.validator, earlier)
     if (earlier.has(attestation.content)) return
+
     for (const other of earlier.values()) {
       const isDouble = other.target === attestation.target
       const surrounds = (a: SignedAttestation, b: SignedAttestation): boolean =>
         a.source < b.source && b.target < a.target
+
       if (isDouble || surrounds(attestation, other) || surrounds(other, attestation)) {
         const spans = [other, attestation].map(({ source, target }) => `${source} to ${target}`).join(' and ')
         this.violations.push(`validator ${attestation.validator} signed two attestations, from epoch ${spans}`)
       }
     }
+
     earlier.set(attestation.content, attestation)
   }
 

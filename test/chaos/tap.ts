@@ -54,11 +54,13 @@ export class Tap {
   #pass(incoming: IncomingMessage, response: ServerResponse): void {
     const { method = 'GET', url = '/', headers } = incoming
     const read = method === 'POST' ? READERS[url.split('?')[0] ?? ''] : undefined
+
     if (read !== undefined && headers['content-type']?.startsWith('application/json') !== true) {
       // The operator sends it again as JSON.
       response.writeHead(415).end()
       return
     }
+
     const upstream = request(`${this.#target}${url}`, { method, headers }, (reply) => {
       response.writeHead(reply.statusCode ?? 502, reply.headers)
       reply.pipe(response)

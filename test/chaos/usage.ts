@@ -32,6 +32,7 @@ export function judgeGrowth(samples: readonly Usage[], figure: keyof Usage) {
     const sorted = part.map((sample) => sample[figure]).sort((a, b) => a - b)
     return Math.round(sorted[sorted.length >> 1] ?? 0)
   }
+
   const before = median(0.25, 0.5)
   const after = median(0.75, 1)
   return { before, after, isFlat: after <= before * 1.1 + TOLERANCE[figure] }

@@ -34,12 +34,14 @@ function assertToolchain(): void {
   const go = spawnSync('go', ['env', 'GOVERSION', 'CC'], { encoding: 'utf8' })
   const [version = '', compiler = ''] = go.status === 0 ? go.stdout.split('\n') : []
   const minor = Number(/^go1\.(\d+)/.exec(version)?.[1] ?? 0)
+
   if (minor < MIN_GO_MINOR) {
     const found = version === '' ? 'none on the PATH' : version
     throw new Error(
       `building geth and Prysm takes Go 1.${MIN_GO_MINOR} or newer, found ${found}. Install it from https://go.dev/dl`,
     )
   }
+
   if (spawnSync(`${compiler} --version`, { shell: true }).status !== 0) {
     throw new Error(
       `building Prysm takes a C and C++ compiler, and Go does not find ${compiler}. On Debian: apt install build-essential`,

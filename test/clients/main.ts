@@ -22,14 +22,18 @@ async function main(): Promise<void> {
   const programs = await installClients(console.log)
   const interrupt = new AbortController()
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interrupt.abort(new Error('interrupted')))
+
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-clients-'))
   console.log(`starting geth ${GETH_VERSION} and Prysm ${PRYSM_VERSION}; data and logs are in ${folder}`)
+
   const clients = await startClients(programs, { dataDir: join(folder, 'clients'), slotSeconds })
+
   try {
     await runScenario({ ...clients, folder, signal: AbortSignal.any([interrupt.signal, clients.failed]) })
   } finally {
     await clients.stop()
   }
+
   if (!keep) rmSync(folder, { recursive: true })
   console.log(`The scenario passed on geth ${GETH_VERSION} and Prysm ${PRYSM_VERSION}.`)
 }

@@ -57,10 +57,12 @@ function createConsensusConfig(slotSeconds: number): Record<string, string> {
     DEPOSIT_NETWORK_ID: String(CHAIN_ID),
     DEPOSIT_CONTRACT_ADDRESS: DEPOSIT_CONTRACT,
   }
+
   for (const [index, fork] of FORKS.entries()) {
     config[`${fork}_FORK_VERSION`] = `0x2000000${index + 1}`
     config[`${fork}_FORK_EPOCH`] = '0'
   }
+
   return config
 }
 
@@ -87,6 +89,7 @@ function createFuluGenesis(config: Record<string, string>, genesisTime: number, 
 async function waitForResponse(url: string, body: unknown, failed: AbortSignal): Promise<unknown> {
   const signal = AbortSignal.any([failed, AbortSignal.timeout(START_TIMEOUT_MS)])
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
+
   for (;;) {
     const response = await fetch(url, { signal, ...(body !== undefined && post) }).catch(() => undefined)
     if (response?.ok) return response.json()
@@ -105,15 +108,19 @@ export async function startClients(
 ): Promise<Clients> {
   const { dataDir, slotSeconds } = options
   mkdirSync(dataDir, { recursive: true })
+
   const write = (name: string, content: string | Uint8Array): string => {
     writeFileSync(join(dataDir, name), content)
     return join(dataDir, name)
   }
+
   const failure = new AbortController()
   const stops: (() => Promise<unknown>)[] = []
+
   const stop = async (): Promise<void> => {
     for (const stopProgram of stops.splice(0).reverse()) await stopProgram()
   }
+
   const start = (name: keyof Programs, args: readonly string[]): void => {
     const logFile = join(dataDir, `${name}.log`)
     const log = openSync(logFile, 'a')
@@ -132,6 +139,7 @@ export async function startClients(
   const beaconUrl = `http://${HOST}:${beaconPort}`
   const jwtSecret = write('jwt.hex', randomBytes(32).toString('hex'))
   const genesisTime = Math.ceil(Date.now() / 1000) + GENESIS_DELAY
+
   try {
     const genesisFile = write('genesis.json', JSON.stringify(createOsakaGenesis(genesisTime)))
     await promisify(execFile)(programs.geth, ['init', `--datadir=${join(dataDir, 'geth')}`, genesisFile])
@@ -149,6 +157,7 @@ export async function startClients(
       `--authrpc.port=${enginePort}`,
       `--authrpc.jwtsecret=${jwtSecret}`,
     ])
+
     const request = { jsonrpc: '2.0', id: 1, method: 'eth_getBlockByNumber', params: ['0x0', false] }
     const { result: block } = (await waitForResponse(executionUrl, request, failure.signal)) as { result: GenesisBlock }
 

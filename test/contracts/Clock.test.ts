@@ -23,6 +23,7 @@ describe('Clock', () => {
     const { clock, ethereum, beacon, networkHelpers } = net
     const probe = await clock.probe()
     await ethereum.installSlotProbe(probe)
+
     const adoptAt = (numberAt: (timestamp: number) => number) =>
       ethereum.inSlot(async (timestamp) => {
         await networkHelpers.setStorageAt(probe, 0, numberAt(timestamp))
@@ -38,6 +39,7 @@ describe('Clock', () => {
     )
     await adoptAt((timestamp) => timestamp - ethereum.genesisTime)
     assert.equal(await clock.slot(), BigInt(ethereum.now - ethereum.genesisTime))
+
     await assertReverts(clock.adoptSlotNumber(), 'AlreadyAdopted')
   })
 
@@ -58,9 +60,11 @@ describe('Clock', () => {
     await clock.adoptSlotNumber()
     beacon.change({ entryQueueDays: 0 })
     await net.register(14)
+
     for (const [i, seconds] of [12, 10, 8].entries()) {
       // The request, the snapshot and the new pool's draw are all open when the slots change.
       await net.stake(490n * ETH)
+
       const poolId = await net.requestPool()
       const requestId = await net.request(100n * ETH)
       const snapshotId = await net.snapshot()
@@ -77,11 +81,14 @@ describe('Clock', () => {
 
       // Periods in seconds stay as long as they were.
       assert.equal(await windDown.declarableFrom(), (await stakingPool.lastProofAt()) + BigInt(28 * DAY))
+
       await net.toEpoch((await net.clusters.cluster(4 + i)).termStart + parameters.term)
       await net.rotate(4 + i)
     }
+
     await finalizeRequests(net)
     assert.equal((await net.pools.pool(13)).stage, STAGE.deposited)
+
     const all =
       BigInt(beacon.getTotalOwed(net.addresses.stakingPool)) * GWEI +
       (await net.ethers.provider.getBalance(stakingPool))

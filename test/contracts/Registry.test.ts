@@ -13,6 +13,7 @@ describe('Registry', () => {
     assert.deepEqual(toFields(contracts), addresses)
     assert.deepEqual(toFields(chain), facts)
     assert.deepEqual(toFields(fixed), parameters)
+
     const first = await registry.deploymentBlock()
     const { provider } = ethers
     assert.equal(await provider.getCode(addresses.registry, first - 1n), '0x')

@@ -27,6 +27,7 @@ const getKey = (number: number) => `${keccak256(toBeHex(number))}${'00'.repeat(1
 
 describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} in the entry queue`, function () {
   this.timeout(600_000)
+
   let net: Network
   let upkeep: Upkeep
   let restore: () => Promise<void>
@@ -38,6 +39,7 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
       networkHelpers.setStorageAt(addresses.pools, toBeHex(slot, 32), toBeHex(value, 32))
     const withdrawalCredentials = await net.stakingPool.withdrawalCredentials()
     const spacing = Math.floor(beacon.rules.strangers / ACTIVE)
+
     for (let id = 1; id <= ACTIVE + QUEUED; id++) {
       const publicKey = getKey(id)
       const isActive = id <= ACTIVE
@@ -47,6 +49,7 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
         packed([index, 0], [GWEI, 32], [1, 80], [1, 144], [isActive ? STAGE.indexed : STAGE.deposited, 240]),
       )
       await set(getStorageSlot(id, 2n) + 2n, BigInt(publicKey) >> 128n)
+
       if (isActive) {
         const epochs = { eligible: 0, active: 0, exit: NEVER, withdrawable: NEVER }
         const rest = {
@@ -67,10 +70,12 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
         })
         continue
       }
+
       for (let i = 0; i < BETWEEN; i++)
         beacon.deposit({ publicKey: getKey(1e6 * id + i), withdrawalCredentials: toBeHex(0, 32), amount: 32e9 })
       beacon.deposit({ publicKey, withdrawalCredentials, amount: GWEI })
     }
+
     await set(0n, packed([9, 0], [ACTIVE + QUEUED, 32], [net.ethereum.now, 64]))
     await networkHelpers.setBalance(
       addresses.stakingPool,
@@ -92,8 +97,10 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
 
   it('proves their balances in several transactions, because one would be too large', async () => {
     await forgePools()
+
     const before = await net.stakingPool.totalSupply()
     await proveAllBalances(await upkeep.work(), { since: net.ethereum.now })
+
     const [snapshot, ...calls] = upkeep.sent
     assert.equal(snapshot?.method, 'takeSnapshot')
     assert.ok(calls.length > 1 && calls.length <= 3, `${calls.length} calls`)
@@ -117,6 +124,7 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     await net.wait({ epochs: net.parameters.minRequestAge })
     await net.proveBalances()
     for (let i = 0; i < ids.length; i += 32) await withdrawalQueue.finalize()
+
     const known = { addresses: net.addresses, provider: net.ethers.provider } satisfies Partial<
       Record<keyof ClientNetwork, unknown>
     > as unknown as ClientNetwork

@@ -57,14 +57,19 @@ describe('The simulated beacon chain', () => {
     chain.deposit(getDeposit(1, 1, `0x${'99'.repeat(20)}`))
     chain.deposit(getDeposit(1, 479))
     assert.equal(chain.capture()().findDeposit(getDeposit(1, 479)), 91_801)
+
     pass(chain, 51 * EPOCHS_A_DAY)
     assert.equal(chain.validators.size, 0)
+
     pass(chain, 2)
+
     const validator = chain.validators.get(getKey(1)) ?? assert.fail()
     assert.deepEqual([validator.index, validator.balance, chain.getTotalOwed(OWNER)], [2_091_800, 480 * ETH, 0])
+
     chain.deposit(getDeposit(1, 5))
     pass(chain, 51 * EPOCHS_A_DAY - 1)
     assert.equal(validator.balance, 480 * ETH)
+
     pass(chain, 3)
     assert.equal(validator.balance, 485 * ETH)
   })
@@ -74,9 +79,11 @@ describe('The simulated beacon chain', () => {
     chain.stallFinality()
     chain.deposit(getDeposit(2, 32))
     pass(chain, 10)
+
     const { balance } = validator
     pass(chain, 10)
     assert.deepEqual([chain.validators.size, validator.balance, chain.finalizedEpoch], [1, balance, 298])
+
     validator.isOffline = true
     pass(chain, 1_000)
     assertNear(validator.lost / balance, 0.0296, 0.001)
@@ -89,12 +96,15 @@ describe('The simulated beacon chain', () => {
     const { chain, validator } = running({ layout: 'fixed', exitQueueDays: 10 })
     request(chain, 100, `0x${'99'.repeat(20)}`)
     request(chain, 1_000)
+
     const withdrawable = 300 + 5 + 10 * EPOCHS_A_DAY + 1 + 256
     assert.deepEqual(chain.pendingPartials, [{ publicKey: getKey(1), amount: 448 * ETH, withdrawable }])
+
     request(chain, 0)
     assert.equal(validator.exit, NEVER)
     assert.equal(pass(chain, withdrawable - 1 - chain.epoch), 0)
     assert.equal(pass(chain, 1), 448 * ETH)
+
     request(chain, 0)
     assert.equal(pass(chain, validator.withdrawable + 1 - chain.epoch), 0, 'the sweep is elsewhere')
     assert.equal(pass(chain, 9 * EPOCHS_A_DAY), 32 * ETH)
@@ -103,10 +113,12 @@ describe('The simulated beacon chain', () => {
   it('takes a 4,096th at a slashing, and 18 days later three times the part of all that was slashed', () => {
     const { chain, validator } = running()
     assert.ok(chain.slash(getKey(1)))
+
     pass(chain, 100)
     chain.slashStrangers(0.1)
     pass(chain, 4_096 - 100)
     assert.equal(validator.lost, (480 * ETH) / 4_096)
+
     pass(chain, 1)
     assertNear(validator.lost / ETH, 144.14, 0.01)
   })
@@ -116,6 +128,7 @@ describe('The simulated beacon chain', () => {
     request(chain, 10)
     chain.block(at(chain.pendingPartials, 0).withdrawable * 32)
     assert.deepEqual([validator.balance, chain.getTotalOwed(OWNER)], [470 * ETH, 480 * ETH])
+
     Object.assign(validator, { withdrawable: 0 })
     chain.change({ sweepDays: 1e-9 })
     chain.block()
@@ -127,6 +140,7 @@ describe('The simulated beacon chain', () => {
     const chain = new BeaconChain(mainnetRules({ slotSchedule, entryQueueDays: 20 }))
     const elapsed = 32_000 * 22 + 5 * 8
     assert.deepEqual([secondsAt(chain.rules, 64_005), slotAt(chain.rules, elapsed + 7)], [elapsed, 64_005])
+
     chain.deposit(getDeposit(1, 32))
     while (chain.validators.size === 0) pass(chain, 1)
     assertNear(secondsAt(chain.rules, chain.slot) / 86_400, 20, 0.01)
@@ -147,6 +161,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
         ['function deposit(bytes,bytes,bytes,bytes32) payable'],
         owner,
       )
+
       const deposit = async (key: SecretKey, genesisForkVersion: string) => {
         const publicKey = compressed(key)
         const credentials = getCredentials(owner.address)
@@ -161,8 +176,10 @@ for (const layout of ['fixed', 'progressive'] as const) {
         )
         return { publicKey, withdrawalCredentials: credentials, amount }
       }
+
       const rootAt = (timestamp: number) =>
         ethers.provider.call({ to: systemContracts.beaconRoots.address, data: toBeHex(timestamp, 32) })
+
       const open = async () => {
         const { timestamp, state } = await ethereum.stateAt()
         const chain = {
@@ -174,17 +191,22 @@ for (const layout of ['fixed', 'progressive'] as const) {
       }
 
       await deposit(newKey(), '0x00000002')
+
       const sent = await deposit(newKey(), facts.genesisForkVersion)
       await ethereum.mine()
       assert.equal((await open()).state.findDeposit(sent), layout === 'fixed' ? 91_801 : undefined)
+
       await ethereum.mine()
+
       const early = await open()
       await states.verifyPendingDeposits(early.chain, early.state.state, early.state.pendingDeposits([91_801]))
+
       const restore = await ethereum.save()
 
       await ethereum.wait({ days: 53 })
       assert.deepEqual([...beacon.validators.keys()], [sent.publicKey], 'a deposit for another fork version is lost')
       assert.equal(BigInt(await rootAt(early.timestamp)), 0n)
+
       const { index } = beacon.validators.get(sent.publicKey) ?? assert.fail()
       const { state, chain } = await open()
       await states.verifyValidator(chain, state.state, state.validator(index))
@@ -198,11 +220,13 @@ for (const layout of ['fixed', 'progressive'] as const) {
       const requestTx = await ethereum.send(() =>
         owner.sendTransaction({ to: systemContracts.withdrawalRequests.address, data, value: 1n }),
       )
+
       if (layout === 'progressive') {
         await ethereum.missPayload()
         await ethereum.mine()
         assert.equal((await open()).state.latestBlockHash().blockHash, requestTx.blockHash)
       }
+
       const before = await ethers.provider.getBalance(owner)
       await ethereum.wait({ days: 2 })
       assert.equal((await ethers.provider.getBalance(owner)) - before, 5n * 10n ** 18n)

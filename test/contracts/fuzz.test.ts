@@ -13,6 +13,7 @@ async function prepare(net: Network): Promise<void> {
   await net.launch({ pools: 5, producers: 32 })
   await net.stakingPool.connect(net.staker).transfer(net.thief, 500n * ETH)
 }
+
 const afterGloas = shared({ parameters: SMALL, rules: NO_QUEUE }, prepare)
 const beforeGloas = shared({ parameters: SMALL, rules: { ...NO_QUEUE, layout: 'fixed' } }, prepare)
 
@@ -20,6 +21,7 @@ const beforeGloas = shared({ parameters: SMALL, rules: { ...NO_QUEUE, layout: 'f
 async function play(seed: number, net: Network, plot: (run: FuzzRun) => Promise<void>): Promise<FuzzRun> {
   const reset = useSeed(`money ${seed}`)
   const run = new FuzzRun(net)
+
   try {
     await run.invariants.check()
     await plot(run)
@@ -44,10 +46,12 @@ describe('Fuzzing of deposits, withdrawals, bonds and penalties', () => {
         const rules = { entryQueueDays: pick([0, 10, 51]), exitQueueDays: pick([0, 0, 20]) }
         net.beacon.change(rules)
         run.history.push(JSON.stringify(rules))
+
         for (let round = 0; round < 14; round++) {
           for (let steps = randomInt(7); steps > 0; steps--) await run.step()
           await run.pass(pick([0.05, 1, 6, 6, 6, 15]))
         }
+
         await (seed % 2 === 0 ? run.dissolve() : run.windDown())
       })
       if (process.env.MONEY_RUNS !== undefined)
@@ -60,6 +64,7 @@ describe('Fuzzing of deposits, withdrawals, bonds and penalties', () => {
       const net = await afterGloas()
       const { stakingPool, withdrawalQueue, stranger, ethereum } = net
       net.beacon.change({ entryQueueDays: 51 })
+
       const start = ethereum.now
       const first = await getSharePrice(net)
       const shares = await stakingPool.totalShares()
@@ -73,27 +78,32 @@ describe('Fuzzing of deposits, withdrawals, bonds and penalties', () => {
           const from = ethereum.now
           await run.keeper.act(() => net.stake(amount, stranger))
           await run.pass(pick([0, 0, 3]))
+
           const requestId = (await run.keeper.act(() => net.request(undefined, stranger))) ?? 0n
           await run.keeper.withdrawFromPools()
           while (!(await withdrawalQueue.request(requestId)).isPaid) await run.pass(1.5)
           lost += amount - (await withdrawalQueue.request(requestId)).claimable
           lent += amount * BigInt(ethereum.now - from)
         }
+
         for (let i = 0; i < 4; i++) await run.pass(15)
         await run.pass(2)
       })
+
       const price = await getSharePrice(net)
       const seconds = ethereum.now - start
 
       await restore()
       await net.advance({ seconds: seconds - 62 * DAY })
       for (const days of [15, 15, 15, 15, 2]) await net.wait({ days }).then(() => net.proveBalances())
+
       const undisturbed = await getSharePrice(net)
       const harm = ((undisturbed - price) * shares) / ETH
       const paid = lost + (lent * (undisturbed - first)) / first / BigInt(seconds)
       if (process.env.MONEY_RUNS !== undefined)
         console.log(`      harm ${harm}, paid ${paid}: ${Number(harm) / Number(paid)} times`)
       assert.ok(harm > 0n, 'the thief has done no harm')
+
       assertAtMost(harm, 10n * paid, 'a harm')
     })
   }

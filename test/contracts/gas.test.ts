@@ -28,10 +28,12 @@ describe('Gas of the contracts', () => {
   const snapshot = new GasSnapshot()
   const figures = new Map<string, bigint>()
   const figure = (name: string) => figures.get(name) ?? assert.fail(`expected a figure of ${name}`)
+
   const keep = (name: string, gas: bigint) => {
     figures.set(name, gas)
     snapshot.check(name, gas)
   }
+
   const measure = async (name: string, sent: Sent) => keep(name, await measureGas(sent))
   let resume: () => void
   let paying: Network
@@ -65,6 +67,7 @@ describe('Gas of the contracts', () => {
 
     await net.wait({ seconds: 7_200 })
     await measure('snapshot', accounting.takeSnapshot())
+
     const counted = await net.proveBalances()
     await measure('proveBalances, 300 pools', counted)
     keep('proveBalances, for each of 300 pools', figure('proveBalances, 300 pools') / 300n)
@@ -99,11 +102,13 @@ describe('Gas of the contracts', () => {
       }),
     )
     await lengthenList(net, 5_000)
+
     const draw = async (found: readonly Member[]) => {
       await net.toSeed()
       await positionForDraw(net, found)
       return measureGas(clusters.draw(await net.seedProof(), 1_000))
     }
+
     /** Returns the gas of a term's three calls. The new cluster has no member of the old one. */
     const term = async (
       next: readonly Member[],
@@ -116,9 +121,11 @@ describe('Gas of the contracts', () => {
         end: await measureGas(net.endTerm(1, { result })),
       }
     }
+
     const first = await net.getCluster(1)
     const second = members.filter((member) => !first.includes(member)).slice(0, 16)
     await term(second)
+
     const unpaid = await term(first)
     const usual = await term(second)
     keep('endTerm, more if all 32 sign', (await term(first, {})).end - usual.end)
@@ -152,6 +159,7 @@ describe('Gas of the contracts', () => {
     const { payroll, stranger } = paying
     const { price, parts } = at((await payroll.queryFilter(payroll.filters.BalanceProofPaid())).slice(-1), 0).args
     const caller = await paying.as(paying.pools)
+
     const getParts = async (upkeep: number) => {
       // Each count of this test has taken all that was set aside before it.
       await paying.addRewards(1_000n * ETH)
@@ -159,16 +167,19 @@ describe('Gas of the contracts', () => {
       await payroll.connect(caller).rewardUpkeep(upkeep, stranger)
       return (await payroll.connect(stranger).claimUpkeep.staticCall([])) / price
     }
+
     const gasPerPool = (figure('proveBalances, 300 pools') - figure('proveBalances, 2 pools')) / 298n
     const work: [string, bigint, bigint][] = [
       ['a balance proof', figure('snapshot') + figure('proveBalances, 2 pools'), parts],
     ]
     let sum = 0n
+
     for (const [upkeep, name] of UPKEEP.entries()) {
       const paid = (await getParts(upkeep)) - sum
       sum += paid
       work.push([name, figure(name) + (name === 'draw' ? figure('requestDraw') : 0n), paid])
     }
+
     for (const [name, gas, paid] of work) {
       const percent = (100n * paid * gasPerPool) / gas
       assert.ok(percent >= 90n && percent <= 110n, `${name}: expected about ${gas / gasPerPool} parts, got ${paid}`)

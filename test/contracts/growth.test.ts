@@ -15,8 +15,10 @@ describe('A network with mainnet.json, behind an entry queue of 51 days', () => 
     const net = await startNetwork(await network.create())
     const { stakingPool } = net
     await net.launch()
+
     let idle = 0n
     let all = 0n
+
     for (let day = 0; day < 300; day += 6) {
       // The ETH of six days comes on the first of them, so it is idle for longer than it would be.
       await net.stake(6n * ETH)
@@ -25,6 +27,7 @@ describe('A network with mainnet.json, behind an entry queue of 51 days', () => 
       all += await stakingPool.totalSupply()
       await net.advance({ days: 6 })
     }
+
     console.log(`      idle: ${Number((1_000n * idle) / all) / 10} %`)
     assert.ok(10n * idle < all)
   })

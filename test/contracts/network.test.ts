@@ -9,12 +9,14 @@ describe('A network on the simulated Ethereum', () => {
       const net = await startNetwork(await network.create(), { base })
       const { parameters, pools, stakingPool, withdrawalQueue, payroll, beacon } = net
       await net.launch({ pools: 1 })
+
       const validator = await net.getValidator(1)
       assert.equal(validator.withdrawalCredentials, await stakingPool.withdrawalCredentials())
       assert.equal(BigInt(validator.balance - validator.earned) * 10n ** 9n, parameters.maxPoolSize)
 
       await net.advance({ epochs: BigInt(beacon.epoch) > parameters.term ? 1 : parameters.term })
       await net.toEpoch((await net.clusters.cluster(1)).termStart + parameters.term)
+
       const [first] = await net.getCluster(1)
       await net.rotate(1)
       assert.ok((await payroll.claimablePay(first?.id ?? 0)).shares > 0n)

@@ -17,6 +17,7 @@ const withDate = (reason: string) => new RegExp(`${reason}: ${DATE}`)
 
 describe('The rescue of a staker without any operator', function () {
   this.timeout(300_000)
+
   let net: Network
   let upkeep: Upkeep
   let keeper: Keeper
@@ -46,6 +47,7 @@ describe('The rescue of a staker without any operator', function () {
     const sentAtStart = upkeep.sent.length
     let sentBeforeStep: number
     let waitsFor: string | undefined
+
     do {
       sentBeforeStep = upkeep.sent.length
       waitsFor = await keeper.advance({ ...(await upkeep.work()), ...overrides }, OWN_REQUESTS)
@@ -83,6 +85,7 @@ describe('The rescue of a staker without any operator', function () {
       const outcome = await rescue()
 
       assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+
       await assertPaid(outcome)
       assert.equal((await net.withdrawalQueue.request(1)).claimable, (50n * ETH * 9_995n) / 10_000n)
     })
@@ -108,6 +111,7 @@ describe('The rescue of a staker without any operator', function () {
       const outcome = await rescue()
 
       assert.deepEqual(outcome.calls, ['expire', 'takeSnapshot', 'proveBalances'])
+
       await assertPaid(outcome)
     })
   })
@@ -185,6 +189,7 @@ describe('The rescue of a staker without any operator', function () {
         const outcome = await rescue()
 
         assert.deepEqual(outcome.calls, ['takeSnapshot', ...Array(9).fill('report'), 'proveBalances'])
+
         await assertPaid(outcome)
       })
     })
@@ -231,6 +236,7 @@ describe('The rescue of a staker without any operator', function () {
           const outcome = await rescue()
 
           assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+
           await assertPaid(outcome)
         })
       })
@@ -272,6 +278,7 @@ describe('The rescue of a staker without any operator', function () {
           const outcome = await rescue()
 
           assert.deepEqual(outcome.calls, ['report', 'takeSnapshot', 'proveSlashings', 'proveBalances'])
+
           await assertPaid(outcome)
         })
       })
@@ -303,6 +310,7 @@ describe('The rescue of a staker without any operator', function () {
           const outcome = await rescue()
 
           assert.deepEqual(outcome.calls, ['takeSnapshot', 'proveBalances'])
+
           await assertPaid(outcome)
         })
       })
@@ -355,6 +363,7 @@ describe('The rescue of a staker without any operator', function () {
         for (const error of ['Reverted', 'SlashingsProofNeeded', 'SnapshotVoided', 'HeaderMismatch'] as const) {
           it(`does not wind the network down if its proof fails with the temporary error ${error}`, async () => {
             let wasRefused = false
+
             const send: PoolTaskContext['send'] = async (call) => {
               if (call.method !== 'proveBalances') return upkeep.contracts.send(call)
               wasRefused = true

@@ -15,15 +15,19 @@ async function later(period: Period): Promise<readonly string[]> {
   await net.wait(period)
   return upkeep.settle()
 }
+
 /** Does the same in steps of some days, while producers check in. Leaves out the calls of balance proofs. */
 async function live(days: number, step = 6): Promise<readonly string[]> {
   const methods: string[] = []
+
   for (let left = days; left > 0; left -= step) {
     await net.checkIn()
     methods.push(...(await later({ days: Math.min(step, left) })))
   }
+
   return omitRoutine(methods)
 }
+
 const readStage = async (poolId: number) => (await net.pools.pool(poolId)).stage
 
 describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days', function () {
@@ -36,9 +40,11 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
     await net.stake(832n * ETH)
     assert.deepEqual(await live(13), [], 'no producer is old enough')
     assert.deepEqual(await live(2), ['requestPool', 'requestPool'])
+
     await net.toEpoch((await net.clusters.getSeedEpoch(1)) + 2n)
     assert.deepEqual(await upkeep.settle(), [], 'the seed is not final')
     assert.deepEqual(await later({ epochs: 1 }), ['draw'])
+
     for (const poolId of [1, 2]) {
       await net.completeDkg(poolId)
       await net.deposit(poolId)
@@ -55,6 +61,7 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
 
     assert.deepEqual(await live(3), ['requestDraw', 'requestDraw'])
     assert.deepEqual(omitRoutine(await later({ epochs: 9 })), ['draw'])
+
     await net.endTerm(1)
     assert.deepEqual(await live(6.9), [], 'the next cluster of pool 2 has its deadline')
     assert.deepEqual(await live(0.2), ['exitPool', 'report'])
@@ -75,6 +82,7 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
 
 describe('The shipped upkeep', function () {
   this.timeout(300_000)
+
   let restore: () => Promise<void>
   const slash = async (poolId: number) => assert.ok(net.beacon.slash(await net.pools.publicKey(poolId)))
 
@@ -94,6 +102,7 @@ describe('The shipped upkeep', function () {
   it('sends nothing while nothing is due, and proves the balances when the pay covers the gas', async () => {
     assert.deepEqual(await later({ days: 0.9 }), [])
     assert.deepEqual(await later({ days: 0.2 }), [], 'the pay has only begun to rise')
+
     await net.addRewards(10n * ETH)
     assert.deepEqual(await later({ days: 1 }), ['takeSnapshot', 'proveBalances'])
     assert.deepEqual(await later({ days: 1.1 }), ['takeSnapshot', 'claimUpkeep', 'proveBalances'])
@@ -102,6 +111,7 @@ describe('The shipped upkeep', function () {
   it('pays a request with the next regular balance proof, and makes no earlier one', async () => {
     await net.stake(20n * ETH)
     await net.wait({ days: 0.2 })
+
     const requestId = await net.request(10n * ETH)
     assert.deepEqual(await later({ epochs: 20 }), [])
     assert.deepEqual(await later({ days: 2 }), ['takeSnapshot', 'proveBalances'])
@@ -111,9 +121,11 @@ describe('The shipped upkeep', function () {
   it('lets a pool expire that has not deposited, and requests no other while finality stalls', async () => {
     await net.stake(300n * ETH)
     assert.deepEqual(await upkeep.settle(), ['requestPool'])
+
     net.beacon.stallFinality()
     assert.deepEqual(await live(6.9), [])
     assert.deepEqual(await live(0.2), ['expire'])
+
     net.beacon.stallFinality(false)
     assert.ok((await later({ epochs: 2 })).includes('requestPool'))
   })
@@ -123,6 +135,7 @@ describe('The shipped upkeep', function () {
     await net.advance({ days: 29 })
     await net.stake(300n * ETH)
     assert.deepEqual(await upkeep.settle(), [])
+
     await net.checkIn([net.getMember(6)])
     await net.ethereum.mine()
     assert.deepEqual(await upkeep.settle(), ['requestPool'])
@@ -133,8 +146,10 @@ describe('The shipped upkeep', function () {
     await net.wait({ days: 28 })
     upkeep.restart()
     assert.deepEqual(omitRoutine(await upkeep.settle()), [], 'neither a draw, nor the end of the network')
+
     await net.checkIn(net.members.slice(0, 4))
     assert.deepEqual(omitRoutine(await later({ epochs: 100 })), [], 'the first that are back would get all pools')
+
     await net.checkIn()
     assert.deepEqual(omitRoutine(await later({ epochs: 1 })), Array(4).fill('requestDraw'))
   })
@@ -145,9 +160,12 @@ describe('The shipped upkeep', function () {
     upkeep.restart()
     assert.deepEqual(await live(6.9), [])
     assert.deepEqual(await live(0.2), Array(4).fill('requestDraw'))
+
     const methods = await later({ epochs: 9 })
     assert.equal(methods.filter((method) => method === 'exitPool').length, 4)
+
     await live(0.5)
+
     const laterMethods = await live(14, 7)
     assert.equal(laterMethods.filter((method) => method === 'returnPay').length, 4, 'nobody has signed the last terms')
     assert.equal(laterMethods.filter((method) => method === 'expel').length, 21)
@@ -158,10 +176,12 @@ describe('The shipped upkeep', function () {
       await toTermEnd()
       await upkeep.settle()
       assert.ok((await later({ epochs: 9 })).includes('draw'))
+
       net.beacon.stallFinality(fault !== 'an outage')
       await net.wait({ days: 8 })
       if (fault === 'an outage') upkeep.restart()
       assert.deepEqual(omitRoutine(await upkeep.settle()), [])
+
       net.beacon.stallFinality(false)
       assert.deepEqual(omitRoutine(await later({ epochs: 140 })), [])
       for (const poolId of [1, 2, 3]) await net.endTerm(poolId)
@@ -181,6 +201,7 @@ describe('The shipped upkeep', function () {
     await net.wait({ epochs: 10 })
     net.beacon.slashStrangers(0.012)
     for (const poolId of [1, 2, 3]) await slash(poolId)
+
     const requestId = await net.request(10n * ETH)
     assert.deepEqual(await upkeep.settle(), [
       'report',
@@ -192,8 +213,10 @@ describe('The shipped upkeep', function () {
     ])
     assert.equal(await net.stakingPool.isSlashingPaused(), true)
     assert.deepEqual(await later({ days: 0.9 }), [], 'no count would pay the request')
+
     await slash(4)
     assert.deepEqual(await later({ epochs: 1 }), ['report'])
+
     // The slashing pause lasts until the last penalty.
     await net.toEpoch((await net.pools.pool(4)).penaltyEpoch - 20n)
     await upkeep.settle()
@@ -205,6 +228,7 @@ describe('The shipped upkeep', function () {
 
   it('makes the clock use SLOTNUM once the chain has it', async () => {
     assert.deepEqual(await upkeep.settle(), [])
+
     await net.ethereum.installSlotProbe(await net.clock.probe())
     assert.deepEqual(await later({ epochs: 1 }), [], 'it looks once a day')
     assert.deepEqual(omitRoutine(await later({ days: 1 })), ['adoptSlotNumber'])

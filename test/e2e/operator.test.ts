@@ -61,6 +61,7 @@ it('operator on a real chain', async (t) => {
     writeFileSync(file, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
     return ['--owner-key-file', file, '--owner-password-file', passwordFile]
   }
+
   const register = async (name: string, index: number, extraArgs: readonly string[] = []) =>
     openpools([
       'register',
@@ -72,6 +73,7 @@ it('operator on a real chain', async (t) => {
       '--yes',
       ...extraArgs,
     ])
+
   function run(name: string, index: number, extraArgs: readonly string[] = []): OperatorProcess {
     const args = [...keys(name), ...network(), '--beacon-url', beacon.url, '--listen', p2p(index), ...extraArgs]
     const operator = new OperatorProcess({ args, httpPort: ports[index + 10] ?? 0 })
@@ -82,6 +84,7 @@ it('operator on a real chain', async (t) => {
   t.before(async () => {
     writeFileSync(passwordFile, `${PASSWORD}\n`)
     ports = await reserveFreePorts({ host: '127.0.0.1', count: 20 })
+
     // The first has keys as people make them, so its memory includes that of scrypt.
     const light = ['second', 'printed', 'stranger'].map((name) => [...keys(name), '--light-kdf'])
     const created = Promise.all(
@@ -92,6 +95,7 @@ it('operator on a real chain', async (t) => {
     chain = await startChain({ stateHistory: GETH_STATE_HISTORY })
     ;[beacon, execution] = [new TcpProxy(chain.prunedBeaconUrl), new TcpProxy(chain.executionUrl)]
     await Promise.all([beacon.plugIn(), execution.plugIn()])
+
     const provider = await connectProvider(chain.executionUrl)
     const facts = await readChainFacts(chain.beaconUrl)
     ;({ addresses } = await deployNetwork({
@@ -118,11 +122,14 @@ it('operator on a real chain', async (t) => {
       register('first', 1, ['--fund-operator', '5', '--json']),
       register('second', 2, ['--fund-operator', '5', '--json']),
     ])
+
     for (const { status, stdout, stderr } of [one, two]) {
       assert.equal(status, 0, stderr)
+
       const registered = JSON.parse(stdout) as RegistrationResult
       assert.ok([1, 2].includes(Number(registered.producers[0]?.producerId)))
     }
+
     const repeated = await register('first', 1)
     assert.equal(repeated.status, 1)
     assert.match(
@@ -144,28 +151,34 @@ it('operator on a real chain', async (t) => {
       p2p(3),
     ])
     assert.equal(printed.status, 0, printed.stderr)
+
     const lines = printed.stdout.trim().split('\n')
     const [transaction = assert.fail(), gas] = lines.map(
       (line) => JSON.parse(line) as Record<keyof UnsentTransaction, string>,
     )
     assert.deepEqual([transaction.value, gas?.value], [String(4n * 10n ** 18n), String(10n ** 17n)])
+
     const provider = await connectProvider(chain.executionUrl)
     // The page sends it too.
     const [read] = parsePrintedCalls(await openNetwork(provider, registry), printed.stdout) ?? []
     assert.deepEqual([read?.title, read?.owner, read?.call.data], ['Register a producer', address, transaction.data])
+
     const receipt = await (await wallet(8).connect(provider).sendTransaction(transaction)).wait()
     provider.destroy()
     assert.equal(receipt?.status, 1)
+
     const known = await openpoolsShared(['leave', '--status', '--json', ...keys('printed').slice(0, 2), ...network()])
     assert.equal((JSON.parse(known.stdout) as LeaveOutcome).owner, address.toLowerCase())
   })
 
   await t.test('becomes ready and meets the others', async () => {
     ;[first, second] = [run('first', 1), run('second', 2)]
+
     const [one, two] = await Promise.all(
       [first, second].map((operator) => operator.until('ready', ({ ready }) => ready)),
     )
     assert.deepEqual(new Set([one, two].map((status) => status?.producers[0]?.producerId)), new Set([1, 2]))
+
     // The check-in service notices the peer only at the next block.
     const status = await first.until(
       'the other one',
@@ -183,6 +196,7 @@ it('operator on a real chain', async (t) => {
     assert.match(facts['Free disk space'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts.Version, getVersion())
     assert.doesNotMatch(first.output, /skips the rest of this epoch/)
+
     // A chain that stalls makes it unready for a moment.
     const ifReady = (text: string) => (/^openpools_ready 1$/m.test(text) ? text : undefined)
     const metrics = await until(() => first.metrics().then(ifReady), AbortSignal.timeout(TIMEOUT_MS), 1_000)
@@ -198,27 +212,34 @@ it('operator on a real chain', async (t) => {
       buildProofCall: createProofCallBuilder(source, test.signal),
     })
     test.after(page.close)
+
     const provider = await connectProvider(chain.executionUrl)
     const { stakingPool, withdrawalQueue } = connectContracts(addresses, provider)
     const staker = wallet(9).connect(provider)
     // A bare estimate of gas is too little if a balance proof comes between.
     await transact(staker, await stakingPool.deposit.populateTransaction({ value: parseEther('0.01') }))
+
     let call: { readonly to: string } | null = null
+
     // The operators count now and then. If that pays a request first, the next one is tried.
     for (let request = 1; call === null; request++) {
       await transact(staker, await withdrawalQueue.requestWithdrawal.populateTransaction(parseEther('0.00000001')))
+
       const requestInit = {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify({ request: String(request) }),
       }
+
       // The answer is an error until the request is `minRequestAge` old.
       const answered = async () => {
         const response = await fetch(`${page.url}proof`, requestInit)
         return response.ok ? ((await response.json()) as { readonly call: { readonly to: string } | null }) : undefined
       }
+
       ;({ call } = await until(answered, AbortSignal.timeout(TIMEOUT_MS), 1_000))
     }
+
     provider.destroy()
     assert.equal(call.to.toLowerCase(), addresses.accounting.toLowerCase())
   })
@@ -248,6 +269,7 @@ it('operator on a real chain', async (t) => {
       .sendTransaction({ data: `0x3d602d80600a3d3981f3${runtime}` })
     const proxy = (await creation.wait())?.contractAddress ?? assert.fail('not deployed')
     provider.destroy()
+
     const misconfigured = run('printed', 7, ['--registry', proxy])
     assert.equal(await misconfigured.ended, 1)
     assert.match(misconfigured.output, /^openpools: send no ETH to the deployment /m)
@@ -260,7 +282,9 @@ it('operator on a real chain', async (t) => {
 
   await t.test('finds nothing wrong with its nodes, port and gas', async () => {
     await first.until('an answer about its port', ({ reached }) => reached !== null)
+
     const flags = ['--data-dir', dataDir('first'), ...network(), '--beacon-url', beacon.url, '--url', first.url]
+
     // The doctor is right about a chain that stalls for a moment.
     const unlessStalled = async () => {
       const { stdout } = await openpools(['doctor', '--json', ...flags])
@@ -268,6 +292,7 @@ it('operator on a real chain', async (t) => {
         ? undefined
         : (JSON.parse(stdout) as readonly Line[])
     }
+
     const findings = await until(unlessStalled, AbortSignal.timeout(TIMEOUT_MS))
     const wrong = findings.filter((line) => getVerdict(line) === 'problem' && !['disk', 'memory'].includes(line.what))
     // This signer has no backup directory.
@@ -298,8 +323,10 @@ it('operator on a real chain', async (t) => {
 
   await t.test('does not run beside its own doppelganger, on a copy of the directory', async () => {
     for (const route of mapProducerDirs({ from: dataDir('first'), to: dataDir('doppelganger') })) await backUp(route)
+
     const restored = await openpools(['restore', '--yes', ...keys('doppelganger'), '--beacon-url', beacon.url])
     assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
+
     const doppelganger = run('doppelganger', 4)
     assert.equal(await doppelganger.ended, 1)
     assert.match(
@@ -311,10 +338,12 @@ it('operator on a real chain', async (t) => {
   await t.test('ends cleanly on SIGTERM and starts again, at another address', async () => {
     assert.equal(await second.stop(), 0)
     assert.doesNotMatch(second.output, /"level":"(error|fatal)"/)
+
     await first.until('the other gone', ({ peersConnected }) => peersConnected === 0)
     second = run('second', 6, ['--address', p2p(6)])
     await second.until('ready again', ({ ready, peersConnected }) => ready && peersConnected === 1)
     assert.match(second.output, /"peersAnswered":1,"lastHeardInSlot":\d+/)
+
     await second.until('the new address on chain', () => second.output.includes('address registered'))
   })
 
@@ -322,6 +351,7 @@ it('operator on a real chain', async (t) => {
     'waits for a beacon node that syncs from a checkpoint, starts without an execution client from what is stored, and recovers',
     async () => {
       await Promise.all([beacon.unplug(), execution.unplug()])
+
       const down = await first.until(
         'both down',
         ({ ready, endpoints }) => !ready && endpoints.execution[0]?.state === 'down',
@@ -330,15 +360,20 @@ it('operator on a real chain', async (t) => {
         down.notReady.map(({ reason }) => reason).join(),
         /The execution client is down\. No execution client answers/,
       )
+
       await second.stop('SIGKILL')
       second = run('second', 6)
+
       const waiting = await second.until('waiting', ({ state }) => state.startsWith('waiting for the beacon node: '))
       assert.equal(waiting.ready, false)
+
       await chain.run('syncFromCheckpoint')
       await beacon.plugIn()
+
       const startStatus = await second.until('running', ({ state }) => state === 'running')
       assert.deepEqual([startStatus.ready, startStatus.producers.length], [false, 1])
       assert.ok(startStatus.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
+
       await execution.plugIn()
       for (const operator of [first, second])
         await operator.until('ready', ({ ready, peersConnected }) => ready && peersConnected === 1)
@@ -350,9 +385,11 @@ it('operator on a real chain', async (t) => {
       openpoolsShared(['leave', '--yes', ...keys('second').slice(0, 2), ...network(), ...more])
     const printed = JSON.parse((await leave('--print')).stdout) as Record<keyof UnsentTransaction, string>
     assert.equal(printed.value, '0')
+
     const early = await leave('--take-bond', ...(await ownerFlags(2)))
     assert.equal(early.status, 1)
     assert.match(early.stderr, /^openpools: Producer [12] has to leave before it can take its bond/)
+
     const requested = await leave(...(await ownerFlags(2)))
     assert.equal(requested.status, 0, requested.stderr)
     assert.match(
@@ -360,14 +397,17 @@ it('operator on a real chain', async (t) => {
       /^Asked to leave \(transaction 0x[0-9a-f]{64}\)\.\nProducer [12] is leaving\. Its bond is 4 ETH\.$/m,
     )
     assert.match(requested.stdout, /^Its bond is free from 20\d\d-/m)
+
     const leaveStatus = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
     assert.deepEqual(
       [leaveStatus.status, leaveStatus.refusal, leaveStatus.transaction],
       ['leaving', 'BondLocked', null],
     )
+
     const repeated = await leave(...(await ownerFlags(2)))
     assert.doesNotMatch(repeated.stdout, /Asked to leave/)
     assert.match((await leave()).stderr, /^openpools: the owner's key is needed: give --owner-key-file and/)
+
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondUnlocksAt !== null)
   })
 

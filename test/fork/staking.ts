@@ -21,6 +21,7 @@ const SECONDS_PER_DAY = 86_400
 async function findSource(): Promise<{ readonly url: string; readonly registry: string | undefined }> {
   const { OPENPOOLS_RPC_URL: url, OPENPOOLS_REGISTRY: registry } = process.env
   if (url !== undefined) return { url, registry }
+
   const source = await serveTestNetwork(DEVNET_CHAIN_ID)
   after(() => source.close())
   return { url: source.url, registry: source.addresses.registry }
@@ -34,6 +35,7 @@ after(() => fork.close())
 
 const openPools = await openTestNetwork(fork.provider, registry)
 await openPools.activatePools()
+
 const staker = await fork.ethers.provider.getSigner()
 const stakingPool = StakingPool__factory.connect(openPools.addresses.stakingPool, staker)
 const withdrawalQueue = WithdrawalQueue__factory.connect(openPools.addresses.withdrawalQueue, staker)
@@ -45,12 +47,14 @@ describe(`a fork of block ${blockNumber}`, () => {
   it('mints bETH for a deposit, one for one', async () => {
     const before = await stakingPool.sharesOf(staker)
     await stakingPool.deposit({ value: STAKE })
+
     const minted = await stakingPool.getPooledEthByShares((await stakingPool.sharesOf(staker)) - before)
     assert.ok(STAKE - minted >= 0n && STAKE - minted <= 2n, `minted ${minted} wei`)
   })
 
   it('raises a staker’s balance after a gain', async () => {
     await stakingPool.deposit({ value: STAKE })
+
     const before = await stakingPool.balanceOf(staker)
     await openPools.gain(parseEther('0.01'))
     await openPools.passTime(SECONDS_PER_DAY)
@@ -59,6 +63,7 @@ describe(`a fork of block ${blockNumber}`, () => {
 
   it('pays a withdrawal request in ETH, less the exit fee', async () => {
     await stakingPool.deposit({ value: 2n * STAKE })
+
     const requestId = await withdrawalQueue.requestWithdrawal.staticCall(STAKE)
     await withdrawalQueue.requestWithdrawal(STAKE)
     await openPools.payRequests()

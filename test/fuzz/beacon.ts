@@ -58,10 +58,12 @@ function findInvalidValue(value: unknown, path = 'answer'): string | undefined {
     return `${path} is ${value}`
   if (typeof value === 'bigint' && value < 0n) return `${path} is ${value}`
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined
+
   for (const [key, each] of Object.entries(value)) {
     const odd = findInvalidValue(each, `${path}.${key}`)
     if (odd !== undefined) return odd
   }
+
   return undefined
 }
 
@@ -72,11 +74,13 @@ export async function fuzzBeaconNode(
 ) {
   const faults = new Map<string, string>()
   let requests = 0
+
   while (Date.now() < until) {
     const [name, ask] = random.pick(Object.entries(createRequests(node)))
     const fault = await findFault(ask)
     if (fault !== undefined) faults.set(name, fault)
     requests++
   }
+
   return { requests, faults }
 }

@@ -23,8 +23,10 @@ const interchange: Target = {
   async open(after) {
     const path = join(createTempDir(after), 'protection.sqlite')
     createDatabase(path, 'test')
+
     const database = openDatabase(path, 'test')
     after(() => database.close())
+
     const protection = createSlashingProtection(database, unreserved)
     const records = createInterchange(database, protection, createValidatorKeys(database, protection))
     const chain = { genesisValidatorsRoot: filledRoot(1), slot: toSlot(3_200), slotsPerEpoch: 32 }
@@ -34,8 +36,10 @@ const interchange: Target = {
       metadata: { interchange_format_version: '5', genesis_validators_root: filledRoot(1) },
       data: [{ pubkey: `0x${'aa'.repeat(48)}`, signed_blocks: [block], signed_attestations: [attestation] }],
     }
+
     return async (noise) => {
       const before = records.export(filledRoot(1))
+
       try {
         records.import(String(noise.json(file)), chain)
       } catch (error) {
@@ -43,6 +47,7 @@ const interchange: Target = {
         assert.equal(records.export(filledRoot(1)), before, 'a refused file has left records')
         return 'refused'
       }
+
       // This throws if the file has left a record that no honest file can have.
       records.import(records.export(filledRoot(1)), chain)
       return 'read'
@@ -56,9 +61,12 @@ const keystores: Target = {
     const path = join(createTempDir(after), 'keystore.json')
     const stretched = await deriveKey(password, COST)
     await writeKeystore({ path, secret: blst.SecretKey.fromBytes(SECRET), password: stretched, description: '' })
+
     const file: unknown = JSON.parse(readFileSync(path, 'utf8'))
+
     return async (noise) => {
       writeFileSync(path, noise.json(file))
+
       try {
         assert.ok(SECRET.equals((await readKeystore(path, password)).toBytes()), 'the file gives another key')
         return 'read'
@@ -73,8 +81,10 @@ const wallets: Target = {
   name: 'files: wallets',
   async open() {
     const file = JSON.parse(encryptWallet({ privateKey: SECRET, password, cost: COST }))
+
     return async (noise) => {
       const text = String(noise.json(file))
+
       try {
         const key = decryptWallet({ text, password, path: 'wallet.json' })
         // The checksum of this format does not cover the IV.

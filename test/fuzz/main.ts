@@ -42,6 +42,7 @@ function report(name: string, counts: string, faults: readonly string[]): void {
 for (const decoder of DECODERS) {
   const total = { read: 0, refused: 0, faults: [] as string[] }
   const end = Date.now() + partMs / DECODERS.length
+
   for (let from = seed * 1e9; Date.now() < end; from += BATCH) {
     const { read, refused, faults } = fuzz(decoder, { from, to: from + BATCH })
     total.read += read
@@ -50,15 +51,18 @@ for (const decoder of DECODERS) {
       ...faults.map((fault) => `${fault.reason}: ${Buffer.from(fault.bytes).toString('hex').slice(0, 200)}`),
     )
   }
+
   report(`messages: ${decoder.name}`, `${total.read} read, ${total.refused} refused`, total.faults)
 }
 
 const random = new Random(seed)
 const chain = await startChain()
+
 try {
   const relay = await new CorruptingProxy(chain.beaconUrl, random.fork()).start()
   const node = await connectBeaconNode({ url: relay.url, log: recordingLog() })
   relay.isCorrupting = true
+
   const { requests, faults } = await fuzzBeaconNode(node, { random, until: Date.now() + partMs })
   relay.stop()
   report(
@@ -66,6 +70,7 @@ try {
     `${requests} questions, ${relay.mutated} odd answers`,
     [...faults].map(([endpoint, fault]) => `${endpoint}: ${fault}`),
   )
+
   const outcome = await fuzzOperatorEndpoints(chain, { random, ms: partMs }).then(
     (mutated) => ({ counts: `${mutated} odd answers, and it goes on`, faults: [] }),
     (error: unknown) => ({ counts: '', faults: [String(error)] }),
@@ -81,6 +86,7 @@ for (const target of TARGETS) {
     console.log(`skip ${target.name.padEnd(28)} ${target.skip}`)
     continue
   }
+
   let end: number | undefined
   const { read, refused, lost, faults } = await fuzzTarget(target, seed * 1e9, (tally) => {
     end ??= Date.now() + partMs / TARGETS.length
@@ -89,4 +95,5 @@ for (const target of TARGETS) {
   if (read + refused === 0) faults.push('no input has reached the decoder')
   report(target.name, `${read} read, ${refused} refused, ${lost} lost on the way`, faults)
 }
+
 process.exit(hasFaults ? 1 : 0)

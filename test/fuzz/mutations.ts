@@ -12,6 +12,7 @@ export function mutate(random: Random, message: Uint8Array, others: readonly Uin
 
 function change(random: Random, bytes: Buffer, other: Uint8Array): Buffer<ArrayBuffer> {
   const at = random.int(0, bytes.length)
+
   switch (random.int(0, 6)) {
     case 0:
       return Buffer.from(bytes.subarray(0, at))
@@ -21,12 +22,14 @@ function change(random: Random, bytes: Buffer, other: Uint8Array): Buffer<ArrayB
       return Buffer.concat([bytes.subarray(0, at), other.subarray(random.int(0, other.length))])
     case 3:
       return Buffer.concat([bytes.subarray(0, at), bytes.subarray(random.int(0, at))])
+
     case 4: {
       // Most faults of decoders come from a length or a count.
       const edge = Buffer.alloc(4)
       edge.writeUInt32BE(random.pick(EDGES))
       return Buffer.concat([bytes.subarray(0, at), edge, bytes.subarray(at + 4)])
     }
+
     default: {
       const changed = Buffer.from(bytes)
       if (changed.length > 0) changed[Math.min(at, changed.length - 1)] = random.int(0, 255)
@@ -57,14 +60,18 @@ const ODD = [
 export function mutateJson(random: Random, answer: unknown): unknown {
   const fields: (readonly [Record<string, unknown>, string])[] = []
   const copy: unknown = structuredClone({ answer })
+
   const walk = (value: unknown): void => {
     if (typeof value !== 'object' || value === null || fields.length > 5_000) return
+
     for (const key of Object.keys(value)) {
       fields.push([value as Record<string, unknown>, key])
       walk((value as Record<string, unknown>)[key])
     }
   }
+
   walk(copy)
+
   for (let changes = random.int(1, 2); changes > 0; changes--) {
     const [parent, key] = random.pick(fields)
     const kind = random.int(0, 3)
@@ -74,6 +81,7 @@ export function mutateJson(random: Random, answer: unknown): unknown {
     else if (kind === 2 && typeof parent[key] === 'string') parent[key] = mutateText(random, parent[key])
     else parent[key] = random.pick(ODD)
   }
+
   return (copy as { answer: unknown }).answer
 }
 

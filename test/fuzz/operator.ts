@@ -31,8 +31,10 @@ export async function fuzzOperatorEndpoints(
   const facts = await readChainFacts(chain.beaconUrl)
   const { addresses } = await deployNetwork({ signer, chain: facts, parameters: readParameters('devnet') })
   provider.destroy()
+
   const owner = join(folder, 'owner')
   writeFileSync(owner, signer.privateKey)
+
   const registry = ['--registry', addresses.registry]
   const registration = [
     '--rpc-url',
@@ -44,6 +46,7 @@ export async function fuzzOperatorEndpoints(
     '--address',
     address,
   ]
+
   for (const args of [
     ['init', ...keys, '--phrase-file', join(folder, 'phrase'), '--light-kdf'],
     ['register', ...keys, ...registry, ...registration, '--yes'],
@@ -58,11 +61,13 @@ export async function fuzzOperatorEndpoints(
   const [beacon, execution] = relays
   const urls = ['--beacon-url', beacon?.url ?? '', '--rpc-url', execution?.url ?? '']
   const operator = new OperatorProcess({ args: [...keys, ...registry, ...urls, '--listen', address], httpPort })
+
   try {
     await operator.until('ready', ({ ready }) => ready)
     for (const relay of relays) relay.isCorrupting = true
     await sleep(ms)
     for (const relay of relays) relay.isCorrupting = false
+
     const seen = (await operator.status())?.head.block ?? 0
     await operator.until('ready again', ({ ready, head }) => ready && (head.block ?? 0) > seen, 120)
     if (/unhandled error/.test(operator.output)) throw new Error(`an error that nobody handled:\n${operator.output}`)

@@ -51,22 +51,28 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
     const doppelganger = new Heartbeats({ ...owner, since: SINCE })
     let present: { readonly noise: Noise; hasArrived: boolean }
     let captured: Buffer | undefined
+
     const tap = (stream: Stream): Stream => {
       const attempt = present
       if (stream.protocol !== protocol) return stream
+
       if (stream.direction !== sender) {
         stream.addEventListener('message', () => (attempt.hasArrived = true))
         return stream
       }
+
       const send = stream.send.bind(stream)
+
       stream.send = (honest) => {
         const bytes = attempt.noise.bytes(honest.subarray())
         // The receiver would wait for the rest until its time is over.
         if (bytes.length < honest.byteLength) setTimeout(() => stream.abort(new Error('no more bytes')), 2)
         return send(bytes)
       }
+
       return stream
     }
+
     const tapped = (connection: Connection) =>
       ({ newStream: (...args) => connection.newStream(...args).then(tap) }) as Connection
     await local.handle(CHALLENGE, (stream) =>
@@ -78,9 +84,12 @@ const heartbeats = (name: string, protocol: string, sender: Stream['direction'])
       stream.addEventListener('close', () => (captured ??= peer.heartbeat))
       return serveHeartbeats(tap(stream), from, peer).catch((error: Error) => stream.abort(error))
     })
+
     const connection = await local.dial(remote.getMultiaddrs())
+
     return async (noise) => {
       present = { noise, hasArrived: false }
+
       const { slot, doppelgangerSince } = await node.query([tapped(connection)], AbortSignal.timeout(10_000), SLOT)
       // Each attempt has a stream of its own, because `tap` belongs to one attempt.
       for (const stream of connection.streams)
@@ -107,12 +116,16 @@ const dialBackRequests: Target = {
         new DialBack().serve(stream, requester, requester.endpoints).catch((error: Error) => stream.abort(error)),
       )
     })
+
     const connection = await local.dial(remote.getMultiaddrs())
+
     return async (noise) => {
       answered = Promise.withResolvers()
+
       const stream = await connection.newStream(DIAL_BACK)
       // An honest request has no bytes. An attacker sends an address, hoping that the node dials it.
       if (noise.random !== undefined) stream.send(noise.bytes(at(9).bytes))
+
       const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
       const answer: readonly number[] = [...(data?.subarray() ?? [])]
       stream.abort(new Error('answered'))
@@ -130,9 +143,12 @@ const dialBackAnswers: Target = {
     const remote = await startHost(after)
     let answer: Buffer
     await remote.handle(DIAL_BACK, (stream) => void stream.send(answer))
+
     const connection = await local.dial(remote.getMultiaddrs())
+
     return async (noise) => {
       answer = noise.bytes(Uint8Array.of(1))
+
       const dialBack = new DialBack()
       for (const now of [0, 60_000]) await dialBack.poll([{ direct: connection }], now)
       if (dialBack.reached([]) === undefined) return 'lost'
@@ -157,11 +173,13 @@ const portCheckRequests: Target = {
         return fresh().secureInbound(stream, options)
       },
     }))
+
     return async (noise) => {
       const request = noise.bytes(Uint8Array.of(listener >> 8, listener))
       // Other ports of this machine may belong to other tests. The node has no address of their kind then.
       mayDial = request.length >= 2 && [0, listener].includes(request.readUInt16BE())
       hasArrived = false
+
       let received = ''
       const socket = connect(Number(node.getMultiaddrs()[0]?.getComponents()[1]?.value), HOST).setEncoding('latin1')
       socket.write(GREETING)
@@ -171,6 +189,7 @@ const portCheckRequests: Target = {
         else if (received.length > GREETING.length) socket.end(request)
       })
       await waitForClose(socket)
+
       const answer = received.slice(GREETING.length)
       assert.ok(answer === '' || (mayDial && answer === HOST), `the node answers ${answer}`)
       if (!hasArrived) return 'lost'
@@ -187,9 +206,11 @@ const portCheckAnswers: Target = {
     const port = await listen(after, (socket) => {
       socket.once('data', () => socket.once('data', () => (isAsked = socket.write(answer))).write(GREETING))
     })
+
     return async (noise) => {
       answer = noise.bytes(Buffer.from(noise.random?.pick([HOST, '2001:db8::7', 'fe80::1%eth0']) ?? HOST))
       isAsked = false
+
       const seen = await requestDial(at(port), at(9))
       if (seen === undefined) return isAsked ? 'refused' : 'lost'
       // The doctor prints this text.
@@ -207,8 +228,10 @@ const addresses: Target = {
     const other = await registeredAt(2)
     const samples = [...(await Promise.all(endpoints.map((endpoint) => registeredAt(1, endpoint)))), other]
     const peerId = await derivePeerId(getPeerSeed(1))
+
     return async (noise) => {
       const text = String(noise.bytes(Buffer.from((noise.random?.pick(samples) ?? own).address)))
+
       try {
         assert.equal(parsePeerAddress(text, own.operator).peerId, peerId)
         return 'read'

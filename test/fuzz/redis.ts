@@ -24,19 +24,23 @@ const jobs: Target = {
     const outsider = new Redis(url)
     const log = recordingLog()
     after(() => outsider.disconnect())
+
     // Jobs get from the producing queue to the worker only through Redis.
     const openQueue = () => openRedisQueue({ url, secret: new Uint8Array(32), network: 'test', log })
     const producer = openQueue()
     const worker = openQueue()
     after(() => Promise.all([producer.close(), worker.close()]))
+
     const ran: Job[] = []
     worker.process('q', 1, async (job) => {
       ran.push(job)
       return { done: true }
     })
     await producer.add('reports', 'x', {})
+
     const queue = (await outsider.keys('*:reports:job-x'))[0]?.replace('reports:job-x', 'q')
     let count = 0
+
     return async (noise) => {
       const id = `${++count}`
       const next = `${++count}`
@@ -46,8 +50,10 @@ const jobs: Target = {
       // The attacker changes a job while the worker cannot take it.
       await outsider.hset(`${queue}:meta`, 'paused', 1)
       for (const each of [id, next]) await producer.add('q', each, data)
+
       const key = `${queue}:job-${id}`
       await until('the jobs are stored', async () => (await outsider.exists(key, `${queue}:job-${next}`)) === 2)
+
       const field = noise.random?.chance(0.2) ? 'opts' : 'data'
       await outsider.hset(key, field, noise.json(JSON.parse((await outsider.hget(key, field)) ?? '')))
       await outsider.multi().hdel(`${queue}:meta`, 'paused').zadd(`${queue}:marker`, 0, '0').exec()
@@ -73,6 +79,7 @@ const leases: Target = {
       client.on('close', () => server.destroy()).pipe(server)
       server.on('data', (answer: Buffer) => {
         if (!/^:\d+\r\n$/.test(String(answer))) return void client.write(answer)
+
         const { random, bytes } = attempt.noise
         const others = [':0', ':-1', ',inf', ',0.5', '_', '#t', '$3\r\n1e9', '*1\r\n:7', '-ERR no'].map((text) =>
           Buffer.from(`${text}\r\n`),
@@ -84,8 +91,10 @@ const leases: Target = {
       })
     })
     let count = 0
+
     return async (noise) => {
       present = { noise, isAnswered: false }
+
       const lease = openLease({
         url: `redis://127.0.0.1:${port}`,
         name: `${++count}`,
@@ -95,6 +104,7 @@ const leases: Target = {
       })
       const stop = new AbortController()
       const onWait = (): void => void (present.isAnswered && stop.abort())
+
       try {
         const number = await lease.take({ canWork: () => true, onWait }, stop.signal)
         assert.ok(Number.isSafeInteger(number) && number > 0, `the lease has the number ${number}`)

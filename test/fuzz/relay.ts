@@ -42,6 +42,7 @@ export class CorruptingProxy {
     const { method = 'GET', url = '/', headers } = request
     const disconnected = new AbortController()
     response.once('close', () => disconnected.abort())
+
     const forwarded = Object.entries(headers).filter(
       ([name]) => !['host', 'connection', 'content-length', 'accept-encoding'].includes(name),
     )
@@ -53,11 +54,13 @@ export class CorruptingProxy {
       ...body,
     })
     const back = Object.fromEntries([...answer.headers].filter(([name]) => !OWN.includes(name)))
+
     if (answer.headers.get('content-type')?.includes('event-stream')) {
       response.writeHead(answer.status, back)
       for await (const chunk of answer.body ?? []) response.write(this.#isSpoiling() ? this.#bytes(chunk) : chunk)
       return void response.end()
     }
+
     const honest = new Uint8Array(await answer.arrayBuffer())
     if (!this.#isSpoiling()) return void response.writeHead(answer.status, back).end(honest)
     this.mutated++

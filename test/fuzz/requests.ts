@@ -29,6 +29,7 @@ export const REQUESTS: Target = {
     const client = rpcServer({ eth_chainId: () => '0x1' })
     await client.start()
     after(() => client.stop())
+
     const source = {
       files: async () => [],
       chainId: 1n,
@@ -41,6 +42,7 @@ export const REQUESTS: Target = {
     const status = () => ready as OperatorStatus
     const http = await startHttp({ host: '127.0.0.1', port, status, metrics: {} as NodeMetrics, page })
     after(() => http.close())
+
     return async ({ random, bytes, json }) => {
       const template: { readonly line: string; readonly body?: object } = random?.pick(HONEST) ?? HONEST[3]
       const isBodySpoiled = template.body !== undefined && random?.chance(0.6) === true

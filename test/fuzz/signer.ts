@@ -66,8 +66,10 @@ const requests: Target = {
     const { child, host, port, accessKeyFile } = await startSigner(createTempDir(after))
     const ended = once(child, 'close')
     after(() => child.kill('SIGKILL') && ended)
+
     const psk = readAccessKey(accessKeyFile)
     let lease = 1
+
     /** Sends a line on a new connection. Returns all answers but that of the claim. Undefined if the signer has not got the line. */
     const ask = async (line: Uint8Array | string, hasLease = true): Promise<string | undefined> => {
       const socket = connect({
@@ -80,6 +82,7 @@ const requests: Target = {
       let received = ''
       const first = { id: 2, call: hasLease ? 'claim' : 'none', args: [++lease, NETWORK] }
       socket.setEncoding('utf8')
+
       const greeted = once(socket, 'data').catch(() => undefined)
       const ended = waitForClose(socket.setTimeout(60_000, () => socket.destroy(new Error('silent'))))
       await Promise.race([greeted, ended])
@@ -95,11 +98,13 @@ const requests: Target = {
       assert.equal(child.exitCode ?? child.signalCode, null, 'the signer process has ended')
       return received.includes('\n') ? received.slice(received.indexOf('\n') + 1) : undefined
     }
+
     return async ({ random, json }) => {
       if (random === undefined) {
         const isSigned = /"result":"0x[\da-f]{384}"/.test((await ask(encodeLine(SIGNED))) ?? '')
         return isSigned && (await ask(encodeLine(DOUBLE)))?.includes('DOUBLE_VOTE') ? 'read' : 'refused'
       }
+
       // Each call gets the arguments of the others too.
       const request = { ...random.pick(REQUESTS), ...(random.chance(0.3) ? { call: random.pick(NAMES) } : {}) }
       // Most lines keep their beginning, so that the mutated arguments reach the keys.
@@ -110,6 +115,7 @@ const requests: Target = {
       if (answer === undefined) return 'lost'
       assert.doesNotMatch(answer, /CANNOT_WRITE|PROTECTION_LOST/, `the signer gives up after ${line}`)
       if (/"result":"0x/.test(answer)) assert.ok(hasLease, `the signer signs without a lease: ${line}`)
+
       if (/"result":"0x/.test(answer) && line.includes(SIGNED.call)) {
         const [duty] = JSON.parse(String(line).split('\n')[0] ?? '').args as [DutyToSign]
         const isRival = duty.message?.type === 'attestation' && duty.message.data.target.epoch === 2
@@ -118,6 +124,7 @@ const requests: Target = {
           `the signer attests twice: ${line}`,
         )
       }
+
       return answer.includes('"result"') ? 'read' : 'refused'
     }
   },
@@ -138,12 +145,16 @@ const answers: Target = {
     const accessKey = new Uint8Array(32).fill(1)
     const thread = new Worker(new URL('./echo-signer.ts', import.meta.url), { workerData: accessKey })
     after(() => thread.terminate())
+
     const [port] = await once(thread, 'message')
     const remote = await connectSigner({ host: '127.0.0.1', port, accessKey }, { onLost() {} })
     after(() => remote.close())
+
     const { join } = remote.producers[0]?.ceremony ?? assert.fail('no producer')
+
     return async ({ random, json }) => {
       const call: (answer: never) => unknown = join
+
       try {
         return (await call(json(plain(random?.pick(ANSWERS) ?? ANSWERS[0])) as never)) === 'lost' ? 'lost' : 'read'
       } catch (error) {

@@ -44,6 +44,7 @@ function createNoise(random: Random): Noise {
     const mutated = mutate(random, honest, [honest])
     return mutated.length > 0 ? Buffer.from(mutated) : bytes(honest)
   }
+
   const json = (honest: unknown): Buffer =>
     random.chance(0.3) ? bytes(HONEST.json(honest)) : HONEST.json(mutateJson(random, honest) ?? null)
   return { random, bytes, json }
@@ -65,20 +66,25 @@ export async function fuzzTarget(target: Target, from: number, isOver: (tally: T
   const tally: Tally = { read: 0, refused: 0, lost: 0, faults: [] }
   const closers: (() => unknown)[] = []
   let seed = from
+
   const fault = (error: unknown): void => {
     if (!target.known?.test(String((error as Error).stack)))
       tally.faults.push(`input ${seed}: ${String(error).slice(0, 300)}`)
   }
+
   // Node reports unhandled rejections here too.
   process.on('uncaughtException', fault)
+
   try {
     const attempt = await target.open((close) => closers.unshift(close))
     // A busy machine can miss a time limit of the real code. So the honest input is repeated.
     const beHonest = () => until('an honest input is read', async () => (await attempt(HONEST)) === 'read', TIMEOUT_MS)
     await beHonest()
+
     for (; !isOver(tally) && tally.faults.length < MAX_FAULTS; seed++) {
       await attempt(createNoise(new Random(seed))).then((verdict) => tally[verdict]++, fault)
     }
+
     await beHonest()
   } catch (error) {
     fault(error)
@@ -86,5 +92,6 @@ export async function fuzzTarget(target: Target, from: number, isOver: (tally: T
     for (const close of closers) await close()
     process.off('uncaughtException', fault)
   }
+
   return tally
 }

@@ -47,6 +47,7 @@ exec docker compose up --detach --remove-orphans
 async function prepareHome(folder: string): Promise<void> {
   const images = join(folder, 'images')
   mkdirSync(images)
+
   const npmCache = await getNpmCache()
   const files = {
     'slim.tar': await getSlimImageSystem(),
@@ -77,11 +78,14 @@ async function prepareHome(folder: string): Promise<void> {
 /** Waits until one operator process runs and the other stands by. Returns the services' names. */
 async function findActiveAndStandby(guest: Guest) {
   let states: readonly (string | undefined)[] = []
+
   const areSettled = async (): Promise<boolean> => {
     states = await Promise.all(OPERATORS.map(async ({ port }) => (await fetchStatus(guest, port))?.state))
     return states.includes('running') && states.includes(STANDING_BY)
   }
+
   await until('one process runs, and the other stands by', areSettled, STANDBY_TIMEOUT_MS)
+
   const find = (state: string) => OPERATORS[states.indexOf(state)] ?? assert.fail()
   return { active: find('running'), standby: find(STANDING_BY) }
 }
@@ -94,6 +98,7 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
   const [init, up] = [indexOf(/ init$/), indexOf(/ethd up$/)]
   const type = (lines: readonly string[], answers: readonly Answer[] = []) =>
     guest.type([ENTER_ETH_DOCKER, ...lines].join('\n'), answers)
+
   const writeEnv = (lines: readonly string[]): void => {
     const defaults = ['NETWORK=local', 'COMPOSE_FILE=clients.yml:$CUSTOM_FILES']
     writeFileSync(join(guest.root, HOME, 'eth-docker/.env'), `${[...lines, ...defaults].join('\n')}\n`)
@@ -108,11 +113,13 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
     writeEnv([guide.composeSetting])
     await type(commands.slice(0, init))
   })
+
   const network = await step('start the chain and three other producers', startNetwork)
   const clients = [`EL_RPC_NODE=${network.executionUrl}`, `CL_NODE=${network.beaconUrl}`]
 
   await step('init and register', async () => {
     writeEnv([guide.composeSetting, ...clients])
+
     const output = await type(commands.slice(init, up), createAnswers(network, network.owner.address))
     const transactions = output.match(/^\{.*\}$/gm) ?? assert.fail(`register printed no transaction:\n${output}`)
     for (const transaction of transactions) await network.sendAsOwner(JSON.parse(transaction))
@@ -122,7 +129,9 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
   await step('attest', async () => {
     await network.waitForAttestation()
     assert.equal((await fetchStatus(guest))?.state, 'running')
+
     await type([guide.composeStatus])
+
     const isHealthy = async () => (await guest.exec('docker ps --quiet --filter health=healthy')) !== ''
     await until('Docker’s health check passes', isHealthy, HEALTH_TIMEOUT_MS)
   })

@@ -20,14 +20,17 @@ async function getCached(name: string, input: string, create: (path: string) => 
   const path = join(CACHE, `${hash('sha256', input).slice(0, 12)}-${name}`)
   if (existsSync(path)) return path
   console.log(`creating ${path} (only this once)`)
+
   const unfinished = join(CACHE, `unfinished-${process.pid}`)
   mkdirSync(unfinished, { recursive: true })
+
   try {
     await create(join(unfinished, name))
     if (!existsSync(path)) renameSync(join(unfinished, name), path)
   } finally {
     await remove(unfinished)
   }
+
   return path
 }
 

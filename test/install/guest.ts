@@ -43,12 +43,14 @@ export class Guest {
   /** Sets up the LAN and the disks, and boots. */
   static async start(paths: Paths): Promise<Guest> {
     if (process.pid !== 1) throw new Error('expected a process that runIsolated has started')
+
     const backupDisk = join(paths.folder, 'backup-disk')
     mkdirSync(backupDisk)
     await run('mount', ['-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', backupDisk])
     // ip and systemd-nspawn keep files there.
     await run('mount', ['-t', 'tmpfs', 'tmpfs', '/run'])
     await run('sh', ['-ec', `ip link set lo up; ip address add ${LAN_HOST} dev lo`])
+
     const guest = new Guest(paths)
     await guest.#installSystem()
     await guest.#boot()
@@ -72,6 +74,7 @@ export class Guest {
   async type(commands: string, answers: readonly Answer[] = []): Promise<string> {
     const log = (text: string): void => appendFileSync(join(this.#paths.logs, 'terminal.log'), text)
     log(`\n${commands.replace(/^/gm, `${USER}$ `)}\n`)
+
     const shell = `stty columns 500 rows 50; exec bash -ec ${shellQuote(commands)}`
     const terminal = `script --quiet --return --command ${shellQuote(shell)} /dev/null`
     const login = ['nsenter', ...this.#enter(), 'runuser', '--login', USER, '--command', terminal]
@@ -122,12 +125,14 @@ export class Guest {
 
   async #boot(): Promise<void> {
     this.#boots += 1
+
     const lan = `ip netns add guest
       ip link add name lan up type veth peer name eth0 netns guest
       ip route add ${GUEST_HOST} dev lan src ${LAN_HOST}
       ip -netns guest address add ${GUEST_HOST}/24 dev eth0
       ip -netns guest link set eth0 up`
     await run('sh', ['-ec', lan])
+
     const { unified = '', all } = findCgroupMounts()
     const getCgroup = (mount: string): string => join(mount, basename(this.#paths.folder), `boot-${this.#boots}`)
     const joinCgroups = all.map(getCgroup).map((cgroup) => `mkdir ${cgroup}; echo 0 > ${cgroup}/cgroup.procs`)
@@ -146,19 +151,23 @@ export class Guest {
     })
     const cgroup = getCgroup(unified)
     const pidFile = join(cgroup, 'payload/init.scope/cgroup.procs')
+
     const hasBooted = async (): Promise<boolean> => {
       if (nspawn.exitCode !== null) throw new Error(`the guest did not boot. See ${consoleFile}`)
+
       const [initPid] = existsSync(pidFile) ? readFileSync(pidFile, 'utf8').split('\n') : []
       if (!initPid) return false
       this.#running = { nspawn, initPid, cgroup }
       return /^(running|degraded)$/.test(await this.exec('systemctl is-system-running --wait || true').catch(() => ''))
     }
+
     await until('the guest has booted', hasBooted, BOOT_TIMEOUT_MS)
   }
 
   /** Shuts down in order, or with SIGKILL as in a power cut. */
   async #shutDown(signal?: 'SIGKILL'): Promise<void> {
     if (this.#running === undefined) return
+
     const { nspawn, initPid } = this.#running
     const exited = once(nspawn, 'exit')
     // systemd-nspawn turns SIGTERM into a request to halt.

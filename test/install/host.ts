@@ -43,6 +43,7 @@ export function findCgroupMounts(): { readonly unified?: string; readonly all: r
 /** Returns what this machine lacks, each as something that the user can provide. */
 export function listMissingRequirements(): readonly string[] {
   if (process.platform !== 'linux') return ['a machine with Debian 12 or newer']
+
   const packages = Object.entries(PACKAGES)
     .filter(([program]) => spawnSync('sh', ['-c', `PATH=$PATH:/usr/sbin:/sbin command -v ${program}`]).status !== 0)
     .map(([, name]) => name)
@@ -62,12 +63,16 @@ export function listMissingRequirements(): readonly string[] {
  */
 export async function runIsolated(folder: string, args: readonly string[], signal: AbortSignal): Promise<boolean> {
   signal.throwIfAborted()
+
   const cgroups = findCgroupMounts().all.map((mount) => join(mount, basename(folder)))
+
   try {
     for (const cgroup of cgroups) mkdirSync(cgroup)
+
     const program = [process.execPath, ...process.execArgv, ...args]
     const child = spawn('setpriv', ['--pdeathsig=KILL', 'unshare', ...UNSHARE, ...program], { stdio: 'inherit' })
     signal.addEventListener('abort', () => child.kill('SIGKILL'))
+
     const [status] = await once(child, 'exit')
     return status === 0
   } finally {
@@ -78,8 +83,10 @@ export async function runIsolated(folder: string, args: readonly string[], signa
 /** Removes a cgroup with its children. Returns false while one of them has a process. */
 function removeCgroup(cgroup: string): boolean {
   if (!existsSync(cgroup)) return true
+
   const children = globSync('*/cgroup.procs', { cwd: cgroup }).map((file) => join(cgroup, file, '..'))
   if (!children.every(removeCgroup)) return false
+
   try {
     rmdirSync(cgroup)
     return true

@@ -29,6 +29,7 @@ async function step<T>(title: string, work: () => Promise<T>): Promise<T> {
   const start = performance.now()
   const report = (result: string): void =>
     console.log(`${result.padEnd(5)}${name}: ${title} (${Math.round((performance.now() - start) / 1_000)} s)`)
+
   try {
     const result = await work()
     report('ok')
@@ -40,6 +41,7 @@ async function step<T>(title: string, work: () => Promise<T>): Promise<T> {
 }
 
 let guest: Guest | undefined
+
 try {
   guest = await step('boot the guest', () => Guest.start({ folder, logs, system }))
   await part.run({ guest, folder, step, startNetwork: () => startNetwork(slotSeconds) })
@@ -47,11 +49,14 @@ try {
   console.error(getErrorMessage(error))
   process.exitCode = 1
 }
+
 if (guest !== undefined) {
   writeFileSync(join(logs, 'services.log'), await guest.exec(part.showLogs).catch(getErrorMessage))
+
   if (hold) {
     console.log(`The guest runs until Ctrl-C. Enter it with:\n  ${guest.shellCommand}`)
     await sleep(HOLD_MS)
   }
 }
+
 process.exit()

@@ -43,7 +43,9 @@ async function runPart(name: string, part: Part): Promise<boolean> {
   const logs = join(folder, 'logs')
   mkdirSync(logs)
   console.log(`preparing ${name}; logs are in ${logs}`)
+
   let hasPassed = false
+
   try {
     const options: Options = { name, folder, system: await getGuestSystem(), slotSeconds, hold }
     await part.prepare(folder)

@@ -46,11 +46,13 @@ export async function startNetwork(slotSeconds: number): Promise<Network> {
     },
   })
   active.catch(deployed.reject)
+
   const endpoints = await deployed.promise
 
   async function waitAtMost(slots: number, what: string, done: Promise<unknown>): Promise<void> {
     const onTimeout = (): void => cluster.end(new Error(`not within ${slots} slots: ${what}`))
     const timer = setTimeout(onTimeout, slots * slotSeconds * 1_000)
+
     try {
       await done
     } catch (error) {
@@ -74,6 +76,7 @@ export async function startNetwork(slotSeconds: number): Promise<Network> {
 
     async waitForActivation() {
       await waitAtMost(MAX_ACTIVATION_SLOTS, 'the pool is active', active)
+
       const single = cluster.parts.operators.find(({ producerIds }) => producerIds.length === 1) ?? assert.fail()
       single.state = 'stopped'
       single.process?.signal('SIGTERM')

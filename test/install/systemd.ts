@@ -17,8 +17,10 @@ const getArchiveName = (version: string): string => `open-pools-${version}-${PLA
 
 async function buildReleases(folder: string): Promise<void> {
   await run(process.execPath, ['tools/release.ts', '--to', folder])
+
   const next = join(folder, `open-pools-${NEXT_VERSION}`)
   renameSync(join(folder, `open-pools-${VERSION}`), next)
+
   const manifest = JSON.parse(readFileSync(join(next, 'package.json'), 'utf8'))
   writeFileSync(join(next, 'package.json'), JSON.stringify({ ...manifest, version: NEXT_VERSION }))
   pack(findTar() ?? assert.fail(), { folder: next, archive: join(folder, getArchiveName(NEXT_VERSION)) })
@@ -32,6 +34,7 @@ async function listServiceUserIds(guest: Guest): Promise<readonly string[]> {
 
 async function runGuide({ guest, folder, startNetwork, step }: Context): Promise<void> {
   const guide = readGuide()
+
   async function unpack(version: string): Promise<void> {
     const name = getArchiveName(version)
     await guest.upload(join(folder, name))
@@ -39,7 +42,9 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
   }
 
   assert.equal(await guest.exec('command -v node || true'), '', 'the guest must have no Node of its own')
+
   await step('unpack the release', () => unpack(VERSION))
+
   const network = await step('start the chain and three other producers', startNetwork)
   const answers = createAnswers(network, await guest.upload(network.owner.keyFile))
   await guest.exec(`chown ${USER}: ${BACKUP_DIR}`)
@@ -47,6 +52,7 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
   await step('init and register', () => guest.type(guide.setUp, answers))
   await step('install', async () => {
     await guest.type(guide.install, answers)
+
     const userIds = await listServiceUserIds(guest)
     assert.equal(new Set([...userIds, '0']).size, 3, `expected two users other than root, got ${userIds}`)
   })

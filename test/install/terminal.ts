@@ -35,9 +35,12 @@ export async function interact(
     output += text
     clearTimeout(timer)
     unanswered = (unanswered + text).slice(-TAIL_LENGTH)
+
     const prompt = unanswered.slice(unanswered.lastIndexOf('\n') + 1)
     if (!PROMPT_END.test(prompt)) return
+
     const [, reply] = answers.find(([pattern]) => pattern.test(prompt)) ?? []
+
     if (reply === undefined) {
       timer = setTimeout(() => failure.resolve('the test has no answer to the last prompt'), UNKNOWN_PROMPT_MS)
     } else if (prompt === lastPrompt && unanswered.includes('!!')) {
@@ -51,6 +54,7 @@ export async function interact(
 
   child.stdout.setEncoding('utf8').on('data', onOutput)
   child.stderr.setEncoding('utf8').on('data', onOutput)
+
   const ended = once(child, 'close').then(([status, signal]) =>
     status === 0 ? undefined : `status ${status ?? signal}`,
   )

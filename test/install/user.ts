@@ -14,11 +14,13 @@ export const STATUS_PORT = 8645
  */
 export function createAnswers(network: Network, owner: string): readonly Answer[] {
   let words: readonly string[] = []
+
   function writeDownPhrase(_: string, output: string): string {
     const shown = output.slice(output.lastIndexOf('Your recovery phrase'))
     words = [...shown.matchAll(/ \d+ ([a-z]+)/g)].map(([, word = '']) => word)
     return ''
   }
+
   return [
     [/^URL of your execution client/, network.executionUrl],
     [/^URL of your beacon node/, network.beaconUrl],

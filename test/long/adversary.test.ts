@@ -25,6 +25,7 @@ async function findWorst(
 ): Promise<Finding> {
   const [worst] = await search({ space, known, steps: STEPS, seed: 1, measure: (strategy) => run(strategy, 1) })
   assert.ok(worst)
+
   let { damage } = worst
   for (let seed = 2; seed < 2 + CONFIRMATIONS; seed++) damage = Math.max(damage, await run(worst.strategy, seed))
   return { strategy: worst.strategy, damage }

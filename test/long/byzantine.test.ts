@@ -58,6 +58,7 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
         },
       },
     )
+
     const { chain, node } = cluster
     const beacon = new BeaconApi(chain.beaconUrl)
     duties = new DutyWatch(beacon, {
@@ -82,6 +83,7 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
     )
   const eventually = (what: string, condition: () => boolean): Promise<void> =>
     until(what, async () => sleep(PAUSE_MS, condition()), TIMEOUT_MS)
+
   const attestOn = async (): Promise<void> => {
     const { validatorIndex: validator, node } = cluster
     const epoch = Math.floor((heads.latest?.slot ?? 0) / node.spec.slotsPerEpoch) + 1

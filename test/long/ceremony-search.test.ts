@@ -7,11 +7,13 @@ const SEEDS = 200
 
 it(`ceremonies of 16 succeed against ${SEEDS} strategies of Byzantine members`, async (t) => {
   let slowest = 0
+
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { violations, slots, strategy } = await runSearch({ seed })
     assert.deepEqual(violations, [], `npm run simulate -- --ceremony --seed ${seed}`)
     // In an ambush the attackers choose when the attempt ends.
     if (strategy.ambush === undefined) slowest = Math.max(slowest, slots)
   }
+
   t.diagnostic(`the slowest ceremony took ${Math.round(slowest)} slots`)
 })

@@ -19,6 +19,7 @@ it('an operator without state.sqlite attests while nothing finalizes, on a node 
   // One operator has all four members, so each attestation on chain is its own.
   await cluster.start({ producers: [4], stateHistory: STATE_HISTORY })
   await cluster.attestOn()
+
   const { chain, network, operators, beacon } = cluster.parts
   const [operator = assert.fail()] = operators
   const provider = new JsonRpcProvider(chain.executionUrl, undefined, { cacheTimeout: -1 })
@@ -28,6 +29,7 @@ it('an operator without state.sqlite attests while nothing finalizes, on a node 
   operator.state = 'stopped'
   operator.process?.signal('SIGTERM')
   await operator.process?.ended
+
   const files = globSync(`**/${STATE_FILE}*`, { cwd: operator.dataDir })
   assert.ok(files.length >= 4)
   for (const file of files) rmSync(join(operator.dataDir, file))
@@ -38,9 +40,11 @@ it('an operator without state.sqlite attests while nothing finalizes, on a node 
     ),
   )
   await chain.run('syncFromCheckpoint')
+
   const pruned = new BeaconApi(network.beaconUrl)
   const checkpoint = (await pruned.header('finalized')) ?? assert.fail('no checkpoint')
   assert.equal(await pruned.header(checkpoint.parentRoot), undefined)
+
   const finalizedEpoch = await beacon.finalizedEpoch()
 
   startOperator(operator, network, cluster.watchers)

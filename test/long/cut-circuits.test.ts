@@ -28,6 +28,7 @@ it('a cluster whose circuits lose all messages of duties', { timeout: 2_400_000 
     choices: { clusterSize: 5n, maxPoolSize: parseEther('128') },
     start: (operator, network) => startOperator(operator, network, cluster.watchers, { env: { NODE_OPTIONS } }),
   })
+
   const {
     operators,
     beacon,
@@ -53,6 +54,7 @@ it('a cluster whose circuits lose all messages of duties', { timeout: 2_400_000 
   })
 
   for (const { process } of operators) process?.signal('SIGWINCH')
+
   const epoch = Math.floor(cluster.slotNow() / slotsPerEpoch) + 2
 
   await t.test('does not attest without forwarding', async () => {

@@ -65,11 +65,13 @@ async function within({ cluster }: Lane, slots: number, probe: () => Promise<boo
 
 async function recover(lane: Lane): Promise<void> {
   let status: OperatorStatus | undefined
+
   const isReady = async (): Promise<boolean> => {
     lane.victim.revive()
     status = await lane.victim.readStatus()
     return status?.ready === true
   }
+
   assert.ok(await within(lane, MAX_WAIT_SLOTS, isReady), `it does not recover: ${JSON.stringify(status?.notReady)}`)
 }
 
@@ -84,27 +86,34 @@ async function tryRow(lane: Lane, kind: string, slotsUntilHit = MAX_WAIT_SLOTS):
   const cause =
     mode === 'hangs' ? (SILENCE[target]?.(name) ?? assert.fail()) : target === 'disk' ? /EIO|i\/o/i : getMarker(kind)
   let said: readonly string[] = []
+
   const findNaming = async (): Promise<string | undefined> => {
     // A folded finding counts only by what it stops itself, because it may lie under the fault of another row.
     const findings = (await victim.readStatus())?.findings.flatMap((root) => [root, ...root.consequences]) ?? []
     said = findings.map((finding) => `${finding.code} ${toText(finding)}`)
+
     const counted = findings.filter(({ stops }) => ROWS[kind] === 'rare' || stops.includes('readiness'))
     return [...counted.map(toText), victim.readLastWords() ?? ''].find((text) => text.match(cause))
   }
+
   // What an earlier row has left behind must not count for this one.
   await within(lane, NOTICE_SLOTS, async () => (await findNaming()) === undefined)
   if (expects(kind, 'start', 'first start', 'either after a restart')) await victim.stopOperator()
   if (ROWS[kind] === 'first start') victim.eraseOperatorState()
   injector.inject(kind)
   victim.revive()
+
   try {
     if (!(await within(lane, slotsUntilHit, () => injector.wasHit(kind))))
       return { isNoticed: false, text: 'its fault was never hit' }
+
     const hitAt = performance.now()
+
     if (expects(kind, 'either', 'either after a restart')) {
       // A starting operator knows no check-in yet, so an old check-in would pass for progress.
       const hasStarted = async (): Promise<boolean> => (await victim.readStatus())?.state === RUNNING
       await within(lane, MAX_WAIT_SLOTS, async () => (await findNaming()) !== undefined || hasStarted())
+
       const listStuck = await watchWork(lane)
       const isFine = await within(
         lane,
@@ -113,6 +122,7 @@ async function tryRow(lane: Lane, kind: string, slotsUntilHit = MAX_WAIT_SLOTS):
       )
       return { isNoticed: isFine, text: isFine ? ((await findNaming()) ?? 'the work succeeds') : said.join('\n') }
     }
+
     let naming: string | undefined
     const isNoticed = await within(lane, NOTICE_SLOTS + (mode === 'hangs' ? TIMEOUT_SLOTS : 0), async () => {
       naming = await findNaming()
@@ -163,11 +173,14 @@ async function assertHarmless(t: TestContext, lane: Lane, kinds: readonly string
   if (kinds.length === 0) return
   await recover(lane)
   for (const kind of kinds) injector.inject(kind)
+
   let hit: readonly string[] = []
+
   try {
     // Some requests are made only once a minute, and work that was under way proves nothing.
     await within(lane, 70 / SLOT_SECONDS, () => kinds.every((kind) => injector.wasHit(kind)))
     hit = kinds.filter((kind) => injector.wasHit(kind))
+
     const listStuck = await watchWork(lane)
     const isWorking = await within(lane, MAX_WAIT_SLOTS, async () => (await listStuck()).length === 0)
     assert.ok(
@@ -175,10 +188,12 @@ async function assertHarmless(t: TestContext, lane: Lane, kinds: readonly string
       `no progress in ${await listStuck()}: ${JSON.stringify((await victim.readStatus())?.findings.map(toText))}`,
     )
     assert.ok(hit.length > 0, `never hit: ${kinds}`)
+
     t.diagnostic(`harmless together: ${hit.join(', ')}`)
   } finally {
     for (const kind of kinds) injector.repair(kind)
   }
+
   await assertHarmless(
     t,
     lane,
@@ -191,9 +206,11 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
     it(`a request that ${mode}`, { concurrency: 1 }, async (t) => {
       const redis = await startRedis()
       t.after(() => redis.server.kill('SIGKILL'))
+
       const cluster = new RunningCluster()
       const injector = new FaultInjector(mode, join(cluster.folder, 'faults'))
       t.after(() => cluster.stop().finally(() => injector.close()))
+
       const started = Promise.withResolvers<Victim>()
       const isActive = cluster.start({
         producers: [4],
@@ -207,7 +224,9 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
         },
       })
       isActive.catch(started.reject)
+
       const lane = { mode, cluster, injector, victim: await started.promise }
+
       const testRows = async (
         kinds: readonly string[],
         outcomes: ReadonlyMap<string, Outcome> = new Map(),
@@ -219,6 +238,7 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
               ? earlier
               : await recover(lane).then(() => tryRow(lane, kind))
             assert.ok(isNoticed, text)
+
             row.diagnostic(text)
           })
         }
@@ -229,6 +249,7 @@ describe('the fault matrix', { concurrency: true, skip: WITHOUT_REDIS, timeout: 
       await recover(lane)
       await isActive
       await cluster.attestOn()
+
       const kinds = selectRows(mode, 'noticed', 'rare')
       await testRows(kinds, await tryTogether(lane, kinds))
       await t.test('the others are harmless', (row) => assertHarmless(row, lane, selectRows(mode, 'harmless')))

@@ -66,6 +66,7 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
 
   before(async () => {
     await cluster.start({ producers: [4], pools: 0, slotSeconds: 2, start() {} })
+
     const { executionUrl, beaconUrl } = cluster.parts.network
     const rpc = new JsonRpc(executionUrl)
     const read = async (path: string) => Object(await (await fetch(`${beaconUrl}${path}`)).json()).data
@@ -149,6 +150,7 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
       assert.notEqual(await run(command, onlyBad), healthy, 'with these arguments, the command asks no node')
       if (name === 'init')
         return assert.match(await run(command, getFlags(command, 'down')), /no execution client answers/)
+
       for (const fault of FAULTS) {
         const output = await run(command, getFlags(command, fault))
         // Without a registry nothing tells which chain is meant, and a guess could cost ETH.
@@ -164,6 +166,7 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
       const args = getFlags(COMMANDS.find(({ words }) => words[0] === 'run') ?? assert.fail(), fault)
       const operator = new OperatorProcess({ args, httpPort })
       t.after(() => operator.stop())
+
       const urls = Object.values(badNodes.get(fault) ?? {})
       await operator.until(
         'ready, with a finding for each bad node',

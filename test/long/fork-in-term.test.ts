@@ -18,6 +18,7 @@ it('the scenario of npm start passes when Gloas comes in the middle of the first
 }, async (test) => {
   const chain = await startChain({ ...createFullProfile().chain, slotSeconds: 2, gloasEpoch: GLOAS_EPOCH })
   test.after(() => chain.stop())
+
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-fork-'))
   const outcome = await runScenario({ ...chain, folder, signal: test.signal })
 
@@ -31,5 +32,6 @@ it('the scenario of npm start passes when Gloas comes in the middle of the first
     takeoverEpoch !== undefined && takeoverEpoch > GLOAS_EPOCH,
     `expected the first term to end after the fork, it did in epoch ${takeoverEpoch}`,
   )
+
   rmSync(folder, { recursive: true })
 })

@@ -21,6 +21,7 @@ const TIMEOUT_MS = 600_000
 it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool', { timeout: 1_200_000 }, async (test) => {
   const { chain, node, stop } = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: SLOT_SECONDS })
   test.after(stop)
+
   const waitFor = (what: string, isThere: () => Promise<boolean>) =>
     until(
       what,
@@ -34,6 +35,7 @@ it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool',
     'the last epochs before the fork',
     async () => ((await node.getHeader('head'))?.slot ?? 0) >= lastEpochs,
   )
+
   const pubkey = BUILDER_KEY.toPublicKey().toBytes()
   const credentials = toRoot(`0xb0${'00'.repeat(11)}${'b1'.repeat(20)}`)
   const message = {
@@ -48,6 +50,7 @@ it('a cluster takes a builder’s bid after Gloas, and the chain pays its pool',
   // The cluster's own blocks are empty. So nothing but a builder's payment can reach its pool.
   const provider = await connectProvider(chain.executionUrl)
   test.after(() => provider.destroy())
+
   const before = await provider.getBalance(FEE_RECIPIENT)
   await waitFor('a builder’s payment', async () => (await provider.getBalance(FEE_RECIPIENT)) > before)
   assert.equal(((await provider.getBalance(FEE_RECIPIENT)) - before) % (BigInt(BUILDER_PRICE_GWEI) * 10n ** 9n), 0n)

@@ -40,7 +40,9 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       minimalNodes.push(minimal)
       return minimal.url
     }
+
     cluster = await startChainCluster({ gloasEpoch: GLOAS_EPOCH, slotSeconds: 2 }, { proxyBeacon })
+
     const node = await connectBeaconNode({ url: await proxyBeacon(cluster.chain.beaconUrl), log: recordingLog() })
     cluster = { ...cluster, node }
   })
@@ -86,25 +88,31 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     /** Notes whether a block builds on the payload of the cluster's block, and has its payload attestation. */
     async function findPayloads(block: BeaconHeaderInfo, parent: BeaconHeaderInfo): Promise<void> {
       const body = await getBody(block.root)
+
       if (parent.proposerIndex === validatorIndex && parent.slot >= GLOAS_EPOCH * slotsPerEpoch) {
         const { blockHash } = (await getBody(parent.root)).signedExecutionPayloadBid.message
         // On a busy machine a payload can miss its slot. That block does not count.
         const isBuiltOn = Buffer.compare(blockHash, body.signedExecutionPayloadBid.message.parentBlockHash) === 0
         assert.equal(await node.hasParentPayload(block.root), isBuiltOn)
+
         if (isBuiltOn) {
           const payload = await new JsonRpc(cluster.chain.executionUrl).request('eth_getBlockByHash', [
             hexlify(blockHash),
             false,
           ])
           assert.equal(Object(payload).miner, FEE_RECIPIENT)
+
           found.blocks.add(parent.slot)
         }
       }
+
       const state = await node.getStateSsz(String(block.slot))
       if (state === undefined) return
+
       // The window begins an epoch before the state's.
       const { ptcWindow } = ssz.gloas.BeaconState.deserialize(state.bytes)
       const epochStart = block.slot - (block.slot % slotsPerEpoch)
+
       for (const { data, aggregationBits } of body.payloadAttestations) {
         const committee = [...(ptcWindow[slotsPerEpoch + data.slot - epochStart] ?? [])]
         if (data.payloadPresent && aggregationBits.intersectValues(committee).includes(validatorIndex))
@@ -113,9 +121,12 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     }
 
     let next = (await node.getHeader('head'))?.slot ?? 0
+
     const isDone = async (): Promise<boolean> => {
       await sleep(PAUSE_MS)
+
       const head = await node.getHeader('head')
+
       for (; head !== undefined && next <= head.slot; next++) {
         const block = await node.getHeader(String(toSlot(next)))
         const parent = block && (await node.getHeader(block.parentRoot))
@@ -123,6 +134,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
         await findAttestations(block as BeaconHeaderInfo)
         if (next >= GLOAS_EPOCH * slotsPerEpoch) await findPayloads(block as BeaconHeaderInfo, parent)
       }
+
       const { blocks, payloadAttestations, attestations } = WANTED
       return (
         found.blocks.size >= blocks &&
@@ -130,6 +142,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
         found.attestations.size >= attestations
       )
     }
+
     await until(
       'blocks, payload attestations and attestations of the cluster after the fork',
       ignoringErrors(isDone),
@@ -143,6 +156,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       )
     })
     assert.ok(found.early.size > 0, 'the cluster attested before the fork')
+
     await until(
       'finality',
       ignoringErrors(async () => (await node.getFinality()).finalized.epoch >= GLOAS_EPOCH),
@@ -175,6 +189,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
       ...roots,
     })
     assert.equal(await provider.call({ to: BEACON_ROOTS, data: toBeHex(proof.timestamp, 32) }), bytesToHex(root))
+
     provider.destroy()
   })
 
@@ -182,6 +197,7 @@ describe('a cluster across the fork Gloas', { timeout: 900_000 }, () => {
     const relay = await new CorruptingProxy(cluster.chain.beaconUrl, new Random(1)).start()
     const relayedNode = await connectBeaconNode({ url: relay.url, log: recordingLog() })
     relay.isCorrupting = true
+
     const random = new Random(2)
     while (relay.mutated < 50)
       assert.deepEqual((await fuzzBeaconNode(relayedNode, { random, until: Date.now() + 1_000 })).faults, new Map())

@@ -21,6 +21,7 @@ async function startNode(t: TestContext, target: string) {
       return sendJson(response, { data: { head_slot: '0', sync_distance: '100', is_syncing: true } })
     if (node.isSyncing && url.includes('/validator/'))
       return sendJson(response, { code: 503, message: 'Beacon node is currently syncing' }, 503)
+
     const upstream = request(`${target}${url}`, { method, headers }, (reply) => {
       response.writeHead(reply.statusCode ?? 502, reply.headers).flushHeaders()
       reply.on('error', () => response.destroy()).pipe(response)
@@ -39,8 +40,10 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
 }, async (t) => {
   const redis = await startRedis()
   t.after(() => redis.server.kill('SIGKILL'))
+
   const cluster = new RunningCluster()
   t.after(() => cluster.stop())
+
   const waitForState = (worker: Operator, state: string) =>
     cluster.eventually(async () => (await cluster.readStatus(worker))?.state === state || undefined)
   const waitUntilReady = (worker: Operator) =>
@@ -60,8 +63,10 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
       started.resolve({ node, startWorker, first: await startWorker('first', node.url) })
     },
   })
+
   const { node, first, startWorker } = await started.promise
   await waitForState(first, RUNNING)
+
   const second = await startWorker('second')
   await waitForState(second, STANDING_BY)
 
@@ -69,9 +74,11 @@ it('a healthy standby takes over from a process whose beacon node is syncing, an
   node.isSyncing = true
   await waitForState(second, RUNNING)
   assert.equal(await first.process?.ended, 1)
+
   await waitUntilReady(second)
 
   node.isSyncing = false
+
   const restarted = await startWorker('first', node.url)
   await waitForState(restarted, STANDING_BY)
   await waitUntilReady(restarted)

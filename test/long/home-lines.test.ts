@@ -53,6 +53,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
   })
 
   const getPeer = (from: number, to: number) => seen.get(from)?.peers.find(({ producers }) => producers[0] === to)
+
   /** Waits until these nodes have all received a message from each other that was sent after this call. */
   async function waitForFullMesh(t: TestContext, what: string, homes: readonly number[] = ALL): Promise<void> {
     // Here `Date.now` stands still in each stall. It would be behind the clock of the nodes.
@@ -60,6 +61,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     const hasReceivedAll = (to: number): boolean =>
       homes.every((from) => from === to || (seen.get(to)?.lastSentAt[from] ?? 0) > since.getTime())
     await until(what, () => homes.every(hasReceivedAll), SLOW_MS)
+
     const end = new Date()
     t.diagnostic(`${what}: ${end.getTime() - since.getTime()} ms`)
   }
@@ -103,6 +105,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
 
   it('a node that listens on all addresses is reached by IPv6 and IPv4', async (t) => {
     const [six, four, open] = await startTestNetwork(t, ['hidden', 'hidden', 'hidden'], [])
+
     for (const [from, host] of [
       [open, 'ip4/127.0.0.1'],
       [six, 'ip6/::1'],
@@ -110,6 +113,7 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     ] as const) {
       from.node.follow(oneCluster([...open.registrations.slice(0, 2), await registeredAt(3, `/${host}/tcp/${PORT}`)]))
     }
+
     for (const from of [six, four]) await assertDelivers(from, open)
     await until(
       'direct connections',

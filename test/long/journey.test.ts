@@ -18,13 +18,16 @@ it('a user stakes, earns, withdraws and claims at the page, on the chain of npm 
 }, async (test) => {
   const scenario = spawn(process.execPath, [SCENARIO, '--free-ports'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = once(scenario, 'exit')
+
   try {
     // The scenario checks the accounting in its last stage, so the user's deposit has to wait until then.
     const { rpcUrl, registry } = await waitForStage(scenario.stdout, 'the accounting is checked')
     const provider = new JsonRpcProvider(rpcUrl, undefined, { cacheTimeout: -1, pollingInterval: 500 })
     test.after(() => provider.destroy())
+
     const user = new Wallet(Wallet.createRandom().privateKey, provider)
     await (await new Wallet(TEST_KEY, provider).sendTransaction({ to: user.address, value: parseEther('10') })).wait()
+
     const visit = await openVisit({ chainId: (await provider.getNetwork()).chainId, registry, rpcUrl, user })
     test.after(() => visit.close())
     await runStakerJourney(visit, user)

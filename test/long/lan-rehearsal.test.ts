@@ -32,12 +32,15 @@ it('npm start -- --host opens only the chain and the peers’ ports, and its pri
     scenario.kill()
     await ended
   })
+
   let output = ''
+
   for await (const line of createInterface({ input: scenario.stdout })) {
     console.log(line)
     output += `${line}\n`
     if (line.startsWith('Producer N')) break
   }
+
   assert.match(output, /^The network stays up/m)
   assert.match(output, /^!! .* keys are well known/m)
 
@@ -56,6 +59,7 @@ it('npm start -- --host opens only the chain and the peers’ ports, and its pri
   })
   await until(async () => {
     assert.equal(laptop.exitCode, null, 'the line has ended')
+
     const response = await fetch(`http://127.0.0.1:${httpPort}/status`).catch(() => undefined)
     const status = response?.ok ? ((await response.json()) as OperatorStatus) : undefined
     return (status?.producers[0]?.checkedInAt && status.connections > 0) || undefined

@@ -14,8 +14,10 @@ it('the whole scenario passes on a beacon node that supports only the minimum of
   // A node that has only the old routes does not know Gloas.
   const chain = await startChain({ ...createFullProfile().chain, slotSeconds: 2, gloasEpoch: NO_GLOAS })
   test.after(() => chain.stop())
+
   const minimal = await startMinimalNode(chain.beaconUrl, 'old')
   test.after(() => minimal.stop())
+
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-minimal-'))
   await runScenario({ executionUrl: chain.executionUrl, beaconUrl: minimal.url, folder, signal: test.signal })
   rmSync(folder, { recursive: true })

@@ -15,6 +15,7 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
     await Promise.all(proxies.map((proxy) => proxy.plugIn()))
     return proxies
   }
+
   const joinUrls = (proxies: readonly TcpProxy[]): string => proxies.map(({ url }) => url).join()
 
   before(async () => {
@@ -38,6 +39,7 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
     await cluster.eventually(async () => cluster.slotNow() % slotsPerEpoch === slotsPerEpoch / 2 || undefined)
     await beacons[0]?.unplug()
     await cluster.attestOn()
+
     for (const operator of operators) {
       const status = await cluster.readStatus(operator)
       assert.deepEqual(
@@ -54,17 +56,21 @@ describe('duties while nodes fail', { timeout: 2_400_000 }, () => {
   it('go on without any execution client, also of an operator that starts again', async () => {
     const { operators, network } = cluster.parts
     await Promise.all(executions.map((proxy) => proxy.unplug()))
+
     const [restarted, stopped] = operators
     assert.ok(restarted?.process && stopped?.process)
+
     for (const operator of [restarted, stopped]) {
       operator.state = 'stopped'
       operator.process?.signal('SIGKILL')
       await operator.process?.ended
     }
+
     // Three of four members have to sign, so each that runs is needed.
     startOperator(restarted, network, cluster.watchers)
     await cluster.eventually(async () => (await cluster.readStatus(restarted))?.state === 'running' || undefined)
     await cluster.attestOn()
+
     const status = await cluster.readStatus(restarted)
     assert.ok((status?.duties.attestations.done ?? 0) > 0)
     assert.ok(status?.endpoints.execution.every(({ state }) => state !== 'up'))

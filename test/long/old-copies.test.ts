@@ -16,6 +16,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
     operator.process?.signal('SIGTERM')
     await operator.process?.ended
   }
+
   /** Starts it with an empty log, and with ports that nobody has registered. */
   const start = async (operator: Operator): Promise<Operator> => {
     const [p2pPort = 0, httpPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 2 })
@@ -26,15 +27,18 @@ describe('copies of a member that cannot reach its own registered address', { ti
     moved.state = 'stopped'
     return moved
   }
+
   const readLog = ({ dataDir }: Operator): string => readFileSync(join(dataDir, 'operator.log'), 'utf8')
   const running = (operator: Operator) =>
     cluster.eventually(async () => (await cluster.readStatus(operator))?.state === 'running' || undefined)
+
   /** Waits until the member has done two more attestations. */
   const attests = async (): Promise<void> => {
     const done = async (): Promise<number | undefined> => (await cluster.readStatus(member))?.duties.attestations.done
     const before = await cluster.eventually(done)
     await cluster.eventually(async () => ((await done()) ?? 0) >= before + 2 || undefined)
   }
+
   /** Stops the member, copies its folder, and starts it again. */
   const copy = async (): Promise<Operator> => {
     const folder = `${member.dataDir}-copy-${++copies}`
@@ -55,9 +59,11 @@ describe('copies of a member that cannot reach its own registered address', { ti
   it('a doppelganger does not start, and the member attests on', async () => {
     const copied = await copy()
     await attests()
+
     const doppelganger = await start(copied)
     assert.equal(await doppelganger.process?.ended, 1)
     assert.match(readLog(doppelganger), /"code":"DOPPELGANGER".*is connected to peers since/)
+
     await attests()
   })
 
@@ -65,6 +71,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
     const copied = await copy()
     await attests()
     member.process?.signal('SIGSTOP')
+
     const doppelganger = await start(copied)
     await running(doppelganger)
     member.process?.signal('SIGCONT')
@@ -73,6 +80,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
       readLog(doppelganger),
       /"reason":"DOPPELGANGER: another operator with the same keys is connected to peers/,
     )
+
     await cluster.eventually(async () => readLog(member).includes('a doppelganger may have signed') || undefined)
     await attests()
   })
@@ -80,12 +88,14 @@ describe('copies of a member that cannot reach its own registered address', { ti
   it('a disk that is rolled back by less than a minute is noticed, and a plain restart costs nothing', async () => {
     const earlier = await copy()
     assert.doesNotMatch(readLog(member), /skips the rest of this epoch/)
+
     const later = cluster.slotNow() + 8
     await cluster.eventually(async () => cluster.slotNow() >= later || undefined)
     await stop(member)
     member = await start(earlier)
     await running(member)
     assert.match(readLog(member), /no record of slot \d+, in which peers heard this operator/)
+
     await attests()
   })
 })

@@ -56,6 +56,7 @@ it('a cluster of 16 reports a late block as orphaned, and is in time although it
   /** Waits for a published block and for the next block, and returns whether the first is still on chain. */
   async function isKept(index: number): Promise<boolean> {
     await until('a block of the cluster', () => published.length > index, TIMEOUT_MS)
+
     const { slot, blockRoot } = published[index] ?? assert.fail()
     while (((await node.getHeader('head'))?.slot ?? 0) <= slot) await sleep(1_000)
     const isCanonical = (await node.getHeader(String(slot)))?.root === blockRoot

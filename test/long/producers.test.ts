@@ -21,6 +21,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
       const status = await cluster.readStatus(operator)
       if ((status?.producers.length ?? 0) > 1) return { operator, status: status ?? assert.fail() }
     }
+
     return assert.fail('no operator has several producers')
   }
 
@@ -29,19 +30,23 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
     assert.equal(status.producers.length, 3)
     // There is one network with one other node, whatever the number of producers.
     assert.deepEqual([status.peersConnected, status.peersKnown], [1, 1])
+
     const [pool] = status.pools
     assert.equal(pool?.members.length, 4)
     assert.deepEqual(
       status.pools.filter(({ poolId }) => poolId === pool?.poolId).map(({ producerId, share }) => [producerId, share]),
       status.producers.map(({ producerId }) => [producerId, true]),
     )
+
     const metrics = await (await fetch(`http://127.0.0.1:${operator.httpPort}/metrics`)).text()
+
     for (const { producerId } of status.producers) {
       assert.match(
         metrics,
         new RegExp(`^openpools_duties_completed_total{producer="${producerId}",type="attestation"} [1-9]`, 'm'),
       )
     }
+
     // The first producer's account pays for all.
     assert.equal(status.operator, status.producers[0]?.operator)
     assert.ok(Number(status.balance) > 0)
@@ -64,6 +69,7 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
       '4',
       '--light-kdf',
     ])
+
     const registered = await processes.run(CLI, [
       'register',
       ...keys,
@@ -74,15 +80,18 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
       ...['--address', `/ip4/127.0.0.1/tcp/${p2pPort}`],
     ])
     assert.equal(JSON.parse(registered).producers.length, 1)
+
     operator.state = 'stopped'
     operator.process?.signal('SIGTERM')
     await operator.process?.ended
     startOperator(operator, network, cluster.watchers)
+
     const again = await cluster.eventually(async () => {
       const status = await cluster.readStatus(operator)
       return status?.state === 'running' ? status : undefined
     })
     assert.equal(again.producers.length, 4)
+
     await cluster.attestOn()
   })
 })

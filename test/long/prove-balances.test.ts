@@ -21,6 +21,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
 
   before(async () => {
     chain = await ForkingChain.start({ slotsBehind: 300, paceMs: 200 })
+
     const { beaconUrl, executionUrl: rpcUrl } = chain
     provider = new JsonRpcProvider(rpcUrl, undefined, { pollingInterval: 50, cacheTimeout: -1 })
     network = await deployLive({ provider, beaconUrl })
@@ -28,6 +29,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     await network.register()
     user = new Wallet(Wallet.createRandom().privateKey, provider)
     await (await connectDeployer(provider).sendTransaction({ to: user.address, value: parseEther('10') })).wait()
+
     const { registry } = network.addresses
     visit = await openVisit({ chainId: network.chainId, registry, rpcUrl, beaconUrl, user })
   })
@@ -42,6 +44,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     const { stakingPool, withdrawalQueue, accounting } = network
     await (await stakingPool.connect(user).deposit({ value: parseEther('2') })).wait()
     await (await withdrawalQueue.connect(user).requestWithdrawal(parseEther('1'))).wait()
+
     const before = await accounting.lastProvenSnapshotId()
     await visit.connect()
     await visit.waitForText('You have')

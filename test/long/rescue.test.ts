@@ -63,12 +63,15 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     running.add(child)
+
     const texts = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const)
       child[name]?.setEncoding('utf8').on('data', (text: string) => (texts[name] += text))
+
     const end = new Promise<Ended>((resolve) => child.on('close', (code) => resolve({ code, ...texts })))
     return { child, end: end.finally(() => running.delete(child)) }
   }
+
   const rescue = (...args: readonly string[]) => stake('rescue', '--beacon-url', chain.beaconUrl, ...args)
 
   const forwardToBeaconNode: Handler = (request, response, body) => {
@@ -90,8 +93,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
   async function sendProven(proofs: Proofs, call: ProofCall): Promise<void> {
     for (let reason = ''; ; await sleep(WATCHED_MS)) {
       ended.signal.throwIfAborted()
+
       try {
         const proven = await proofs.prove(call)
+
         if (proven !== undefined) {
           await network.send(network[proven.contract as 'pools' | 'clusters'], proven.method, proven.args)
           return
@@ -99,6 +104,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       } catch (error) {
         reason = getErrorMessage(error)
       }
+
       if (chain.slot > LAST_SLOT) assert.fail(`${call.kind} was not taken in time: ${reason}`)
     }
   }
@@ -106,6 +112,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
   before(async () => {
     chain = await ForkingChain.start({ slotsBehind: 2_000, paceMs: 100 })
     provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 50, cacheTimeout: -1 })
+
     const spec = await loadBeaconSpec(chain.beaconUrl)
     const beacon = createBeaconNode({ url: chain.beaconUrl, spec, log: recordingLog() })
     const proofs = createProofs({
@@ -123,8 +130,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     // The last that producers do: a pool gets its key, and deposits the staker's ETH.
     for (let count = 0; count < PRODUCERS; count++) await network.register()
     await network.checkIn()
+
     const { code, stderr } = await stake('stake', '97').end
     assert.equal(code, 0, stderr)
+
     const { clusters, pools, send } = network
     while (
       !(await pools.requestPool.staticCall().then(
@@ -134,6 +143,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     )
       await sleep(WATCHED_MS)
     await send(pools, 'requestPool', [])
+
     while ((await clusters.getCeremony(POOL)).members.length === 0) {
       await sendProven(proofs, {
         kind: 'draw',
@@ -141,6 +151,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
         seedEpoch: toEpoch(await clusters.getSeedEpoch(await clusters.nextDrawId())),
       })
     }
+
     // A deposit has to reach the very next block.
     chain.paceMs = 2 * WATCHED_MS
     // Nobody reports the validator: the rescue has to.
@@ -158,8 +169,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
   it('gets a part out of a living pool, also for wbETH, though it is stopped and started again', async (t) => {
     const { withdrawalQueue, poolWithdrawals, pools, stakingPool } = network
     chain.paceMs = WATCHED_MS
+
     const wrapped = await stake('wrap', '50').end
     assert.equal(wrapped.code, 0, wrapped.stderr)
+
     // The beacon node is first asked after the approval. A request that appears then must not replace the approved one.
     let otherRequest: Promise<Ended> | undefined
     const node = new TestServer((...args) => {
@@ -168,12 +181,15 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     })
     await node.start()
     t.after(() => node.stop())
+
     const first = stake('rescue', '--beacon-url', node.url, '59.5')
     const countRequests = async () => (await withdrawalQueue.requestsOf(staker.address, 1, 9)).length
     while (first.child.exitCode === null && (await countRequests()) < 2) await sleep(WATCHED_MS)
     first.child.kill('SIGTERM')
+
     const interrupted = await first.end
     assert.equal(await countRequests(), 2, interrupted.stdout + interrupted.stderr)
+
     const before = await provider.getBalance(staker.address)
     const { code, stdout, stderr } = await rescue('59.5').end
     assert.equal(code, 0, stdout + stderr)
@@ -191,6 +207,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     const { poolWithdrawals } = network
     const { code, stdout, stderr } = await rescue('--json').end
     assert.equal(code, 0, stdout + stderr)
+
     const { paid, steps } = JSON.parse(stdout) as {
       readonly paid: string
       readonly steps: readonly { readonly call: string }[]
@@ -198,12 +215,14 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     assert.ok(Number(paid) > MIN_PART * Number(parseEther('37')), paid)
     assert.ok(steps.some(({ call }) => call === 'accounting.proveBalances'))
     assert.equal((await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit, true)
+
     const left = await stake('balance', '--json').end
     assert.equal((JSON.parse(left.stdout) as { readonly balance: string }).balance, '0')
   })
 
   it('gets a part of all ETH after the end of the network, and an open request back', async () => {
     const { stakingPool, windDown } = network
+
     for (const args of [
       ['stake', '1'],
       ['withdraw', '0.5'],
@@ -211,8 +230,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       const { code, stderr } = await stake(...args).end
       assert.equal(code, 0, stderr)
     }
+
     const held = (await stakingPool.balanceOf(staker.address)) + parseEther('0.5')
     chain.paceMs = 0
+
     const mayEnd = () =>
       windDown.declare.staticCall().then(
         () => true,
@@ -225,6 +246,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       forwardToBeaconNode(request, response, body)
     })
     await node.start()
+
     const stuck = stake('rescue', '--beacon-url', node.url)
     stuck.child.stdout?.on('data', (text: string) => /--declare-wind-down/.test(text) && stuck.child.kill())
     assert.match((await stuck.end).stdout, /asked for .*took a snapshot.*is stuck: no proof/s)
@@ -234,6 +256,7 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       .end
     await node.stop()
     assert.equal(code, 0, stdout + stderr)
+
     const { paid, steps } = JSON.parse(stdout) as {
       readonly paid: string
       readonly steps: readonly { readonly call: string }[]

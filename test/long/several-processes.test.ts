@@ -16,6 +16,7 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
     await cluster.start({
       async start(operator, network) {
         if (operator.producerId !== 1) return startOperator(operator, network, cluster.watchers)
+
         const startWorker = await startSharedSigner(cluster, { operator, network, redisUrl: redis.url })
         workers = [await startWorker('work-1'), await startWorker('work-2')]
       },
@@ -29,11 +30,13 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
 
   const stop = async (operator: Operator | undefined): Promise<Operator> => {
     assert.ok(operator)
+
     operator.state = 'stopped'
     operator.process?.signal('SIGTERM')
     await operator.process?.ended
     return operator
   }
+
   const working = (among: readonly Operator[]): Promise<Operator> =>
     cluster.eventually(async () => {
       for (const worker of among) if ((await cluster.readStatus(worker))?.state === 'running') return worker
@@ -42,15 +45,19 @@ describe('an operator of several processes', { skip: WITHOUT_REDIS, timeout: 2_4
 
   it('goes on when the process that works is paused, and ends it when it wakes up', async () => {
     await stop(cluster.parts.operators[1])
+
     const first = await working(workers)
     await cluster.attestOn()
     first.state = 'stopped'
     first.process?.signal('SIGSTOP')
+
     const second = await working(workers.filter((worker) => worker !== first))
     await cluster.attestOn()
     assert.ok(((await cluster.readStatus(second))?.duties.attestations.done ?? 0) > 0)
+
     first.process?.signal('SIGCONT')
     assert.equal(await first.process?.ended, 1)
+
     await cluster.attestOn()
   })
 })

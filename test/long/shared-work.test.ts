@@ -16,6 +16,7 @@ it('no slot is signed twice, and no seat is idle for longer than its lease', {
   const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1')
   test.after(() => silent.close())
   await once(silent, 'listening')
+
   const silentPort = (silent.address() as AddressInfo).port
   const outcome = await runSharedWork({ slots: 1_000, slotMs: SLOT_MS, leaseMs: LEASE_MS, silentPort })
   const { signatures, kills, pauses } = outcome

@@ -51,12 +51,14 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
   /** Rebuilds the validator's key from all shares, because no signer signs anything slashable. */
   async function recoverPoolKey(): Promise<SecretKey> {
     const shares = []
+
     for (const { dataDir, owner } of cluster.parts.operators) {
       const path = at(globSync(join(dataDir, `**/pool-${POOL}-round-+([0-9]).json`)), 0)
       const { memberIndex, keystore } = JSON.parse(readFileSync(path, 'utf8'))
       const secret = await readKeystore(join(dirname(path), keystore), readPassword(owner.passwordFile))
       shares.push({ index: Number(memberIndex), scalar: BigInt(hexlify(secret.toBytes())) })
     }
+
     // The coefficients of all members together are integers.
     const { coefficients } = computeLagrangeCoefficients(shares.map(({ index }) => index))
     const groupSecret = shares.reduce((sum, { scalar }, i) => sum + scalar * (ORDER + at(coefficients, i)), 0n)
@@ -95,6 +97,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
       chainValidators: STRANGERS,
       choices: { bond: BOND, maxPoolSize: POOL_SIZE, totalLossThreshold: TOTAL_LOSS_THRESHOLD },
     })
+
     const { executionUrl, registry } = cluster.parts.network
     provider = new JsonRpcProvider(executionUrl, undefined, { pollingInterval: 500, cacheTimeout: -1 })
     contracts = await connect(registry)
@@ -121,6 +124,7 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     await slash(0, interopSecretKey(0))
     await waitBeforePenalty('the pause', () => stakingPool.isSlashingPaused())
     assert.equal(await readProvenSlashings(), POOL_SIZE + STRANGER_STAKE)
+
     await requestWithdrawal()
     assert.equal(await queue.finalize.staticCall(), 0n)
   })

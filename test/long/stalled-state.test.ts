@@ -17,11 +17,13 @@ it('the prover asks a beacon node last after its download has stalled', async (t
   })
   await Promise.all([chain.start(), nodes.start()])
   t.after(() => Promise.all([chain.stop(), nodes.stop()]))
+
   const urls = [`${nodes.url}/a`, `${nodes.url}/b`]
   const requestProof = createProverThread({ urls, spec: await loadBeaconSpec(chain.url) }, t.signal)
   const request = { stateRoot: toRoot(`0x${'11'.repeat(32)}`), slot: 7, subject: 'slashedStake' } as ProverRequest
 
   assert.match(JSON.stringify(await requestProof(request)), /has stalled/)
+
   await requestProof(request)
 
   // A node that lacks the state is asked by root and by slot.

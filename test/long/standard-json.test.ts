@@ -19,6 +19,7 @@ test('the standard JSON input compiles to the code that is deployed', () => {
     .flatMap(([, named]) => Object.entries(named))
     .filter(([, { evm }]) => evm.bytecode.object !== '')
   assert.ok(compiled.length > 0)
+
   for (const [name, { evm }] of compiled) {
     const factory = (bindings as Record<string, object>)[`${name}__factory`] as { readonly bytecode: string }
     assert.ok(factory.bytecode === `0x${evm.bytecode.object}`, name)

@@ -26,12 +26,15 @@ it('after npm start, its printed commands stake, withdraw and join, and the pool
     scenario.kill()
     await ended
   })
+
   let output = ''
+
   for await (const line of createInterface({ input: scenario.stdout })) {
     console.log(line)
     output += `${line}\n`
     if (line.startsWith('Producer N')) break
   }
+
   assert.match(output, /✓ the accounting is checked/)
 
   const [exportLine = '', ...commands] = output.match(/(?<=^ {2})(export|\.\/openpools) .*/gm) ?? []
@@ -45,6 +48,7 @@ it('after npm start, its printed commands stake, withdraw and join, and the pool
   }
   const { stdout } = await promisify(execFile)('sh', ['-ec', [exportLine, ...commands].join('\n')], { env })
   assert.match(stdout, /0\.49\d* ETH paid to 0x/)
+
   const operator = spawn('sh', ['-ec', `${exportLine}\nexec ${runCommand}`], {
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
@@ -59,12 +63,14 @@ it('after npm start, its printed commands stake, withdraw and join, and the pool
   } = variables
   const { provider, chain } = await connectChain({ rpcUrl, beaconUrl })
   t.after(() => provider.destroy())
+
   const { addresses } = await IRegistry__factory.connect(registry, provider).deployment()
   const clusters = Clusters__factory.connect(addresses.clusters, provider)
   // Each draw takes four of the five producers.
   const takeoverEpoch = await until(async () => {
     assert.equal(operator.exitCode, null, 'the new operator has ended')
     assert.equal(await clusters.isRetired(POOL_ID), false, 'the pool has lost its cluster')
+
     const { members, takeover } = await clusters.cluster(POOL_ID)
     return members.includes(NEW_PRODUCER_ID) ? Number(takeover) : undefined
   }, t.signal)

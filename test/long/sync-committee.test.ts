@@ -46,10 +46,13 @@ describe('a cluster in the sync committee', { timeout: 600_000 }, () => {
     const signed = new Set<number>()
     const aggregates = { contributions: new Set<number>(), aggregates: new Set<number>() }
     await followAggregates(aggregates)
+
     const areSigned = async (): Promise<boolean> => {
       await sleep(PAUSE_MS)
+
       const head = await node.getHeader('head')
       if (head === undefined) return false
+
       const epoch = toEpoch(Math.floor(head.slot / node.spec.slotsPerEpoch))
       // The head may be of a period that is over.
       const period = await node.getSyncPeriod(epoch, [validatorIndex]).catch(() => undefined)
@@ -60,6 +63,7 @@ describe('a cluster in the sync committee', { timeout: 600_000 }, () => {
         signed.size >= BLOCKS && aggregates.contributions.size >= BLOCKS && aggregates.aggregates.size >= AGGREGATES
       )
     }
+
     await until(
       `${BLOCKS} blocks with all signatures of the cluster, and its aggregates`,
       ignoringErrors(areSigned),

@@ -57,8 +57,10 @@ function createMachine(home: string, release: string): Machine {
   const bin = join(home, 'bin')
   mkdirSync(bin, { recursive: true })
   writeFileSync(join(bin, 'node'), '#!/bin/sh\nexit 127\n', { mode: 0o755 })
+
   const env = { HOME: home, PATH: `${bin}:/usr/bin:/bin` }
   for (const file of globSync('*.tar.gz*', { cwd: release })) copyFileSync(join(release, file), join(home, file))
+
   const { address, privateKey } = Wallet.createRandom()
   const script = [...readCommands('Unpack the program'), ...readCommands('Make a key file'), 'pwd'].join('\n')
   const output = execFileSync('sh', ['-ec', script], {
@@ -79,9 +81,11 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
 
   const root = mkdtempSync(join(tmpdir(), 'open-pools-testnet-'))
   console.log(`the logs are in ${root}, which stays if the test fails`)
+
   const release = join(root, 'release')
   // All friends here have this machine's platform.
   execFileSync('sh', ['-c', `${build.replace('--platform all', '')} --to "$0"`, release])
+
   const founder = createMachine(join(root, 'founder'), release)
   const friends = Array.from({ length: FRIENDS }, (_, index) => createMachine(join(root, `friend-${index}`), release))
 
@@ -98,11 +102,13 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
 
   const faucet = deriveWallet(chain.mnemonic, 0).connect(provider)
   let nonce = 0
+
   async function fund({ address }: Machine, value: bigint): Promise<void> {
     const transfer = { to: address, value, nonce: nonce++, gasLimit: 21_000 }
     await retryOnTimeout(() => faucet.sendTransaction(transfer))
     await poll(async () => (await provider.getBalance(address)) > 0n || undefined)
   }
+
   let registry = ''
   const fillPlaceholders = (command: string): string =>
     command
@@ -115,13 +121,16 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
         promisify(execFile)('sh', ['-c', fillPlaceholders(command)], { ...machine, signal: t.signal }),
       )
     ).stdout
+
   function start(machine: Machine, command: string): void {
     const log = openSync(join(machine.cwd, 'log'), 'a')
     children.push(spawn('sh', ['-c', `exec ${fillPlaceholders(command)}`], { ...machine, stdio: ['ignore', log, log] }))
   }
+
   async function poll<T>(read: () => Promise<T | undefined>): Promise<T> {
     for (;;) {
       for (const { exitCode, spawnargs } of children) assert.equal(exitCode, null, `${spawnargs.at(-1)} has ended`)
+
       const value = await retryOnTimeout(read)
       if (value !== undefined) return value
       await sleep(POLL_MS, undefined, { signal: t.signal })
@@ -130,12 +139,14 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
 
   await poll(async () => (await provider.getBlockNumber()) > 0 || undefined)
   await Promise.all([fund(founder, FOUNDER_ETH), ...friends.map((friend) => fund(friend, FRIEND_ETH))])
+
   const deployed = await execute(founder, `${deploy} --yes`)
   console.log(deployed)
   registry = /0x[0-9a-f]{40}/i.exec(deployed)?.[0] ?? assert.fail(deployed)
   assert.equal(deployed.trim().split('\n').at(-1)?.trim(), fillPlaceholders(init))
 
   const [pagePort, ...ports] = await reserveFreePorts({ host: '127.0.0.1', count: 1 + 2 * FRIENDS })
+
   async function joinNetwork(friend: Machine): Promise<void> {
     const index = friends.indexOf(friend)
     const [httpPort, p2pPort] = ports.slice(2 * index)
@@ -149,8 +160,10 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
     await execute(friend, `${register} --yes`)
     start(friend, hasOpenPort ? `${run} --listen /ip4/127.0.0.1/tcp/${p2pPort}` : run)
   }
+
   const [first = assert.fail()] = friends
   let lastWait: string | null | undefined
+
   /** Asks the first friend's operator over HTTP, because starting `status` that often would load the machine. */
   async function readWait(): Promise<string | null | undefined> {
     const response = await fetch(`http://127.0.0.1:${ports[0]}/status`).catch(() => undefined)
@@ -161,9 +174,11 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
   }
 
   await Promise.all(friends.slice(0, FIRST_WITH_OPEN_PORT).map(joinNetwork))
+
   // An operator checks in only while others can reach it.
   const expected = /0 of 7 producers have checked in \(5 registered\); 44 ETH more are needed; nobody has an open port/
   await poll(async () => expected.test((await readWait()) ?? '') || undefined)
+
   const table = await execute(first, status)
   console.log(table)
   assert.match(table.replace(/\s+/g, ' '), expected)
@@ -182,6 +197,7 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
   t.diagnostic(`all had joined in slot ${firstSlot}, and the first attestation was for slot ${slot}`)
   await poll(async () => (await readWait()) === null || undefined)
   assert.doesNotMatch(await execute(first, status), /no validator yet/)
+
   const served = await fetch(`http://127.0.0.1:${pagePort}/network.json`)
   assert.match(await served.text(), new RegExp(registry, 'i'))
 

@@ -52,14 +52,17 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
       const answer = await ask()
       if (answer !== undefined && answer !== false) return answer
     }
+
     return assert.fail(
       `${what}: not in time, at slot ${chain.slot}. The operators logged:\n${log.lines.slice(-300).join('\n')}`,
     )
   }
+
   async function sumBalances({ state }: AnchoredState, ...ids: readonly number[]): Promise<bigint> {
     const pools = await Promise.all(ids.map((id) => network.pools.pool(id)))
     return pools.reduce((sum, { validator }) => sum + state.getBalance(toValidatorIndex(validator)) * GWEI, 0n)
   }
+
   /** Waits for a balance proof whose snapshot is younger than now. Returns what it found in pools, and the state that shows it. */
   async function nextCount() {
     const { accounting } = network
@@ -74,6 +77,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
         if (Number(blockNumber) <= begun) continue
         return { from: await states.before(Number(timestamp)), inPools: args.assets - balance, block }
       }
+
       return undefined
     })
   }
@@ -86,18 +90,22 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
       spec: await loadBeaconSpec(chain.beaconUrl),
       log: recordingLog(),
     })
+
     const choices = { term: LONG, deadline: LONG, checkInValidity: LONG, unbondingPeriod: LONG }
     network = await deployLive({ provider, beaconUrl: chain.beaconUrl, choices })
+
     const members = []
     for (let count = 0; count < PRODUCERS; count++) members.push(await network.register())
     await network.checkIn()
     await network.send(network.stakingPool, 'deposit', [], 2n * FULL - BigInt(PRODUCERS) * network.parameters.bond)
+
     const operators = members.slice(0, OPERATORS)
     const payer = new NonceManager(HDNodeWallet.fromPhrase(MNEMONIC, undefined, "m/44'/60'/0'/0/1").connect(provider))
     for (const { operator } of operators)
       await (await payer.sendTransaction({ to: operator, value: parseEther('10') })).wait()
     chain.paceMs = PACE_MS
     states = new StateRecord(beacon, stop.signal)
+
     const { executionUrl, beaconUrl } = chain
     const source = { executionUrl, beaconUrl, beacon, registry: network.addresses.registry, pollMs: PACE_MS / 2, log }
     done = await startOperators(operators, source, stop.signal)
@@ -125,6 +133,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     chain.paceMs = 2_000
     for (const [at, secret] of secrets.entries()) keys.set(at + 1, await network.deposit(at + 1, secret))
     chain.paceMs = PACE_MS
+
     // This chain has no entry queue, so the validators may have lost a little by then.
     const lost = 2n * FULL - (await nextCount()).inPools
     assert.ok(lost >= 0n && lost < parseEther('0.1'), `${lost} wei`)
@@ -142,6 +151,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const before = await stakingPool.balanceOf(staker)
     const { from, inPools } = await nextCount()
     assert.equal(inPools, await sumBalances(from, FIRST, SECOND))
+
     await eventually('growth', async () => (await stakingPool.balanceOf(staker)) > before)
   })
 
@@ -150,10 +160,12 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const { withdrawalQueue, send } = network
     return (await send(withdrawalQueue, 'requestWithdrawal', [amount])).blockNumber
   }
+
   /** Waits until a request is paid, and claims it. */
   async function claim(requestId: number): Promise<bigint> {
     const { withdrawalQueue, send } = network
     await eventually(`payment of request ${requestId}`, async () => (await withdrawalQueue.request(requestId)).isPaid)
+
     const { logs } = await send(withdrawalQueue, 'claimWithdrawal', [requestId])
     const claimed = logs
       .map((each) => withdrawalQueue.interface.parseLog(each))
@@ -169,16 +181,19 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
       return request.dueEpoch > 0n && request
     })
     assert.ok(!isExit && amount * GWEI > parseEther('31.9') && amount * GWEI <= parseEther('32'), `${amount} gwei`)
+
     const paid = await claim(1)
     assert.ok(paid > parseEther('31.9'))
 
     // What a snapshot in each of the blocks since then would have found, with what was paid.
     const sums: bigint[] = []
+
     for (let block = requested; block < (await provider.getBlockNumber()); block++) {
       const { balance, netDeposits } = await stakingPool.cashPosition({ blockTag: block })
       const { timestamp } = (await provider.getBlock(block + 1)) ?? assert.fail(`no block ${block + 1}`)
       sums.push(balance - netDeposits + (await sumBalances(await states.before(timestamp), FIRST, SECOND)))
     }
+
     const steps = sums.slice(1).map((sum, at) => sum - (sums[at] ?? 0n))
     for (const step of steps)
       assert.ok(step > -parseEther('0.1') && step < parseEther('0.1'), `${step} wei from a block to the next`)
@@ -190,6 +205,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     await ask((await stakingPool.cashPosition()).balance + parseEther('39'))
     await eventually('the exit', async () => (await readStage(FIRST)) !== 'indexed')
     assert.ok((await claim(2)) > parseEther('38.9'))
+
     await eventually('the end', async () => (await pools.pool(FIRST)).closed > 0n)
     assert.equal(await poolWithdrawals.pendingEther(), 0n)
     for (const id of cluster) assert.equal((await producers.producer(id)).penalties, 0n)
@@ -202,12 +218,14 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const key = keys.get(SECOND) ?? assert.fail('no key')
     await slashProposer({ beaconUrl: chain.beaconUrl, beacon }, { index: Number(validator), key, slot: chain.slot })
     await eventually('the report', async () => (await pools.pool(SECOND)).penaltyEpoch > 0n)
+
     const penaltyEpoch = Number((await pools.pool(SECOND)).penaltyEpoch)
     const balances = [penaltyEpoch - 1, penaltyEpoch].map(async (epoch) =>
       sumBalances(await states.getLastOfEpoch(epoch), SECOND),
     )
     const [before = 0n, after = 0n] = await Promise.all(balances)
     assert.ok(before > parseEther('95') && after < parseEther('90'), `${before} wei before, ${after} after`)
+
     await eventually('the end', async () => (await pools.pool(SECOND)).closed > 0n)
   })
 

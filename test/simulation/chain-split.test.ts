@@ -81,6 +81,7 @@ function createBeacon(
     },
     follow({ onHead }: { readonly onHead: (event: HeadEvent) => void }) {
       const roots = { previousDutyDependentRoot: dependentRoot, currentDutyDependentRoot: dependentRoot }
+
       for (const slot of slots.slice(FIRST - 1).filter((slot) => Number.isFinite(arrival(slot)))) {
         scheduler.at(arrival(slot), () => onHead({ slot: slot as Slot, block: getBlockRoot(chain, slot), ...roots }))
       }
@@ -100,6 +101,7 @@ async function attest(getNode: (turn: number) => Node, slot = FIRST + 5) {
   const reasons = [] as string[]
   const alerted = [] as number[]
   const end = new AbortController()
+
   for (let turn = 1; turn <= SIZE; turn++) {
     const self = lead(turn) as number as ProducerId
     const network = {
@@ -136,6 +138,7 @@ async function attest(getNode: (turn: number) => Node, slot = FIRST + 5) {
       end.signal,
     )
   }
+
   await scheduler.run((slot + SLOTS + 1) * SLOT_MS, () => false)
   end.abort()
   return { attestation: published[0], reasons, alerted: alerted.sort((a, b) => a - b) }
@@ -180,6 +183,7 @@ describe('a cluster of 16 on one chain', () => {
   it('reports no split if nodes are only behind', async () => {
     const few = await attest((turn) => (turn <= 5 ? stuck : {}))
     assert.deepEqual([few.attestation?.data.target.root, few.alerted], [getBlockRoot('valid', FIRST), []])
+
     const many = await attest((turn) => (turn <= 8 ? stuck : {}))
     assert.deepEqual([many.attestation, many.alerted, many.reasons.includes('CHAIN_SPLIT')], [undefined, [], false])
   })

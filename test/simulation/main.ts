@@ -56,6 +56,7 @@ function getClusterSize(): number | undefined {
 async function simulatePay(size: number | undefined): Promise<number> {
   const last = only ?? getLastSeed(LAST_SEED.pay)
   const total = { schedules: 0, failed: 0 }
+
   for (let seed = only ?? from; seed <= last; seed++) {
     const members = size ?? (seed % 10 === 0 ? 16 : seed % 2 === 0 ? 4 : 7)
     const { violations } = await runPay({ seed, size: members })
@@ -64,6 +65,7 @@ async function simulatePay(size: number | undefined): Promise<number> {
     total.failed += 1
     console.error(describeFailure({ seed, size: members, violations }, ' --pay'))
   }
+
   console.log(JSON.stringify(total))
   return total.failed > 0 ? 1 : 0
 }
@@ -71,6 +73,7 @@ async function simulatePay(size: number | undefined): Promise<number> {
 async function simulateRotations(size: number): Promise<number> {
   const last = only ?? getLastSeed(size === 4 ? LAST_SEED.rotation : LAST_SEED.rotationOf16)
   const total = { schedules: 0, failed: 0, rotations: { completed: 0, failed: 0, reorganized: 0 }, crashes: 0 }
+
   for (let seed = only ?? from; seed <= last; seed++) {
     const change = size === 4 ? {} : createMainnetPlan(seed, TRIALS[seed % TRIALS.length] ?? 'byzantine')
     const { violations: broken, warnings, ...outcome } = await runRotations({ seed, change })
@@ -83,6 +86,7 @@ async function simulateRotations(size: number): Promise<number> {
     total.failed += 1
     console.error(describeFailure({ seed, size, violations }, ' --rotation'))
   }
+
   console.log(JSON.stringify(total))
   return total.failed > 0 ? 1 : 0
 }
@@ -90,18 +94,22 @@ async function simulateRotations(size: number): Promise<number> {
 async function simulateCeremonies(): Promise<number> {
   const last = only ?? getLastSeed(LAST_SEED.ceremony)
   const total = { schedules: 0, failed: 0, results: 0, longestSlots: 0 }
+
   for (let seed = only ?? from; seed <= last; seed++) {
     const { scenario, strategy, violations, slots, warnings } = await runSearch({ seed })
     total.schedules += 1
     if (only !== undefined) console.log([JSON.stringify(scenario), JSON.stringify(strategy), ...warnings].join('\n'))
+
     if (Number.isFinite(slots)) {
       total.results += 1
       total.longestSlots = Math.max(total.longestSlots, Math.ceil(slots))
     }
+
     if (violations.length === 0) continue
     total.failed += 1
     console.error(describeFailure({ seed, size: 16, violations }, ' --ceremony'))
   }
+
   console.log(JSON.stringify(total))
   return total.failed > 0 ? 1 : 0
 }
@@ -111,9 +119,11 @@ async function main(): Promise<number> {
   if (options.rotation) return simulateRotations(size ?? 4)
   if (options.pay) return simulatePay(size)
   if (options.ceremony) return simulateCeremonies()
+
   const crypto = options.bls ? await createRealCrypto() : undefined
   const storm = options.storm ? 'long' : 'short'
   const flags = `${options.bls ? ' --bls' : ''}${options.storm ? ' --storm' : ''}`
+
   if (only !== undefined) {
     const seed = only
     const members = size ?? (seed % 2 === 0 ? 4 : 7)
@@ -127,6 +137,7 @@ async function main(): Promise<number> {
     if (violations.length > 0) console.error(describeFailure({ seed, size: members, violations }, flags))
     return violations.length > 0 ? 1 : 0
   }
+
   const seeds = getLastSeed(LAST_SEED.duties)
   const started = performance.now()
   const seconds = (): number => Math.round((performance.now() - started) / 100) / 10

@@ -15,14 +15,17 @@ const LATE: Member = { registered: `${OLD.registered}#3,4@11`, newest: 4 }
 /** Runs a cluster of four. Returns the rules that the first bad schedule broke, and all protocols that were spoken. */
 async function run(members: readonly Member[], speak: (member: Member, epoch: Epoch) => number) {
   const usedProtocols = new Set<string>()
+
   const getProtocol = (id: ProducerId, epoch: Epoch): number => {
     const protocol = speak(members[id - 1] ?? OLD, epoch)
     usedProtocols.add(`epoch ${epoch}: ${protocol}`)
     return protocol
   }
+
   const violations: string[] = []
   for (let seed = 1; seed <= 5 && violations.length === 0; seed++)
     violations.push(...(await runSeed({ seed, size: 4, getProtocol })))
+
   const inEpochs = [...usedProtocols].filter((text) => /^epoch 1[01]:/.test(text)).toSorted()
   return { violations, usedProtocols: inEpochs }
 }

@@ -54,6 +54,7 @@ class Chain {
     this.#scheduler.at(this.#scheduler.now + 300, () => {
       if (this.#head.slot >= slot) return
       this.#headers.push({ slot, root, parentRoot })
+
       const roots = { previousDutyDependentRoot: sha('dependent'), currentDutyDependentRoot: sha('dependent') }
       for (const onHead of this.#followers) onHead({ slot, block: root, ...roots })
     })
@@ -74,11 +75,13 @@ class Chain {
       epoch,
       root: this.#headers.findLast(({ slot }) => slot <= epoch * POOLS)?.root ?? sha('old'),
     })
+
     const readBlock = async ({ ssz }: { readonly ssz: Uint8Array }) => {
       const text = Buffer.from(ssz).toString()
       const header = { ...JSON.parse(text), stateRoot: sha('state'), bodyRoot: sha('body', text) }
       return { ...header, fork: 'fulu', blinded: false, feeRecipient: FEE_RECIPIENT, ssz, blockRoot: sha(text) }
     }
+
     return {
       spec,
       getForkAt: forkAt,
@@ -97,6 +100,7 @@ class Chain {
       follow: ({ onHead }: { readonly onHead: (head: object) => void }) => void this.#followers.push(onHead),
       produceBlock: async (slot: Slot) => {
         this.#assertCurrentSlot(slot)
+
         const ssz = Buffer.from(
           JSON.stringify({ slot, proposerIndex: slot % POOLS, parentRoot: this.#head.root, self }),
         )
@@ -105,6 +109,7 @@ class Chain {
       publishBlock: async (block: ProducedBlock) => this.#import(block),
       getAttestationData: async (slot: Slot) => {
         this.#assertCurrentSlot(slot)
+
         const epoch = Math.floor(slot / POOLS)
         return {
           slot,
@@ -127,14 +132,17 @@ async function runCluster(learns: (self: number) => boolean): Promise<Chain> {
   const chain = new Chain(scheduler)
   const handlers = new Map<number, MessageHandler>()
   const end = new AbortController()
+
   for (let id = 1; id <= SIZE; id++) {
     const self = id as ProducerId
     const spec = createChainSpec({ genesisTimeMs: 0, slotMs: 12_000 })
+
     for (const change of learns(self) ? [TEN, EIGHT] : []) {
       scheduler.at(getSlotStart((change.epoch - 1) * POOLS) + random.int(0, 20_000), () => {
         spec.slotChanges = [...(spec.slotChanges ?? []), change]
       })
     }
+
     const network = {
       self,
       send: (to: number, _: string, bytes: Uint8Array) =>
@@ -149,6 +157,7 @@ async function runCluster(learns: (self: number) => boolean): Promise<Chain> {
     const member = { self, size: SIZE, quorum: QUORUM, clock: new ProcessClock(scheduler), firstRoundMs: 1_333 }
     startKeyless({ ...member, beacon: chain.createBeacon(self, spec), network }, end.signal)
   }
+
   await scheduler.run(getSlotStart(END), () => false)
   end.abort()
   return chain

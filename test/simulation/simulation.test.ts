@@ -20,11 +20,13 @@ describe('clusters of 4 and 7 under simulation', () => {
     const getQuorum = (size: number) => computeMaxFaulty(size) + 1
     // Few schedules show the fault, and any change of timing picks other ones. Small clusters show it soonest.
     let found = ''
+
     for (let from = 1; from <= 1_000 && !/agreement|slashable/.test(found); from += 10) {
       found = (await runSeeds({ from, to: from + 9, size: 4, getQuorum }))
         .flatMap(({ violations }) => violations)
         .join()
     }
+
     assert.match(found, /agreement|slashable/)
   })
 
@@ -34,6 +36,7 @@ describe('clusters of 4 and 7 under simulation', () => {
       await runSeed({ seed: 4_242, size: 7, crypto: createHashCrypto(), trace: (line) => lines.push(line) })
       return lines.join('\n')
     }
+
     const first = await record()
     assert.ok(first.length > 1_000)
     assert.equal(await record(), first)

@@ -28,14 +28,17 @@ describe('a ceremony of 16 that four Byzantine members complete at a time of the
   it('gives a share to the victims of the last block, although their signers fail once', async () => {
     const failOnceAfterResult: Tamper = ({ secrets, chain }) => {
       let hasFailed = false
+
       const commit: typeof secrets.commit = async (attempt, ...rest) => {
         const hasResult = chain.view().head.pools.get(attempt.poolId)?.groupKey !== undefined
         if (hasFailed || !hasResult) return secrets.commit(attempt, ...rest)
         hasFailed = true
         throw new Error('the signer restarts')
       }
+
       return { secrets: { ...secrets, commit } }
     }
+
     const change = { ...FOUR_ATTACKERS, attack: 'last block', ceremony: 'key generation' } as const
     const { violations } = await runSearch({ seed: 1, change, tamper: failOnceAfterResult })
     assert.equal(violations.length, 3)

@@ -92,13 +92,16 @@ class Seat {
   /** Records a statement like the gate. One answer in four comes later, after other events. */
   #sign({ statement, certificate }: Extract<QbftEffect, { kind: 'sign' }>): void {
     assert.equal(this.#signing, undefined, 'one signature at a time')
+
     const key = `${statement.type}/${statement.round}`
     const isRefused = this.honest && (this.#signedValues.get(key) ?? statement.value) !== statement.value
+
     if (!isRefused) {
       this.#signedValues.set(key, statement.value)
       this.#round = Math.max(this.#round, statement.round)
       if (certificate !== undefined && certificate.round >= (this.#prepared?.round ?? 0)) this.#prepared = certificate
     }
+
     this.#signing = () => this.engine.signed(isRefused ? undefined : signed(this.self, statement).signature)
     if (!this.#random.chance(0.25)) this.takeSignature()
   }
@@ -113,6 +116,7 @@ class Seat {
 /** Replaces a prepared value by another. */
 function usurped(message: QbftMessage, value: string): QbftMessage {
   if (message.kind === 'decided' || message.signed.type !== 'prepare' || message.prepares.length === 0) return message
+
   const { sender, round } = message.signed
   return {
     ...message,
@@ -135,11 +139,14 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
     commit: random.next(),
     'round-change': random.next() * 0.3,
   }
+
   const emit = (seat: Seat, only: number | undefined, message: QbftMessage): void => {
     if (!seat.honest && kind === 'silent') return
+
     for (let to = 1; to <= size; to++) {
       if (to === seat.self || (only !== undefined && only !== to)) continue
       if (!seat.honest && kind === 'doppelgangers' && random.chance(0.5)) continue
+
       const loss =
         message.kind === 'decided'
           ? 0.7
@@ -152,25 +159,32 @@ function run({ seed, size, quorum, mode }: Schedule): ReadonlySet<string> {
       })
     }
   }
+
   const seats: Seat[] = []
+
   for (let self = 1; self <= size; self++) {
     const honest = !bad.has(self)
     const engines = !honest && kind === 'doppelgangers' ? 2 : 1
     for (let i = 0; i < engines; i++) seats.push(new Seat({ self, size, quorum, honest, mode, random, emit }))
   }
+
   const decisions = new Set<string>()
   for (const seat of seats) seat.start()
+
   for (let step = 0; step < STEPS; step++) {
     const seat = random.pick(seats)
     if (random.chance(0.7)) random.pick(seats).takeSignature()
+
     if (random.chance(0.04) || inFlight.length === 0) seat.perform(seat.engine.timeout(seat.engine.round))
     else if (random.chance(seat.honest ? 0.003 : kind === 'amnesiac' ? 0.1 : 0)) seat.restart()
     else {
       const [link] = inFlight.splice(random.chance(0.7) ? 0 : random.int(0, inFlight.length - 1), 1)
       for (const to of seats) if (to.self === link?.to) to.perform(to.engine.receive(member(link.from), link.message))
     }
+
     for (const { honest, decided } of seats) if (honest && decided !== undefined) decisions.add(decided)
   }
+
   return decisions
 }
 
@@ -179,11 +193,14 @@ for (const mode of Object.keys(MODES) as Mode[]) {
     for (const size of [4, 5, 6, 7]) {
       it(`holds with ${computeMaxFaulty(size)} of ${size} members faulty, under any schedule`, () => {
         let decided = 0
+
         for (let seed = 1; seed <= 1_000; seed++) {
           const decisions = run({ seed, size, quorum: computeThreshold(size), mode })
           assert.ok(decisions.size <= 1, `seed ${seed}: honest members decided ${[...decisions].join(' and ')}`)
+
           decided += decisions.size
         }
+
         assert.ok(decided > 100, `only ${decided} of 1000 schedules decided anything`)
       })
     }

@@ -13,13 +13,16 @@ const cluster = (...ids: readonly number[]) => ids as readonly ProducerId[]
 describe('rotations under simulation', () => {
   it('sign nothing slashable across a handover, despite crashes, Byzantine members, delays, duplicates and reorgs', async () => {
     const total = { completed: 0, crashes: 0, reorganized: 0 }
+
     for (const seed of [5, 12, 17, 44]) {
       const { violations, completed, crashes, reorganized } = await runRotations({ seed, change: SHORT })
       assert.deepEqual(violations, [], `npm run simulate -- --rotation --seed ${seed}`)
+
       total.completed += completed
       total.crashes += crashes
       total.reorganized += reorganized
     }
+
     for (const count of Object.values(total)) assert.ok(count > 0, JSON.stringify(total))
   })
 
@@ -48,6 +51,7 @@ describe('rotations under simulation', () => {
     const change = { ...QUIET, clusters, epochs: 34 }
     const late = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: 7 } })
     assert.deepEqual([late.violations, late.completed, late.pledgeEpoch], [[], 1, 3 + 7])
+
     const never = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: Infinity } })
     assert.deepEqual([never.violations, never.completed, never.pledgeEpoch], [[], 0, Infinity])
     assert.deepEqual(never.blockers, [UNSIGNED_PARTICIPATION])
@@ -68,6 +72,7 @@ describe('rotations under simulation', () => {
     const change = { ...QUIET, clusters, periods, sendsFrom: 10, late: { from: 10, to: 28, by: Infinity }, epochs: 50 }
     const canonical = await runRotations({ seed: 2, change })
     assert.deepEqual([canonical.violations, canonical.completed, canonical.durationEpochs], [[], 1, [7]])
+
     const script: RotationPlan['script'] = (chain) => chain.epoch === 20 && chain.reorganize()
     const reorged = await runRotations({ seed: 2, change: { ...change, script } })
     assert.deepEqual([reorged.violations, reorged.completed, reorged.reorganized], [[], 1, 1])
@@ -87,6 +92,7 @@ describe('rotations under simulation', () => {
 
   it('A33 complete if a member copies a join key, joins three times, or encodes one dealing in two ways', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8), cluster(3, 4, 5, 6)]
+
     for (const fault of ['copied-key', 'three-joins', 'two-forms'] as const) {
       for (const byzantine of cluster(2, 5)) {
         const { violations, completed, failed } = await runRotations({
@@ -117,6 +123,7 @@ describe('rotations under simulation', () => {
 
   it('A33 leave out a dealer of a bad share or constant term, log it, and raise a dispute', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
+
     for (const [fault, method] of [
       ['bad-share', 'disputeDealing'],
       ['wrong-constant', 'disputeConstantTerm'],
@@ -137,6 +144,7 @@ describe('rotations under simulation', () => {
     // Try each member index, because at one of them it leads the first round.
     for (const index of [0, 1, 2, 3]) {
       const clusters = [cluster(1, 2, 3, 4), cluster(...[5, 6, 7].toSpliced(index, 0, 1))]
+
       for (const fault of ['shuts-out', 'keeps-back'] as const) {
         const faults = new Map([[1 as ProducerId, fault]])
         const { violations, completed, failed } = await runRotations({
@@ -171,6 +179,7 @@ describe('rotations under simulation', () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const change = { ...QUIET, clusters, stuck: 1, epochs: 30 }
     assert.deepEqual((await runRotations({ seed: 2, change })).violations, [])
+
     const { violations } = await runRotations({ seed: 2, change: { ...change, forgets: true } })
     assert.match(violations[0] ?? 'nothing was caught', /^slashable/)
   })

@@ -14,6 +14,7 @@ export function createCommandCases(chain: ServedNetwork, { rpcUrl, beaconUrl, fo
     const { address, privateKey } = await chain.createUser(100n * ETH)
     const path = join(folder, address)
     writeFileSync(`${path}.key`, privateKey)
+
     const env = {
       HOME: path,
       OPENPOOLS_RPC_URL: rpcUrl,
@@ -22,13 +23,16 @@ export function createCommandCases(chain: ServedNetwork, { rpcUrl, beaconUrl, fo
       OPENPOOLS_OWNER_KEY_FILE: `${path}.key`,
     }
     const run = (line: string) => openpoolsShared(line.split(' '), env)
+
     async function succeed(line: string) {
       const ended = await run(`${line} --yes`)
       assert.equal(ended.status, 0, ended.stderr)
       return ended
     }
+
     return { address, path, env, run, succeed }
   }
+
   type User = Awaited<ReturnType<typeof createUser>>
 
   const init = (user: User, count: number) =>

@@ -27,10 +27,12 @@ Object.assign(fs, {
   },
 })
 syncBuiltinESMExports()
+
 const handle = await open(import.meta.filename)
 const handlePrototype = Object.getPrototypeOf(handle)
 const { sync } = handlePrototype
 await handle.close()
+
 handlePrototype.sync = function (this: typeof handle) {
   onSync?.(this.fd)
   return sync.call(this)
@@ -58,10 +60,12 @@ class Disk {
       synced: stats.isDirectory() ? new Map() : Buffer.alloc(0),
     }
     this.#inodes.set(stats.ino, Object.assign(inode, { path }))
+
     for (const name of stats.isDirectory() ? fs.readdirSync(path) : []) {
       const number = this.#track(join(path, name))
       if (SQLITE_FILE.test(name)) inode.synced = new Map([...(inode.synced as Entries), [name, number]])
     }
+
     return stats.ino
   }
 
@@ -72,6 +76,7 @@ class Disk {
   #read({ descriptor, path, synced }: Inode): Buffer | Entries {
     if (!Buffer.isBuffer(synced))
       return new Map(fs.readdirSync(path).map((name) => [name, fs.statSync(join(path, name)).ino]))
+
     const content = Buffer.alloc(fs.fstatSync(descriptor).size)
     fs.readSync(descriptor, content, { position: 0 })
     return content
@@ -80,17 +85,21 @@ class Disk {
   /** Returns what a power cut could leave now: only what was synced, also the new names, or everything. */
   listImages(): readonly [synced: DiskImage, withNames: DiskImage, everything: DiskImage] {
     this.#track(this.#get(this.#root).path)
+
     const createImage = (hasNames: boolean, hasContents: boolean): DiskImage => {
       const image = new Map<string, Buffer | null>()
+
       const add = (path: string, inode: Inode): void => {
         const isPresent = Buffer.isBuffer(inode.synced) ? hasContents || SQLITE_FILE.test(path) : hasNames
         const content = isPresent ? this.#read(inode) : inode.synced
         image.set(path, Buffer.isBuffer(content) ? content : null)
         if (!Buffer.isBuffer(content)) for (const [name, number] of content) add(join(path, name), this.#get(number))
       }
+
       add('.', this.#get(this.#root))
       return image
     }
+
     return [createImage(false, false), createImage(true, false), createImage(true, true)]
   }
 
@@ -125,12 +134,15 @@ export async function recordPowerCuts(directory: string, work: () => unknown): P
   const disk = new Disk(directory)
   const before = disk.listFiles()
   const during: DiskImage[] = []
+
   onSync = (descriptor) => {
     during.push(...disk.listImages())
     disk.sync(descriptor)
   }
+
   try {
     await work()
+
     const [after, ...others] = disk.listImages()
     const files = disk.listFiles()
     const removed = before.flatMap(({ path, synced: old }, at) => {

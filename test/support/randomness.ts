@@ -9,6 +9,7 @@ let stream = { seed: SEED, count: 0 }
 export function useSeed(seed: string = SEED): () => void {
   const before = stream
   stream = { seed, count: 0 }
+
   return () => {
     stream = before
   }
@@ -28,6 +29,7 @@ export function randomBytes(length: number): Buffer {
 /** An integer from `low` (0 when left out) up to, not including, `high`. */
 export function randomInt(high: number): number
 export function randomInt(low: number, high: number): number
+
 export function randomInt(first: number, second?: number): number {
   const [low, high] = second === undefined ? [0, first] : [first, second]
   return low + Number(BigInt(hexlify(randomBytes(16))) % BigInt(high - low))
@@ -38,6 +40,7 @@ export const randomWallet = (): Wallet => new Wallet(hexlify(randomBytes(32)))
 /** Uniform integers from a seed (xorshift, 64 bits): a failing run can be had again. */
 export function createBigIntRandom(seed: bigint): (below: bigint) => bigint {
   let state = seed | 1n
+
   return (below) => {
     state ^= (state << 13n) & 0xffffffffffffffffn
     state ^= state >> 7n

@@ -80,6 +80,7 @@ export class FakeSignerChain implements SignerChain {
     this.#answer()
     if (ids.length === 0) return []
     this.calls.push(ids)
+
     const { head, finalized } = this.#states
     return (this.isPruned ? [head] : [head, finalized])
       .find(({ block }) => block.hash === hash)
@@ -98,6 +99,7 @@ export class FakeSignerChain implements SignerChain {
 
   read = (async ({ method }: Call) => {
     this.#answer()
+
     const all = BigInt(this.producers.size)
     return method === 'getDraw' ? { timestamp: 1n } : { expected: all, present: all - BigInt(this.away), lastId: all }
   }) as SignerChain['read']
@@ -108,13 +110,16 @@ export class FakeSignerChain implements SignerChain {
 
   #getStates({ finalized, head = finalized, finalizedEpoch = 0, headSlot }: ChainState) {
     const { slotsPerEpoch, genesisTime, secondsPerSlot } = this.#deployment
+
     const stateAt = (slot: number, pools: readonly Pool[]): State => {
       // Later blocks have higher numbers, also in a folder that another chain of the test has served.
       const number = Math.max(this.#blocks + 1, Math.floor(performance.now() * 1_000))
       this.#blocks = number
+
       const hash = `0x${number.toString(16).padStart(64, '0')}` as Root
       return { pools, block: { number, hash, slot: slot as Slot, timestamp: genesisTime + slot * secondsPerSlot } }
     }
+
     return {
       // As after Gloas, the finalized payload is the one before the checkpoint's slot.
       finalized: stateAt(Math.max(0, finalizedEpoch * slotsPerEpoch - 1), finalized),

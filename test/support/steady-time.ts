@@ -15,20 +15,24 @@ function usageAt(time: number) {
   const { user, system } = process.threadCpuUsage()
   return { time, worked: (user + system) / 1_000, slept: performance.nodeTiming.idleTime }
 }
+
 let last = usageAt(real.now())
 let lost = 0
 
 /** Returns the ms in which this thread has worked or slept. */
 function now(): number {
   const time = real.now()
+
   if (time - last.time > SHORT_STEP_MS) {
     const usage = usageAt(time)
     const counted = usage.worked - last.worked + Math.min(usage.slept - last.slept, BEAT_MS + SHORT_STEP_MS)
     lost += Math.max(0, time - last.time - Math.max(counted, SHORT_STEP_MS))
     last = usage
   }
+
   return time - lost
 }
+
 setInterval(now, BEAT_MS).unref()
 
 /** A timer of Node that waits again for the time that a stall has taken. */
@@ -82,6 +86,7 @@ class Timer {
 }
 
 performance.now = now
+
 Date.now = () => {
   now()
   return real.date() - Math.floor(lost)
@@ -117,10 +122,12 @@ AbortSignal.timeout = (ms) => {
 }
 
 const { setTimeout: sleep } = timers
+
 timers.setTimeout = async <T>(ms = 0, value?: T, options?: Parameters<typeof sleep>[2]) => {
   const due = now() + ms
   do await sleep(Math.max(0, due - now()), undefined, options)
   while (due - now() > 1)
   return value as T
 }
+
 syncBuiltinESMExports()

@@ -25,7 +25,9 @@ export function* walk(
   parents: readonly AstNode[] = [],
 ): Generator<readonly [AstNode, readonly AstNode[]]> {
   yield [node, parents]
+
   const below = [node, ...parents]
+
   for (const value of Object.values(node)) {
     for (const child of Array.isArray(value) ? value : [value]) if (isNode(child)) yield* walk(child, below)
   }
@@ -39,16 +41,20 @@ export function readSourceUnits(root: string): readonly SourceUnit[] {
   const outputs = globSync('artifacts/build-info/*.output.json', { cwd: root }).map((path) => join(root, path))
   const newest = outputs.sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)
   const units = new Map<string, SourceUnit>()
+
   for (const path of newest) {
     const { output } = JSON.parse(readFileSync(path, 'utf8')) as {
       output: { sources: Record<string, { ast: AstNode }> }
     }
+
     for (const [name, { ast }] of Object.entries(output.sources)) {
       if (!name.startsWith('project/contracts/')) continue
+
       const source = name.slice('project/'.length)
       units.set(source, { path: source, text: readFileSync(join(root, source)), ast })
     }
   }
+
   if (units.size === 0)
     throw new Error(`expected a build of the contracts in ${root}, found none: run \`npm run build\` first`)
   return [...units.values()].sort((a, b) => (a.path < b.path ? -1 : 1))

@@ -29,22 +29,27 @@ export function separateBranches(unit: SourceUnit): Rewritten {
   let text = ''
   let from = 0
   let line = 1
+
   const take = (piece: string, isOriginal: boolean) => {
     for (const char of piece) {
       if (char !== '\n') continue
       originalLines.push(isOriginal ? line : 0)
       if (isOriginal) line += 1
     }
+
     text += piece
   }
+
   for (const { at, text: inserted, branch } of insertions) {
     take(unit.text.subarray(from, at).toString(), true)
     from = at
     take(inserted, false)
     if (branch === undefined) continue
+
     const lines = text.split('\n').length
     branches.push({ ...branch, line: branch.taken === 'else' && inserted === EMPTY_ELSE ? lines - 2 : lines })
   }
+
   take(unit.text.subarray(from).toString(), true)
   originalLines.push(line)
   return { text, branches, originalLines }
@@ -53,10 +58,12 @@ export function separateBranches(unit: SourceUnit): Rewritten {
 function* listInsertions(unit: SourceUnit): Generator<Insertion> {
   for (const [node, parents] of walk(unit.ast)) {
     if (node.nodeType !== 'IfStatement' || !isNode(node.trueBody)) continue
+
     const originalLine = getLine(unit, getSpan(node).start)
     const first = firstStatement(node.trueBody)
     if (first !== undefined)
       yield { at: getSpan(first).start, text: '\n', order: 1, branch: { originalLine, taken: 'then' } }
+
     const otherwise = isNode(node.falseBody) ? firstStatement(node.falseBody) : undefined
     if (otherwise !== undefined)
       yield { at: getSpan(otherwise).start, text: '\n', order: 1, branch: { originalLine, taken: 'else' } }
@@ -73,6 +80,7 @@ function* listInsertions(unit: SourceUnit): Generator<Insertion> {
 
 function firstStatement(body: AstNode): AstNode | undefined {
   if (body.nodeType !== 'Block' && body.nodeType !== 'UncheckedBlock') return body
+
   const [first] = (body.statements ?? []) as readonly AstNode[]
   return first
 }

@@ -49,10 +49,12 @@ function findErrorSelectors(nodes: ReadonlyMap<unknown, AstNode>, deployed: read
   function visit(contract: AstNode, code: AstNode): void {
     if (visited.has(`${contract.id}/${code.id}`)) return
     visited.add(`${contract.id}/${code.id}`)
+
     for (const [node] of walk(code)) {
       const target = nodes.get(node.referencedDeclaration)
       if (target?.nodeType === 'ErrorDefinition') selectors.add(`0x${target.errorSelector}`)
       if (target === undefined || !isCode(target)) continue
+
       if (isExternalCall(node) && target.functionSelector !== undefined) {
         for (const callee of deployed.filter((candidate) => listBases(candidate).includes(Number(target.scope)))) {
           const entry = listMembers(callee).find(({ functionSelector }) => functionSelector === target.functionSelector)

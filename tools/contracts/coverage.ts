@@ -31,10 +31,13 @@ const builds = globSync('artifacts/build-info/*.output.json', { cwd: ROOT })
 const built = await runIn(ROOT, ['hardhat', 'build', ...(builds.length > 1 ? ['--force'] : [])], TIMEOUT_SECONDS)
 if (built.status !== 0) throw new Error(`the contracts do not compile:\n${built.output}`)
 process.env.COVERAGE_RUN = 'yes'
+
 const workspace = createWorkspace()
+
 try {
   const rewritten = new Map(readSourceUnits(workspace.root).map((unit) => [unit.path, separateBranches(unit)]))
   for (const [path, { text }] of rewritten) writeFileSync(join(workspace.root, path), text)
+
   const tests =
     testFiles.length > 0 ? testFiles : globSync('test/contracts/**/*.test.ts', { cwd: workspace.root }).sort()
   const { output, status } = await workspace.run(
@@ -62,6 +65,7 @@ try {
 function parseLcov(lcov: string): ReadonlyMap<string, ReadonlyMap<number, number>> {
   const files = new Map<string, Map<number, number>>()
   let lines = new Map<number, number>()
+
   for (const row of lcov.split('\n')) {
     if (row.startsWith('SF:')) {
       lines = new Map()
@@ -71,6 +75,7 @@ function parseLcov(lcov: string): ReadonlyMap<string, ReadonlyMap<number, number
       lines.set(line, hits)
     }
   }
+
   return files
 }
 
@@ -79,13 +84,16 @@ function report(
   files: ReadonlyMap<string, ReadonlyMap<number, number>>,
 ): void {
   const all: { readonly lines: Count; readonly branches: Count }[] = []
+
   for (const [path, source] of sources) {
     const hits = files.get(path)
     if (hits === undefined) continue
+
     const lines = countLines(source, hits)
     const branches = countBranches(source, hits)
     if (lines.all === 0) continue
     all.push({ lines, branches })
+
     const missed = [
       lines.missed.length > 0 ? `lines ${lines.missed.join(' ')}` : '',
       branches.missed.length > 0 ? `branches of ${branches.missed.join(' ')}` : '',
@@ -94,6 +102,7 @@ function report(
       `${path.padEnd(48)} lines ${percent(lines).padStart(6)}  branches ${percent(branches).padStart(6)}  ${missed.join('; ')}`,
     )
   }
+
   const lines = percent(sum(all.map((counts) => counts.lines)))
   const branches = percent(sum(all.map((counts) => counts.branches)))
   console.log(JSON.stringify({ lines: Number(lines), branches: Number(branches) }))
@@ -107,10 +116,12 @@ function sum(counts: readonly Count[]): Count {
 
 function countLines({ originalLines }: Rewritten, hits: ReadonlyMap<number, number>): Count {
   const best = new Map<number, number>()
+
   for (const [line, count] of hits) {
     const original = originalLines[line - 1] ?? 0
     if (original > 0) best.set(original, Math.max(best.get(original) ?? 0, count))
   }
+
   return summarize([...best])
 }
 

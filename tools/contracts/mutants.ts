@@ -61,12 +61,14 @@ type Change = { readonly span: Span; readonly replacement: string }
  */
 export function listMutants(unit: SourceUnit): readonly Mutant[] {
   const mutants: Mutant[] = []
+
   for (const [node, parents] of walk(unit.ast)) {
     const body = parents.find(
       (parent) => parent.nodeType === 'FunctionDefinition' || parent.nodeType === 'ModifierDefinition',
     )
     for (const change of [...listChanges(node, parents, unit)]) mutants.push(describe(unit, change, body ?? unit.ast))
   }
+
   return [...new Map(mutants.map((mutant) => [mutant.id, mutant])).values()]
 }
 
@@ -78,6 +80,7 @@ function* listChanges(node: AstNode, parents: readonly AstNode[], unit: SourceUn
         yield* operatorChanges(unit, { left, right, becomes: BINARY[operator as string] ?? [] }, operator as string)
       break
     }
+
     case 'Assignment': {
       const { leftHandSide: left, rightHandSide: right, operator } = node
       const becomes = ASSIGNMENT[operator as string]
@@ -85,14 +88,17 @@ function* listChanges(node: AstNode, parents: readonly AstNode[], unit: SourceUn
         yield* operatorChanges(unit, { left, right, becomes: [becomes] }, operator as string)
       break
     }
+
     case 'UnaryOperation': {
       const { start, end } = getSpan(node)
       if (node.operator === '!') yield { span: { start, end: start + 1 }, replacement: '' }
+
       const becomes = UNARY[node.operator as string]
       if (becomes === undefined) break
       yield { span: node.prefix === true ? { start, end: start + 2 } : { start: end - 2, end }, replacement: becomes }
       break
     }
+
     case 'Literal':
       yield* literalChanges(node, parents)
       break
@@ -101,6 +107,7 @@ function* listChanges(node: AstNode, parents: readonly AstNode[], unit: SourceUn
         yield { span: getSpan(node.condition), replacement: 'false' }
         if (!isRevert(node.trueBody)) yield { span: getSpan(node.condition), replacement: 'true' }
       }
+
       break
     case 'Conditional':
       if (isNode(node.condition))
@@ -114,12 +121,14 @@ function* listChanges(node: AstNode, parents: readonly AstNode[], unit: SourceUn
       if (isNode(node.expression) && node.expression.nodeType === 'FunctionCall')
         yield { span: wholeStatement(unit, node), replacement: '' }
       break
+
     case 'YulFunctionCall': {
       const called = node.functionName
       const becomes = isNode(called) ? YUL[called.name as string] : undefined
       if (isNode(called) && becomes !== undefined) yield { span: getSpan(called), replacement: becomes }
       break
     }
+
     case 'EmitStatement':
       yield { span: wholeStatement(unit, node), replacement: '' }
       break
@@ -143,6 +152,7 @@ function* literalChanges(node: AstNode, parents: readonly AstNode[]): Generator<
   if (node.kind !== 'number') return
   // The length of an array type is part of an interface.
   if (parents.some((parent) => parent.nodeType === 'ArrayTypeName')) return
+
   const unit = typeof node.subdenomination === 'string' ? ` ${node.subdenomination}` : ''
   yield { span: getSpan(node), replacement: `(${String(node.value)}${unit} + 1)` }
 }

@@ -36,6 +36,7 @@ const LIKELY_KILLERS = ['/staking/', '/tokens/', '/producers/', '/pools/Pool', '
 const isPartial = globSync('artifacts/build-info/*.output.json', { cwd: ROOT }).length > 1
 const built = await runIn(ROOT, ['hardhat', 'build', ...(isPartial ? ['--force'] : [])], TIMEOUT_SECONDS)
 if (built.status !== 0) throw new Error(`the contracts do not compile:\n${built.output}`)
+
 const units = readSourceUnits(ROOT).filter(({ path }) => new RegExp(only).test(path))
 const control = units[0] ?? program.error(`--only ${only} matches no contract`)
 const tests = program.args.length > 0 ? program.args : globSync('test/contracts/**/*.test.ts', { cwd: ROOT }).sort()
@@ -48,31 +49,39 @@ process.on('SIGINT', () => process.exit(130))
 const rebuild = createRebuild(workspace.root)
 if (rebuild(control.path, `${control.text}// control\n`) !== 'unchanged')
   throw new Error('unchanged contracts compile to other code than `hardhat build` gives')
+
 const controlStart = performance.now()
 const controlFailure = await findFailingTest(control, TIMEOUT_SECONDS)
 if (controlFailure !== undefined)
   throw new Error(`unchanged contracts fail, so no result would mean anything: ${controlFailure}`)
 console.log('control: survived')
+
 // Some mutants send a test into an endless loop that fills the memory. The margin is for a busy machine.
 const mutantTimeoutSeconds = 60 + Math.ceil((3 * (performance.now() - controlStart)) / 1_000)
 
 const killedBefore = new Set(resume && existsSync(resume) ? readFileSync(resume, 'utf8').split('\n') : [])
 const survivors: Mutant[] = []
 let tried = 0
+
 for (const mutant of shuffle(units.flatMap(listMutants), seed)) {
   if (tried === size) break
+
   const { id, path, line, span, original, replacement } = mutant
+
   if (killedBefore.has(id)) {
     tried += 1
     continue
   }
+
   const unit = units.find((candidate) => candidate.path === path) ?? control
   const text = `${unit.text.subarray(0, span.start)}${replacement}${unit.text.subarray(span.end)}`
   if (rebuild(path, text) !== 'changed') continue
+
   const failure = await findFailingTest(unit, mutantTimeoutSeconds)
   if (failure === undefined) survivors.push(mutant)
   else if (resume) appendFileSync(resume, `${id}\n`)
   tried += 1
+
   const verdict = failure === undefined ? `SURVIVED, ${id}: ${reasons[id] ?? 'no reason yet'}` : `killed by: ${failure}`
   console.log(
     `${tried}/${size} ${path}:${line}  ${flatten(original)} → ${flatten(replacement) || '(nothing)'}\n    ${verdict}`,
@@ -97,6 +106,7 @@ async function findFailingTest({ path }: SourceUnit, timeoutSeconds: number): Pr
   const { status, output } = await workspace.run(command, timeoutSeconds)
   if (status === 0) return undefined
   if (status === 'timeout') return `no end within ${timeoutSeconds} s`
+
   const [, title] = /\d+ failing\s+1\) (.*?):\n/s.exec(output) ?? []
   if (title === undefined)
     throw new Error(`the tests ended with status ${status}, but none failed:\n${output.slice(-4_000)}`)

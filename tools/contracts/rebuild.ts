@@ -38,11 +38,13 @@ export function createRebuild(root: string): Rebuild {
 
   function dependsOn(source: string, dependency: string): boolean {
     const reached = new Set([source])
+
     for (const name of reached) {
       for (const node of (output.sources[name]?.ast.nodes ?? []) as readonly AstNode[]) {
         if (node.nodeType === 'ImportDirective') reached.add(node.absolutePath as string)
       }
     }
+
     return reached.has(dependency)
   }
 
@@ -66,7 +68,9 @@ export function createRebuild(root: string): Rebuild {
     for (const { file, contractName, sourceName, inputSourceName, bytecode } of affected) {
       const rebuilt = `0x${compiled.contracts?.[inputSourceName]?.[contractName]?.evm.bytecode.object}`
       if (rebuilt === bytecode) continue
+
       const factory = `typechain-types/factories/${sourceName.replace(/\.sol$/, '__factory.ts')}`
+
       for (const target of [file, factory].filter((name) => existsSync(join(root, name)))) {
         const text = read(target)
         if (!text.includes(bytecode)) throw new Error(`${target} is stale: run \`npm run build\` first`)
@@ -74,6 +78,7 @@ export function createRebuild(root: string): Rebuild {
         writeFileSync(join(root, target), text.replace(bytecode, rebuilt))
       }
     }
+
     return originals.size > 0 ? 'changed' : 'unchanged'
   }
 }

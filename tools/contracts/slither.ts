@@ -42,10 +42,12 @@ type Explained = {
 }
 
 const slither = (await findSlither()) ?? (await installSlither())
+
 if (typeof slither !== 'string') {
   console.log(`static analysis: skipped, ${slither.why}`)
   process.exit(process.env.FAIL_ON_SKIP ? 1 : 0)
 }
+
 const explained = JSON.parse(readFileSync(join(ROOT, 'test/contracts/slither.json'), 'utf8')) as Explained
 const findings = await analyse(slither)
 const used = new Set<string>()
@@ -59,6 +61,7 @@ const unexplained = findings.filter((finding) => {
 })
 for (const finding of unexplained)
   console.log(`unexplained: ${getFindingKey(finding)} (${finding.impact})\n${finding.description}`)
+
 const stale = [...Object.keys(explained.detectors), ...Object.keys(explained.findings)].filter((key) => !used.has(key))
 for (const key of stale) console.log(`explains nothing any more: ${key}`)
 console.log(`${findings.length} findings, ${unexplained.length} unexplained, ${stale.length} stale reasons`)
@@ -89,9 +92,11 @@ async function findSlither(): Promise<string | undefined> {
 /** Installs Slither into a Python virtual environment. Returns its path, or the reason why that failed. */
 async function installSlither(): Promise<string | { readonly why: string }> {
   if ((await attempt(['python3', '--version'], SHORT_SECONDS)).status !== 0) return { why: 'there is no Python here' }
+
   const created = await attempt(['python3', '-m', 'venv', '--clear', HOME], SHORT_SECONDS)
   if (created.status !== 0) return { why: `Python can't make an environment:\n${created.output.trim()}` }
   console.log(`installing slither-analyzer ${VERSION} into .data/slither, for ${INSTALL_SECONDS} s at most`)
+
   const quick = ['--quiet', '--disable-pip-version-check', '--no-input', '--timeout', '10', '--retries', '1']
   const pip = [join(HOME, 'bin', 'python'), '-m', 'pip', 'install', ...quick, `slither-analyzer==${VERSION}`]
   const { status, output } = await attempt(pip, INSTALL_SECONDS)
@@ -106,13 +111,16 @@ async function installSlither(): Promise<string | { readonly why: string }> {
  */
 async function analyse(program: string): Promise<readonly Finding[]> {
   const workspace = createWorkspace()
+
   try {
     // Slither would otherwise compile with Foundry, which few machines have.
     rmSync(join(workspace.root, 'foundry.toml'))
+
     const paths = globSync('contracts/**/*.sol', { cwd: workspace.root }).sort()
     const imports = paths.map((path) => `import "./${path}";`)
     const lines = ['// SPDX-License-Identifier: MIT', 'pragma solidity 0.8.37;', ...imports]
     writeFileSync(join(workspace.root, 'All.sol'), `${lines.join('\n')}\n`)
+
     const compiler = join(workspace.root, 'tools/contracts/solc-cli.mjs')
     const command = [
       program,
@@ -128,6 +136,7 @@ async function analyse(program: string): Promise<readonly Finding[]> {
     )
     const answer = join(workspace.root, 'findings.json')
     if (!existsSync(answer)) throw new Error(`expected findings from slither, got status ${status}:\n${output}`)
+
     const { success, error, results } = JSON.parse(readFileSync(answer, 'utf8')) as {
       readonly success: boolean
       readonly error: string | null

@@ -10,10 +10,12 @@ import { text } from 'node:stream/consumers'
 
 const solc = createRequire(import.meta.url)('solc')
 const args = process.argv.slice(2)
+
 if (args.includes('--version')) {
   console.log(`solc, the solidity compiler commandline interface\nVersion: ${solc.version()}`)
   process.exit(0)
 }
+
 if (args.includes('--standard-json')) {
   const compiled = solc.compile(await text(process.stdin))
   // Exiting at once would cut the output off, because a pipe takes it piece by piece.
@@ -49,12 +51,14 @@ const output = JSON.parse(
   }),
 )
 const errors = (output.errors ?? []).filter(({ severity }) => severity === 'error')
+
 if (errors.length > 0) {
   console.error(errors.map(({ formattedMessage }) => formattedMessage).join('\n'))
   process.exit(1)
 }
 
 const contracts = {}
+
 for (const [path, named] of Object.entries(output.contracts)) {
   for (const [name, { abi, evm, userdoc, devdoc }] of Object.entries(named)) {
     const all = {
@@ -70,5 +74,6 @@ for (const [path, named] of Object.entries(output.contracts)) {
     contracts[`${path}:${name}`] = Object.fromEntries(Object.entries(all).filter(([key]) => wanted.includes(key)))
   }
 }
+
 const sources = Object.fromEntries(Object.entries(output.sources).map(([path, { ast }]) => [path, { AST: ast }]))
 console.log(JSON.stringify({ contracts, sources, sourceList: Object.keys(output.sources), version: solc.version() }))

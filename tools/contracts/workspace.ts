@@ -26,15 +26,19 @@ export function createWorkspace(): Workspace {
     cwd: ROOT,
     encoding: 'utf8',
   })
+
   for (const path of listed.split('\0')) {
     if (path === '' || !existsSync(join(ROOT, path))) continue
     mkdirSync(dirname(join(root, path)), { recursive: true })
     cpSync(join(ROOT, path), join(root, path))
   }
+
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'))
+
   for (const built of ['artifacts', 'cache']) {
     if (existsSync(join(ROOT, built))) cpSync(join(ROOT, built), join(root, built), { recursive: true })
   }
+
   return {
     root,
     run: (command, seconds) => runIn(root, command, seconds),
@@ -55,11 +59,14 @@ export function runIn(root: string, command: readonly string[], seconds: number)
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     let output = ''
+
     const take = (chunk: Buffer) => {
       output = (output + chunk.toString()).slice(-200_000)
     }
+
     child.stdout.on('data', take)
     child.stderr.on('data', take)
+
     let timedOut = false
     const timer = setTimeout(() => {
       timedOut = true

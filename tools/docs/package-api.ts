@@ -16,6 +16,7 @@ export function renderPackageApiFiles(): Readonly<Record<string, string>> {
 
   try {
     execFileSync(process.execPath, [typedoc, '--out', out], { cwd: 'site', stdio: 'inherit' })
+
     const read = (name: string) => renderPage([readFileSync(join(out, name), 'utf8').trim(), GENERATED_NOTICE])
     return Object.fromEntries(readdirSync(out).map((name) => [`docs/reference/package/${name}`, read(name)]))
   } finally {

@@ -61,7 +61,9 @@ export function renderParametersPage(): string {
 function formatParameter(network: NetworkName, name: ParameterName): string {
   const value = Number(readParameters(network)[name])
   if (name === 'cdtEmission') return `${formatNumber(value / 1e18)} CDT`
+
   const unit = UNITS.get(name)
+
   switch (unit) {
     case 'wei':
       return value < 1e12 ? `${formatNumber(value / 1e9)} gwei` : `${formatNumber(value / 1e18)} ETH`

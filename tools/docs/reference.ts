@@ -111,6 +111,7 @@ function describeDefault({
 async function renderMetricsPage(): Promise<string> {
   const registry = new Registry()
   createMetrics(registry)
+
   const own = registry.getMetricsAsArray().filter(({ name }) => !/^openpools_(nodejs|process)_/.test(name))
   const rows = own.map((metric) => {
     const { labelNames = [] } = metric as { readonly labelNames?: readonly string[] }
@@ -138,10 +139,12 @@ function renderErrorsPage(): string {
       const rows = [...meanings].map(([code, meaning]) => [`\`${code}\``, meaning])
       return `## ${name}\n\n${about} [Source](../../${path})\n\n${renderTable(['code', 'what it means'], rows)}`
     })
+
   for (const { name, codes } of classes) {
     const unknown = codes.filter((code) => !known.has(code))
     if (unknown.length > 0) throw new Error(`the comment of ${name} should explain ${unknown.join(', ')}`)
   }
+
   const about =
     'Each error has a code for programs and a message for people. Missed duties have [reasons](missed-duties.md).'
   return renderPage(['# Error codes', `${about} ${GENERATED_NOTICE}`, ...sections])

@@ -75,6 +75,7 @@ export function writeSiteInput(folder: string, sourceUrl?: string): void {
     mkdirSync(posix.dirname(page), { recursive: true })
     writeFileSync(page, rewriteLinks(document, read(document), sourceUrl))
   }
+
   for (const picture of globSync('docs/**/*.{png,svg}')) cpSync(picture, posix.join(folder, 'pages', picture))
 
   writeFileSync(posix.join(folder, 'sidebar.json'), JSON.stringify(createSidebar()))

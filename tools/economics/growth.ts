@@ -64,12 +64,15 @@ function play(network: ModelNetwork, { deposit, inflow, queueDays, years }: Scen
   let working = 0
   let free = minProducers * bond + deposit
   let totalAssets = free
+
   for (let day = 0; day < years * DAYS_PER_YEAR; day++) {
     const joining = Math.max(0, Math.ceil(totalAssets / (bond * (1 + BASELINE_LEVERAGE))) - producers)
     producers += joining
+
     const netDeposits = joining * bond + inflow - ((totalAssets - producers * bond) * OUTFLOW) / DAYS_PER_YEAR
     totalAssets += netDeposits
     free += netDeposits
+
     while (
       day >= activationDelayDays &&
       free >= Math.min(Math.max(totalAssets / POOL_DIVISOR, MIN_POOL_SIZE), maxPoolSize)
@@ -79,12 +82,14 @@ function play(network: ModelNetwork, { deposit, inflow, queueDays, years }: Scen
       free -= amount
       pools++
     }
+
     while (queue[0] !== undefined && queue[0].until <= day) working += queue.shift()?.amount ?? 0
     const gain = (working * rewards) / DAYS_PER_YEAR
     totalAssets += gain
     working += gain
     days.push({ totalAssets, free, working, producers, pools, queuedPools: queue.length })
   }
+
   return days
 }
 

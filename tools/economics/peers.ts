@@ -39,10 +39,12 @@ const GWEI = 1e-9
 function earnByKeys({ bond: bonds, share, validator }: KeyCurves, bond: number, rewards: number): number | undefined {
   let earned: number | undefined
   let left = bond
+
   for (let key = 1; left + GWEI >= valueAt(bonds, key); key++) {
     left -= valueAt(bonds, key)
     earned = (earned ?? 0) + validator * rewards * valueAt(share, key)
   }
+
   return earned
 }
 
@@ -99,6 +101,7 @@ const ROCKET_POOL = { bond: 4, validator: 32, commission: 0.05, voterShare: 0.09
 function earnAtRocketPool(bond: number, rewards: number, share: number): number | undefined {
   const validators = Math.floor(bond / ROCKET_POOL.bond)
   if (validators === 0) return undefined
+
   const own = ROCKET_POOL.bond * (rewards - computeTokenYield(rewards))
   return validators * (own + (ROCKET_POOL.validator - ROCKET_POOL.bond) * rewards * share)
 }

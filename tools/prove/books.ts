@@ -67,6 +67,7 @@ function readArtifact(name: ContractName): {
 function getInitCode(name: ContractName, fault: BooksFault | undefined): string {
   const { sourceName: file, contractName, bytecode } = readArtifact(name)
   if (fault?.contract !== name) return bytecode
+
   const settings = { outputSelection: { [file]: { [contractName]: ['evm.bytecode.object'] } } }
   return `0x${compile({ file, overrides: plant(fault), settings }).contracts?.[file]?.[contractName]?.evm.bytecode.object}`
 }
@@ -99,9 +100,11 @@ function run(folder: string, fault?: BooksFault) {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   writeDeployment(folder, fault)
+
   const env = { BOOKS_FOLDER: folder, BOOKS_RUNS: RUNS, BOOKS_SEED: SEED }
   const { isPassed, output } = hardhat(['--config', `${TESTS}/hardhat.config.ts`, 'test', 'solidity'], env)
   writeFileSync(join(folder, 'output.txt'), output)
+
   const log = join(folder, 'reached.txt')
   const reached = existsSync(log) ? readFileSync(log, 'utf8').split('\n') : []
   return { isPassed, invariant: /invariant: .*/.exec(output)?.[0], reached }
@@ -128,12 +131,14 @@ export function booksProof(faults: readonly BooksFault[], workFolder: string): P
     run() {
       const built = hardhat(['build'])
       if (!built.isPassed) throw new Error(`the contracts do not compile:\n${built.output}`)
+
       const folder = join(workFolder, 'books')
       const { isPassed, invariant, reached } = run(folder)
       if (!isPassed)
         throw new Error(
           `${invariant === undefined ? 'the tests failed' : `broken ${invariant}`}. See output.txt and reached.txt in ${folder}`,
         )
+
       const counts = [...countGoals(reached)].sort(([, a], [, b]) => b - a)
       return `all invariants hold, and ${counts.length} goals are reached:${counts.map(([goal, count]) => `\n${String(count).padStart(10)} ${goal}`).join('')}`
     },

@@ -21,16 +21,20 @@ Example: npm run prove -- qbft`,
   .parse()
 
 const chosen = PROOFS.filter(({ name }) => program.args.length === 0 || program.args.includes(name))
+
 for (const proof of chosen) {
   const advice = proof.missing()
   if (advice !== undefined) program.error(advice)
 }
 
 let failures = 0
+
 for (const proof of chosen) {
   console.log(`${proof.name}: ${proof.property}`)
+
   for (const check of proof.checks()) {
     const begun = performance.now()
+
     try {
       const shown = check.run()
       console.log(`ok   ${check.name}: ${shown} (${((performance.now() - begun) / 1000).toFixed(1)} s)`)
@@ -40,5 +44,6 @@ for (const proof of chosen) {
     }
   }
 }
+
 console.log(failures === 0 ? 'All proofs hold.' : `Failed checks: ${failures}.`)
 process.exitCode = failures === 0 ? 0 : 1

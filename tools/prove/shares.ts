@@ -68,11 +68,13 @@ export function sharesProof(faults: readonly SharesFault[], solver: (query: stri
       const small = readSource(PROMISES).replaceAll(/\buint(?:88|128) /g, 'uint8 ')
       // One counterexample is enough, so the solver is spared the other assertions.
       let isFound = false
+
       const untilFound = (query: string): string => {
         const answer = isFound ? 'unknown' : solver(query)
         isFound ||= answer.startsWith('sat')
         return answer
       }
+
       const verdicts = checkProperty(fault.property, {
         overrides: { ...plant(fault), [PROMISES]: small },
         solve: untilFound,

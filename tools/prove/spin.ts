@@ -44,11 +44,14 @@ function search(file: string, { defines, folder }: { readonly defines: Defines; 
       throw new Error(`${program} ended with ${signal ?? `status ${status}`} in ${folder}:\n${stdout}${stderr}`)
     return stdout
   }
+
   rmSync(folder, { recursive: true, force: true })
   cpSync(dirname(file), folder, { recursive: true })
+
   const model = [...Object.entries(defines).map(([name, value]) => `-D${name}=${value}`), basename(file)]
   run('spin', ['-a', ...model])
   run('gcc', [...COMPILER_FLAGS, '-o', 'pan', 'pan.c'])
+
   const report = run('./pan', SEARCH_FLAGS)
   return { report, replay: `cd ${folder} && spin -t -p -g ${model.join(' ')}` }
 }
@@ -72,6 +75,7 @@ function assertGoals(file: string, report: string): void {
   const goals = [...readFileSync(file, 'utf8').matchAll(/\bgoal\(\s*"([^"]+)"/g)].map(([, name]) => name)
   if (goals.length === 0)
     throw new Error('expected a goal in the model: a model that does nothing satisfies every property')
+
   const unreached = goals.filter((name) => !report.includes(`goal: ${name}\n`))
   if (unreached.length > 0) throw new Error(`the search never reached these goals: ${unreached.join('; ')}`)
 }
@@ -86,6 +90,7 @@ export function spinProof({ file, property, sizes }: Model, workFolder: string):
     run() {
       const { report, replay } = search(file, { defines, folder: join(workFolder, `${name}-${at}`) })
       if (isRefuted(report)) throw new Error(`the property is violated. See the steps: ${replay}`)
+
       const states = statesIn(report)
       assertGoals(file, report)
       return `holds in all ${states.toLocaleString('en')} states, and its goals are reached`

@@ -44,10 +44,12 @@ async function serve({ port, answered }: Link): Promise<never> {
   const module = em as {
     ccall(name: string, result: string, types: readonly string[], values: readonly unknown[]): string
   }
+
   for (;;) {
     const [query] = (await once(port, 'message')) as [string]
     const config = Z3.mk_config()
     Z3.set_param_value(config, 'rlimit', String(MAX_WORK))
+
     const context = Z3.mk_context(config)
     // The package's own function would start another thread.
     port.postMessage(module.ccall('Z3_eval_smtlib2_string', 'string', ['number', 'string'], [context, query]))

@@ -17,6 +17,7 @@ function installPackages(folder: string, platform: Platform): void {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'inherit'],
   })
+
   const missing = listMissingPackages(folder, platform)
   if (missing.length > 0)
     throw new Error(`npm has not installed ${missing.join(', ')}: check the network, update npm, and try again`)

@@ -37,14 +37,17 @@ export function createSbom(folder: string, node: NodePin): string {
     execFileSync('npm', ['sbom', ...flags], { cwd: folder, encoding: 'utf8', maxBuffer: 64 << 20 }),
   )
   const hashes = lockedHashes(folder)
+
   const pickFields = ({ 'bom-ref': ref, type, version, purl, licenses }: Component) => {
     return { 'bom-ref': ref, type, name: ref.slice(0, ref.lastIndexOf('@')), version, purl, licenses }
   }
+
   const withHash = (component: Component) => {
     const content = hashes.get(component['bom-ref'])
     if (content === undefined) throw new Error(`expected a SHA-512 of ${component['bom-ref']} in package-lock.json`)
     return { ...pickFields(component), hashes: [{ alg: 'SHA-512', content }] }
   }
+
   const runtime = {
     'bom-ref': `node@${node.version}`,
     type: 'platform',

@@ -27,9 +27,11 @@ export async function lock(path, wait) {
   const holder = () => ignoring('ENOENT', () => Number(readlinkSync(path)))
   const release = () => ignoring('ENOENT', () => unlinkSync(path))
   let end
+
   while (!take()) {
     const pid = holder()
     if (pid === undefined) continue
+
     if (pid === process.pid || !isAlive(pid)) {
       // One process at a time removes an old lock. Otherwise a second process could remove the new
       // lock of the first.
@@ -38,11 +40,14 @@ export async function lock(path, wait) {
       done()
       continue
     }
+
     end ??= wait(pid)
     await setTimeout(200)
   }
+
   end?.()
   process.once('exit', release)
+
   return () => {
     process.off('exit', release)
     release()

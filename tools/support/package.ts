@@ -20,6 +20,7 @@ const run = (program: string, args: readonly string[], cwd: string): string =>
 function writeAbis(directory: string): void {
   const errors = findCallErrors()
   const abis: (readonly [name: string, json: string])[] = []
+
   for (const [contract, { name, abi }] of Object.entries(BINDINGS)) {
     const { missing } = errors[contract as ContractName]
     abis.push([`${contract}Abi`, JSON.stringify([...abi, ...missing])])
@@ -27,6 +28,7 @@ function writeAbis(directory: string): void {
     for (const factory of globSync(`typechain-types/factories/**/${name}.js`, { cwd: directory }))
       appendFileSync(join(directory, factory), `_abi.push(...${JSON.stringify(missing)})\n`)
   }
+
   writeFileSync(join(directory, 'sdk/abis.js'), abis.map(([name, abi]) => `export const ${name} = ${abi}\n`).join(''))
   // Each ABI is declared as its own literal type, from which viem infers function names, arguments and results.
   writeFileSync(
@@ -56,7 +58,9 @@ export function installPackage(archive: string, project: string): void {
   const modules = join(project, 'node_modules')
   mkdirSync(join(modules, NAME), { recursive: true })
   run('tar', ['-xzf', archive, '--strip-components=1'], join(modules, NAME))
+
   const { dependencies, devDependencies } = readManifest(project)
+
   for (const name of Object.keys({
     ...readManifest(join(ROOT, 'sdk')).dependencies,
     ...dependencies,

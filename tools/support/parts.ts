@@ -48,6 +48,7 @@ function printTotals(outputs: readonly string[]): void {
   const reasons = outputs.flatMap((output) => [...output.matchAll(SKIPPED)].map(([, reason = '']) => reason))
   for (const [reason, skips] of Map.groupBy(reasons, (reason) => reason))
     print(`skipped ${skips.length} (tests or whole suites): ${reason}`)
+
   const skipped = reasons.length + sum(PENDING_IN_MOCHA)
   print(`${sum(PASSED)} passed, ${sum(FAILED)} failed, ${skipped} skipped`)
 }
@@ -64,21 +65,26 @@ function extractFailures(output: string): string {
 function run(step: Step, logs: string): Promise<number> {
   const log = logFileFor(step, logs)
   writeFileSync(log, '')
+
   const part: Part = { name: step.name, begun: performance.now(), passed: 0 }
   running.add(part)
   return new Promise((resolve, reject) => {
     const child = start(step, ['ignore', 'pipe', 'pipe'])
+
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         appendFileSync(log, text)
         part.passed += text.match(/✔/g)?.length ?? 0
       })
     }
+
     child.on('error', reject)
     child.on('close', (code, signal) => {
       running.delete(part)
+
       const output = readFileSync(log, 'utf8')
       part.passed = readTotal(output, PASSED)
+
       const end = signal === null ? `status ${code}` : `ended by ${signal}`
       if (code === 0) print(`ok   ${describe(part)}`)
       else if (!isInterrupted())
@@ -95,6 +101,7 @@ function run(step: Step, logs: string): Promise<number> {
 export async function runInParallel(logs: string, ...rows: readonly (readonly Step[])[]): Promise<void> {
   const begun = performance.now()
   const statuses = new Map<Step, number>()
+
   async function runRow(row: readonly Step[]): Promise<void> {
     for (const step of row) {
       const status = await run(step, logs)
@@ -102,16 +109,21 @@ export async function runInParallel(logs: string, ...rows: readonly (readonly St
       if (status !== 0 || isInterrupted()) return
     }
   }
+
   mkdirSync(logs, { recursive: true })
+
   const progress = setInterval(showProgress, PROGRESS_INTERVAL_MS)
   await Promise.all(rows.map(runRow))
   clearInterval(progress)
+
   const time = `${Math.round((performance.now() - begun) / 1000)} s`
   if (isInterrupted()) return print(`Interrupted after ${time}.`)
+
   const steps = rows.flat()
   const failed = steps.filter((step) => statuses.get(step))
   printTotals([...statuses.keys()].map((step) => readFileSync(logFileFor(step, logs), 'utf8')))
   if (failed.length === 0) return print(`No part failed in ${time}.`)
+
   const left = steps.filter((step) => !statuses.has(step))
   const listNames = (some: readonly Step[]) => some.map(({ name }) => name).join(', ')
   print(`Failed after ${time}: ${listNames(failed)}.${left.length === 0 ? '' : ` Not run: ${listNames(left)}.`}`)

@@ -16,6 +16,7 @@ export type Step = {
 /** A signal is forwarded to the running steps. This process waits for them, so that none is left behind. */
 const running = new Set<ChildProcess>()
 let interrupted = false
+
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
     process.exitCode = 128 + constants.signals[signal]

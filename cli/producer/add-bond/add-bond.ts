@@ -51,8 +51,10 @@ export function addBond(
     if (owner !== undefined) await assertOwner(chain, producerId, owner)
     // An interrupted call may have left a pending payment. Wait for it, so that nothing is paid twice.
     await waitForPendingTransactions(wallet)
+
     const missing = await readShortfall(chain, producerId)
     if (missing === 0n) return { producerId, missing, transaction: null }
+
     const summary = [
       `Pay ${formatEth(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`,
     ]
@@ -74,6 +76,7 @@ export function buildAddBondTransaction(request: BondRequest): Promise<UnsentTra
     const verified = await verifyChain(chain, request)
     const producerId = await findProducer(chain, request.producer)
     if (request.owner !== undefined) await assertOwner(chain, producerId, request.owner)
+
     const missing = await readShortfall(chain, producerId)
     return missing === 0n ? undefined : buildAddBond(verified, producerId, missing)
   })
@@ -85,6 +88,7 @@ const buildAddBond = (deployment: VerifiedDeployment, producerId: ProducerId, mi
 async function assertOwner({ read }: Chain, producerId: ProducerId, expected: string): Promise<void> {
   const { owner } = await read('producers', 'producer', producerId)
   if (owner.toLowerCase() === expected.toLowerCase()) return
+
   const message = `the bond of producer ${producerId} belongs to ${owner}, not to ${expected}: to pay into it anyway, name it with --producer`
   throw new AppError('OTHER_PRODUCER', message, { producerId, owner })
 }
@@ -93,6 +97,7 @@ async function readShortfall({ read, deployment }: Chain, producerId: ProducerId
   const producer = await read('producers', 'producer', producerId)
   if (producer.leftAt !== 0n)
     throw new AppError('REFUSED', `producer ${producerId} has left: nothing can be added to its bond`)
+
   const held = await read('stakingPool', 'getPooledEthByShares', producer.shares)
   return computeBondShortfall(producer, { held, full: deployment.parameters.bond })
 }

@@ -69,6 +69,7 @@ export function addBondCommand(): Command {
     const owner = flags.producer === undefined ? flags.owner : undefined
     const producer = resolveProducer(flags, invoked)
     const request = { rpcUrl, registry, producer, owner, maxGasPrice: flags.maxGasPrice, testChain: flags.testChain }
+
     if (flags.print) {
       const transaction = await buildAddBondTransaction(request)
       return print({
@@ -78,11 +79,13 @@ export function addBondCommand(): Command {
         data: transaction ?? {},
       })
     }
+
     if (keyFile === undefined) {
       throw new InvalidArgumentError(
         'a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere',
       )
     }
+
     const onlyOwnBond = usesOwnerKey && flags.producer === undefined
     const outcome = await addBond(
       { ...request, onlyOwnBond },

@@ -92,6 +92,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
   const clients = probeAll('execution client', rpcUrls, (url) => ChainRpc.connect({ url }, signal))
   // States are downloaded one at a time, so that each has the whole line. They may take longer than `signal` allows.
   const downloads = new PQueue({ concurrency: 1 })
+
   const checkBeaconNode = async ({ what, url, response }: Probe<ChainSpec>) => {
     const run = (node: CheckedBeaconNode) =>
       downloads.add(() => checkWholeState(node, (sentence) => onProgress?.(`${what}: ${sentence}`)))
@@ -101,6 +102,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
       signal,
     )
   }
+
   const checkExecutionClient = async ({ what, response }: Probe<ChainRpc>) => {
     const rpc = await response
     // Only a beacon node knows when slots begin. If none answers, its own line says so.
@@ -111,14 +113,17 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
       signal,
     )
   }
+
   const checkOwnPort = async (): Promise<readonly Line[]> => {
     if (reached === null && address)
       return [await checkPortFromOutside(address, connectReader(registry, clients, signal).then(sampleNodes))]
     if (status === undefined)
       return [{ what: 'port', found: 'no operator runs', advice: 'give --address to have it dialed', isUnproven: true }]
+
     const port = describePortStatus(status)
     return port === undefined || hasFinding('port') || hasFinding('peers') ? [] : [{ what: 'port', found: port }]
   }
+
   const checks: readonly (readonly [what: string, check: () => Lines | Promise<Lines>])[] = [
     ...beacons.map((node) => [node.what, () => checkBeaconNode(node)] as const),
     ...clients.map((node) => [node.what, () => checkExecutionClient(node)] as const),
@@ -182,11 +187,13 @@ async function checkNode<Node>(
   signal: AbortSignal,
 ): Promise<readonly Line[]> {
   const findings: Line[] = []
+
   for (const result of await Promise.all(checks.map((check) => runCheck(check, node, signal)))) {
     if (result.status === 'unproven') findings.push({ what, found: result.reason, isUnproven: true })
     if (result.status === 'failed') findings.push({ what, found: result.fault.found, advice: result.fault.advice })
     if (result.status === 'unreachable') findings.push({ what, found: 'cannot be checked', advice: result.reason })
   }
+
   return findings.length > 0 ? findings : [{ what, found: summary }]
 }
 
@@ -210,6 +217,7 @@ async function checkNetwork(registry: Address, { beacons, clients }: Nodes, sign
   const rpcs = await listResponses(clients)
   if (specs.length === 0 || rpcs.length === 0)
     return { what, found: 'cannot be checked', advice: 'fix the nodes first' }
+
   for (const beacon of specs) {
     for (const { name, value: rpc } of rpcs) {
       try {
@@ -219,6 +227,7 @@ async function checkNetwork(registry: Address, { beacons, clients }: Nodes, sign
       }
     }
   }
+
   return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are of its chain` }
 }
 
@@ -263,13 +272,16 @@ function readOperatorAddress(dataDir: string): Address | undefined {
 async function checkGas(account: Account, clients: Nodes['clients'], signal: AbortSignal): Promise<Line> {
   const { operator: operatorAddress } = account
   const rpc = await getFirstResponse(clients)
+
   if (operatorAddress === undefined) {
     const advice = 'start the operator, or give its --url. If you have no keys yet, call "openpools init"'
     return { what: 'gas', found: 'cannot be checked: no running operator reports its address', advice }
   }
+
   const balance = parseQuantity('eth_getBalance', await rpc.request('eth_getBalance', [operatorAddress, 'latest']))
   const finding = { what: 'gas', found: `the operator key holds ${formatEth(balance)}` }
   if (balance >= LOW_BALANCE) return finding
+
   const note = 'It needs none until you register: see "register --fund-operator"'
   if (await isUnregistered(account, clients, signal)) return { ...finding, found: `${finding.found}. ${note}` }
   return { ...finding, advice: `send ETH to ${operatorAddress}` }
@@ -301,6 +313,7 @@ async function probeOperator({ url, dataDir }: DoctorOptions, own: Address | und
   try {
     const status = await readStatus(url, dataDir)
     if (own === undefined || status.operator === own) return { isRunning: true, status }
+
     const reason = `an operator with other keys answers at ${redactUrl(url)}: give the --url of this one`
     return { isRunning: false, reason }
   } catch (error) {
@@ -353,6 +366,7 @@ async function isUnregistered(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (operator === undefined) return false
+
   const call = { contract: 'producers', method: 'getProducerId', args: [operator] } as const
   const producer = await connectReader(registry, clients, signal)
     .then((reader) => reader.read(call))
@@ -391,6 +405,7 @@ function checkDisk(dataDir: string): Line {
 /** Returns the median duration of a small write with fsync, in milliseconds. */
 function measureFsyncMs(file: string): number {
   const descriptor = openSync(file, 'wx', 0o600)
+
   try {
     const times = Array.from({ length: FSYNC_SAMPLES }, () => {
       const start = performance.now()

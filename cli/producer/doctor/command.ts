@@ -27,6 +27,7 @@ async function checkDeployment(request: DoctorOptions & TestChainFlag): Promise<
   const { assertDeploymentTrustedByBest } = await import('#cli/support/trust.ts')
   const { listVerifications } = await import('../shared/verification.ts')
   const what = 'deployment'
+
   try {
     const { description } = await assertDeploymentTrustedByBest({ ...request, beaconUrls: [] }, (deployment) =>
       listVerifications({ dataDir: request.dataDir, deployment }),

@@ -57,6 +57,7 @@ export async function checkPort(
   const ips = await new DialFilter().resolveIps(endpoint)
   if (ips.length === 0)
     return { found: `${host} has no IP address`, advice: 'check the spelling of that name, and its entry in the DNS' }
+
   let arrivals = 0
   // Count only connections that close without data, as a requested dial does. This program's own request sends data,
   // and arrives here if a producer has registered the same address.
@@ -65,6 +66,7 @@ export async function checkPort(
     socket.on('end', () => arrivals++)
   })
   await new Promise<unknown>((resolve) => server.once('error', resolve).listen(Number(port), () => resolve(true)))
+
   try {
     const observedIps = server.listening ? await Promise.all(nodes.map((node) => requestDial(node, endpoint))) : []
     // Each node dials the IP address from which it saw the request. Only nodes that saw one of the host's own addresses
@@ -77,10 +79,12 @@ export async function checkPort(
         of: testers,
         ...(isLoopback(endpoint) && { isLoopback: true }),
       })
+
     const otherIp = observedIps.find((ip) => ip !== undefined)
     const addressAdvice = 'check --address, unless this machine has both'
     if (otherIp !== undefined)
       return { found: `another operator sees this machine at ${otherIp}, not at ${host}`, advice: addressAdvice }
+
     const retryAdvice =
       observedIps.length === 0 ? {} : { advice: 'no other operator has answered: try again in a minute' }
     const portInUseNote = server.listening
@@ -93,6 +97,7 @@ export async function checkPort(
         ...retryAdvice,
       }
     if (isLoopback(endpoint)) return { found: `${host} does not answer at ${port}`, advice: LOOPBACK_ADVICE }
+
     const advice = `open port ${port} for TCP in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
     return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }
   } finally {

@@ -16,6 +16,7 @@ const CLEAR_TERMINAL = '\x1b[H\x1b[2J\x1b[3J'
 export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
   const words = phrase.words.split(' ')
   const numbered = words.map((word, index) => `${String(index + 1).padStart(4)} ${word.padEnd(8)}`)
+
   for (;;) {
     logLine('\nYour recovery phrase. Write it on paper: it is not stored, and never shown again.\n')
     for (let first = 0; first < words.length; first += WORDS_PER_ROW)
@@ -35,9 +36,11 @@ export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
 async function canRepeat(words: readonly string[]): Promise<boolean> {
   const indices = new Set<number>()
   while (indices.size < WORDS_TO_CONFIRM) indices.add(randomInt(words.length))
+
   for (const index of indices) {
     const typed = await prompt(`Word ${index + 1} of your phrase (not shown): `, true)
     if (typed.trim().toLowerCase() !== words[index]) return false
   }
+
   return true
 }

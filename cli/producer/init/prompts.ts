@@ -56,6 +56,7 @@ export async function promptUntilValid<T>(
   isInteractive: boolean,
 ): Promise<T | undefined> {
   const { text, suggestion, isSecret, read, check } = definition
+
   for (let value = preset; ; value = undefined) {
     try {
       if (value === undefined) {
@@ -65,6 +66,7 @@ export async function promptUntilValid<T>(
         if (typed === undefined) return undefined
         value = read(typed)
       }
+
       logLine(`  ${await check(value)}`)
       return value
     } catch (error) {
@@ -142,13 +144,16 @@ async function promptForNetwork(
       read: parseAddress,
       async check(at) {
         await checkDataDirNetwork(flags, { registry: at }, '--registry')
+
         const [url] = (await rankNodes({ rpcUrls: rpcUrl ?? [], beaconUrls: [], registry: at })).rpcUrls
         if (url === undefined) return '!! registry: not tried, as there is no execution client'
+
         const { chain, parameters } = await withDeployment(
           { rpcUrl: url, registry: at },
           async ({ deployment }) => deployment,
         )
         for (const spec of specs) assertSameClock(spec, chain)
+
         let needsRecord: DeploymentId | undefined
         const result = await assertDeploymentTrusted(
           { rpcUrl: url, registry: at, testChain: flags.testChain },
@@ -191,9 +196,11 @@ async function promptForOwner(flags: InitFlags, invoked: Command, isInteractive:
           found = { owner: value as Address }
           return `ok owner: ${value}. "register" prints the transaction for its wallet`
         }
+
         const passwordFile = value === keyFile ? getOwnerFlag('ownerPasswordFile') : undefined
         const files = { keyFile: value, passwordFile }
         for (const path of [value, passwordFile]) if (path !== undefined) assertSafeForRoot(path)
+
         // The settings file already has the address of this encrypted key, so there is no need to prompt for its
         // password now.
         const isKnown =
@@ -201,11 +208,13 @@ async function promptForOwner(flags: InitFlags, invoked: Command, isInteractive:
         const owner = isKnown
           ? address
           : toAddress(openWallet(isInteractive ? await withPassword(files) : files).address)
+
         if (value === keyFile && isSetExplicitly(invoked, 'owner') && owner !== address) {
           throw new InvalidArgumentError(
             `--owner is ${address}, but ${value} has the key of ${owner}: give the one that is meant`,
           )
         }
+
         found = { owner, ownerKeyFile: value, ...(passwordFile !== undefined && { ownerPasswordFile: passwordFile }) }
         return `ok owner: ${owner}`
       },
@@ -231,10 +240,12 @@ export async function promptForSettings(
       read: parsePeerAddress,
       async check(value) {
         if (value === '') return 'ok address: none. This operator will ask others to relay for it'
+
         // Loaded only when needed, because libp2p is large.
         const { assertReachable } = await import('#operator/app/account/reachability.ts')
         const { checkPort, sampleNodesByUrl } = await import('../doctor/port.ts')
         if (chainId !== undefined) assertReachable(value, chainId)
+
         const [url] = (await rankNodes({ rpcUrls: network.rpcUrl ?? [], beaconUrls: [], registry: network.registry }))
           .rpcUrls
         const nodes = url && network.registry ? await sampleNodesByUrl(url, network.registry).catch(() => []) : []

@@ -49,6 +49,7 @@ async function readExistingPhrase(
     assertSamePhrase(dataDir, firstOperator, phrase)
     return `ok recovery phrase: its first operator is ${phrase.deriveOperatorAddress(1)}`
   }
+
   const given = phraseFile === undefined ? undefined : parsePhrase(readFileWithPath(phraseFile).toString('utf8'))
   const phrase = await promptUntilValid(
     { text: 'Recovery phrase (not shown)', isSecret: true, read: parsePhrase, check },
@@ -83,6 +84,7 @@ function formatNextSteps(
     missingFlags.length > 0
       ? [`Not set yet: ${missingFlags.join(', ')}. Add them with:`, formatCommand('init', dataDir)]
       : []
+
   if (hasRecords) {
     if (missing.length > 0) return missing
     return [
@@ -91,6 +93,7 @@ function formatNextSteps(
       ...formatStartHint(dataDir, chainId),
     ]
   }
+
   return [
     ...missing,
     'These keys sign nothing yet. Make sure that no other machine runs them. Then bring the shares back (without a backup, leave --from out), and start:',
@@ -105,19 +108,23 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
   const passwordFile = flags.passwordFile ?? getDefaultPasswordFile(dataDir)
   const isInteractive = process.stdin.isTTY === true && flags.yes !== true
   if (phraseFile !== undefined) assertSafeForRoot(phraseFile)
+
   const existing = await inspectKeys({ dataDir, passwordFile, count: flags.count })
   const isNew = existing.firstOperator === undefined && recover !== true
+
   if (isNew && phraseFile !== undefined && existsSync(phraseFile)) {
     throw new InvalidArgumentError(
       `${phraseFile} is there already: add --recover to bring its keys back, or name a new file`,
     )
   }
+
   // Never write the phrase to a pipe: a log, a CI job or a tool's history could keep it.
   if (isNew && phraseFile === undefined && !(isInteractive && process.stderr.isTTY)) {
     throw new InvalidArgumentError(
       'the new recovery phrase cannot be shown here: run init in a terminal without --yes, or give --phrase-file to save the phrase',
     )
   }
+
   const { chainId, trust, ...answers } = await promptForSettings({ ...flags, dataDir }, invoked, isInteractive)
   const { address, registry } = answers
   // A client that is behind would take keys that have signed for unused ones.
@@ -135,11 +142,13 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
   const settings = buildSettingsText(file, new Map(entries))
 
   const needsExistingPhrase = recover === true || (existing.hasPhrase && existing.missing.length > 0)
+
   if (needsExistingPhrase && recover !== true && (rpcUrl === undefined || registry === undefined)) {
     throw new InvalidArgumentError(
       'only the chain can tell whether further keys of this phrase have signed before: give --rpc-url and --registry',
     )
   }
+
   const phrase = isNew
     ? createPhrase()
     : needsExistingPhrase
@@ -153,18 +162,22 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
   const count = Math.max(flags.count, recover && phrase ? await findLastRegistered(phrase, wasRegistered) : 0)
   const candidates = recover ? Array.from({ length: count }, (_, index) => index + 1) : existing.missing
   const usedOperators: Address[] = []
+
   for (const number of candidates) {
     const operator = phrase?.deriveOperatorAddress(number)
     if (operator !== undefined && (recover ?? (await wasRegistered(operator)))) usedOperators.push(operator)
   }
+
   if (trust.needsRecord !== undefined)
     await assertVerifiedBefore(dataDir, trust.needsRecord, { operators: usedOperators, backupDir: answers.backupDir })
   if (isInstalledDataDir(dataDir)) createDataDir()
   else createPrivateDirectory(dataDir)
+
   // Hand the phrase to the user first, so that a crash cannot leave keys without a recovery phrase.
   if (isNew && phrase !== undefined) {
     await (phraseFile === undefined ? showAndConfirm(phrase) : writeDurably(phraseFile, `${phrase.words}\n`))
   }
+
   const keys = await completeKeys({
     dataDir,
     passwordFile,

@@ -24,6 +24,7 @@ export function planBackup(dir: string): BackupPlan {
     const signer = findSignerUser() ?? NO_USER
     const findUnsafePart = (path: string) => findServiceWritablePart(path, signer, { isSignerDir: true })
     const part = findUnsafePart(dir)
+
     if (part !== undefined) {
       // A USB stick has one owner for all its files. If that is the signer, the unit names the stick itself, which the
       // signer cannot replace by a link.
@@ -34,6 +35,7 @@ export function planBackup(dir: string): BackupPlan {
 
     const writableDir = part ?? dir
     if (/["\\\n]/.test(writableDir)) return { dir, problem: 'its path has a quote, a backslash or a line break' }
+
     let existing = writableDir
     while (!existsSync(existing)) existing = dirname(existing)
     if (!statSync(existing).isDirectory()) return { dir, problem: `${existing} is not a directory` }

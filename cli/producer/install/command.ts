@@ -35,8 +35,10 @@ export function installCommand(): Command {
         () => undefined,
       )
     process.env.OPENPOOLS_LAYOUT = 'systemd'
+
     if (flags.prepare) {
       await prepare(approve)
+
       const text = [
         'Next, to recover keys from their phrase:',
         '  openpools init --recover',
@@ -45,6 +47,7 @@ export function installCommand(): Command {
       ]
       return print({ json: false, text, data: {} })
     }
+
     const warnings = await install({ from: flags.dataDir, approve, readState })
     const text = [
       ...warnings.map((warning) => `!! ${warning}`),

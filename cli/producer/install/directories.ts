@@ -39,19 +39,23 @@ export async function makeBackupReadable(path: string): Promise<void> {
 export async function handOverBackup(path: string, machine: Machine = THIS_MACHINE): Promise<void> {
   assertSafeForRoot(path, { isSignerDir: true })
   if (!existsSync(path)) return
+
   const dir = realpathSync(path)
   // Root does not go below a directory that the signer can write.
   if (statSync(dir).uid === findSignerUser()?.uid) return
   if (!(await canSigner(machine, 'enter', dirname(dir))))
     throw createInstallError(`the user "${SIGNER_USER}" cannot reach ${path}: use a directory in a place such as /mnt`)
+
   const names = listContent(dir)
   const own = names.filter((name) => BACKUP_ENTRIES.includes(name))
+
   const chown = (...args: readonly string[]): void => {
     if (machine.run('chown', ...args).failure === undefined) return
     throw createInstallError(
       `${path} cannot be given to the user "${SIGNER_USER}": its disk must be writable, or be mounted for that user`,
     )
   }
+
   for (const name of own) chown('-R', '-P', '--no-dereference', OWNER, join(dir, name))
   if (own.length === names.length) chown(OWNER, dir)
 }

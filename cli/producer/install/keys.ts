@@ -43,6 +43,7 @@ const toMovingPath = (source: string): string => `${source}.moving`
  */
 export function findKeys(source: string | undefined, target: string): string {
   if (source !== undefined) for (const dir of [source, toMovingPath(source)]) assertNoServiceCanChange(dir)
+
   const candidates = source === undefined ? [target] : [source, target, toMovingPath(source)]
   const keys = candidates.find(hasKeys)
   if (keys === undefined)
@@ -80,6 +81,7 @@ export function assertCanMove(keys: string, target: string): void {
 
   if (lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink())
     throw createInstallError(`${target} is a link: remove it, and mount the disk there instead, as with "mount --bind"`)
+
   const names = readdirSync(keys).filter((name) => !CONFIG_FILES.includes(name))
   const bytes = countBytes(keys, names)
   // An interrupted run has checked the room, and its unfinished copy takes that room until it is replaced.
@@ -124,6 +126,7 @@ export async function moveKeys(source: string, target: string, machine: Machine)
   })
   const warn = (reason: string): string =>
     `${moving} was not removed (${reason}): never start an operator on it, and delete it if the services run with the same keys`
+
   try {
     if (arrived !== readDatabaseId(moving)) return warn('it may hold other keys')
     rmSync(moving, { recursive: true })
@@ -177,7 +180,9 @@ export function assertNotInUse(dataDir: string): void {
 function assertNoSigner(dir: string): void {
   const file = join(dir, SIGNER_DIR, 'protection.sqlite')
   if (!existsSync(file)) return
+
   const records = new DatabaseSync(file)
+
   try {
     records.exec('PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; ROLLBACK')
   } catch (error) {

@@ -50,6 +50,7 @@ export const THIS_MACHINE: Machine = {
 export function runStep({ run }: Machine, program: string, ...args: readonly string[]): string {
   const { output, failure } = run(program, ...args)
   if (failure === undefined) return output
+
   const reason = failure === '' ? '' : ` (${toPlainText(failure)})`
   throw createInstallError(`"${program}" failed${reason}: fix that, and run this command again`)
 }

@@ -112,10 +112,12 @@ export function assertCanStore(dir: string, bytes = 0): void {
 function keepsOwners(dir: string): boolean {
   const probe = join(dir, PROBE_PREFIX + randomUUID())
   const descriptor = openSync(probe, 'wx', 0o600)
+
   try {
     const owner = isRoot() ? PROBE_UID : fstatSync(descriptor).uid
     fchownSync(descriptor, owner, -1)
     fchmodSync(descriptor, 0o600)
+
     // Some drivers report success, and change nothing.
     const { uid, mode } = fstatSync(descriptor)
     return uid === owner && (mode & 0o777) === 0o600

@@ -7,6 +7,7 @@ import { readStatus } from '../status/table.ts'
  */
 export async function readStopAdvice(url: string): Promise<readonly string[]> {
   const question = 'May the operator stop now?'
+
   try {
     return [`${question} ${describeStop((await readStatus(url)).stop)}`]
   } catch (error) {

@@ -30,17 +30,22 @@ export async function watchStart(
     runStep(machine, 'systemctl', 'show', '--value', `--property=${property}`, unit).trim()
   const started = units.map((unit) => ({ unit, pid: show(unit, 'MainPID'), invocation: show(unit, 'InvocationID') }))
   let state: string | undefined
+
   for (let polls = 1; polls <= MAX_POLLS; polls++) {
     await machine.sleep(POLL_MS)
     state = await readState()
+
     const exited = started.find(({ unit, pid }) => pid === '0' || show(unit, 'MainPID') !== pid)
+
     if (exited !== undefined) {
       // The journal may be a moment behind.
       await machine.sleep(POLL_MS)
       throw createExitError(machine, exited)
     }
+
     if (polls >= MIN_POLLS && hasStarted(state)) return undefined
   }
+
   const doing = state === undefined ? 'does not answer yet' : `is still ${toPlainText(state)}`
   return `the operator ${doing}, so its start is not confirmed: check it with "openpools status"`
 }

@@ -66,11 +66,13 @@ export function leaveCommand(): Command {
       withdrawBond: flags.takeBond === true,
     }
     if (flags.print) return print({ json: true, text: [], data: await buildLeaveTransaction(request) })
+
     if (flags.status !== true && keyFile === undefined) {
       const message =
         'give --owner-key-file and --owner-password-file, --print for a wallet elsewhere, or --status only to look'
       throw new InvalidArgumentError(`the owner's key is needed: ${message}`)
     }
+
     const asJson = flags.json === true
     let lastPrinted = ''
     const outcome = await leave(request, {

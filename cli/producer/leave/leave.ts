@@ -85,11 +85,13 @@ export async function leave(
     const producerId = await findProducer(chain, request.producer)
     const read = (): Promise<ExitStatus> => readExitStatus(chain, producerId)
     let lastMessage = ''
+
     const reportError = (error: unknown): void => {
       const message = formatError(error)
       if (message !== lastMessage) onError(message)
       lastMessage = message
     }
+
     const waitUntilUnlocked = async (): Promise<void> => {
       for (;;) {
         try {
@@ -100,9 +102,11 @@ export async function leave(
           // Waiting can take weeks. One failed request must not end it.
           reportError(error)
         }
+
         await sleep(POLL_INTERVAL_MS)
       }
     }
+
     const { status, bond, owner, refusal, bondUnlocksAt } = await read()
     const call = buildTransaction(chain, producerId, request)
     const summary = request.withdrawBond
@@ -114,13 +118,18 @@ export async function leave(
     // Ask for approval before the wait: nobody will be at the terminal when it ends weeks later.
     const isDeferred = wait && request.withdrawBond && files !== undefined && status === 'leaving' && refusal !== null
     let { maxGasPrice } = request
+
     if (isDeferred) {
       maxGasPrice = (await quoteGas(chain.provider, request, UNATTENDED_MAX_GAS_PRICE)).maxGasPrice
+
       const price = `the price of that day, at most ${formatGwei(maxGasPrice)} (--max-gas-price)`
       await approve([...summary, `${openWallet(files).address} pays the gas, at ${price}.`])
     }
+
     if (wait && request.withdrawBond) await waitUntilUnlocked()
+
     let transaction: Root | null = null
+
     if (files !== undefined && status !== 'gone' && (request.withdrawBond || status === 'active')) {
       const wallet = openWallet(files, chain.provider)
       const send = () =>
@@ -133,6 +142,7 @@ export async function leave(
         ? await retryWhileHeldBack(send, { retryMs: POLL_INTERVAL_MS, onHeldBack: reportError })
         : await send()
     }
+
     if (wait && !request.withdrawBond) await waitUntilUnlocked()
     return { ...(await read()), transaction }
   })

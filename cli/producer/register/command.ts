@@ -104,20 +104,25 @@ export function registerCommand(): Command {
     // An explicit --owner-key-file overrides the owner in the settings file.
     const bondOwner =
       isSetExplicitly(invoked, 'ownerKeyFile') && !isSetExplicitly(invoked, 'owner') ? undefined : flags.owner
+
     if (flags.print || (keyFile === undefined && bondOwner !== undefined)) {
       if (bondOwner === undefined) throw new InvalidArgumentError('whose is the bond? Give --owner with --print')
+
       const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
       for (const data of transactions) print({ json: true, text: [], data })
+
       const advice =
         'Nothing was sent. Send each with the owner’s wallet, such as under "Run validators" of "openpools page".'
       if (process.stderr.isTTY) process.stderr.write(`${advice}\n`)
       return
     }
+
     if (keyFile === undefined) {
       throw new InvalidArgumentError(
         'who pays the bond? Give --owner-key-file, or --print and --owner to send the transaction elsewhere',
       )
     }
+
     const asJson = flags.json === true
     const registered = await register(
       { ...flags, owner: bondOwner, wallet: await withPassword({ keyFile, passwordFile: ownerPasswordFile }) },

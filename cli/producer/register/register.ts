@@ -115,17 +115,21 @@ export async function register(
     const wallet = openWallet(request.wallet, initial.provider)
     // An interrupted call may have left a pending transaction. Wait for it, so that no bond is paid twice.
     await waitForPendingTransactions(wallet)
+
     const context = await initial.reread()
     const { provider, deployment } = context
     const owner = toAddress(wallet.address)
     const { chain, parameters } = deployment
     const { bond, unbondingPeriod } = parameters
+
     if (request.owner !== undefined && request.owner !== owner) {
       const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for a wallet elsewhere`
       throw new AppError('OTHER_PRODUCER', message, { owner })
     }
+
     const { payer, isPayerLow, funding } = await planFunding(request, context)
     if (funding === 0n) await assertAnyUnregistered(context)
+
     // The summary describes these calls and nothing else, so it cannot differ from what is sent.
     const calls = (await context.getConsents(owner)).map((consent) => ({
       call: { ...buildRegisterCall(context, consent, owner), estimate: REGISTRATION_GAS },
@@ -136,6 +140,7 @@ export async function register(
     await assertAffords(wallet, { bond, count, fundOperator: funding })
     // Simulate first, so that the user is not asked about a registration that would revert.
     if (calls[0] !== undefined) await wallet.call(calls[0].call).catch(rethrowAsRefused)
+
     const bonds = calls.reduce((sum, { call }) => sum + call.value, 0n)
     const transfer = { to: payer, data: '0x', value: funding }
     const transactions = [...calls.map(({ call }) => call), ...(funding > 0n ? [transfer] : [])]
@@ -162,13 +167,16 @@ export async function register(
     )
     await recordVerification(request, toVerificationRecord(context.verified))
     await bindDataDirToNetwork(request.dataDir, getChainNetwork(context))
+
     const producers: RegisteredProducer[] = []
+
     for (const { call, ...keys } of calls) {
       const receipt = await approval.send(wallet, call).catch(rethrowAsRefused)
       const producer = { producerId: parseProducerId(receipt), ...keys, transaction: toRoot(receipt.hash) }
       onRegistered(producer)
       producers.push(producer)
     }
+
     return {
       chainId: context.chainId,
       producers,
@@ -198,6 +206,7 @@ export function buildRegistrationTransactions(
     const { payer, funding: value } = await planFunding(request, context)
     if (addressChanges.length === 0 && value === 0n) await assertAnyUnregistered(context)
     await recordVerification(request, toVerificationRecord(context.verified))
+
     const transfer = { chainId: context.chainId, to: payer, data: '0x', value } as const
     return [
       ...addressChanges,
@@ -218,6 +227,7 @@ async function planFunding(
   const balance = await provider.getBalance(payer)
   const isPayerLow = balance < LOW_BALANCE
   if (fundOperator === undefined) return { payer, isPayerLow, funding: isPayerLow ? DEFAULT_OPERATOR_FUNDING : 0n }
+
   // A repeated command must not send `fundOperator` twice. If all producers are registered, the earlier transfer counts
   // as done, unless the balance is both low and below that amount.
   const isDone = missing.length === 0 && (!isPayerLow || balance >= fundOperator)
@@ -240,14 +250,17 @@ async function withRegistrationContext<T>(
 ): Promise<T> {
   const keys = { dataDir: request.dataDir, passwordFile: request.passwordFile }
   const peerAddresses = await getPeerAddresses({ ...keys, address: request.address ?? '' })
+
   const getPeerAddress = (operator: Address): string => {
     const address = peerAddresses.get(operator) ?? ''
     parsePeerAddress(address, operator)
     return address
   }
+
   const read = async (chain: Chain, known?: VerifiedDeployment): Promise<RegistrationContext> => {
     const network = getChainNetwork(chain)
     await checkDataDirNetwork(request, network, NETWORK_FLAGS)
+
     const verified = known ?? (await verifyChain(chain, request))
     const operators = await readOperators(request.dataDir, chain)
     const missing = operators.filter(({ producer }) => producer === undefined)
@@ -262,6 +275,7 @@ async function withRegistrationContext<T>(
         const consents = await getConsents({ ...keys, operators: wanted, domain, owner })
         // A compromised signer can change its files between two readings.
         if (consents.map(({ operator }) => operator).join() === wanted.join()) return consents
+
         const message = `the keys in ${request.dataDir} have changed while this command read them, so nothing was sent. If you did not change them, the signer may be compromised`
         throw new AppError('REFUSED', message)
       },
@@ -269,6 +283,7 @@ async function withRegistrationContext<T>(
       reread: () => read(chain, verified),
     }
   }
+
   const prepare = async (chain: Chain): Promise<T> => work(await read(chain))
   return withDeployment(request, prepare, async (client) => {
     assertReachable(request.address ?? '', client.chainId)
@@ -279,11 +294,14 @@ async function withRegistrationContext<T>(
 /** @throws AppError ALREADY_REGISTERED if all producers are registered. */
 async function assertAnyUnregistered({ operators, missing, read }: RegistrationContext): Promise<void> {
   if (missing.length > 0) return
+
   for (const { operator, producer } of operators) {
     if (producer === undefined || (await read('producers', 'producer', producer)).leftAt !== 0n) continue
+
     const message = `operator ${operator} is registered already, as producer ${producer}: run it`
     throw new AppError('ALREADY_REGISTERED', message, { producer })
   }
+
   const message = `each producer of these keys has left, and that is final: to join again, add one with "openpools init --count ${operators.length + 1}", and register it`
   throw new AppError('ALREADY_REGISTERED', message, { producer: operators[0]?.producer })
 }
@@ -291,13 +309,16 @@ async function assertAnyUnregistered({ operators, missing, read }: RegistrationC
 /** Returns a `setPeerAddress` transaction for each producer that is registered with another address. */
 async function buildAddressChanges(context: RegistrationContext): Promise<readonly UnsentTransaction[]> {
   const addressChanges: UnsentTransaction[] = []
+
   for (const { operator, producer } of context.operators) {
     if (producer === undefined) continue
+
     const { peerAddress, isBondWithdrawn } = await context.read('producers', 'producer', producer)
     const wanted = replaceAddress(context.getPeerAddress(operator), peerAddress)
     if (!isBondWithdrawn && wanted !== peerAddress)
       addressChanges.push(buildProducersCall(context, 'setPeerAddress', [producer, wanted]))
   }
+
   return addressChanges
 }
 
@@ -310,6 +331,7 @@ async function assertAffords(
   const [balance, { fees }] = await Promise.all([client.getBalance(address), readMarket(client)])
   const needed = BigInt(count) * (bond + REGISTRATION_GAS * fees.maxFeePerGas) + fundOperator
   if (balance >= needed) return
+
   const [held, all] = formatShortfall(balance, needed)
   const message = `${address} holds ${held}, less than the ${all} that ${describeBonds(count, bond)} with the rest and gas: fund it first`
   throw new WalletError('BALANCE_TOO_LOW', message)

@@ -50,10 +50,12 @@ export const getConsents = (request: ConsentRequest): Promise<readonly Consent[]
 export async function createPeerAddresses({ dataDir, passwordFile, address }: PeerAddressRequest) {
   const seed = openPeerIdentity({ dataDir, password: readOperatorPassword(passwordFile) })
   const addresses = new Map<Address, string>()
+
   for (const dir of listProducerDirs(dataDir)) {
     const operator = readPublicKeys(dir).operatorAddress
     addresses.set(operator, await createPeerAddress({ address, seed, operator }))
   }
+
   return addresses
 }
 
@@ -64,9 +66,12 @@ export async function createPeerAddresses({ dataDir, passwordFile, address }: Pe
 export async function signConsents({ dataDir, passwordFile, operators, domain, owner }: ConsentRequest) {
   const password = readOperatorPassword(passwordFile)
   const consents: Consent[] = []
+
   for (const dir of listProducerDirs(dataDir)) {
     if (!operators.includes(readPublicKeys(dir).operatorAddress)) continue
+
     const signer = await openSigner({ dataDir: dir, password })
+
     try {
       const keys = { operator: signer.operatorKey.address, signingKey: signer.signingKey.publicKey }
       consents.push({ ...keys, ...signer.signRegistration(domain, owner) })
@@ -74,5 +79,6 @@ export async function signConsents({ dataDir, passwordFile, operators, domain, o
       signer.close()
     }
   }
+
   return consents
 }

@@ -36,6 +36,7 @@ export function restoreCommand(): Command {
     example: ['openpools restore --from /mnt/backup'],
   }).action(async (flags: RestoreRequest & { readonly yes?: true; readonly json?: true }) => {
     const { restore } = await import('./restore.ts')
+
     if (isInstalledDataDir(flags.dataDir)) {
       await continueAsSignerUser(flags, async () => {
         const { createDataDir, makeBackupReadable } = await import('../install/directories.ts')
@@ -43,6 +44,7 @@ export function restoreCommand(): Command {
         if (flags.from !== undefined) await makeBackupReadable(flags.from)
       })
     }
+
     const present = await restore(flags, (summary) => confirm(summary, flags))
     const text = [
       `Everything up to slot ${present.slot} counts as signed now: the operator attests from epoch ${present.targetEpoch + 1} on.`,

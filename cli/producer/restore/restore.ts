@@ -32,22 +32,27 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
   const password = readOperatorPassword(passwordFile)
   // A wrong password must not leave half a copy behind.
   if (from !== undefined) assertBackupOpens(from, password)
+
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   const network = await requireKeysNetwork(request, beacon.spec)
   await approve?.([
     `Restore ${dataDir}${from === undefined ? '' : ` from ${from}`}. No other machine may run these keys, now or later.`,
     'This is final. It costs the duties of this epoch, and the operator stays out of key ceremonies that have begun.',
   ])
+
   const { slot, ...vote } = await readChainTime(beacon, Date.now())
   if (from !== undefined) for (const route of mapProducerDirs({ from, to: dataDir })) await restoreBackup(route)
   await bindKeysToNetwork(listProducerDirs(dataDir), network)
+
   let { targetEpoch } = vote
+
   for (const producerDir of listProducerDirs(dataDir)) {
     const signer = await openSigner({ dataDir: producerDir, password }).catch((error: unknown) => {
       if (!(error instanceof ProtectionLostError) || error.code !== 'PROTECTION_LOST') throw error
       renewRecords(producerDir, { slot, vote })
       return openSigner({ dataDir: producerDir, password })
     })
+
     try {
       signer.restore({ slot, vote })
       // An existing watermark may be higher, and is never lowered.
@@ -56,6 +61,7 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
       signer.close()
     }
   }
+
   return { slot, ...vote, targetEpoch }
 }
 
@@ -65,6 +71,7 @@ function assertBackupOpens(from: string, password: string): void {
     openPeerIdentity({ dataDir: from, password })
   } catch (cause) {
     if (!(cause instanceof KeyFileError) || (cause.code !== 'NO_KEYS' && cause.code !== 'WRONG_PASSWORD')) throw cause
+
     const message =
       cause.code === 'NO_KEYS'
         ? `there is no backup in ${from}: check --from, and that its disk is mounted`

@@ -55,6 +55,7 @@ function resolveKeys({
       throw new InvalidArgumentError('--redis-url is for several processes with one signer: give --signer too')
     return { passwordFile: own }
   }
+
   if (accessKeyFile === undefined)
     throw new InvalidArgumentError('which key opens the signer process? Give --signer-key-file')
   return { ...signer, accessKeyFile, ...(redisUrl !== undefined && { redisUrl }) }
@@ -62,6 +63,7 @@ function resolveKeys({
 
 async function startNode(config: OperatorConfig): Promise<void> {
   keepHeapSmall()
+
   const { run } = await import('./start.ts')
   await run(config)
 }

@@ -26,13 +26,16 @@ async function verifyDeployment(
   if (hasRunBefore && findExemption(chainId, config) !== undefined) return
   if (checkRecords(await verification.list({ chainId: String(chainId), registry }), deployment.addresses))
     return log.info('the deployment was verified earlier for these keys', { registry })
+
   const { assertDeploymentTrustedByBest } = await import('#cli/support/trust.ts')
   // Another process of this operator may write the record meanwhile.
   const trust = await assertDeploymentTrustedByBest(config, verification.list)
+
   if (trust.chainId !== chainId) {
     const message = `the execution client that checked the deployment is on chain ${trust.chainId}, not ${chainId}: check --rpc-url`
     throw new ChainError('OTHER_CHAIN', message)
   }
+
   // The operator may have read its deployment from another client, and has to use the very one that was verified.
   assertAddresses(deployment.addresses, trust.listing.addresses)
   if (!isDeepStrictEqual(deployment, toDeployment(trust.listing)))

@@ -70,13 +70,16 @@ export async function createKeys({
   lightKdf,
 }: KeysRequest): Promise<readonly OperatorKeys[]> {
   if (phrase !== undefined) assertSamePhrase(dataDir, readFirstOperator(dataDir), phrase)
+
   if (phrase !== undefined && !hasKeys(dataDir) && !existsSync(passwordFile)) {
     createPrivateDirectory(dirname(passwordFile))
     await writeDurably(passwordFile, `${phrase.password}\n`)
   }
+
   const password = readVerifiedPassword(dataDir, passwordFile)
   // The password of a phrase has 256 random bits, so stretching it would protect nothing, and only slow each start down.
   const scryptCost = lightKdf || password === phrase?.password ? SCRYPT_COSTS.light : SCRYPT_COSTS.full
+
   for (const number of listMissingProducers(dataDir, count)) {
     const keyOptions = { dataDir: getProducerDir(dataDir, number), password, scryptCost }
     const derived = phrase && {
@@ -87,6 +90,7 @@ export async function createKeys({
     await createPeerIdentity({ ...keyOptions, ...(phrase && { seed: phrase.derivePeerIdentity(number) }) })
     await createSigner({ ...keyOptions, ...derived })
   }
+
   // The access key authenticates the operator process to the signer process. Create it now, because Docker
   // passes it to the operator's user before the signer has ever run.
   // An installation has it next to its settings.
@@ -102,6 +106,7 @@ export async function createKeys({
  */
 export function assertSamePhrase(dataDir: string, firstOperator: Address | undefined, phrase: RecoveryPhrase): void {
   if (firstOperator === undefined || firstOperator === phrase.deriveOperatorAddress(1)) return
+
   const message = `the keys in ${dataDir} do not come from this recovery phrase: give their phrase, or another --data-dir`
   throw new KeyFileError('BAD_PHRASE', message, { dataDir })
 }
@@ -113,11 +118,13 @@ export function assertSamePhrase(dataDir: string, firstOperator: Address | undef
 export function readVerifiedPassword(dataDir: string, passwordFile: string): string {
   const password = readOperatorPassword(passwordFile)
   if (!hasKeys(dataDir)) assertNotUtf16(password)
+
   try {
     if (hasKeys(dataDir)) openPeerIdentity({ dataDir, password }).fill(0)
     return password
   } catch (error) {
     if (!(error instanceof KeyFileError) || error.code !== 'WRONG_PASSWORD') throw error
+
     const message = `${dataDir} has keys with another password: give the --password-file that they were made with`
     throw new KeyFileError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
   }

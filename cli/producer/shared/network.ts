@@ -73,6 +73,7 @@ export async function requireKeysNetwork(
   const found = getBeaconNetwork(spec)
   const stored = await checkDataDirNetwork(request, found, '--beacon-url')
   if (stored !== undefined) return stored
+
   const network = await findRegistration(dir, request)
   assertNetworkMatches({ dir, network }, found, '--beacon-url')
   return network

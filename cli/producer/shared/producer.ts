@@ -119,11 +119,13 @@ export async function withDeployment<T>(
   check?: (client: Pick<Chain, 'provider' | 'chainId'>) => Promise<void>,
 ): Promise<T> {
   const provider = await connectProvider(rpcUrl)
+
   try {
     const { chainId } = await provider.getNetwork()
     assertDeclaredChain(chainId, { testChain })
     await warnIfSyncing(provider)
     await check?.({ provider, chainId })
+
     const call = createProviderCall(provider)
     const listing = await readRegistry(call, registry)
     const deployment = toDeployment(listing)
@@ -173,19 +175,23 @@ export const listOperatorKeys = ({
 /** Returns the operator keys in a data directory, each with its producer id on the chain. */
 export async function readOperators(dataDir: string, { read }: Chain): Promise<readonly LocalOperator[]> {
   const found: LocalOperator[] = []
+
   for (const { producerDir, operator } of await callAsKeysOwner(import.meta.url, listOperatorKeys, { dataDir })) {
     const producer = await read('producers', 'getProducerId', operator)
     found.push({ producerDir, operator, producer: producer === 0n ? undefined : toProducerId(producer) })
   }
+
   return found
 }
 
 /** @throws AppError NOT_REGISTERED or OTHER_PRODUCER */
 export async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerChoice): Promise<ProducerId> {
   if (dataDir === undefined) return toProducerId(id)
+
   const operators = await readOperators(dataDir, chain)
   const registered = operators.flatMap(({ producer }) => producer ?? [])
   const [first] = registered
+
   if (first === undefined) {
     throw new AppError(
       'NOT_REGISTERED',
@@ -193,10 +199,13 @@ export async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerC
       {},
     )
   }
+
   if (id !== undefined && registered.includes(id)) return id
+
   // Never guess the producer: leaving cannot be undone.
   const noun = registered.length === 1 ? 'producer' : 'producers'
   const ids = registered.join(', ')
+
   if (id === undefined) {
     if (registered.length === 1) return first
     throw new AppError(
@@ -205,6 +214,7 @@ export async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerC
       {},
     )
   }
+
   // Name both flags, because one of them may come from the environment unnoticed.
   const message = `--producer is ${id}, but the keys in ${dataDir} (--data-dir) are of ${noun} ${ids}: give the one that is meant`
   throw new AppError('OTHER_PRODUCER', message, { id, registered })

@@ -40,6 +40,7 @@ async function readPresentChain(request: RecordsRequest): Promise<KeysOnChain> {
   const { dataDir, passwordFile, beaconUrl } = request
   const beacon = await connectBeaconNode({ url: beaconUrl, log: silentLog })
   await requireKeysNetwork(request, beacon.spec)
+
   const { slot } = await readChainTime(beacon, Date.now())
   const { genesisValidatorsRoot, slotsPerEpoch } = beacon.spec
   return { dataDir, passwordFile, chain: { genesisValidatorsRoot, slot, slotsPerEpoch } }
@@ -61,6 +62,7 @@ export const addInterchange = (keys: KeysOnChain & { readonly text: string }): P
 
 async function withSigner<T>({ dataDir, passwordFile }: KeysOnChain, work: (signer: Signer) => T): Promise<Awaited<T>> {
   const signer = await openSigner({ dataDir, password: readOperatorPassword(passwordFile) })
+
   try {
     return await work(signer)
   } finally {

@@ -28,6 +28,7 @@ function describeWait(ceremony: CeremonyStatus, now: number): string {
   if (ceremony.blocker !== null) return `its own next step: ${ceremony.blocker}`
   if (waitingFor.length === 0)
     return stage === 'publish' || stage === 'confirm' ? 'its result to come on chain' : 'nobody'
+
   const timeoutNote = timeoutAt === null ? '' : `; it goes on without them in ${formatDuration(timeoutAt - now)}`
   return `${describeMissingMembers(ceremony, formatMembers(ceremony, waitingFor))}${timeoutNote}`
 }

@@ -23,9 +23,11 @@ export function statusCommand(): Command {
   }).action(async (flags: Flags, invoked: Command) => {
     const { readStatus, formatStatusTable } = await import('./table.ts')
     const status = await readStatus(flags.url, flags.dataDir)
+
     if (flags.dataDir !== undefined && !isSetExplicitly(invoked, 'url')) {
       const { readFirstOperator } = await import('../shared/keys.ts')
       const expected = readFirstOperator(flags.dataDir)
+
       if (expected !== undefined && expected.toLowerCase() !== status.operator.toLowerCase()) {
         console.error(
           `!! another operator answers here, not ${expected} of ${flags.dataDir}: give each its own port with "init --http-port"`,

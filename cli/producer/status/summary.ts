@@ -58,6 +58,7 @@ function formatDraws({ producers }: OperatorStatus, now: number): readonly strin
   )
   const [shown] = producers.length === 1 ? producers : waiting
   if (shown === undefined) return producers.length === 0 ? [] : formatRow('New seats', 'all producers can be drawn')
+
   const more = waiting.length > 1 ? `. ${waiting.length - 1} more cannot be drawn now` : ''
   return formatRow('New seats', `producer ${shown.producerId} ${formatEligibility(shown, now)}${more}`)
 }

@@ -32,6 +32,7 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
   const where = redactUrl(endpoint)
   const { url, headers } = toFetchTarget(endpoint)
   let response: Response
+
   try {
     response = await fetch(new URL('/status', url), { headers, signal: AbortSignal.timeout(TIMEOUT_MS) })
   } catch (cause) {
@@ -43,10 +44,12 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
       { cause },
     )
   }
+
   const body: unknown = await response
     .text()
     .then((text) => JSON.parse(text, escapeText))
     .catch(() => undefined)
+
   if (response.ok && typeof body === 'object' && body !== null && 'producers' in body) {
     if ('clusters' in body) return body as OperatorStatus
     throw new AppError(
@@ -54,6 +57,7 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
       `the operator at ${where} runs an older release: restart it, so that it runs this release`,
     )
   }
+
   throw new AppError(
     'NO_ANSWER',
     `the program at ${where} is not an operator (HTTP ${response.status}): check the port`,
@@ -87,6 +91,7 @@ function formatSection(title: string, head: readonly string[], rows: readonly (r
 /** Returns the rows for gas spending, and for the calls that wait for lower fees. */
 function formatGasRows(gas: OperatorStatus['gas'], now: number): readonly (readonly [string, string])[] {
   if (!gas) return []
+
   const spent = formatEth(BigInt(gas.spent))
   const budget = formatEth(BigInt(gas.dailyGasBudget))
   return [
@@ -102,6 +107,7 @@ export function describePortStatus({ hasAddress, reached = null, findings }: Ope
   if (reached !== null && hasAddress !== false) return describeReachability(reached).found
   if (hasAddress === true) return 'no other operator has dialed it yet'
   if (hasAddress !== false) return undefined
+
   const isRelayed = findings.every(({ code, subject }) => subject !== 'peers' && code !== 'STARTING')
   return isRelayed ? 'none needed: other operators relay for this one' : 'none, and no operator relays for this one yet'
 }
@@ -132,6 +138,7 @@ function formatMissedLegend({
   readonly lastMissed: readonly DutyRecord[]
 }): readonly string[] {
   if (counts === 0) return []
+
   const reasons = [...new Set(lastMissed.flatMap(({ reason }) => reason ?? []))]
   return [
     '',
@@ -157,6 +164,7 @@ export function formatEligibility(
   if (isBondWithdrawn) return 'has left, and its owner has the bond'
   if (bondUnlocksAt !== null)
     return `has left: from ${formatTime(bondUnlocksAt)} on, "openpools leave --take-bond --producer ${producerId}" takes the bond`
+
   const checkInNote = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
   if (drawable === null || drawable.until <= now) return `cannot be drawn until it checks in${checkInNote}`
   return `can be drawn ${now < drawable.from ? `from ${formatTime(drawable.from)} on` : `until ${formatTime(drawable.until)}`}${checkInNote}`

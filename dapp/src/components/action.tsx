@@ -46,11 +46,14 @@ export function Action({ name, figure = '', children, calls, inputError, isDisab
       (other) =>
         isOpen(other) && other.action === name && other.subject === subject && other.account === wallet?.account,
     )
+
   const submit = async () => {
     if (wallet === undefined || network === undefined || findOpen() !== undefined) return
+
     const buildCalls = () => calls(wallet, network)
     if (await send({ action: name, figure, subject, wallet, network, buildCalls })) props.onDone?.()
   }
+
   const open = findOpen()
   const canSend = store.overview.value !== undefined && inputError === undefined && !isDisabled && open === undefined
   return (

@@ -19,9 +19,11 @@ type Props = {
  */
 export function AmountField({ label, unit, text, balance, getMax = async () => balance ?? 0n }: Props) {
   const id = useId()
+
   const fill = (wei: bigint) => {
     text.value = formatAmountInput(wei)
   }
+
   const readings = listAmountReadings(text.value)
   return (
     <div class="amount">

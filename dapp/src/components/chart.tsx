@@ -20,6 +20,7 @@ export function Chart({ title, points, formatX, markerX }: Props) {
   const from = points[0]?.[0] ?? 0
   const to = points.at(-1)?.[0] ?? 0
   if (from === to) return null
+
   const { marks, digits } = computeScale(points.map(([, value]) => value))
   const [lowest = 0, highest = 1] = [marks[0], marks.at(-1)]
   const x = (value: number) => (((value - from) / (to - from)) * WIDTH).toFixed(1)

@@ -5,6 +5,7 @@ import { useRef } from 'preact/hooks'
 export function Command({ text }: { readonly text: string }) {
   const code = useRef<HTMLElement>(null)
   const copiedText = useSignal<string | undefined>(undefined)
+
   const copy = async () => {
     try {
       await navigator.clipboard.writeText(text)
@@ -14,6 +15,7 @@ export function Command({ text }: { readonly text: string }) {
       if (code.current !== null) getSelection()?.selectAllChildren(code.current)
     }
   }
+
   return (
     <div class="command">
       <pre translate={false}>

@@ -12,6 +12,7 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
   const wallet = connection.value
   const chainId = pageChainId.value
   const needsSwitch = wallet !== undefined && chainId !== undefined
+
   const onClick = (event: Event) => {
     event.preventDefault()
     failure.value = ''
@@ -20,6 +21,7 @@ export function ConnectButton({ isSecondary = false }: { readonly isSecondary?: 
       failure.value = describeError(error)
     })
   }
+
   return (
     <>
       {needsSwitch && (

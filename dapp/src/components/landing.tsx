@@ -42,8 +42,10 @@ const RISKS: readonly Notice[] = [
 function getRateTile(network: Network, overview: Overview): Tile {
   // During a slashing pause, the past rate would hide a loss that is still to come.
   if (overview.isSlashingPaused) return ['APR', '–', 'unknown during the slashing pause']
+
   const rate = computeNetRate(store.history.value, APR_DAYS)
   if (rate === undefined) return ['APR', '–', 'known after two balance proofs']
+
   const note = `last ${formatRoughDuration(rate.days * DAY)}, after fees`
   return canAnnualize(network, rate)
     ? ['APR', formatPercent(rate.yearly), note]
@@ -57,6 +59,7 @@ function Statistics() {
   const network = store.network.value
   const overview = store.overview.value
   if (network === undefined || overview === undefined) return null
+
   const proofAge = formatRoughDuration(overview.time - overview.lastProofAt)
   const proofLink = (
     <a href="#reserves">{overview.lastProvenSnapshotId === 0n ? 'not proven yet' : `proven ${proofAge} ago`}</a>
@@ -78,6 +81,7 @@ function Statistics() {
 function Headline() {
   const overview = store.overview.value
   const account = store.account.value
+
   if (overview === undefined || account === undefined || stakeValue.value === 0n) {
     return (
       <section class="headline">
@@ -91,6 +95,7 @@ function Headline() {
       </section>
     )
   }
+
   const unwrapped = convertToAssets(overview, account.shares)
   return (
     <section class="headline">

@@ -9,6 +9,7 @@ export type Screen = FunctionComponent<{ readonly subject: string }>
 export function lazyScreen(load: () => Promise<Screen>): Screen {
   const loaded = signal<Screen | undefined>(undefined)
   const hasFailed = signal(false)
+
   const fetchScreen = async () => {
     try {
       loaded.value = await load()
@@ -16,8 +17,10 @@ export function lazyScreen(load: () => Promise<Screen>): Screen {
       hasFailed.value = true
     }
   }
+
   return function LazyScreen({ subject }) {
     useEffect(() => void fetchScreen(), [])
+
     const Loaded = loaded.value
     if (Loaded !== undefined) return <Loaded subject={subject} />
     return hasFailed.value ? <p class="card empty">This screen could not be loaded. Reload the page.</p> : null

@@ -28,10 +28,13 @@ export function LiveBalance() {
       if (large.current) large.current.textContent = text.slice(0, cut)
       if (small.current) small.current.textContent = text.slice(cut)
     }
+
     update()
+
     const prefersReducedMotion = matchMedia('(prefers-reduced-motion: reduce)').matches
     const timer = setInterval(update, prefersReducedMotion ? 10_000 : 100)
     const unsubscribe = stakeValue.subscribe(update)
+
     return () => {
       clearInterval(timer)
       unsubscribe()

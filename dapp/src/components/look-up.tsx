@@ -14,12 +14,15 @@ export function LookUp({ label, placeholder, toUrlFragment, invalidMessage }: Pr
   const id = useId()
   const text = useSignal('')
   const isInvalid = useSignal(false)
+
   const submit = (event: Event) => {
     event.preventDefault()
+
     const hash = toUrlFragment(text.value.trim())
     isInvalid.value = hash === undefined
     if (hash !== undefined) location.hash = hash
   }
+
   return (
     <form class="amount look-up" onSubmit={submit}>
       <label for={id}>{label}</label>

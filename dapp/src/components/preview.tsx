@@ -21,13 +21,17 @@ function useNetworkFee(call: Call | undefined): bigint | undefined {
   useEffect(() => {
     fee.value = undefined
     if (provider === undefined || from === undefined || call === undefined) return undefined
+
     let isCurrent = true
+
     const estimate = async () => {
       const [gas, { gasPrice }] = await Promise.all([provider.estimateGas({ ...call, from }), provider.getFeeData()])
       if (isCurrent && gasPrice !== null) fee.value = gas * gasPrice
     }
+
     // A failed estimate is ignored here. If the call would revert, the attempt to send it shows the reason.
     const timer = setTimeout(() => void estimate().catch(() => undefined), DEBOUNCE_MS)
+
     return () => {
       isCurrent = false
       clearTimeout(timer)

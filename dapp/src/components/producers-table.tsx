@@ -36,6 +36,7 @@ function describeProducer(producer: BondedProducer | undefined) {
   const network = store.network.value
   const time = store.overview.value?.time
   if (producer === undefined || network === undefined || time === undefined) return { status: '…' }
+
   // A check-in after a gap counts for draws from the next second on.
   const obstacle = findDrawObstacle(network, producer, time + 1)
   return {
@@ -84,6 +85,7 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
   const address = getSearchedAddress()
   if (address !== undefined) return found && found.address === address ? found.ids : 'Reading the logs …'
   if (state.query.value.trim() === '') return allIds
+
   const number = parseSearchedNumber(state.query.value)
   if (number === undefined) return 'Enter a producer’s number, or the whole address of its owner or operator.'
   return allIds.filter((id) => id === number)

@@ -54,6 +54,7 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
   const overview = store.overview.value
   const request = network && dropDust(network, requests).findLast(({ stage }) => stage === 'awaitingProof')
   if (network === undefined || overview === undefined || request === undefined || overview.isSlashingPaused) return null
+
   const payableAt = request.requestedAt + network.minRequestAge
   const isTooEarly = payableAt > overview.time
   return (

@@ -29,6 +29,7 @@ export function DrawStatus({ producer, isOwn }: { readonly producer: ProducerRec
   const network = store.network.value
   const overview = store.overview.value
   if (network === undefined || overview === undefined) return null
+
   const { checkedIn, eligible } = producer
   // A check-in after a gap counts for draws from the next second on.
   const obstacle = findDrawObstacle(network, producer, overview.time + 1)
@@ -63,6 +64,7 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
       </p>
     )
   }
+
   return (
     <table>
       <caption>Its seats</caption>

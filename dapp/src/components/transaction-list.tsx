@@ -19,9 +19,11 @@ function useIsLate(stage: Stage): boolean {
   const isLate = useSignal(false)
   useEffect(() => {
     isLate.value = false
+
     const markLate = () => {
       isLate.value = true
     }
+
     const timer = setTimeout(markLate, LONG_WAIT_MS)
     return () => clearTimeout(timer)
   }, [stage])

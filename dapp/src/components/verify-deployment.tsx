@@ -12,16 +12,20 @@ export function VerifyDeployment() {
   const failure = useSignal('')
   const network = store.network.value
   if (network === undefined) return null
+
   const check = async () => {
     isChecking.value = true
     failure.value = ''
+
     try {
       verdict.value = await verify(network)
     } catch (error) {
       failure.value = describeError(error)
     }
+
     isChecking.value = false
   }
+
   const result = verdict.value
   return (
     <section class="card">

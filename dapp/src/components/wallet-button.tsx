@@ -34,8 +34,10 @@ export function chooseWallet(): void {
 
 export function WalletButton() {
   const dialog = useRef<HTMLDialogElement>(null)
+
   const choose = async (wallet: Wallet) => {
     errorMessage.value = undefined
+
     try {
       await connect(wallet)
       dialog.current?.close()
@@ -43,6 +45,7 @@ export function WalletButton() {
       errorMessage.value = describeError(error)
     }
   }
+
   const addToken = async (wallet: Connection, token: Token) => {
     try {
       await watchAsset(wallet, token)
@@ -50,10 +53,12 @@ export function WalletButton() {
       errorMessage.value = describeError(error)
     }
   }
+
   const closeAndDisconnect = () => {
     dialog.current?.close()
     disconnect()
   }
+
   const wallet = connection.value
   const network = store.network.value
   const isChoosing = wallet === undefined

@@ -22,6 +22,7 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   const id = parseId(subject) ?? 0
   const current = useChainRead(async (_, view, overview) => {
     if (id === 0 || id > (await view.read('producers', 'lastProducerId'))) return null
+
     const [[producer], seats, pay] = await Promise.all([
       getProducers(view, overview, [id]),
       getSeats(view, [id]),
@@ -33,6 +34,7 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   const history = useChainRead((...args) => readProducerHistory(...args, id), READ_INTERVAL)
   if (current === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
   if (current === null) return <Hero title="There is no such producer" />
+
   const { producer, seats, pay } = current
   const owner = getAddress(producer.owner)
   const terms = history?.terms ?? []

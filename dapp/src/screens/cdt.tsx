@@ -43,6 +43,7 @@ export function Cdt() {
   const holdings = useChainRead(async (_, view, overview) => {
     const owner = store.account.value?.address
     if (owner === undefined) return undefined
+
     const [balance, positions] = await Promise.all([
       view.read('cdt', 'balanceOf', owner),
       getCdtPositions(view, overview, owner),

@@ -19,9 +19,11 @@ export function NetworkScreen() {
   })
   const network = store.network.value
   const overview = store.overview.value
+
   if (lists === undefined || network === undefined || overview === undefined) {
     return <Hero title="The network">Reading the chain …</Hero>
   }
+
   const free = overview.freeEther > 0n ? overview.freeEther : 0n
   return (
     <>

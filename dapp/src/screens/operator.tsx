@@ -57,6 +57,7 @@ function Duties({ duties }: Pick<OperatorSummary, 'duties'>) {
 
 function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
   if (duties.lastMissed.length === 0) return <p class="note">No duty was missed since this operator started.</p>
+
   const reasons = [...new Set(duties.lastMissed.flatMap(({ reason }) => reason ?? []))]
   return (
     <>
@@ -152,6 +153,7 @@ function OperatorScreen() {
   useEffect(() => {
     const read = async () => {
       if (document.hidden) return
+
       try {
         status.value = (await (await fetch('./status')).json()) as OperatorSummary
         failure.value = ''
@@ -161,10 +163,13 @@ function OperatorScreen() {
         failure.value = 'This operator does not answer. It may have been stopped.'
       }
     }
+
     void read()
+
     const timer = setInterval(() => void read(), REFRESH_MS)
     return () => clearInterval(timer)
   }, [])
+
   const summary = status.value
   const problems = summary === undefined ? [] : listProblems(summary)
   const description = summary && getOperatorFacts(summary)

@@ -24,12 +24,14 @@ function ProvenBalance({ id }: { readonly id: number }) {
   const result = useChainRead(async (network, view, overview) => {
     const proof = await readLastBalanceProof(network, view, overview).catch(() => NO_LOGS_MESSAGE)
     if (typeof proof === 'string') return proof
+
     const pool = proof?.pools.find((candidate) => candidate.id === id)
     return proof && pool
       ? { ...pool, time: proof.time }
       : 'This pool is not in the last balance proof: it had not deposited then, or was closed.'
   })
   if (typeof result !== 'object') return <p class="note">{result ?? 'Reading the last balance proof …'}</p>
+
   const { kind, amount, time, transaction } = result
   return (
     <>
@@ -101,8 +103,10 @@ export function PoolScreen({ subject }: { readonly subject: string }) {
     id === undefined || id > (await view.read('pools', 'lastPoolId')) ? [] : getPools(view, [id]),
   )
   if (result === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>
+
   const [pool] = result
   if (pool === undefined) return <Hero title="There is no such pool" />
+
   const [, name, note] = STAGES.find(([stage]) => stage === pool.stage) ?? []
   return (
     <>

@@ -53,6 +53,7 @@ function Leaving({
   const network = store.network.value
   const isSure = useSignal(false)
   if (network === undefined) return null
+
   if (left === undefined && store.overview.value?.isWoundDown !== true) {
     return (
       <details>
@@ -85,6 +86,7 @@ function Leaving({
       </details>
     )
   }
+
   const lockMessage =
     store.overview.value?.isWoundDown === true ? undefined : describeBondLock(left?.bondUnlocksAt ?? 0)
   return (
@@ -108,6 +110,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
   const history = useChainRead((...args) => readProducerHistory(...args, producer.id), READ_INTERVAL)
   const network = store.network.value
   if (network === undefined) return null
+
   const { id, bond, peerAddress } = producer
   const standing = getStanding(producer)
   const operator = getAddress(producer.operator)
@@ -198,14 +201,18 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
   const network = store.network.value
   const account = connection.value?.account
   if (network === undefined) return null
+
   const printed = text.value.trim() === '' ? undefined : parsePrintedCalls(network, text.value, operators)
+
   const validate = () => {
     if (text.value.trim() === '') return undefined
     if (printed === undefined)
       return `Paste all that the command has printed, for this network. It may send at most ${formatAmount(MAX_PASTED_GAS)} ETH for gas.`
+
     const foreign = printed.find(({ owner = account }) => owner?.toLowerCase() !== account?.toLowerCase())
     return foreign && `This names another owner: ${foreign.owner}. Its account would get the bond back.`
   }
+
   return (
     <>
       <p>
@@ -265,6 +272,7 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
 function GettingStarted() {
   const registry = store.settings.value?.registry
   if (registry === undefined || store.overview.value?.isWoundDown === true) return null
+
   const commands = [
     `./openpools init --registry ${registry}`,
     './openpools register',
@@ -287,6 +295,7 @@ export function ProducerScreen() {
   const owned = useChainRead(async (network, view, overview): Promise<readonly OwnedProducer[] | undefined> => {
     const owner = store.account.value?.address
     if (owner === undefined) return undefined
+
     const producers = await getOwnedProducers(network, view, overview, owner)
     return Promise.all(
       producers.map(async (producer) => ({ producer, pay: await getClaimablePay(view, overview, producer.id) })),

@@ -83,6 +83,7 @@ function Verdict({ proof, sums, overview }: Report) {
       </p>
     )
   }
+
   const isComplete = proof.pools.every(({ kind }) => kind !== 'unread')
   return (
     <p class="card ready done">
@@ -134,10 +135,12 @@ export function ReservesScreen() {
     const proof = isPublic ? await readProof(fallback) : ownProof
     if (proof === undefined) return 'There is no balance proof yet. Operators submit one every day or two.'
     if (typeof proof === 'string') return proof
+
     const { netDeposits } = await view.read('stakingPool', 'cashPosition')
     return { proof, overview, isPublic, sums: computeReserves(proof, overview, netDeposits) }
   })
   if (typeof report !== 'object') return <Hero title={TITLE}>{report ?? 'Reading the chain …'}</Hero>
+
   const { proof, sums, overview } = report
   return (
     <>

@@ -34,6 +34,7 @@ function getCachedMovements(network: Network, view: BlockView, { address, shares
 
 function CumulativeChart({ gains }: { readonly gains: Gains }) {
   if (gains.length < 3) return null
+
   let total = 0n
   const points = gains.map(({ time, gain }) => {
     total += gain
@@ -56,6 +57,7 @@ type History = { readonly source: Network; readonly address: string; readonly ga
 async function downloadTaxFile({ source, address, gains }: History): Promise<void> {
   const view = store.view.value
   if (view === undefined) return
+
   const claims = await getClaims(source, view, address)
   downloadFile('open-pools-history.csv', 'text/csv', createTaxFile(gains, claims))
 }
@@ -64,6 +66,7 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
   const { gains } = history
   const showsAll = useSignal(false)
   const failure = useSignal('')
+
   const download = () => {
     failure.value = ''
     // The node's own message is not shown, because a public node could put instructions to the user into it.
@@ -71,6 +74,7 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
       failure.value = 'The node did not serve the logs for this file. Try again.'
     })
   }
+
   const exitFees = gains.reduce((sum, { exitFee }) => sum + exitFee, 0n)
   const earned = gains.reduce((sum, { gain }) => sum + gain, -exitFees)
   const rows = gains.filter(({ gain }) => gain >= MIN_VISIBLE_GAIN || gain <= -MIN_VISIBLE_GAIN).reverse()
@@ -149,18 +153,22 @@ function AccountRewards({ address, hasAgreed, onAgree }: Props) {
     const account =
       address === undefined ? store.account.value : { ...(await getPosition(network, view, address)), address }
     if (account === undefined) return undefined
+
     // Many wallets' nodes have no old logs. That must not raise an error for the whole page.
     const gains = await getCachedMovements(source, view, account)
       .then((movements) => computeGains(history, movements, overview))
       .catch(() => undefined)
     return { source, address: account.address, gains }
   })
+
   if (result?.gains !== undefined && result.gains.length > 0) {
     const heading = address === undefined ? 'You have earned' : `${shortenAddress(address)} has earned`
     return <RewardHistory heading={heading} {...result} gains={result.gains} />
   }
+
   const hasLogs = result?.gains !== undefined
   const title = address === undefined ? 'Your rewards' : `Rewards of ${shortenAddress(address)}`
+
   if (result !== undefined && !hasLogs && !hasAgreed && publicHistory.value !== undefined) {
     return (
       <>
@@ -169,10 +177,12 @@ function AccountRewards({ address, hasAgreed, onAgree }: Props) {
       </>
     )
   }
+
   if (address !== undefined) {
     const message = hasLogs ? 'This address has never staked here.' : NO_LOGS_MESSAGE
     return <Hero title={title}>{result === undefined ? 'Reading the chain …' : message}</Hero>
   }
+
   return (
     <>
       <Hero title={title} />
@@ -199,9 +209,11 @@ export function Rewards({ subject }: { readonly subject: string }) {
   const agreedAddress = useSignal<string | undefined>(undefined)
   const shownAddress = address ?? store.account.value?.address
   const hasAgreed = shownAddress !== undefined && shownAddress === agreedAddress.value
+
   const agree = () => {
     agreedAddress.value = shownAddress
   }
+
   return (
     <>
       {hasAgreed && publicHistory.value !== undefined && <PublicNodeNotice />}

@@ -57,12 +57,14 @@ export function Stake() {
 
   const validate = (): string | undefined => {
     if (amount === undefined || network === undefined || overview === undefined) return undefined
+
     const hasTooLittle = account !== undefined && amount >= account.ether
     return (
       checkDeposit(network, overview, amount) ??
       (hasTooLittle ? 'Your account has too little ETH for this and the network fee.' : undefined)
     )
   }
+
   const buildCalls = (owner: string) => {
     if (network === undefined || amount === undefined) return []
     return [token.value === 'bETH' ? deposit(network, amount) : depositWrapped(network, amount, owner)]

@@ -22,6 +22,7 @@ type Entitlements = { readonly requests: readonly WithdrawalRequest[]; readonly 
 function Redemption({ account, requests, redeemable }: Entitlements & { readonly account: Account }) {
   const network = store.network.value
   if (network === undefined) return null
+
   // Each open request costs a transaction, and anybody can give an account tiny ones. They wait until nothing else is due.
   const larger = requests.filter((request) => !isDust(network, request))
   const hasTokensToRedeem = account.wrapped > 0n || redeemable >= DUST
@@ -65,6 +66,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
 export function WindDown() {
   const entitlements = useChainRead(async ({ addresses }, view, overview): Promise<Entitlements | undefined> => {
     if (store.account.value === undefined) return undefined
+
     const { address, wrapped } = store.account.value
     const [requests, ownRedeemable, wrapperRedeemable, wrapperShares] = await Promise.all([
       getWithdrawalRequests(view, overview, address, MAX_REQUESTS),

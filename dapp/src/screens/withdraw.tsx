@@ -93,6 +93,7 @@ function OpenRequest({
 function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }) {
   const network = store.network.value
   if (network === undefined) return null
+
   const paid = requests.filter(({ claimable }) => claimable > 0n)
   const selected = dropDust(network, paid)
   const ids = selected.map(({ id }) => id)
@@ -135,18 +136,22 @@ function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
   const overview = store.overview.value
   const account = store.account.value
   const amount = parseAmount(text.value)
+
   const getMax = async () => {
     maxAmount.value = stakeValue.value
     return maxAmount.value
   }
 
   const isLoaded = network !== undefined && overview !== undefined && account !== undefined
+
   const validate = (): string | undefined => {
     if (!isLoaded || amount === undefined) return undefined
+
     const balance = stakeValue.value
     if (amount > balance + ROUNDING_TOLERANCE) return `You have only ${formatAmount(balance)} bETH.`
     return checkWithdrawal(network, overview, { amount, balance })
   }
+
   const inputError = validate()
   const isValid = isLoaded && !!amount && inputError === undefined
   const calls = isValid ? withdraw(network, overview, account, amount === maxAmount.value ? 'all' : amount) : []

@@ -83,6 +83,7 @@ export function createBlockMethods({ chain }: ApiContext): Methods {
       const block = resolveBlock(chain, blockId)
       // Real nodes leave finalized payloads to the execution client.
       if (block.slot <= chain.finalized.slot) throw new ApiError(404, `The payload of block ${block.rootHex} is pruned`)
+
       const payload = chain.payloads.of(block)
       if (payload === undefined)
         throw new ApiError(404, `Block ${block.rootHex} has no payload of its own, or it did not come`)

@@ -19,6 +19,7 @@ export function createDebugMethods({ chain }: ApiContext): Partial<ApplicationMe
       const { state, meta } = resolveState(chain, stateId)
       const versioned = { ...meta, version: getForkAt(chain, state.slot) }
       if (context?.returnBytes !== true) return { data: state.toValue(), meta: versioned }
+
       const data = serialized.get(state) ?? state.serialize()
       serialized.set(state, data)
       return { data, meta: versioned }

@@ -47,6 +47,7 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
     if (epoch === current) indices = state.epochCtx.getBeaconProposers()
     else if (epoch === current + 1) indices = state.epochCtx.getBeaconProposersNextEpoch()
     if (indices === null) throw new ApiError(400, `Proposers of epoch ${epoch} are not known in epoch ${current}`)
+
     const start = computeStartSlotAtEpoch(epoch)
     const data = indices.map((validatorIndex, i) => ({
       slot: start + i,
@@ -65,6 +66,7 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
       const current = computeEpochAtSlot(state.slot)
       const shuffling = epoch <= current + 1 ? state.epochCtx.getShufflingAtEpochOrNull(epoch) : null
       if (shuffling === null) throw new ApiError(400, `Committees of epoch ${epoch} are not known in epoch ${current}`)
+
       const duties = [...calculateCommitteeAssignments(shuffling, filterKnown(state, indices)).values()]
       return {
         data: duties.map((duty) => ({ ...duty, pubkey: getPubkey(state, duty.validatorIndex) })),
@@ -87,9 +89,11 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
     async getPtcDuties({ epoch, indices }) {
       const state = getCurrentState()
       const current = computeEpochAtSlot(state.slot)
+
       if (asGloasState(state) === undefined || epoch < current - 1 || epoch > current + 1) {
         throw new ApiError(400, `Payload committees of epoch ${epoch} are not known in epoch ${current}`)
       }
+
       const start = computeStartSlotAtEpoch(epoch)
       const data = Array.from({ length: SLOTS_PER_EPOCH }, (_, offset) => start + offset).flatMap((slot) => {
         const committee = state.epochCtx.getPayloadTimelinessCommittee(slot)
@@ -107,12 +111,14 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
       const { epochCtx } = state
       const current = computeSyncPeriodAtEpoch(computeEpochAtSlot(state.slot))
       const period = computeSyncPeriodAtEpoch(epoch)
+
       if (period !== current && period !== current + 1) {
         throw new ApiError(
           400,
           `The sync committee of epoch ${epoch} is not known in epoch ${computeEpochAtSlot(state.slot)}`,
         )
       }
+
       const { validatorIndexMap } =
         period === current ? epochCtx.currentSyncCommitteeIndexed : epochCtx.nextSyncCommitteeIndexed
       const data = filterKnown(state, indices).flatMap((validatorIndex) => {
@@ -126,9 +132,11 @@ export function createDutyMethods({ chain }: ApiContext): Methods {
     async getLiveness({ epoch, indices }) {
       const state = getCurrentState()
       const current = computeEpochAtSlot(state.slot)
+
       if (epoch !== current && epoch !== current - 1) {
         throw new ApiError(400, `Participation in epoch ${epoch} is not known in epoch ${current}`)
       }
+
       const participation = epoch === current ? state.currentEpochParticipation : state.previousEpochParticipation
       return { data: filterKnown(state, indices).map((index) => ({ index, isLive: participation.get(index) !== 0 })) }
     },

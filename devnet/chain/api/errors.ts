@@ -36,6 +36,7 @@ export function processAll<T>(items: readonly T[], run: (item: T) => void): void
 export function getHttpStatus(error: unknown): number {
   if (error instanceof InvalidOperationError || error instanceof InvalidBlockError) return 400
   if (error instanceof PrunedStateError) return 404
+
   const status = (error as { statusCode?: unknown }).statusCode
   return typeof status === 'number' ? status : 500
 }

@@ -11,6 +11,7 @@ export function createEventMethods({ chain }: ApiContext): ApplicationMethods<En
       const listener = (event: routes.events.BeaconEvent): void => {
         if (topics.includes(event.type)) onEvent(event)
       }
+
       chain.emitter.on('event', listener)
       signal.addEventListener('abort', () => chain.emitter.off('event', listener), { once: true })
     },

@@ -16,6 +16,7 @@ function parseSlotId(id: string | number, kind: string): number {
       `The ${kind} id is ${id}; expected head, genesis, finalized, justified, a slot or a root of 32 bytes in hex`,
     )
   }
+
   return Number(id)
 }
 
@@ -61,14 +62,18 @@ export function resolveState(
   const block = findNamedBlock(chain, id)
   if (block !== undefined)
     return { state: chain.states.advanced(block, block.slot), meta: createMeta(chain, block.slot) }
+
   if (isRoot(id)) {
     const state = chain.states.byRoot(id.toLowerCase())
     if (state === undefined) throw new ApiError(404, `There is no state with root ${id}`)
     return { state, meta: createMeta(chain, state.slot) }
   }
+
   const slot = parseSlotId(id, 'state')
+
   if (slot > Math.max(chain.clock.slot, chain.head.slot)) {
     throw new ApiError(404, `Slot ${slot} is in the future: it is slot ${chain.clock.slot} now`)
   }
+
   return { state: chain.states.at(slot), meta: createMeta(chain, slot) }
 }

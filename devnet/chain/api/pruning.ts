@@ -26,6 +26,7 @@ export class Pruning {
   assertAvailable({ params, query }: FastifyRequest): void {
     const chain = this.#chain
     this.#checkpointSlot ??= chain.finalized.slot
+
     const { block_id: blockId, state_id: stateId, epoch } = params as Record<string, string | undefined>
     const { slot, parent_root: parentRoot } = query as Record<string, string | undefined>
     const blockSlots = [

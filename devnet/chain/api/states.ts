@@ -49,10 +49,12 @@ export function createStateMethods({ chain }: ApiContext): Methods {
         : data.filter(({ status }) => matchesStatus(status, statuses))
     return { data: wanted, meta }
   }
+
   const getBalances = (stateId: routes.beacon.StateId, ids?: routes.beacon.ValidatorId[]) => {
     const { state, meta } = resolveState(chain, stateId)
     return { data: selectValidators(state, ids).map((index) => ({ index, balance: state.balances.get(index) })), meta }
   }
+
   const getVersioned = <T>(stateId: routes.beacon.StateId, view: (state: CachedBeaconStateElectra) => T) => {
     const { state, meta } = resolveState(chain, stateId)
     return { data: view(state), meta: { ...meta, version: getForkAt(chain, state.slot) } }
@@ -68,6 +70,7 @@ export function createStateMethods({ chain }: ApiContext): Methods {
       const { state, meta } = resolveState(chain, stateId)
       const builders = asGloasState(state)?.builders.getAllReadonlyValues()
       if (builders === undefined) throw new ApiError(400, `The state of slot ${state.slot} is before Gloas`)
+
       const isWanted = (wanted: readonly unknown[], ...names: readonly unknown[]): boolean =>
         wanted.length === 0 || names.some((name) => wanted.includes(name))
       const all = builders.map((builder, index) => ({
@@ -92,9 +95,11 @@ export function createStateMethods({ chain }: ApiContext): Methods {
       const { state, meta } = resolveState(chain, stateId)
       const current = computeEpochAtSlot(state.slot)
       const wanted = epoch ?? current
+
       if (wanted > current || wanted + EPOCHS_PER_HISTORICAL_VECTOR <= current) {
         throw new ApiError(400, `The state of epoch ${current} has no randao mix of epoch ${wanted}`)
       }
+
       return { data: { randao: getRandaoMix(state, wanted) }, meta }
     },
 
@@ -146,6 +151,7 @@ export function createStateMethods({ chain }: ApiContext): Methods {
       const shuffling = state.epochCtx.getShufflingAtEpochOrNull(wanted)
       if (shuffling === null)
         throw new ApiError(400, `The state of slot ${state.slot} does not know the committees of epoch ${wanted}`)
+
       const start = computeStartSlotAtEpoch(wanted)
       const data = shuffling.committees.flatMap((committees, i) =>
         committees.map((members, committeeIndex) => ({
@@ -163,9 +169,11 @@ export function createStateMethods({ chain }: ApiContext): Methods {
       const { state, meta } = resolveState(chain, stateId)
       const current = computeSyncPeriodAtEpoch(computeEpochAtSlot(state.slot))
       const period = epoch === undefined ? current : computeSyncPeriodAtEpoch(epoch)
+
       if (period !== current && period !== current + 1) {
         throw new ApiError(400, `The state of slot ${state.slot} does not know the sync committee of epoch ${epoch}`)
       }
+
       const { epochCtx } = state
       const { validatorIndices } =
         period === current ? epochCtx.currentSyncCommitteeIndexed : epochCtx.nextSyncCommitteeIndexed

@@ -81,6 +81,7 @@ export class BeaconChain {
     this.config = options.config
     this.clock = options.clock
     this.engine = options.engine
+
     const state = options.genesis
     const header = { ...state.latestBlockHeader.toValue(), stateRoot: state.hashTreeRoot() }
     const root = ssz.phase0.BeaconBlockHeader.hashTreeRoot(header)
@@ -197,10 +198,12 @@ export class BeaconChain {
   async importNow(signedBlock: electra.SignedBeaconBlock, { isLate = false } = {}): Promise<StoredBlock> {
     const block = signedBlock.message
     this.#assertExtendsHead(block)
+
     const root = this.#computeRoot(block)
     const bid = asGloas(block)?.body.signedExecutionPayloadBid.message
     const state = this.states.advanced(this.head, block.slot)
     let post: CachedBeaconStateElectra
+
     try {
       post = this.#trialStates.states.get(toRootHex(root)) ?? this.#execute(signedBlock, { verifyStateRoot: true })
       verifyBlockSignatures(state, signedBlock)
@@ -208,6 +211,7 @@ export class BeaconChain {
     } catch (error) {
       throw new InvalidBlockError(error instanceof Error ? error.message : String(error))
     }
+
     const stored: StoredBlock = {
       slot: block.slot,
       root,
@@ -237,20 +241,25 @@ export class BeaconChain {
     const { head } = this
     const { payload, executionRequests, beaconBlockRoot } = signed.message
     const state = asGloasState(this.headState)
+
     if (state === undefined || !byteArrayEquals(beaconBlockRoot, head.root)) {
       throw new InvalidBlockError(
         `The payload is of block ${toRootHex(beaconBlockRoot)}, but the head is ${head.rootHex}`,
       )
     }
+
     if (this.payloads.of(head) !== undefined) return
+
     try {
       verifyEnvelope(signed, { state, block: head, timestamp: this.clock.getTimestamp(state.slot) })
+
       const { blobKzgCommitments } = state.latestExecutionPayloadBid.toValue()
       const parentRoot = head.header.message.parentRoot
       await this.engine.newPayload({ executionPayload: payload, executionRequests, blobKzgCommitments, parentRoot })
     } catch (error) {
       throw new InvalidBlockError(error instanceof Error ? error.message : String(error))
     }
+
     this.payloads.add(signed, Date.now() < this.clock.getSlotStartMs(head.slot + PAYLOAD_DUE))
     this.emitter.emit('payload')
   }
@@ -259,6 +268,7 @@ export class BeaconChain {
   payloadStatus(slot: number): gloas.PayloadAttestationData | undefined {
     const block = this.store.bySlot(slot)
     if (block === undefined) return undefined
+
     // A payload is imported with its blobs.
     const isTimely = this.payloads.of(block)?.isTimely === true
     return { beaconBlockRoot: block.root, slot, payloadPresent: isTimely, blobDataAvailable: isTimely }
@@ -271,6 +281,7 @@ export class BeaconChain {
   #assertExtendsHead(block: electra.BeaconBlock): void {
     const { head } = this
     if (block.slot <= head.slot) throw new InvalidBlockError(`Slot ${block.slot} already has block ${head.rootHex}`)
+
     if (!byteArrayEquals(block.parentRoot, head.root)) {
       throw new InvalidBlockError(
         `The block's parent is ${toRootHex(block.parentRoot)}, but the head is ${head.rootHex}`,

@@ -46,6 +46,7 @@ export class Clock {
   withMeanLength<T>(config: { SLOT_DURATION_MS: number }, slot: number, transition: () => T): T {
     const atGenesis = config.SLOT_DURATION_MS
     config.SLOT_DURATION_MS = (this.getSlotStartMs(slot) - this.getSlotStartMs(0)) / slot
+
     try {
       return transition()
     } finally {

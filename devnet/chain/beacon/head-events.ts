@@ -29,6 +29,7 @@ export function createHeadEvents(
     { type: EventType.headV2, message: { version: state.config.getForkName(block.slot), data } },
   ]
   const { finalized } = chain
+
   if (finalized !== finalizedBefore) {
     const { epoch: finalizedEpoch } = state.finalizedCheckpoint
     const message = {
@@ -39,5 +40,6 @@ export function createHeadEvents(
     }
     events.push({ type: EventType.finalizedCheckpoint, message })
   }
+
   return events
 }

@@ -62,9 +62,11 @@ export class LocalDuties {
     return await this.#chain.serial.run(async () => {
       this.#chain.orphanLateHead()
       if (slot < this.#chain.clock.slot) return undefined
+
       const state = this.#chain.states.advanced(this.#chain.head, slot)
       const proposer = state.epochCtx.getBeaconProposer(slot)
       if (!this.#keys.has(proposer) || state.validators.getReadonly(proposer).slashed) return undefined
+
       const epoch = computeEpochAtSlot(slot)
       const randaoRoot = computeSigningRoot(ssz.Epoch, epoch, config.getDomain(slot, DOMAIN_RANDAO, slot))
       const { block, envelope } = await this.#producer.produce({
@@ -78,10 +80,12 @@ export class LocalDuties {
         config.getDomain(slot, DOMAIN_BEACON_PROPOSER, slot),
       )
       const imported = await this.#chain.importNow({ message: block, signature: this.#keys.sign(proposer, root) })
+
       if (envelope !== undefined) {
         const payloadRoot = getExecutionPayloadEnvelopeSigningRoot(config, envelope)
         await this.#chain.importPayload({ message: envelope, signature: this.#keys.sign(proposer, payloadRoot) })
       }
+
       return imported
     })
   }
@@ -90,8 +94,10 @@ export class LocalDuties {
   attestPayload(slot: number): void {
     const data = hasSeparatePayloads(this.#chain.config, slot) ? this.#chain.payloadStatus(slot) : undefined
     if (data === undefined) return
+
     const committee = this.#chain.states.at(slot).epochCtx.getPayloadTimelinessCommittee(slot)
     const root = getPayloadAttestationDataSigningRoot(this.#chain.config, data)
+
     for (const validatorIndex of new Set(committee)) {
       if (this.#keys.has(validatorIndex))
         this.#payloadAttestations.add({ validatorIndex, data, signature: this.#keys.sign(validatorIndex, root) })
@@ -111,10 +117,12 @@ export class LocalDuties {
     const state = chain.states.at(slot)
     const signingRoot = getAttestationDataSigningRoot(chain.config, slot, data)
     const committees = state.epochCtx.getCommitteeCountPerSlot(computeEpochAtSlot(slot))
+
     for (let committeeIndex = 0; committeeIndex < committees; committeeIndex++) {
       const committee = [...state.epochCtx.getBeaconCommittee(slot, committeeIndex)]
       const local = committee.filter((index) => this.#keys.has(index) && !(this.#isHalfOffline && index % 2 === 1))
       if (local.length === 0) continue
+
       const bits = BitArray.fromBoolArray(committee.map((index) => local.includes(index)))
       this.#attestations.add({ data, committeeIndex, bits, signature: this.#keys.signAggregate(local, signingRoot) })
     }
@@ -122,11 +130,13 @@ export class LocalDuties {
     const root = chain.proposerHead.root
     const syncRoot = computeSyncSigningRoot(chain, slot, root)
     const { validatorIndices } = getSyncCommittee(state, slot)
+
     for (let subcommittee = 0; subcommittee < SYNC_COMMITTEE_SUBNET_COUNT; subcommittee++) {
       const from = subcommittee * SYNC_COMMITTEE_SUBNET_SIZE
       const members = [...validatorIndices.subarray(from, from + SYNC_COMMITTEE_SUBNET_SIZE)]
       const positions = members.flatMap((index, i) => (this.#keys.has(index) ? [from + i] : []))
       if (positions.length === 0) continue
+
       const signers = members.filter((index) => this.#keys.has(index))
       this.#sync.add(slot, root, { positions, signature: this.#keys.signAggregate(signers, syncRoot) })
     }

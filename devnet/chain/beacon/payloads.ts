@@ -34,6 +34,7 @@ export class Payloads {
   base(state: CachedBeaconStateElectra, parent: StoredBlock): CachedBeaconStateElectra {
     const requests = this.getRequests(parent)
     if (asGloasState(state) === undefined || requests === undefined) return state
+
     const applied = new BeaconStateView(state).withParentPayloadApplied(requests) as unknown as BeaconStateView
     return applied.cachedState as CachedBeaconStateElectra
   }
@@ -134,9 +135,11 @@ export function verifyEnvelope(
       toHex(state.payloadExpectedWithdrawals.hashTreeRoot()),
     ],
   }
+
   for (const [field, [got, expected]] of Object.entries(pairs)) {
     if (got !== expected) throw new Error(`The payload has ${field} ${String(got)}, expected ${String(expected)}`)
   }
+
   const { config, epochCtx } = state
   const { proposerIndex } = block.header.message
   const set = getExecutionPayloadEnvelopeSignatureSet(

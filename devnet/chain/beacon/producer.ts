@@ -62,10 +62,12 @@ export class BlockProducer {
   async prepare(): Promise<void> {
     const parent = this.#chain.proposerHead
     const slot = this.#chain.head.slot + 1
+
     if (slot < this.#chain.clock.slot) {
       await this.#chain.engine.forkchoiceUpdated(this.#chain.forkchoiceState())
       return
     }
+
     const state = this.#chain.states.advanced(parent, slot)
     await this.#startPayload(state, {
       slot,
@@ -82,6 +84,7 @@ export class BlockProducer {
     const parent = this.#chain.proposerHead
     const slot = this.#chain.head.slot + 1
     if (slot !== this.#chain.clock.slot + 1) return
+
     const state = this.#chain.states.advanced(parent, slot)
     const feeRecipient = this.#feeRecipients.of(state.epochCtx.getBeaconProposer(slot))
     const { payload, requests, commitments } = await this.#getPayload(state, { slot, parent, feeRecipient })
@@ -101,6 +104,7 @@ export class BlockProducer {
     const feeRecipient = request.feeRecipient ?? this.#feeRecipients.of(proposerIndex)
 
     if (this.#produced.slot !== slot) this.#produced = { slot, blocks: new Map() }
+
     const { head } = this.#chain.forkchoiceState()
     const key = [parent.rootHex, ...[head, randaoReveal, graffiti, feeRecipient].map((bytes) => toHex(bytes))].join()
     const cached = this.#produced.blocks.get(key)
@@ -155,6 +159,7 @@ export class BlockProducer {
   async #startPayload(state: CachedBeaconStateElectra, request: PayloadRequest): Promise<string> {
     const key = this.#getCacheKey(request)
     if (this.#started?.key === key) return this.#started.id
+
     const id = await this.#chain.engine.forkchoiceUpdated(
       this.#chain.forkchoiceState(),
       createPayloadAttributes(this.#chain, state, request),
@@ -167,6 +172,7 @@ export class BlockProducer {
   async #getPayload(state: CachedBeaconStateElectra, request: PayloadRequest): Promise<BuiltPayload> {
     const key = this.#getCacheKey(request)
     if (this.#finished?.key === key) return this.#finished.payload
+
     const payload = await this.#chain.engine.getPayload(await this.#startPayload(state, request))
     this.#finished = { key, payload }
     return payload

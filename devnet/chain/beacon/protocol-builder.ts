@@ -41,12 +41,14 @@ export class ProtocolBuilder {
   ): gloas.BeaconBlock {
     const own = asGloas(produced.block)
     if (own === undefined) throw new Error(`Slot ${produced.block.slot} is before Gloas`)
+
     // Copy by serializing: a spread would keep the roots that SSZ has cached in the objects.
     const block = ssz.gloas.BeaconBlock.deserialize(ssz.gloas.BeaconBlock.serialize(own))
     const bid = block.body.signedExecutionPayloadBid
     Object.assign(bid.message, terms, { value: BUILDER_PRICE_GWEI })
     bid.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(this.#chain.config, bid.message)).toBytes()
     this.#chain.trial(block as unknown as ProducedBlock['block'])
+
     const envelope = { ...createEnvelope(block, produced.payload), builderIndex: terms.builderIndex }
     this.#offered.set(toRootHex(ssz.gloas.BeaconBlock.hashTreeRoot(block)), envelope)
     return block
@@ -56,6 +58,7 @@ export class ProtocolBuilder {
     const message = this.#offered.get(rootHex)
     this.#offered.clear()
     if (message === undefined) return
+
     const signature = BUILDER_KEY.sign(getExecutionPayloadEnvelopeSigningRoot(this.#chain.config, message)).toBytes()
     // A payload that comes after the next block is lost, as on a real chain.
     this.#chain.serial.run(() => this.#chain.importPayload({ message, signature })).catch(() => undefined)

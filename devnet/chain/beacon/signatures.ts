@@ -46,6 +46,7 @@ export function verifyBlockSignatures(state: CachedBeaconStateElectra, signedBlo
   )
   const blst = sets.map((set) => toBlst(state, set))
   if (verifyMultipleAggregateSignatures(blst)) return
+
   const bad = blst.findIndex(({ msg, pk, sig }) => !verify(msg, pk, sig))
   throw new Error(
     `Signature ${bad + 1} of ${blst.length} in the block is not valid; signing root ${toHex(blst[bad]?.msg ?? new Uint8Array())}`,

@@ -41,24 +41,30 @@ export async function runSlots(options: {
   readonly signal: AbortSignal
 }): Promise<void> {
   const { chain, duties, producer, log, signal } = options
+
   const logError = (message: string, slot: number) => (error: unknown) => {
     if (!signal.aborted) log.error(message, { slot, reason: error instanceof Error ? error.message : String(error) })
   }
+
   let attested = 0
+
   const attest = (slot: number): void => {
     if (attested >= slot) return
     attested = slot
+
     try {
       duties.attest(slot)
     } catch (error) {
       logError('The local validators could not attest', slot)(error)
     }
   }
+
   const prepare = (): void => {
     chain.serial
       .run(() => producer.prepare())
       .catch(logError('The next block could not be prepared', chain.head.slot + 1))
   }
+
   chain.emitter.on('head', (block: StoredBlock) => {
     options.attestations.dropReshuffled(block.slot)
     attest(block.slot)
@@ -70,6 +76,7 @@ export async function runSlots(options: {
     options.attestations.prune(slot)
     options.sync.prune(slot)
     options.payloadAttestations.prune(slot)
+
     const started = Date.now()
     const block = await duties.propose(slot).catch(logError('The local block was not accepted', slot))
     const took = Date.now() - started
@@ -88,6 +95,7 @@ export async function runSlots(options: {
   }
 
   await chain.serial.run(() => producer.prepare()).catch(logError('The next block could not be prepared', 1))
+
   try {
     for (let slot = 1; ; slot = Math.max(slot + 1, chain.clock.slot)) {
       await chain.clock.until(slot, 0, signal)

@@ -39,15 +39,19 @@ export class States {
    */
   advanced(block: StoredBlock, slot: number): CachedBeaconStateElectra {
     if (slot <= block.slot) return this.after(block)
+
     const key = `${block.rootHex}:${slot}`
     const cached = this.#advanced.get(key)
     if (cached !== undefined) return cached
+
     const state = processSlots(this.#findNearest(block, slot), slot) as CachedBeaconStateElectra
     this.#advanced.set(key, state)
+
     for (const oldest of this.#advanced.keys()) {
       if (this.#advanced.size <= ADVANCED_STATES) break
       this.#advanced.delete(oldest)
     }
+
     return state
   }
 
@@ -71,6 +75,7 @@ export class States {
       const state = this.#advanced.get(`${block.rootHex}:${earlier}`)
       if (state !== undefined) return state
     }
+
     return this.after(block)
   }
 }

@@ -99,13 +99,16 @@ export class Store {
     const oldest = Math.min(finalizedSlot, this.head.slot - STATE_SLOTS)
     const oldestOfEpoch = oldest - STATE_EPOCHS * SLOTS_PER_EPOCH
     let previous: { readonly rootHex: string; readonly slot: number; readonly isFirst: boolean } | undefined
+
     // The map is in insertion order, which is slot order.
     for (const rootHex of this.#states.keys()) {
       const slot = this.#byRoot.get(rootHex)?.slot ?? 0
+
       if (this.#orphans.has(rootHex)) {
         if (slot < oldest) this.#states.delete(rootHex)
         continue
       }
+
       const isFirst = previous === undefined || computeEpochAtSlot(previous.slot) !== computeEpochAtSlot(slot)
       // `previous` is not the first state of its epoch, and not the last either, since this one is of the same epoch.
       const isBetween = previous !== undefined && !previous.isFirst && !isFirst

@@ -60,6 +60,7 @@ export async function startExecutionClient(options: {
 }): Promise<ExecutionClient> {
   const { dataDir, host } = options
   await mkdir(dataDir, { recursive: true })
+
   const genesisFile = join(dataDir, 'genesis.json')
   await writeFile(genesisFile, JSON.stringify(createExecutionGenesis(options.genesisTime)))
 
@@ -97,6 +98,7 @@ export async function startExecutionClient(options: {
     },
   )
   closeSync(log)
+
   const ended = waitForExit(child)
   let running = true
   void ended.then(() => {
@@ -107,21 +109,26 @@ export async function startExecutionClient(options: {
     if (running) child.kill('SIGKILL')
     await ended
   }
+
   const executionUrl = `http://${host}:${options.rpcPort}`
   const engineUrl = `http://${ENGINE_HOST}:${options.enginePort}`
   const deadline = Date.now() + START_TIMEOUT_MS
+
   while (
     !(await isResponding(executionUrl, 'eth_chainId')) ||
     !(await isResponding(engineUrl, 'engine_exchangeCapabilities'))
   ) {
     if (!running)
       throw new Error(`The execution client ${await ended} before it was ready; its output is in ${logFile}`)
+
     if (Date.now() > deadline) {
       await stop()
       throw new Error(`The execution client did not answer within ${START_TIMEOUT_MS} ms; its output is in ${logFile}`)
     }
+
     await Promise.race([sleep(POLL_MS), ended])
   }
+
   // Triggers flush-compile-cache.mjs. A send error is ignored: if the client has just exited, `ended` reports it.
   child.send('ready', () => {})
   return { executionUrl, engineUrl, pid: child.pid ?? 0, ended, stop }

@@ -23,10 +23,12 @@ const ZERO_HASHES_SLOT = 33
 function depositContractStorage(): Record<string, string> {
   const storage: Record<string, string> = {}
   let hash = Buffer.alloc(32)
+
   for (let height = 1; height < DEPOSIT_TREE_DEPTH; height++) {
     hash = createHash('sha256').update(hash).update(hash).digest()
     storage[word(ZERO_HASHES_SLOT + height)] = `0x${hash.toString('hex')}`
   }
+
   return storage
 }
 
@@ -56,6 +58,7 @@ export function createExecutionGenesis(timestamp: number): Record<string, unknow
     },
   }
   for (const { address, code } of Object.values(predeployed)) alloc[address] = { balance: '0x0', nonce: '0x1', code }
+
   const fromGenesis = [
     'homestead',
     'eip150',

@@ -19,6 +19,7 @@ export type JsonRpc = (method: string, params: readonly unknown[]) => Promise<un
  */
 export function jsonRpc(url: string, timeoutMs?: number): JsonRpc {
   let id = 0
+
   return async (method, params) => {
     const response = await fetch(url, {
       method: 'POST',
@@ -30,10 +31,12 @@ export function jsonRpc(url: string, timeoutMs?: number): JsonRpc {
       result?: unknown
       error?: { code: number; message: string; data?: unknown }
     }
+
     if (body.error !== undefined) {
       const detail = body.error.data === undefined ? '' : ` (${JSON.stringify(body.error.data)})`
       throw new JsonRpcError({ method, code: body.error.code, reason: `${body.error.message}${detail}` })
     }
+
     return body.result
   }
 }

@@ -4,6 +4,7 @@
 import { Server } from 'node:http'
 
 const { listen } = Server.prototype
+
 Server.prototype.listen = function listenWithoutTimeouts(...args) {
   // 0 means for ever. All clients are on this machine.
   this.keepAliveTimeout = 0

@@ -24,5 +24,6 @@ Common.prototype.updateParams = function updateParams(params) {
     this._params[eip] = structuredClone({ ...known, ...values })
     versions.set(this._params, (versions.get(this._params) ?? 0) + 1)
   }
+
   if (cachedVersions.get(this._paramsCache) !== (versions.get(this._params) ?? 0)) this._buildParamsCache()
 }

@@ -33,6 +33,7 @@ export function payloadFromJson(json: PayloadJson): electra.ExecutionPayload {
     if (value === undefined) throw new Error(`The execution payload has no field ${key}`)
     return value
   }
+
   const bytes = (key: string): Uint8Array => fromHex(text(key))
   const number = (key: string): number => Number(text(key))
   return {
@@ -90,6 +91,7 @@ const { DepositRequests, WithdrawalRequests, ConsolidationRequests } = ssz.elect
 /** EIP-7685 request list (type byte, then SSZ) → consensus type. */
 export function requestsFromJson(requests: readonly string[]): electra.ExecutionRequests {
   const result: electra.ExecutionRequests = { deposits: [], withdrawals: [], consolidations: [] }
+
   for (const request of requests) {
     const bytes = fromHex(request)
     const data = bytes.subarray(1)
@@ -98,6 +100,7 @@ export function requestsFromJson(requests: readonly string[]): electra.Execution
     else if (bytes[0] === 2) result.consolidations = ConsolidationRequests.deserialize(data)
     else throw new Error(`Unknown execution request type ${bytes[0]}; expected 0, 1 or 2 (EIP-7685)`)
   }
+
   return result
 }
 

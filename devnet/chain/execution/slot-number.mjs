@@ -11,6 +11,7 @@ let schedule
 /** Returns the slot of a time in seconds. Undefined while the chain does not have the opcode. */
 export function slotNumberAt(timestamp) {
   schedule ??= existsSync(SLOTNUM_FILE) ? JSON.parse(readFileSync(SLOTNUM_FILE, 'utf8')) : undefined
+
   const slot = schedule && getSlotAt(schedule.times, Number(timestamp) * 1000)
   return schedule === undefined || slot < schedule.from ? undefined : slot
 }

@@ -17,15 +17,20 @@ const HASH = /^([0-9a-f]{14}|63)?[0-9a-f]{64}$/
 const caches = new WeakMap()
 
 const originalGet = LevelDB.prototype.get
+
 LevelDB.prototype.get = async function get(key, options) {
   if (typeof key !== 'string' || !HASH.test(key)) return originalGet.call(this, key, options)
+
   let values = caches.get(this._leveldb)
+
   if (values === undefined) {
     values = new Map()
     caches.set(this._leveldb, values)
   }
+
   const cached = values.get(key)
   if (cached !== undefined) return cached
+
   const value = await originalGet.call(this, key, options)
   if (value === undefined) return undefined
   values.set(key, value)
@@ -35,11 +40,14 @@ LevelDB.prototype.get = async function get(key, options) {
 
 const jumpDestinationsByCode = new WeakMap()
 const originalGetJumpDestinations = Interpreter.prototype._getValidJumpDestinations
+
 Interpreter.prototype._getValidJumpDestinations = function _getValidJumpDestinations(code) {
   let destinations = jumpDestinationsByCode.get(code)
+
   if (destinations === undefined) {
     destinations = originalGetJumpDestinations.call(this, code)
     jumpDestinationsByCode.set(code, destinations)
   }
+
   return destinations
 }

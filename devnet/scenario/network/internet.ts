@@ -22,10 +22,12 @@ for (const from of homes) {
     if (to === undefined) return
     traffic.packets += 1
     traffic.bytes += packet.length
+
     if (Math.random() < LINK.loss) {
       traffic.lost += 1
       return
     }
+
     completePacket(packet)
     setTimeout(
       () => socket.send(packet, VXLAN_PORT, getCableHost(to, HOME_END)),
@@ -34,6 +36,7 @@ for (const from of homes) {
   })
   socket.bind(VXLAN_PORT, getCableHost(from, HOST_END))
 }
+
 const report = (): void => console.log(JSON.stringify(traffic))
 report()
 setInterval(report, REPORT_MS)

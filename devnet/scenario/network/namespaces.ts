@@ -32,6 +32,7 @@ export function runShell(commands: string): void {
  */
 export function moveIntoNamespaces(needs = ''): string | undefined {
   if (process.env[MOVED] === String(process.pid)) return undefined
+
   const env = { ...process.env, PATH, [MOVED]: String(process.pid) }
   const { status, stderr } = spawnSync('env', [...UNSHARE, 'sh', '-ec', `${PROBE}\n${needs}`], {
     env,

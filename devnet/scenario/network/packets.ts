@@ -36,13 +36,16 @@ function sumWords(packet: Buffer, from: number, to: number): number {
  */
 export function completePacket(packet: Buffer): void {
   packet.writeUInt8(packet.readUInt8(SOURCE_MAC + 5) ^ 1, SOURCE_MAC + 5)
+
   const protocol = packet.readUInt8(PROTOCOL)
   const offset = CHECKSUM_AT.get(protocol)
   if (offset === undefined || (packet.readUInt16BE(FRAGMENT) & IS_FRAGMENT) !== 0) return
+
   const start = IP + 4 * (packet.readUInt8(IP) & 0xf)
   const end = IP + packet.readUInt16BE(TOTAL_LENGTH)
   if (start + offset + 2 > packet.length) return
   packet.writeUInt16BE(0, start + offset)
+
   const sum = sumWords(packet, SOURCE, OPTIONS) + protocol + (end - start) + sumWords(packet, start, end)
   packet.writeUInt16BE(0xffff - (sum % 0xffff), start + offset)
 }

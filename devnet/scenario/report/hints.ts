@@ -13,6 +13,7 @@ export type RunningContext = Pick<Deployed, 'network' | 'stakers' | 'operators' 
 export function formatHints({ network, stakers, operators, testKeyFile }: RunningContext): readonly string[] {
   const [staker] = stakers
   if (staker === undefined) throw new Error('expected a staker, found none')
+
   const operator = getWatchedOperator(operators)
   const root = dirname(operator.dataDir)
   // On an external chain the test key has no ETH, so one of the scenario's stakers pays.

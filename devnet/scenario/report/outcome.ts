@@ -41,6 +41,7 @@ export async function readOutcome(context: Finished, signal: AbortSignal) {
   const dkg = mergeSorted(statuses, ({ dkgMs }) => dkgMs)
   const consensus = mergeSorted(statuses, ({ consensusMs }) => consensusMs)
   memory.sample()
+
   const stakerBalances = await Promise.all(
     context.stakers.map(({ address }) => contracts.stakingPool.balanceOf(address, { blockTag: block })),
   )
@@ -106,6 +107,7 @@ export async function readOutcome(context: Finished, signal: AbortSignal) {
 async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain, slotSeconds, screen }: Finished) {
   const head = (await beacon.header('head'))?.slot ?? 0
   await duties.catchUp(head)
+
   const getSlotStartMs = (slot: number): number => (Number(chain.genesisTime) + slot * slotSeconds) * 1000
   const all = duties.counts(head)
   const keptUp = duties.counts(head, (slot) => wasMachineBusy(machine, getSlotStartMs, slot), { excludeIncluded: true })

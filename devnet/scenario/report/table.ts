@@ -45,6 +45,7 @@ export function formatOutcomeTable(outcome: Outcome): string {
   if (excused.attestations + excused.proposals + excused.syncMessages > 0) rows.push(notJudged)
   rows.push(['median times', `DKG ${outcome.dkgMs} ms, QBFT ${consensusMs.p50.toFixed(1)} ms`])
   if (traffic !== undefined) rows.push(['network', formatTraffic(traffic)])
+
   // The rest is about the full story.
   if (rotated.length > 0) {
     rows.push(
@@ -62,6 +63,7 @@ export function formatOutcomeTable(outcome: Outcome): string {
       ['peak memory', peaks.join(', ')],
     )
   }
+
   const width = Math.max(...rows.map(([label]) => label.length))
   return rows.map(([label, value]) => `  ${label.padEnd(width)}  ${value}`).join('\n')
 }

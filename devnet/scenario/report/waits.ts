@@ -16,6 +16,7 @@ export function formatTimeUntil({ heads, slotsPerEpoch }: Chain, epoch: number):
 /** Returns "the draw becomes final in 6 slots" for something that happened in `epoch`, or undefined once it is final. */
 export function describeFinality(chain: Chain, subject: string, epoch: number): string | undefined {
   if ((chain.heads.latest?.finalizedEpoch ?? 0) > epoch) return undefined
+
   const time = formatTimeUntil(chain, epoch + FINALITY_EPOCHS)
   return time === undefined ? `${subject} waits for finality, which is late` : `${subject} becomes final ${time}`
 }

@@ -13,10 +13,12 @@ const GRACE_EPOCHS = 2
 function describeWait(context: Funded & ValidatorDeposits, validator: ValidatorRecord | undefined): string {
   if (validator === undefined)
     return describeFinality(context, 'the deposit', context.depositEpoch) ?? 'the deposit waits in the entry queue'
+
   const { index, eligibilityEpoch, activationEpoch } = validator
   if (eligibilityEpoch === Infinity) return `validator ${index} becomes eligible at the end of this epoch`
   if (activationEpoch < Infinity)
     return `validator ${index} is active ${formatTimeUntil(context, activationEpoch) ?? 'now'}`
+
   const wait = describeFinality(context, `the eligibility of validator ${index}`, eligibilityEpoch - 1)
   return wait ?? `validator ${index} waits for its activation epoch`
 }
@@ -37,6 +39,7 @@ export const activationStage: Stage<Funded & ValidatorDeposits, Activation> = {
       const active = found.filter(({ status }) => status === 'active_ongoing')
       for (const { index } of active) context.duties.watch(index, epoch + GRACE_EPOCHS)
       if (active.length === keys.length) return { validators: active, activeEpoch: epoch }
+
       const pending = found.find((validator) => !active.includes(validator))
       screen.status(describeWait(context, pending))
       return undefined

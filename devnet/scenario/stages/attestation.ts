@@ -9,6 +9,7 @@ import { until } from '../wait.ts'
 export function describeAttestation(context: WithPools, pool: PoolInfo, fromSlot: number): string | undefined {
   const slot = context.duties.findAttestation(pool.validatorIndex, fromSlot)
   if (slot === undefined) return undefined
+
   const signers = context.operators.filter((operator) => hasSignedAttestation(operator, pool.poolId, slot))
   if (signers.length === 0) return undefined
   return `slot ${slot}, signed by operators ${signers.map(({ producerId }) => producerId).join(', ')}`

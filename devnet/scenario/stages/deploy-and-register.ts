@@ -18,6 +18,7 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
     const { chain, clients, deployer, provider, screen, slotSeconds } = context
     await until(async () => ((await provider.getBlockNumber()) > 0 ? true : undefined), signal)
     screen.status('deploying')
+
     const { addresses, contracts: deployed } = await deployNetwork({
       signer: deployer,
       chain,
@@ -39,9 +40,11 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       pageClosed.abort()
       page.close()
     })
+
     const network = { executionUrl: clients.rpcUrl, beaconUrl: clients.beaconUrl, registry, pageUrl: page.url }
     const details = [...formatAddressLines(network)]
     if (context.testKeyFile !== undefined) details.push(formatNetworkExportLine(network, context.testKeyFile))
+
     const balanceProofs = new BalanceProofWatch({
       beacon: context.beacon,
       provider,
@@ -57,6 +60,7 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
       onProgress: (done) => screen.status(`operators registered: ${done} of ${context.operators.length}`),
     })
     context.operators.sort((a, b) => a.producerId - b.producerId)
+
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
     const summary = `${deployed.length} contracts (${gas} gas), ${context.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
     return { added: { network, contracts, balanceProofs }, summary, details }

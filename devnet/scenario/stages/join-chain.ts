@@ -17,6 +17,7 @@ export const joinChainStage = (external: Connected & { readonly account: Wallet 
   async run(context) {
     const { account: payer, provider, chain } = external
     context.atEnd(() => provider.destroy())
+
     const phrase = HDNodeWallet.createRandom().mnemonic?.phrase ?? ''
     const { stakers, operators } = await createAccounts(context, phrase)
     const perOwner =
@@ -35,11 +36,13 @@ export const joinChainStage = (external: Connected & { readonly account: Wallet 
       `${payer.address} pays up to ${formatEther(total)} ETH; the keys of all accounts are in ${context.dataDir}`,
     )
     context.screen.status('funding stakers and owners')
+
     const firstNonce = await payer.getNonce('pending')
     const sent = await Promise.all(
       transfers.map((transfer, index) => payer.sendTransaction({ ...transfer, nonce: firstNonce + index })),
     )
     await Promise.all(sent.map(({ hash }) => waitForReceipt(provider, hash)))
+
     const { chainId } = await provider.getNetwork()
     context.processes.settings.OPENPOOLS_TEST_CHAIN = String(chainId)
     return {

@@ -82,6 +82,7 @@ function chooseVictim(context: Context, signal: AbortSignal): Promise<Operator> 
   return until(async () => {
     if (!context.profile.killsBlockLeader || getHeadSlot(context) > lastSlotToWait) return listCandidates(context)[0]
     context.screen.status('waiting for a block of one of the pools, whose leader will be killed')
+
     // Duties count only from some epochs after the activation, and this block must count.
     const isCounting = context.duties.counts(getHeadSlot(context)).attestations.due > 0
     return isCounting ? findNextBlockLeader(context) : undefined
@@ -100,6 +101,7 @@ export const outageStage: Stage<Context, DutyResults> = {
     const victim = await chooseVictim(context, signal)
     const pool = context.pools.find(({ members }) => victim.producerIds.some((id) => members.includes(id)))
     if (pool === undefined) throw new Error(`expected ${victim.name} to have a seat`)
+
     const before = await fetchRoundChanges(context)
     const killedAt = getHeadSlot(context)
     victim.process?.signal('SIGKILL')
@@ -108,8 +110,10 @@ export const outageStage: Stage<Context, DutyResults> = {
     let changes = 0
     const attestation = await until(async () => {
       changes = Math.max(changes, countRoundChangesSince(before, await fetchRoundChanges(context)))
+
       const included = describeAttestation(context, pool, killedAt + SLOTS_TO_KILL)
       screen.status(`${victim.name} is down; attestation: ${included ?? 'waiting for the next one'}`)
+
       const epochs = (getHeadSlot(context) - killedAt) / slotsPerEpoch
       const awaitsRoundChange = profile.requiresRoundChange && changes === 0 && epochs < WAIT_FOR_ROUND_CHANGE_EPOCHS
       return epochs >= DEAD_EPOCHS && !awaitsRoundChange ? included : undefined

@@ -19,9 +19,11 @@ export const queueProofStage: Stage<Funded, object> = {
   async run({ stakers, network, processes, provider, contracts, screen }, signal) {
     const staker = stakers.at(-1)
     if (staker === undefined) throw new Error('expected a staker')
+
     const firstBlock = (await provider.getBlockNumber()) + BLOCKS_TO_QUEUE
     await until(async () => ((await provider.getBlockNumber()) + 1 >= firstBlock ? true : undefined), signal)
     screen.status(`${staker.name} proves the deposits of the pools`)
+
     const { accounting } = contracts
     // The command sends nothing if an operator has just proven the balances. That proof can be from before `firstBlock`,
     // and then the command has to run again.
@@ -33,6 +35,7 @@ export const queueProofStage: Stage<Funded, object> = {
         ...getNetworkFlags(network),
         ...getStakerFlags(staker),
       ])
+
       const proofs = await accounting.queryFilter(accounting.filters.BalanceProofCompleted(), 0)
       return proofs.findLast(({ blockNumber }) => blockNumber >= firstBlock)
     }, signal)

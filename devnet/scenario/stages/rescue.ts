@@ -13,13 +13,17 @@ export const rescueStage: Stage<WithPools, Rescue> = {
     const { operators, network, processes, contracts, stakers, screen, beacon, slotsPerEpoch, duties, pools } = context
     const epoch = Math.floor(((await beacon.header('head'))?.slot ?? 0) / slotsPerEpoch)
     for (const { validatorIndex } of pools) duties.unwatch(validatorIndex, epoch)
+
     for (const operator of operators) {
       operator.state = 'stopped'
       operator.process?.signal('SIGTERM')
     }
+
     await Promise.all(operators.map(({ process }) => process?.ended))
+
     const staker = stakers[2]
     if (staker === undefined) throw new Error('expected a third staker')
+
     const free = await contracts.stakingPool.freeEther()
     const balance = await contracts.stakingPool.balanceOf(staker.address)
     const wanted = (free > 0n ? free : 0n) + BEYOND_FREE
@@ -27,6 +31,7 @@ export const rescueStage: Stage<WithPools, Rescue> = {
     screen.status(
       `${staker.name} proves balances, triggers validator withdrawals and claims ${Number(formatEther(amount)).toFixed(2)} ETH`,
     )
+
     const output = await processes.run('cli/main.ts', [
       'rescue',
       formatEther(amount),

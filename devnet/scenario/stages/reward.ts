@@ -9,11 +9,13 @@ export const rewardStage: Stage<WithPools, object> = {
   timeoutSeconds: 200,
   async run(context, signal) {
     const { provider, screen, slotSeconds } = context
+
     const readReward = async () => {
       const { profit, growth } = await checkAccounting(context, (await provider.getBlockNumber()) - 1)
       screen.status(profit > 0n ? 'the reward reaches the price gradually' : 'waiting for the next balance proof')
       return profit > 0n && growth > 0 ? profit : undefined
     }
+
     const reward = await until(readReward, signal, slotSeconds * 1000)
     return { added: {}, summary: `${formatEth(reward)}, by Merkle proof` }
   },

@@ -22,6 +22,7 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     const { screen, dataDir, slotSeconds, memory, exits, atEnd } = context
     const accounts = await createAccounts(context, MNEMONIC)
     screen.status('execution client and beacon chain')
+
     const chainDir = join(dataDir, 'chain')
     const logFile = join(chainDir, 'beacon.log')
     const host = context.site.chainHost
@@ -44,8 +45,10 @@ export const startChainStage: Stage<Setup, Ethereum> = {
     if (running.mnemonic !== MNEMONIC) throw new Error('the chain has prefunded the accounts of another mnemonic')
     memory.watch('beacon', running.pid)
     memory.watch('execution', running.executionPid)
+
     const connected = await connectChain({ rpcUrl: running.executionUrl, beaconUrl: running.beaconUrl })
     atEnd(() => connected.provider.destroy())
+
     const watchers = await startWatchers(context, connected, accounts.operators)
     return {
       added: {

@@ -11,6 +11,7 @@ async function describeRotation(context: WithPools): Promise<string> {
   const { next, termStart, latestDrawEpoch } = await context.contracts.clusters.cluster(context.pools[0]?.poolId ?? 0)
   if (next.length > 0)
     return describeFinality(context, 'the draw', Number(latestDrawEpoch)) ?? 'the members reshare the key'
+
   const time = formatTimeUntil(context, Number(termStart + context.profile.parameters.term))
   return time === undefined ? 'the next cluster is drawn as soon as its seed is final' : `the term ends ${time}`
 }
@@ -38,10 +39,12 @@ export const termStage: Stage<WithPools & Departure, Rotations> = {
     const takenOver = await until(async () => {
       const [first] = await listRotated()
       const paid = (await payments()).length
+
       if (first === undefined) {
         screen.status(await describeRotation(context))
         return undefined
       }
+
       const head = (await context.beacon.header('head'))?.slot ?? 0
       const epoch = Math.floor(head / slotsPerEpoch)
       const since = context.duties.attestationsSince({ validator: first.validatorIndex, epoch: first.takeover, head })
@@ -54,6 +57,7 @@ export const termStage: Stage<WithPools & Departure, Rotations> = {
     }, signal)
 
     const rotated = await listRotated()
+
     for (const { poolId, publicKey, members } of rotated) {
       const currentKey = await contracts.pools.publicKey(poolId)
       if (publicKey !== currentKey)
@@ -61,6 +65,7 @@ export const termStage: Stage<WithPools & Departure, Rotations> = {
       if (leaver.producerIds.some((id) => members.includes(id)))
         throw new Error(`expected pool ${poolId} to have a cluster without ${leaver.name}`)
     }
+
     const pools = await Promise.all(
       context.pools.map(async (pool) => ({ ...pool, members: (await clusters.getMembers(pool.poolId)).map(Number) })),
     )

@@ -44,6 +44,7 @@ export class BalanceProofWatch {
 
   constructor(sources: Sources) {
     this.#sources = sources
+
     const { provider, contracts } = sources
     const { accounting, pools } = contracts
     this.#snapshots = createEventReader(provider, (from) =>
@@ -56,13 +57,16 @@ export class BalanceProofWatch {
   /** Reads the states before new snapshots. */
   async catchUp(head: Header): Promise<void> {
     const { beacon, genesisTime, slotSeconds } = this.#sources
+
     for (const { args, blockNumber, index } of await this.#snapshots()) {
       const id = Number(args.snapshotId)
       const slot = (Number(args.timestamp) - genesisTime) / slotSeconds
       if (this.#references.has(id) || slot > head.slot || slot < head.slot - MAX_STATE_AGE_SLOTS) continue
+
       const block = await beacon.header(String(slot))
       const parent = block && (await beacon.header(block.parentRoot))
       if (parent === undefined) continue
+
       const isJustBefore = (event: Logged<unknown>): boolean => event.blockNumber === blockNumber && event.index < index
       const isBefore = (event: Logged<unknown>): boolean => event.blockNumber < blockNumber || isJustBefore(event)
       const [deposits, reports] = await Promise.all([this.#deposits(), this.#reports()])
@@ -98,9 +102,11 @@ export class BalanceProofWatch {
   async check(): Promise<readonly CheckedProof[]> {
     const { accounting } = this.#sources.contracts
     const checked: CheckedProof[] = []
+
     for (const { args } of await accounting.queryFilter(accounting.filters.BalanceProofCompleted(), 0)) {
       const reference = this.#references.get(Number(args.snapshotId))
       if (reference === undefined) continue
+
       const { balance } = await accounting.getSnapshot(args.snapshotId)
       const { validators, queued, justSent } = reference
       const proof = {
@@ -115,6 +121,7 @@ export class BalanceProofWatch {
         )
       checked.push(proof)
     }
+
     return checked
   }
 }

@@ -67,6 +67,7 @@ export class BeaconApi {
       | { root: string; header: { message: Record<string, string> } }
       | undefined
     if (data === undefined) return undefined
+
     const { slot, proposer_index, parent_root, state_root } = data.header.message
     return {
       root: data.root,
@@ -86,6 +87,7 @@ export class BeaconApi {
 
   async validators(stateId: string, keys: readonly string[]): Promise<readonly ValidatorRecord[]> {
     if (keys.length === 0) return []
+
     const data = (await this.#get(
       `/eth/v1/beacon/states/${stateId}/validators?id=${keys.join(',')}`,
     )) as readonly Json[]
@@ -119,6 +121,7 @@ export class BeaconApi {
       | { message: { slot: string; proposer_index: string; body: Json } }
       | undefined
     if (data === undefined) return undefined
+
     const { body, slot, proposer_index } = data.message
     const bid = body.signed_execution_payload_bid as { readonly message: Json } | undefined
     const payload = bid?.message ?? (body.execution_payload as Json)

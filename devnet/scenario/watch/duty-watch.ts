@@ -78,9 +78,11 @@ export class DutyWatch {
 
   async #readUntil(headSlot: number): Promise<void> {
     const epoch = Math.floor(headSlot / this.#slotsPerEpoch)
+
     for (const dutyEpoch of [epoch, epoch + 1]) {
       if (!this.#committees.has(dutyEpoch)) this.#committees.set(dutyEpoch, await this.#beacon.committees(dutyEpoch))
     }
+
     if (!this.#syncCommittees.has(epoch)) this.#syncCommittees.set(epoch, await this.#beacon.syncCommittee(epoch))
     // Only the present epoch's proposers are certain.
     if (!this.#proposers.has(epoch)) this.#proposers.set(epoch, await this.#beacon.proposers(epoch))
@@ -91,13 +93,16 @@ export class DutyWatch {
     const block = await this.#beacon.block(String(slot))
     if (block === undefined) return
     this.#proposed.set(slot, block.proposerIndex)
+
     // From Gloas on a block can get on the chain without its payload. That proposal has failed.
     const parent = this.#lastBlock
     if (parent !== undefined && parent.payloadHash !== block.parentPayloadHash) this.#proposed.delete(parent.slot)
     this.#lastBlock = block
+
     const members = this.#syncCommittees.get(Math.floor(slot / this.#slotsPerEpoch)) ?? []
     const signed = listSetBits(block.syncBits).flatMap((position) => members[position] ?? [])
     this.#syncAggregates.set(slot, { signed: new Set(signed), members: new Set(members) })
+
     for (const attestation of block.attestations) {
       const { slot: attested, aggregationBits, committeeBits } = attestation
       const committees = (this.#committees.get(Math.floor(attested / this.#slotsPerEpoch)) ?? []).filter(
@@ -136,6 +141,7 @@ export class DutyWatch {
     readonly head: number
   }): Tally {
     const tally: Tally = { due: 0, included: 0 }
+
     for (const [dutyEpoch, committees] of this.#committees) {
       for (const { slot, validators } of committees) {
         if (dutyEpoch < epoch || slot > head - 2 || !validators.includes(validator)) continue
@@ -143,6 +149,7 @@ export class DutyWatch {
         tally.included += this.#attested.has(`${slot}/${validator}`) ? 1 : 0
       }
     }
+
     return tally
   }
 
@@ -160,18 +167,23 @@ export class DutyWatch {
     const byValidator = new Map<number, Tally>(
       [...this.#watchedEpochs.keys()].map((index) => [index, { due: 0, included: 0 }]),
     )
+
     const isWatched = (index: number, epoch: number): boolean => {
       const epochs = this.#watchedEpochs.get(index)
       return epochs !== undefined && epoch >= epochs.from && epoch < epochs.until
     }
+
     const missed: MissedDuty[] = []
     const attestations = { due: 0, included: 0 }
+
     for (const [epoch, committees] of this.#committees) {
       for (const { slot, validators } of committees) {
         if (slot > headSlot - 2) continue
+
         for (const index of validators) {
           const tally = byValidator.get(index)
           if (tally === undefined || !isWatched(index, epoch)) continue
+
           const included = this.#attested.has(`${slot}/${index}`) ? 1 : 0
           if (isLeftOut(slot, included === 1)) continue
           if (included === 0) missed.push({ type: 'attestation', slot, validator: index })
@@ -182,10 +194,13 @@ export class DutyWatch {
         }
       }
     }
+
     const proposals = { due: 0, included: 0 }
+
     for (const [epoch, proposers] of this.#proposers) {
       for (const { slot, index } of proposers) {
         if (slot > headSlot - 1 || !isWatched(index, epoch)) continue
+
         const included = this.#proposed.get(slot) === index ? 1 : 0
         if (isLeftOut(slot, included === 1)) continue
         if (included === 0) missed.push({ type: 'proposal', slot, validator: index })
@@ -193,9 +208,11 @@ export class DutyWatch {
         proposals.included += included
       }
     }
+
     // A block includes the sync messages of the slot before it. If a slot is empty, no message could have been
     // included.
     const syncMessages = { due: 0, included: 0 }
+
     for (const [slot, { members, signed }] of this.#syncAggregates) {
       for (const index of members) {
         if (!isWatched(index, Math.floor((slot - 1) / this.#slotsPerEpoch)) || isLeftOut(slot - 1, signed.has(index)))
@@ -204,6 +221,7 @@ export class DutyWatch {
         syncMessages.included += signed.has(index) ? 1 : 0
       }
     }
+
     return { attestations, proposals, syncMessages, missed, attestationsByValidator: byValidator }
   }
 }

@@ -11,13 +11,16 @@ export function createEventReader<E extends { readonly blockNumber: number }>(
 ): () => Promise<readonly E[]> {
   const settled: E[] = []
   let nextBlock = 0
+
   return async () => {
     const lastSettled = (await provider.getBlockNumber()) - UNSETTLED_BLOCKS
     const found = await query(nextBlock)
+
     if (lastSettled >= nextBlock) {
       settled.push(...found.filter(({ blockNumber }) => blockNumber <= lastSettled))
       nextBlock = lastSettled + 1
     }
+
     return [...settled, ...found.filter(({ blockNumber }) => blockNumber >= nextBlock)]
   }
 }

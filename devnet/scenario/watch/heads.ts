@@ -43,6 +43,7 @@ export class HeadWatch {
   async #poll(): Promise<void> {
     const head = await this.#beacon.header('head')
     if (head === undefined) return
+
     const since = this.#latest?.slot === head.slot ? this.#latest.since : performance.now()
     this.#latest = { slot: head.slot, finalizedEpoch: await this.#beacon.finalizedEpoch(), since }
     for (const listener of this.#listeners) await listener(head)

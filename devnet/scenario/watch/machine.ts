@@ -54,12 +54,15 @@ export class MachineWatch {
   sample(): void {
     const { now, load, sampleMs = Infinity } = this.#probes
     this.#maxLoad = Math.max(this.#maxLoad, load())
+
     const at = now()
     const last = this.#samples.at(-1) ?? { at, lostMs: 0 }
     const elapsed = at - last.at
     if (elapsed <= 0) return
+
     const isPause = elapsed > PAUSE_MS
     if (isPause) this.#pausedMs += elapsed
+
     const lostFraction = Math.min(
       MAX_LOST_FRACTION,
       Math.max(1 - sampleMs / elapsed, this.#computeLostFraction(elapsed)),
@@ -78,9 +81,11 @@ export class MachineWatch {
     const before = this.#last
     const now = this.#read()
     this.#last = now
+
     const getTickDelta = (name: keyof Ticks): number => (now.ticks[name] ?? 0) - (before.ticks[name] ?? 0)
     // Without /proc/stat, estimate from the load average.
     if (getTickDelta('all') <= 0) return 1 - 1 / Math.max(1, this.#probes.load())
+
     // A new thread counts from its first sample, because it may have run long before it was watched.
     const getUsageDeltas = (name: keyof Usage): number[] =>
       [...now.own].map(([id, usage]) => usage[name] - (before.own.get(id) ?? usage)[name])
@@ -110,6 +115,7 @@ export class MachineWatch {
       if (before === undefined || after === undefined) return before?.lostMs ?? 0
       return before.lostMs + ((after.lostMs - before.lostMs) * (time - before.at)) / (after.at - before.at)
     }
+
     return to > from ? (getLostUntil(to) - getLostUntil(from)) / (to - from) : 0
   }
 
@@ -117,6 +123,7 @@ export class MachineWatch {
   describeOverload(): string | undefined {
     if (this.#pausedMs > 0)
       return `this machine, or this program on it, was paused for ${Math.round(this.#pausedMs / 1000)} s meanwhile`
+
     const load = Math.max(this.#maxLoad, this.#probes.load())
     return load > BUSY_LOAD
       ? `this machine was busy: up to ${load.toFixed(1)} processes waited for each core; try again when it is not`
@@ -159,6 +166,7 @@ export function listChildPids(pid: number): readonly number[] {
 /** Reads the kernel's counters of the threads of some processes, by thread id (proc(5)). */
 export function readThreadUsage(pids: Iterable<number>): ReadonlyMap<number, Usage> {
   const usageByThread = new Map<number, Usage>()
+
   for (const pid of pids) {
     try {
       for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -169,5 +177,6 @@ export function readThreadUsage(pids: Iterable<number>): ReadonlyMap<number, Usa
       // The process has ended, or this is not Linux.
     }
   }
+
   return usageByThread
 }

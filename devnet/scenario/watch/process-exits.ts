@@ -25,6 +25,7 @@ export class ProcessExits {
     void process.ended.then((status) => {
       if (isExpected()) return
       this.#happened = true
+
       const reason = `${name} ended with status ${status}: ${lastOutput()}`
       if (this.#listeners.size === 0) this.#unreported = reason
       for (const listener of this.#listeners) listener(reason)

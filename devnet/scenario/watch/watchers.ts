@@ -17,6 +17,7 @@ export async function startWatchers(
   const duties = new DutyWatch(beacon, { slotsPerEpoch, firstSlot: (await beacon.header('head'))?.slot })
   const heads = new HeadWatch(beacon)
   heads.onHead(({ slot }) => duties.catchUp(slot))
+
   const ended = new AbortController()
   void heads.follow(ended.signal)
   atEnd(() => ended.abort())

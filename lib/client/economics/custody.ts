@@ -41,9 +41,11 @@ export function estimateColumns(
   // Draws are independent, so the number of seats that a new one joins has a Poisson distribution.
   let chance = Math.exp(-meanSeats)
   let seats = 0
+
   while (seats < meanSeats || drawsPerYear * chance >= 1) {
     seats++
     chance *= meanSeats / seats
   }
+
   return { average: computeColumns(balance), peak: computeColumns(seats * maxPoolSize) }
 }

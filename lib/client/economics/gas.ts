@@ -71,6 +71,7 @@ function estimateProofDays(
     GAS.balanceProof + size.activePools * GAS.activePool + size.queuedPools * GAS.queuedPool,
     gasPrice,
   )
+
   for (let payFraction = 0.01; payFraction < 1; payFraction += 0.01) {
     const days = proofIntervalDays * (1 + payFraction)
     // The steady state of the upkeep fund: its inflow equals the pay for the proof plus the quarter that then goes to
@@ -78,6 +79,7 @@ function estimateProofDays(
     const fund = (4 * size.fee * maxUpkeep * days) / DAYS_PER_YEAR - 3 * cost
     if (payFraction * fund >= cost) return days
   }
+
   return 2 * proofIntervalDays
 }
 

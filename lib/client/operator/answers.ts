@@ -39,6 +39,7 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
 
   const worst = problems.filter(({ severity }) => severity === problems[0]?.severity)
   const blames = new Set(worst.map(({ blame }) => blame))
+
   if (summary.ready && worst[0]?.severity !== 'critical') {
     const about = (['machine', 'cluster'] as const)
       .filter((blame) => blames.has(blame))
@@ -46,6 +47,7 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
     const warnings = worst.length === 1 ? 'a warning' : 'warnings'
     return `Ready, with ${warnings}${about.length === 0 ? '' : ` about ${about.join(' and ')}`}`
   }
+
   if (blames.has('machine')) return 'Not ready, because of a fault of this machine'
   return blames.has('unknown')
     ? `${summary.ready ? 'A pool has stopped' : 'Not ready'}, and the fault may be here or elsewhere`
@@ -78,6 +80,7 @@ export function describeCeremony({
 }: CeremonySummary): string {
   if (outcome !== undefined) return outcome
   if (blocker !== null) return blocker
+
   const participants = [...members, ...oldMembers]
   const missing = waitingFor.flatMap((index) => participants[index - 1] ?? [])
   const step = `step ${CEREMONY_STAGES.indexOf(stage) + 1} of ${CEREMONY_STAGES.length}, ${stage}`
@@ -129,6 +132,7 @@ export function describePools(
 function getGroup({ cluster }: PoolLine) {
   if (cluster === undefined) return 'without duties'
   if (cluster.state === 'unknown') return 'not seen yet'
+
   const lacksOwnSignature = cluster.own.some((id) => cluster.silent.includes(id))
   return cluster.state === 'signing' && !lacksOwnSignature ? 'signing with members to spare' : 'in need of attention'
 }
@@ -160,6 +164,7 @@ export function describeEarnings(
   const ended = producers.flatMap(({ earned, paid }) => [earned, paid])
   const cdt = sum(ended.map((pay) => pay?.cdt)) ?? 0n
   const unsent = sum(producers.map(({ earned }) => earned?.pooledEth))
+
   const describePaid = (eth: string): string => {
     const since = formatTime(Math.min(...producers.flatMap(({ paid }) => paid?.since ?? []))).slice(0, 10)
     const note = unsent ? `, of which ${formatEth(unsent)} is not sent to the owner yet` : ''

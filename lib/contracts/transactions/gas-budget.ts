@@ -58,6 +58,7 @@ export class GasBudget {
     const ceiling = affordable < highest ? affordable : highest
     const price = getNeededPrice(ceiling > 0n ? ceiling : 0n)
     if (ceiling > 0n && price <= ceiling) return ceiling
+
     const times = factor === 1n ? '' : ` times ${factor}, for its deadline`
     const reason =
       price > highest

@@ -17,6 +17,7 @@ export const isRefused = (error: unknown): boolean =>
 /** Returns the revert in a JSON-RPC error as a refusal. Returns undefined for any other error. */
 export function parseRefusal(error: unknown): Refusal | undefined {
   if (!(error instanceof ChainError) || error.code !== 'REFUSED') return undefined
+
   const { revert } = error.data
   const custom = typeof revert === 'string' ? decodeRevert(revert) : undefined
   if (custom !== undefined) return { status: 'refused', error: custom.name, args: custom.args }

@@ -66,6 +66,7 @@ export type SenderOptions = {
 /** Returns a function that runs actions one after the other, whether or not they fail. */
 function createMutex(): <T>(action: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve()
+
   return (action) => {
     const turn = last.then(action)
     last = turn.catch(() => undefined)
@@ -102,6 +103,7 @@ export class TransactionSender {
   constructor(options: SenderOptions, signal: AbortSignal) {
     this.#options = options
     this.#closed = signal
+
     const address = options.signer.address.toLowerCase()
     this.#pending = new PendingTransactions({ store: options.store, chainId: options.rpc.identity.chainId, address })
     for (const transaction of this.#pending.all()) this.#followInBackground(transaction)
@@ -136,8 +138,10 @@ export class TransactionSender {
     const call = `${request.to}${request.data}${request.value}`
     const existing = this.#inFlight.get(call)
     if (existing !== undefined) return raceAbort(existing, signal)
+
     const sending = this.#sendNew(request, signal)
     this.#inFlight.set(call, sending)
+
     try {
       return await sending
     } finally {
@@ -166,6 +170,7 @@ export class TransactionSender {
   ): Promise<TransactionOutcome | undefined> {
     const [head, accountNonce] = await Promise.all([this.#getHead(), this.#getAccountNonce()])
     if (head.hash !== parent) return undefined
+
     const fees = toNextBlockFees(await suggestFees(this.#options.rpc, head))
     const outcome = await this.#follow(await this.#submit(request, { head, used: accountNonce, gasLimit, fees }))
     return outcome === 'replaced' ? undefined : outcome
@@ -175,6 +180,7 @@ export class TransactionSender {
     for (let attempt = 1; attempt <= MAX_NONCE_ATTEMPTS; attempt++) {
       const refusal = await this.simulate(request, 'latest', signal)
       if (refusal !== undefined) return refusal
+
       const sent = await this.#withDispatchLock(() => this.#dispatch(request, signal))
       const outcome = await raceAbort(this.#follow(sent), signal)
       if (outcome !== 'replaced') return outcome
@@ -186,6 +192,7 @@ export class TransactionSender {
         },
       )
     }
+
     throw new ChainError(
       'REFUSED',
       `${request.label}: its nonce was taken ${MAX_NONCE_ATTEMPTS} times; does another process use this key?`,
@@ -225,6 +232,7 @@ export class TransactionSender {
         { ...expense, gasLimit: gasLimit + followUp.gas, urgency: followUp.urgency },
         getNeededPrice,
       )
+
     const ceiling = budget.getPriceCeiling(expense, getNeededPrice)
     const transaction = await this.#sign(
       { ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number },
@@ -237,6 +245,7 @@ export class TransactionSender {
   async #submit(request: SendRequest, options: SubmitOptions, signal?: AbortSignal): Promise<PendingTransaction> {
     const transaction = await this.#withSigningLock(() => this.#reserve(request, options))
     const { nonce } = transaction
+
     try {
       await this.#broadcast(transaction, signal)
     } catch (error) {
@@ -247,12 +256,14 @@ export class TransactionSender {
         this.#options.budget.settle(this.#getExpenseId(nonce), 0n)
         throw error
       }
+
       if (isOutbid(getErrorMessage(error))) return { ...transaction, isOutbid: true }
       this.#options.log.warn('transaction may not have been sent, will be repeated', {
         label: request.label,
         reason: getErrorMessage(error),
       })
     }
+
     this.#options.log.debug('transaction sent', { label: request.label, nonce, hash: transaction.hashes.at(-1) })
     return transaction
   }
@@ -327,6 +338,7 @@ export class TransactionSender {
     })
     // The store may have been closed meanwhile.
     this.#closed.throwIfAborted()
+
     const hash = toRoot(keccak256(raw))
     return { ...transaction, maxFeePerGas, maxPriorityFeePerGas, raw, hashes: [...hashes, hash], sentAt: Date.now() }
   }
@@ -409,6 +421,7 @@ export class TransactionSender {
         { log, name: INCLUSION_TASK },
         'blocks leave it out despite its fee, so the execution client may not pass it on',
       )
+
     const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined
     const shouldCancel = !isDue || this.#getMaxUrgencyFrom(nonce) > urgency
     // If the call would still succeed (`isDue`), try to raise its fee. Replace it with an empty transfer if it would
@@ -420,9 +433,11 @@ export class TransactionSender {
     if (shouldCancel)
       bumped ??= await raise(await this.#createCancellation(transaction), this.#getMaxUrgencyFrom(nonce))
     if (bumped === undefined) return this.#rebroadcast(transaction, head)
+
     const { label, maxFeePerGas, maxPriorityFeePerGas, cancelledFrom } = bumped
     const action = cancelledFrom === undefined ? 'raising its fee' : 'cancelling it'
     log.info(`transaction is stuck, ${action}`, { label, nonce, maxFeePerGas, maxPriorityFeePerGas })
+
     try {
       await this.#broadcast(bumped)
       return bumped
@@ -447,10 +462,12 @@ export class TransactionSender {
             getReplacementTarget(transaction, { baseFee: head.baseFeePerGas, fees: suggested }, ceiling),
             ceiling,
           )
+
     const getNeededPrice = (ceiling: bigint): bigint => {
       const fees = getFees(ceiling) ?? transaction
       return fees.maxFeePerGas > getMinFeePerGas(head, fees) ? fees.maxFeePerGas : getMinFeePerGas(head, fees)
     }
+
     try {
       const fees = getFees(
         this.#options.budget.getPriceCeiling(
@@ -470,6 +487,7 @@ export class TransactionSender {
   /** Returns the unsigned empty transfer that replaces a transaction to cancel it. */
   async #createCancellation(transaction: PendingTransaction): Promise<PendingTransaction> {
     if (transaction.cancelledFrom !== undefined) return transaction
+
     const empty = {
       ...transaction,
       ...this.#createEmptyTransfer(),
@@ -494,6 +512,7 @@ export class TransactionSender {
     const { nonce, hashes, maxFeePerGas, cancelledFrom = hashes.length } = transaction
     const found = await findReceipt(hashes, (hash) => this.#options.rpc.request('eth_getTransactionReceipt', [hash]))
     if (found === undefined) return undefined
+
     const { hash } = found
     const receipt = found.receipt as Readonly<Record<string, unknown>>
     const blockNumber = parseSafeQuantity('block number', receipt.blockNumber)
@@ -503,6 +522,7 @@ export class TransactionSender {
     this.#options.budget.settle(this.#getExpenseId(nonce), gasUsed * price)
     if (hashes.indexOf(hash) >= cancelledFrom) return 'replaced'
     if (parseSafeQuantity('status', receipt.status) === 1) return { status: 'included', hash, blockNumber, gasUsed }
+
     // The transaction reverted on chain. A receipt has no reason, so replay the call at that block to get one.
     const refusal = await this.simulate(transaction, toQuantity(blockNumber)).catch(() => undefined)
     return { ...(refusal ?? { status: 'refused', error: 'Reverted', args: { hash } }), hash }

@@ -76,6 +76,7 @@ export function createContributionAggregation(
     },
     matches(task, head, aggregate) {
       if (aggregate.length !== SyncCommitteeContribution.fixedSize) return false
+
       try {
         const { slot, subcommitteeIndex, beaconBlockRoot } = SyncCommitteeContribution.deserialize(aggregate)
         return (

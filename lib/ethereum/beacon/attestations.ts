@@ -42,10 +42,12 @@ export async function splitByCommittee(
   const sizes = committees.length === 1 ? undefined : await getCommitteeSizes(slot)
   const included: IncludedCommittee[] = []
   let offset = 0
+
   for (const committeeIndex of committees) {
     const size = sizes === undefined ? bits.bitLen : sizes[committeeIndex]
     if (size === undefined)
       throw new BeaconError('MALFORMED', `slot ${slot} has no committee ${committeeIndex}`, { slot, committeeIndex })
+
     const first = offset
     const length = Math.min(size, bits.bitLen - offset)
     // Test the bits on demand. As arrays of numbers, the attesters of one block would take up to 2 MB.
@@ -53,5 +55,6 @@ export async function splitByCommittee(
     included.push({ slot, committeeIndex, positions: { includes }, root })
     offset += size
   }
+
   return included
 }

@@ -25,6 +25,7 @@ export async function connectBeaconNode(
 ): Promise<BeaconNodeClient> {
   const spec = await loadBeaconSpec(url, signal)
   applyPreset(spec)
+
   const { createBeaconNode } = await import('./node.ts')
   return createBeaconNode({ url, spec, log })
 }
@@ -51,6 +52,7 @@ export type NodesOptions = SyncFaults & {
  */
 export async function openBeaconNodes({ urls, spec, log, getSyncFault }: NodesOptions): Promise<BeaconNodes> {
   applyPreset(spec)
+
   const { createBeaconNode } = await import('./node.ts')
   const summarizer = createBlockSummarizer(spec)
   const nodes = urls.map((url) => createBeaconNode({ url, spec, log, summarizer }))

@@ -174,6 +174,7 @@ export function createBeaconNode({
     async produceBlock(slot, randaoReveal, signal) {
       if (hasSeparatePayloads(slot))
         return toProducedBlock(await produceGloasBlock(session, { slot, randaoReveal }, signal))
+
       // Before Gloas, members cannot verify whom a builder's blinded block pays. So a boost factor of 0 requests a
       // locally built block.
       const request = { slot, randaoReveal: hexToBytes(randaoReveal), graffiti: 'Open Pools', builderBoostFactor: 0n }
@@ -186,6 +187,7 @@ export function createBeaconNode({
         },
         signal,
       })
+
       if (encoded.blinded) {
         throw new BeaconError(
           'REFUSED',
@@ -195,6 +197,7 @@ export function createBeaconNode({
           },
         )
       }
+
       return toProducedBlock(encoded)
     },
 
@@ -299,10 +302,12 @@ export function createBeaconNode({
 
     follow(handlers, signal) {
       const readHead = (abort: AbortSignal): Promise<HeadEvent> => readHeadEvent(node, abort)
+
       const readFinalized = async (abort: AbortSignal) => {
         const { finalized } = await node.getFinality(abort)
         return { epoch: finalized.epoch, block: finalized.root }
       }
+
       const source = {
         url,
         spec,
@@ -356,6 +361,7 @@ function toValidatorInfo({ index, balance, status, validator }: ValidatorRespons
 async function readHeadEvent(node: BeaconNode, signal: AbortSignal): Promise<HeadEvent> {
   const header = await node.getHeader('head', signal)
   if (header === undefined) throw new Error('the beacon node has no head yet')
+
   const { slotsPerEpoch } = node.spec
   const epoch = toEpoch(Math.floor(header.slot / slotsPerEpoch))
   const [previous, current] = await Promise.all([

@@ -51,6 +51,7 @@ export function withFailover<Server, Answer>(options: FailoverOptions<Server, An
     clearTimeout(timer)
     settle()
   }
+
   const advance = (): void => {
     if (isOver) return
     if (started < servers.length) startNext()
@@ -58,15 +59,19 @@ export function withFailover<Server, Answer>(options: FailoverOptions<Server, An
       end(() => resolve(answers[0] as Answer))
     else if (errors.length === servers.length) end(() => reject(pickMostInformative(errors)))
   }
+
   function startNext(): void {
     clearTimeout(timer)
+
     const server = servers[started++] as Server
+
     if (started < servers.length) {
       timer = setTimeout(() => {
         onLate?.(server)
         startNext()
       }, hedgeAfterMs)
     }
+
     request(server).then(
       (answer) => {
         if (!isOver && isEnough(answer)) return end(() => resolve(answer))
@@ -80,6 +85,7 @@ export function withFailover<Server, Answer>(options: FailoverOptions<Server, An
       },
     )
   }
+
   startNext()
   return promise
 }

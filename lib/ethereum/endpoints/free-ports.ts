@@ -21,6 +21,7 @@ export async function assertPortFree({
   readonly name: string
 }) {
   const server = createServer()
+
   try {
     await listen(server, host, port)
   } catch (cause) {
@@ -45,6 +46,7 @@ const PORT_COUNT = 11_000
 /** Listens without keeping the process alive. Returns undefined if the port is taken. */
 async function tryListen(host: string, port: number): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy()).unref()
+
   try {
     await listen(server, host, port)
     return server
@@ -66,6 +68,7 @@ export async function reserveFreePorts({
   readonly count: number
 }): Promise<number[]> {
   const ports: number[] = []
+
   while (ports.length < count) {
     const port = FIRST_PORT + randomInt(PORT_COUNT)
     const server = (await tryListen('127.0.0.1', port + PORT_COUNT)) && (await tryListen(host, port))
@@ -73,5 +76,6 @@ export async function reserveFreePorts({
     await new Promise((resolve) => server.ref().close(resolve))
     ports.push(port)
   }
+
   return ports
 }

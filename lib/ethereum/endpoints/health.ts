@@ -21,6 +21,7 @@ export class HealthMonitor {
       this.#current = { ...this.#current, reason }
       return
     }
+
     this.#current = { name: this.#current.name, state, reason, since: Date.now() as Milliseconds }
     for (const listener of this.#listeners) listener(this.#current)
   }
@@ -54,6 +55,7 @@ const LOG_AFTER_MS = 10_000
 /** Creates a function that logs when one of several servers stays unhealthy, and when it recovers. */
 export function createHealthReport(kind: string, log: Log): (servers: readonly EndpointHealth[]) => void {
   const loggedStates = new Map<number, EndpointState>()
+
   return (servers) => {
     for (const [index, { name, state, since, reason }] of servers.entries()) {
       if ((loggedStates.get(index) ?? 'up') === state || (state !== 'up' && Date.now() - since < LOG_AFTER_MS)) continue

@@ -31,6 +31,7 @@ export async function servesBeaconApi(endpoint: string): Promise<boolean> {
   try {
     const { url, headers } = toFetchTarget(endpoint)
     url.pathname = `${url.pathname.replace(/\/$/, '')}/eth/v1/beacon/genesis`
+
     const response = await fetch(url, {
       headers: { ...headers, accept: 'application/json' },
       signal: AbortSignal.timeout(TIMEOUT_MS),

@@ -19,12 +19,15 @@ export async function requestAtBlock<T>(
 ): Promise<T> {
   if (typeof block === 'string') return request(block)
   if (typeof block === 'number') return request(toQuantity(block))
+
   try {
     return await request({ blockHash: block.hash })
   } catch (error) {
     if (!isMissingData(error)) throw error
   }
+
   await assertCanonical(rpc, block)
+
   const answer = await request(toQuantity(block.number))
   await assertCanonical(rpc, block)
   return answer

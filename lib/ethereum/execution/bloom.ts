@@ -8,6 +8,7 @@ const bitsCache = new Map<Address | Root, readonly number[]>()
 function getBloomBits(value: Address | Root): readonly number[] {
   const known = bitsCache.get(value)
   if (known !== undefined) return known
+
   const hash = Buffer.from(keccak256(Buffer.from(value.slice(2), 'hex')).slice(2), 'hex')
   const found = [0, 2, 4].map((at) => hash.readUInt16BE(at) & 2047)
   bitsCache.set(value, found)

@@ -27,6 +27,7 @@ export class CallQueue {
    */
   async run<T>(work: () => Promise<T>, isTimeout: (error: unknown) => boolean, signal?: AbortSignal): Promise<T> {
     await this.#acquire(signal)
+
     try {
       const answer = await work()
       this.#backoffMs = 0
@@ -44,20 +45,25 @@ export class CallQueue {
   async #acquire(signal?: AbortSignal): Promise<void> {
     for (;;) {
       signal?.throwIfAborted()
+
       const pauseMs = this.#pausedUntil - performance.now()
+
       if (pauseMs <= 0 && this.#running < MAX_CONCURRENT_CALLS) {
         this.#running += 1
         return
       }
+
       await new Promise<void>((resolve) => {
         const timer = pauseMs > 0 ? setTimeout(done, pauseMs) : undefined
         const waiting = this.#waiting
+
         function done(): void {
           clearTimeout(timer)
           waiting.delete(done)
           signal?.removeEventListener('abort', done)
           resolve()
         }
+
         waiting.add(done)
         signal?.addEventListener('abort', done)
       })

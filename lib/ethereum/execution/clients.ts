@@ -69,6 +69,7 @@ export class ExecutionClients implements Rpc {
     const identity = first?.client.identity ?? (known as ChainIdentity)
     if (first === undefined)
       log.warn('no execution client answers: continuing with the contracts and pools that an earlier run has stored')
+
     const clients = urls.map((url) => (url === first?.url ? first.client : ChainRpc.create({ url, identity })))
     const connected = new ExecutionClients(clients, { identity, log })
     // The first requests must not go to a preferred client that is still syncing.
@@ -116,7 +117,9 @@ export class ExecutionClients implements Rpc {
    */
   watch(intervalMs: number, signal: AbortSignal, finalPayload?: GetFinalizedPayload): void {
     if (this.#statuses.length === 1) return
+
     const report = createHealthReport('an execution client', this.#log)
+
     const poll = async (): Promise<void> => {
       while (!signal.aborted) {
         await this.#compare(await finalPayload?.(signal).catch(() => undefined), signal)
@@ -124,6 +127,7 @@ export class ExecutionClients implements Rpc {
         await sleep(intervalMs, undefined, { signal, ref: false }).catch(() => undefined)
       }
     }
+
     poll().catch(logFailure(this.#log, 'comparing the execution clients', signal))
   }
 
@@ -138,11 +142,13 @@ export class ExecutionClients implements Rpc {
       const { client, final } = status
       status.head = (await client.getBlock('latest', signal))?.number ?? status.head
       if (finalHash === undefined || (final?.hash === finalHash && final.isCanonical)) return
+
       // A client also finds blocks of other branches by their hash.
       const block = await client.getBlock(finalHash, signal)
       const canonical = block && (await client.getBlock(block.number, signal))
       status.final = { hash: finalHash, isCanonical: canonical?.hash === finalHash }
     }
+
     // The health of a client that fails says why.
     await Promise.allSettled(this.#statuses.map(poll))
     this.#updateLags()
@@ -154,6 +160,7 @@ export class ExecutionClients implements Rpc {
     const isAstray = ({ final }: ClientStatus): boolean =>
       final?.isCanonical === false && up.some((other) => other.final?.isCanonical)
     const newest = Math.max(...up.map((status) => (isAstray(status) ? -1 : status.head)))
+
     for (const status of this.#statuses) {
       const blocks = newest - status.head
       const lag = blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks older than that of another client` : undefined
@@ -178,6 +185,7 @@ async function connectFirst(
     url,
     client: await ChainRpc.connect({ url }, connectSignal),
   })
+
   try {
     return await withFailover({ servers: urls, request, hedgeAfterMs: HEDGE_DELAY_MS / 2 })
   } catch (error) {

@@ -19,15 +19,19 @@ export async function getFinalizedBlock(
 ): Promise<BlockRef | undefined> {
   const hash = await finalPayload(signal)
   if (hash === undefined) return undefined
+
   const getBlock = (id: number | string): Promise<BlockRef | undefined> => rpc.getBlock(id, signal).catch(ignorePruned)
   const [payload, clientFinalized] = await Promise.all([getBlock(hash), getBlock('finalized')])
   if (clientFinalized?.hash === hash) return clientFinalized
+
   // A client also finds blocks of other branches by their hash. If it is on another branch, its own finalized block
   // cannot be trusted either.
   const canonical = payload && (await getBlock(payload.number))
+
   if (canonical?.hash !== hash) {
     const message = `the finalized block ${hash} is not in the execution client's chain: wait until that is synced`
     throw new ChainError('BEHIND', message, { hash })
   }
+
   return clientFinalized !== undefined && clientFinalized.number < canonical.number ? clientFinalized : canonical
 }

@@ -49,6 +49,7 @@ export async function readBlockLogs(
   const { logsBloom: bloom } = block
   if (bloom !== undefined && ![...wanted].some(([address, topics]) => bloomMayContain(bloom, address, topics)))
     return []
+
   const read = async (): Promise<readonly RpcLog[]> =>
     parseLogs(
       await rpc.request('eth_getLogs', [{ ...toRpcFilter(toLogFilter(wanted)), blockHash: block.hash }], signal),

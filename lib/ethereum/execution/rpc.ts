@@ -71,17 +71,20 @@ export class ChainRpc implements Rpc {
     signal?: AbortSignal,
   ): Promise<ChainRpc> {
     const identity = await detectWrongEndpoint(url, new ChainRpc(url, { chainId: 0n }, 'unknown').#readIdentity(signal))
+
     if (chainId !== undefined && identity.chainId !== chainId) {
       throw new ChainError(
         'OTHER_CHAIN',
         `expected an execution client of chain ${chainId}, got one of chain ${identity.chainId}`,
       )
     }
+
     return new ChainRpc(url, identity, 'up')
   }
 
   async request(method: string, params: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (this.health.current.state !== 'up') await this.checkChain(signal)
+
     try {
       const send = (): Promise<unknown> => this.#client.request(method, params, signal)
       return await (EVM_METHODS.has(method) ? this.#executions.run(send, isTimeout, signal) : send())
@@ -89,6 +92,7 @@ export class ChainRpc implements Rpc {
       if (error instanceof ChainError && DOWN_CODES.has(error.code)) {
         this.health.set('down', error.message)
       }
+
       throw error
     }
   }
@@ -114,11 +118,13 @@ export class ChainRpc implements Rpc {
       this.health.set('down', getErrorMessage(error))
       throw error
     })
+
     if (chainId !== this.identity.chainId || isOtherGenesis(genesis, this.identity.genesis)) {
       const reason = `expected chain ${this.identity.chainId} with genesis ${this.identity.genesis ?? 'unknown'}, got ${chainId} with ${genesis ?? 'unknown'}`
       this.health.set('otherChain', reason)
       throw new ChainError('OTHER_CHAIN', reason)
     }
+
     this.health.set('up', 'it answers for our chain')
   }
 

@@ -11,6 +11,7 @@ export function isSynced(syncing: unknown): boolean {
   const { currentBlock, highestBlock, stages } = Object(syncing) as Record<string, unknown>
   // Reth lists its stages only while it syncs, and gives its current block as the highest.
   if (Array.isArray(stages)) return false
+
   // Some clients also report syncing while they only index old transactions.
   const isAtHead = Number(currentBlock) > 0 && Number(highestBlock) - Number(currentBlock) <= MAX_SYNC_DISTANCE
   return syncing === false || isAtHead
@@ -34,6 +35,7 @@ export async function warnIfSyncing(provider: JsonRpcProvider): Promise<void> {
 /** A client whose beacon node has died does not say that it is syncing. A local chain may have no regular blocks. */
 async function hasOldHead(provider: JsonRpcProvider): Promise<boolean> {
   if (!isPublicChain((await provider.getNetwork()).chainId)) return false
+
   const head = await provider.getBlock('latest')
   return head !== null && describeOldHead(head.timestamp) !== undefined
 }

@@ -12,6 +12,7 @@ const G1_POINT = /^0x0{32}([01][0-9a-f]{95})0{32}([01][0-9a-f]{95})$/i
  */
 export function publicKeyFromEip2537(point: Hex): PublicKey {
   const [, x = '', y = ''] = G1_POINT.exec(point) ?? []
+
   try {
     return bytesToHex(blst.PublicKey.fromBytes(hexToBytes(`0x${x}${y}`), true).toBytes(true)) as PublicKey
   } catch (cause) {

@@ -17,6 +17,7 @@ const MESSAGES: Readonly<Record<string, (path: string, what?: string) => string>
 /** Returns a message for users about a file system error. Undefined for any other error. */
 export function describeFileError(thrown: unknown, what?: string, knownPath?: string): string | undefined {
   if (!(thrown instanceof Error) || !('code' in thrown)) return undefined
+
   const path = knownPath ?? ('path' in thrown ? String(thrown.path) : 'a path that was given')
   return MESSAGES[String(thrown.code)]?.(path === '' ? 'an empty path' : path, what)
 }

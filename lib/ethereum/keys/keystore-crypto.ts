@@ -61,6 +61,7 @@ export const deriveKey = (password: Uint8Array, kdf: Kdf): Buffer =>
 export async function deriveKeyAsync(password: Uint8Array, kdf: Kdf): Promise<Buffer> {
   if (!('n' in kdf))
     return promisify(pbkdf2)(password, kdf.salt, checkPbkdf2Rounds(kdf.c), KEY_BYTES, getDigestName(kdf.prf))
+
   const cost = toScryptOptions(kdf.n, kdf.r, kdf.p)
   return new Promise((resolve, reject) => {
     scrypt(password, kdf.salt, KEY_BYTES, cost, (error, key) => (error === null ? resolve(key) : reject(error)))

@@ -20,6 +20,7 @@ export function readPassword(path: string): string {
 export function readOperatorPassword(path: string): string {
   const password = readPassword(path)
   if (password.length >= MIN_LENGTH) return password
+
   const message = `expected a password of at least ${MIN_LENGTH} characters in the first line of ${path}, got ${password.length}`
   throw new KeyFileError('BAD_PASSWORD', message, { path })
 }
@@ -39,11 +40,13 @@ export function assertNotUtf16(password: string): void {
 
 function readUtf8(path: string): string {
   let bytes: Buffer
+
   try {
     bytes = readFileWithPath(path)
   } catch (cause) {
     throw new KeyFileError('BAD_PASSWORD', describeUnreadableFile('a password file', path, cause), { path }, { cause })
   }
+
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
   } catch {

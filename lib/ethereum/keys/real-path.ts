@@ -8,6 +8,7 @@ import { dirname, resolve } from 'node:path'
  */
 export function resolveSymlink(path: string): string {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return path
+
   try {
     return realpathSync.native(path)
   } catch (error) {

@@ -30,15 +30,19 @@ export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles,
   if (!text.startsWith('{')) return new Wallet(parsePrivateKey(text, keyFile), provider)
   if (typed !== undefined)
     return new Wallet(new SigningKey(decryptWallet({ text, password: typed, path: keyFile }, deriveAnyKey)), provider)
+
   if (passwordFile === undefined) {
     const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
     throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
   }
+
   const password = readPassword(passwordFile)
+
   try {
     return new Wallet(new SigningKey(decryptWallet({ text, password, path: keyFile }, deriveAnyKey)), provider)
   } catch (cause) {
     if (!(cause instanceof KeyFileError && cause.code === 'WRONG_PASSWORD')) throw cause
+
     const given =
       password === ''
         ? `the first line of ${passwordFile} is empty: an empty password`
@@ -54,6 +58,7 @@ export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles,
  */
 function deriveAnyKey(password: Uint8Array, kdf: Kdf): Buffer {
   if (!('n' in kdf) || kdf.n < 2 ** (16 * kdf.r)) return deriveKey(password, kdf)
+
   const { n: N, r, p, salt, dklen: dkLen } = kdf
   const { maxmem = 0 } = toScryptOptions(N, r, p)
   return Buffer.from(scrypt(password, salt, { N, r, p, dkLen, maxmem }))

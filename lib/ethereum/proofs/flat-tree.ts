@@ -15,6 +15,7 @@ const zeroHashes: Uint8Array[] = [new Uint8Array(BYTES_PER_CHUNK)]
 function getZeroHash(height: number): Uint8Array {
   for (let last = zeroHashes.at(-1); last !== undefined && zeroHashes.length <= height; last = zeroHashes.at(-1))
     zeroHashes.push(digest(last, last))
+
   const hash = zeroHashes[height]
   if (hash === undefined) throw new RangeError(`expected a height, got ${height}`)
   return hash
@@ -25,6 +26,7 @@ export function createLeaf(root: Uint8Array): TreeNode {
   const throwBelowLeaf = (): never => {
     throw new Error('expected a node of the tree, got a child of a leaf')
   }
+
   return {
     root,
     get left() {
@@ -59,19 +61,24 @@ function createZeroNode(height: number): TreeNode {
  */
 export function createFlatTree(chunks: Uint8Array, depth: number): TreeNode {
   if (chunks.length === 0) return createZeroNode(depth)
+
   const levels = [chunks]
+
   for (let level = chunks; level.length > BYTES_PER_CHUNK && levels.length <= depth; ) {
     const height = levels.length - 1
     level = hashLevel(level, height)
     levels.push(level)
   }
+
   const getNode = (height: number, index: number): TreeNode => {
     const level = levels[height]
     // Above the highest stored level, only the leftmost node has data. All others are zero subtrees.
     if (level === undefined)
       return index === 0 ? createBranch(getNode(height - 1, 0), createZeroNode(height - 1)) : createZeroNode(height)
+
     const start = index * BYTES_PER_CHUNK
     if (start >= level.length) return createZeroNode(height)
+
     const root = level.subarray(start, start + BYTES_PER_CHUNK)
     if (height === 0) return createLeaf(root)
     return {
@@ -84,6 +91,7 @@ export function createFlatTree(chunks: Uint8Array, depth: number): TreeNode {
       },
     }
   }
+
   return getNode(depth, 0)
 }
 
@@ -104,6 +112,7 @@ function hashLevel(level: Uint8Array, height: number): Uint8Array {
  */
 export function createProgressiveTree(chunks: Uint8Array, depth = 0): TreeNode {
   if (chunks.length === 0) return createLeaf(getZeroHash(0))
+
   const subtreeBytes = BYTES_PER_CHUNK * 2 ** depth
   return createBranch(
     createFlatTree(chunks.subarray(0, subtreeBytes), depth),
@@ -125,6 +134,7 @@ export function createTreeFromNodes(nodes: readonly TreeNode[], depth: number): 
   const [first] = nodes
   if (first === undefined) return createZeroNode(depth)
   if (depth === 0) return first
+
   const half = 2 ** (depth - 1)
   return createBranch(
     createTreeFromNodes(nodes.slice(0, half), depth - 1),

@@ -14,6 +14,7 @@ export function proveNodes(tree: TreeNode, gindices: readonly bigint[]): NodesPr
   const wanted = new Set(gindices)
   const onPaths = new Set<bigint>()
   for (const gindex of gindices) for (let at = gindex; at > 0n && !onPaths.has(at); at /= 2n) onPaths.add(at)
+
   const leaves: Uint8Array[] = []
   const siblings: Uint8Array[] = []
 
@@ -23,6 +24,7 @@ export function proveNodes(tree: TreeNode, gindices: readonly bigint[]): NodesPr
       leaves.push(node.root)
       return
     }
+
     const isLeft = onPaths.has(gindex * 2n)
     const isRight = onPaths.has(gindex * 2n + 1n)
     if (isLeft) visit(node.left, gindex * 2n)
@@ -30,6 +32,7 @@ export function proveNodes(tree: TreeNode, gindices: readonly bigint[]): NodesPr
     if (!isLeft) siblings.push(node.left.root)
     if (!isRight) siblings.push(node.right.root)
   }
+
   visit(tree, 1n)
   return { leaves, siblings }
 }

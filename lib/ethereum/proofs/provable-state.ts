@@ -109,6 +109,7 @@ type StateSource = { readonly fork: string; readonly bytes: Uint8Array; readonly
  */
 export function openState({ fork, bytes, slotsPerEpoch }: StateSource): ProvableState {
   const forkName = FORKS.find((name) => name === fork)
+
   if (forkName === undefined) {
     throw new ProofError(
       'UNKNOWN_FORK',
@@ -116,11 +117,13 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
       { fork },
     )
   }
+
   const type = ssz[forkName].BeaconState
   const isProgressive = forkName === 'gloas'
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const ranges = readFieldRanges(type, view)
   const names = Object.keys(type.fields)
+
   const getFieldBytes = (name: string): Uint8Array => {
     const range = ranges[names.indexOf(name)]
     if (range === undefined)
@@ -156,6 +159,7 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
     : // Before Gloas the state has between 33 and 64 fields, so its tree has depth 6.
       createTreeFromNodes(fields, 6)
   const getGindex = (...path: (string | number)[]): bigint => type.getPathInfo(path).gindex
+
   const proveField = (...path: (string | number)[]) => {
     const { leaves, siblings } = proveNodes(tree, [getGindex(...path)])
     return { leaf: bytesToHex(leaves[0] ?? new Uint8Array()), branch: siblings.map(bytesToHex) }
@@ -197,6 +201,7 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
     },
     proveBalances(indices) {
       for (const index of indices) checkIndex(index)
+
       const gindices = new Set(indices.map((index) => getGindex('balances', index)))
       // The length of an SSZ list is the right child of the list's root.
       const length = getGindex('balances') * 2n + 1n
@@ -223,9 +228,11 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
     findDepositPosition: (deposit) => findDeposit(encodeDepositPrefix(deposit)),
     provePendingDeposits(positions) {
       if (positions.length === 0) return { deposits: [], leaves: [], siblings: [] }
+
       const sorted = [...new Set(positions)].sort((a, b) => a - b)
       for (const position of sorted)
         checkBelow(queue.length / DEPOSIT_BYTES, position, 'a position of a pending deposit')
+
       const gindices = sorted.map((position) => getGindex('pendingDeposits', position))
       const { leaves, siblings } = proveNodes(tree, gindices)
       const deposits = sorted.map((position) => readPendingDeposit(queue, position))
@@ -233,22 +240,26 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
     },
     proveRandaoMix(epoch) {
       const now = Math.floor(slot / slotsPerEpoch)
+
       if (epoch >= now || epoch + mixCount <= now) {
         const held = `${Math.max(0, now - mixCount + 1)} to ${now - 1}`
         const message = `expected an epoch whose mix a state of epoch ${now} holds (${held}), got ${epoch}`
         throw new ProofError('EPOCH_OUT_OF_VECTOR', message, { epoch, now })
       }
+
       const { leaf, branch } = proveField('randaoMixes', epoch % mixCount)
       return { mix: leaf, branch }
     },
     proveLatestBlockHash() {
       if (!isProgressive) return undefined
+
       const { leaf, branch } = proveField('latestBlockHash')
       return { blockHash: leaf, branch }
     },
     pendingWithdrawals,
     provePendingWithdrawal(position) {
       const withdrawal = pendingWithdrawals[position]
+
       if (withdrawal === undefined) {
         throw new ProofError(
           'INDEX_OUT_OF_RANGE',
@@ -256,6 +267,7 @@ export function openState({ fork, bytes, slotsPerEpoch }: StateSource): Provable
           { position },
         )
       }
+
       return { position, withdrawal, branch: proveField('pendingPartialWithdrawals', position).branch }
     },
   }
@@ -289,6 +301,7 @@ function readFieldRanges(
 function padToChunk(slice: Uint8Array): Uint8Array {
   const length = Math.ceil(slice.length / BYTES_PER_CHUNK) * BYTES_PER_CHUNK
   if (length === slice.length) return slice
+
   const whole = new Uint8Array(length)
   whole.set(slice)
   return whole

@@ -14,11 +14,13 @@ const getTreeBytes = (bytes: number): number =>
 /** Hashes `count` trees of one size, whose leaves follow each other, and returns their roots. */
 function computeRoots(leaves: Uint8Array, count: number): Uint8Array {
   let level = leaves
+
   while (level.length > count * BYTES_PER_CHUNK) {
     const above = new Uint8Array(level.length / 2)
     hasher.hashInto(level, above)
     level = above
   }
+
   return level
 }
 
@@ -36,25 +38,32 @@ export function computeRecordRoots(records: Uint8Array, fields: readonly number[
   const width = getTreeBytes(fields.length * BYTES_PER_CHUNK)
   const count = records.length / recordBytes
   const roots = new Uint8Array(count * BYTES_PER_CHUNK)
+
   for (let first = 0; first < count; first += BATCH) {
     const size = Math.min(BATCH, count - first)
     const chunks = new Uint8Array(size * width)
     let start = first * recordBytes
+
     for (const [field, bytes] of fields.entries()) {
       const to = field * BYTES_PER_CHUNK
+
       if (bytes <= BYTES_PER_CHUNK) {
         for (let i = 0; i < size; i++) copy(records, start + i * recordBytes, chunks, to + i * width, bytes)
       } else {
         const padded = getTreeBytes(bytes)
         const leaves = new Uint8Array(size * padded)
         for (let i = 0; i < size; i++) copy(records, start + i * recordBytes, leaves, i * padded, bytes)
+
         const hashed = computeRoots(leaves, size)
         for (let i = 0; i < size; i++) copy(hashed, i * BYTES_PER_CHUNK, chunks, to + i * width, BYTES_PER_CHUNK)
       }
+
       start += bytes
     }
+
     roots.set(computeRoots(chunks, size), first * BYTES_PER_CHUNK)
   }
+
   return roots
 }
 
@@ -71,12 +80,15 @@ export function createRecordFinder(
   const keyEnds = new Int32Array(records.length / recordBytes)
   for (let index = 0; index < keyEnds.length; index++)
     keyEnds[index] = bytes.readInt32LE(index * recordBytes + KEY_BYTES - 4)
+
   return (prefix) => {
     const keyEnd = Buffer.from(prefix).readInt32LE(KEY_BYTES - 4)
+
     for (let index = keyEnds.indexOf(keyEnd); index >= 0; index = keyEnds.indexOf(keyEnd, index + 1)) {
       const at = index * recordBytes
       if (bytes.subarray(at, at + prefix.length).equals(prefix)) return index
     }
+
     return undefined
   }
 }

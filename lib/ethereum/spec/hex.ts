@@ -23,8 +23,10 @@ export function bytesToHex(bytes: Uint8Array): Hex {
 export function hexToBytes(hex: string): Uint8Array {
   // Node stops decoding at the first character that is no hex digit.
   const bytes = Buffer.from(hex.slice(2), 'hex')
+
   if (!hex.startsWith('0x') || bytes.length * 2 !== hex.length - 2) {
     throw new ParseError('NOT_HEX', `expected 0x and an even number of hex digits, got ${hex.slice(0, 80)}`)
   }
+
   return new Uint8Array(bytes)
 }

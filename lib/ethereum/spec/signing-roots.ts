@@ -72,6 +72,7 @@ function uint64(value: number | bigint): Chunk {
   if ((typeof value !== 'bigint' && !Number.isSafeInteger(value)) || value < 0 || value > MAX_UINT64) {
     throw new ParseError('NOT_AN_ID', `expected a whole number of 64 bits, got ${String(value).slice(0, 80)}`)
   }
+
   const chunk = Buffer.alloc(CHUNK_BYTES)
   chunk.writeBigUInt64LE(BigInt(value))
   return chunk
@@ -87,6 +88,7 @@ function bytes(hex: Hex, minBytes: number, maxBytes = minBytes): Chunk {
   if (typeof hex !== 'string' || hex.length < 2 + 2 * minBytes || hex.length > 2 + 2 * maxBytes) {
     throw new ParseError('NOT_HEX', `expected ${minBytes} to ${maxBytes} bytes as hex, got ${String(hex).slice(0, 80)}`)
   }
+
   const padded = new Uint8Array(Math.ceil(maxBytes / CHUNK_BYTES) * CHUNK_BYTES)
   padded.set(hexToBytes(hex))
   if (padded.length === CHUNK_BYTES) return padded
@@ -168,6 +170,7 @@ function computeObjectRoot(message: Message): Chunk {
         contribution(message.contribution),
         signature(message.selectionProof),
       ])
+
     case 'payload': {
       const { header, envelope } = message
       return progressive([
@@ -178,6 +181,7 @@ function computeObjectRoot(message: Message): Chunk {
         root(header.parentRoot),
       ])
     }
+
     case 'payload-attestation': {
       const { status } = message
       return container([
@@ -187,6 +191,7 @@ function computeObjectRoot(message: Message): Chunk {
         boolean(status.blobDataAvailable),
       ])
     }
+
     case 'preferences': {
       const { dependentRoot, slot, validatorIndex, feeRecipient, gasLimit } = message.preferences
       return container([
@@ -197,6 +202,7 @@ function computeObjectRoot(message: Message): Chunk {
         uint64(gasLimit),
       ])
     }
+
     case 'deposit':
       return container([publicKey(message.publicKey), root(message.withdrawalCredentials), uint64(message.amount)])
     default:

@@ -11,12 +11,14 @@ type Era = { readonly slot: number; readonly time: number; readonly slotMs: numb
 /** Returns the last era that has begun, or the one of genesis. */
 function findCurrentEra(schedule: SlotSchedule, hasBegun: (era: Era) => boolean): Era {
   let era: Era = { slot: 0, time: schedule.genesisTimeMs, slotMs: schedule.slotDurationMs }
+
   for (const { epoch, slotMs } of schedule.slotChanges ?? []) {
     const slot = epoch * schedule.slotsPerEpoch
     const next = { slot, time: era.time + (slot - era.slot) * era.slotMs, slotMs }
     if (!hasBegun(next)) break
     era = next
   }
+
   return era
 }
 

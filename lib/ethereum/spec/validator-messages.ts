@@ -94,6 +94,7 @@ export type DutyMessage =
  */
 export function getMessageEpoch(message: DutyMessage, slotsPerEpoch: number): Epoch {
   const toEpoch = (slot: Slot): Epoch => Math.floor(slot / slotsPerEpoch) as Epoch
+
   switch (message.type) {
     case 'attestation':
       return message.data.target.epoch

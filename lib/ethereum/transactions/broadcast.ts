@@ -24,6 +24,7 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
   const hash = keccak256(signed)
   let isRefused = true
   const deadline = Date.now() + TIMEOUT_MS
+
   for (let failures = 0; ; ) {
     try {
       await provider.send('eth_sendRawTransaction', [signed])
@@ -33,10 +34,12 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
       if (await isKnown(provider, hash)) return hash
       // If there was no response, the client may have accepted the transaction.
       isRefused &&= findRpcError(error) !== undefined
+
       if (isRefused && isOutbid(String(error))) {
         const { from, nonce } = Transaction.from(signed)
         throw createStuckError(String(from), nonce)
       }
+
       if (isRefused && isDelegationLimit(error)) {
         if (Date.now() > deadline) {
           const { from, nonce } = Transaction.from(signed)
@@ -48,6 +51,7 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
         return hash
       }
     }
+
     await sleep(RETRY_DELAY_MS)
   }
 }

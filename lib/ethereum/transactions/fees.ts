@@ -64,6 +64,7 @@ export function bumpFees(before: Fees, suggested: Fees, ceiling: bigint): Fees |
   const bumped = (fee: bigint): bigint => (fee * BUMP_PERCENT) / 100n + 1n
   const maxPriorityFeePerGas = max(bumped(before.maxPriorityFeePerGas), suggested.maxPriorityFeePerGas)
   if (maxPriorityFeePerGas > MAX_PRIORITY_FEE) return undefined
+
   const wanted = max(bumped(before.maxFeePerGas), suggested.maxFeePerGas)
   const maxFeePerGas = isReplaceable(before, ceiling) ? min(wanted, ceiling) : wanted
   return { maxFeePerGas, maxPriorityFeePerGas: min(maxPriorityFeePerGas, maxFeePerGas) }

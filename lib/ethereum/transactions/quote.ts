@@ -57,6 +57,7 @@ export async function quoteGas(
 export async function chooseFees(provider: FeeSource, { maxGasPrice }: GasCeiling): Promise<Fees> {
   const { baseFee, fees } = await readMarket(provider)
   if (maxGasPrice === undefined) return fees
+
   const capped = capFirstFees(fees, maxGasPrice)
   if (baseFee + capped.maxPriorityFeePerGas > maxGasPrice) throw createCeilingError(maxGasPrice)
   return capped
@@ -80,6 +81,7 @@ export async function retryWhileHeldBack<T>(
       if (!isHeldBack(error)) throw error
       onHeldBack(error)
     }
+
     await sleep(retryMs)
   }
 }

@@ -24,12 +24,14 @@ type PoolTransaction = Fees & { readonly hash: string; readonly to: string | und
  */
 export async function waitForPendingTransactions(wallet: BaseWallet): Promise<boolean> {
   const next = await wallet.getNonce('pending')
+
   for (let hasWaited = false; ; hasWaited = true) {
     const nonce = await wallet.getNonce('latest')
     // Look into the pool even if the nonces agree: some clients do not count an underpriced transaction as pending.
     const waiting = nonce > next ? undefined : await findInTxPool(wallet, nonce)
     if (nonce >= next && waiting === undefined) return hasWaited
     if (await isIncludedSoon(wallet, nonce, waiting)) continue
+
     const known = waiting && [
       waiting.hash,
       `${formatEth(waiting.value)} to ${waiting.to ?? 'a new contract'}`,
@@ -48,10 +50,12 @@ async function isIncludedSoon(
   waiting: PoolTransaction | undefined,
 ): Promise<boolean> {
   const deadline = Date.now() + TIMEOUT_MS
+
   for (let first: number | undefined; ; await sleep(POLL_MS)) {
     const head = await wallet.provider?.getBlock('latest')
     if ((await wallet.getNonce('latest')) > nonce) return true
     first ??= head?.number
+
     const isTooCheap = waiting !== undefined && waiting.maxFeePerGas < (head?.baseFeePerGas ?? 0n)
     if (isTooCheap || (head?.number ?? 0) - (first ?? 0) >= STUCK_AFTER_BLOCKS || Date.now() > deadline) return false
   }
@@ -70,6 +74,7 @@ async function findInTxPool({ provider, address }: BaseWallet, nonce: number): P
     },
     () => client.send('eth_getTransactionBySenderAndNonce', [address, toQuantity(nonce)]),
   ]
+
   for (const lookUp of lookups) {
     try {
       const { hash, to, value, gasPrice, maxFeePerGas = gasPrice, maxPriorityFeePerGas = gasPrice } = await lookUp()
@@ -80,6 +85,7 @@ async function findInTxPool({ provider, address }: BaseWallet, nonce: number): P
       // The client lacks this method, or the transaction.
     }
   }
+
   return undefined
 }
 
@@ -100,6 +106,7 @@ export async function getCancellationFees(wallet: BaseWallet, nonce: number): Pr
 export async function cancel(wallet: BaseWallet, nonce: number, maxGasPrice: bigint): Promise<TransactionReceipt> {
   const provider = wallet.provider as JsonRpcProvider
   const used = await wallet.getNonce('latest')
+
   if (nonce !== used) {
     const found = nonce < used ? 'is in a block already' : `is not the next: that has nonce ${used}`
     throw new WalletError(
@@ -108,16 +115,20 @@ export async function cancel(wallet: BaseWallet, nonce: number, maxGasPrice: big
       { nonce },
     )
   }
+
   const { baseFee } = await readMarket(provider)
   if (baseFee >= maxGasPrice) throw createCeilingError(maxGasPrice)
+
   const first = await getCancellationFees(wallet, nonce)
   const gasLimit = await wallet.estimateGas({ to: wallet.address })
+
   for (let factor = 1n; ; factor *= 2n) {
     // Unlike in `capFees`, the priority fee may reach the ceiling: that of a legacy transaction is its whole price.
     const fees = {
       maxFeePerGas: min(factor * first.maxFeePerGas, maxGasPrice),
       maxPriorityFeePerGas: min(factor * first.maxPriorityFeePerGas, maxGasPrice),
     }
+
     try {
       const signed = await sign(wallet, { to: wallet.address, nonce, gasLimit, ...fees })
       return await waitForReceipt(provider, await broadcast(provider, signed))

@@ -49,17 +49,21 @@ export async function transact(
   const maxGasPrice = options.maxGasPrice ?? (await quoteGas(provider)).maxGasPrice
   let signed = await prepare(wallet, request, { ...options, maxGasPrice })
   options.onSigned?.(Transaction.from(signed))
+
   let hash = await broadcast(provider, signed)
   let sentAt = Date.now()
   if (isInteractive) notify(`transaction ${hash} is sent: waiting for a block`)
+
   const hashes = new Set([hash])
   const { nonce } = Transaction.from(signed)
+
   const raiseFee = async (): Promise<void> => {
     const next = await repriceIfNeeded(wallet, signed, maxGasPrice)
     hashes.add(String(Transaction.from(next).hash))
     hash = await broadcast(provider, next)
     signed = next
   }
+
   const onPending = async (): Promise<void> => {
     if (Date.now() - sentAt < bumpAfterMs) return
     // If the client is unreachable or the account cannot pay more, the earlier version stays pending.
@@ -72,6 +76,7 @@ export async function transact(
         `If you stop this command, it may still be included, unless you replace it: "openpools cancel --nonce ${nonce}"`,
     )
   }
+
   const onError = (error: unknown): void => {
     if (Date.now() - sentAt < bumpAfterMs) return
     sentAt = Date.now()
@@ -79,6 +84,7 @@ export async function transact(
       `transaction ${hash} was sent, but the execution client does not report its status (${getErrorMessage(error)}): waiting on`,
     )
   }
+
   const receipt = await waitUntilIncluded({
     receipt: async () => (await findReceipt([...hashes], (each) => provider.getTransactionReceipt(each)))?.receipt,
     isNonceUsed: async () => (await wallet.getNonce('latest')) > nonce,
@@ -87,6 +93,7 @@ export async function transact(
     onError,
   })
   if (receipt !== undefined) return requireSuccess(receipt)
+
   const message = `transaction ${hash} was sent, but another one of this account has used its nonce ${nonce}: look at that one before you try again`
   throw new ReceiptError('NOT_INCLUDED', message, { hash })
 }
@@ -116,11 +123,14 @@ async function prepare(
   await waitForPendingTransactions(wallet)
   await assertBalance({ provider, address: wallet.address, value: BigInt(request.value ?? 0n) })
   await wallet.call(request)
+
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
+
   if (shownGas !== undefined && estimate > computeGasLimit({ estimate: shownGas, blockGasLimit: undefined })) {
     const problem = `a transaction was not sent, as it needs more gas than you have approved (${estimate}, not ${shownGas})`
     throw new WalletError('GAS_CHANGED', `${problem}: run the command again to see the new cost`)
   }
+
   const fees = await chooseFees(provider, { maxGasPrice })
   // Two commands that run at once would sign the very same transaction, and both would report its success. With
   // different gas limits they compete for one nonce, and the loser says so. Unused gas costs nothing.
@@ -142,8 +152,10 @@ export async function assertBalance({ provider, address, value }: Payment): Prom
     const advice = 'Send nothing to it. Give your own --key-file, or unset OPENPOOLS_KEY_FILE'
     throw new WalletError('TEST_KEY', `everybody knows the key of the test account ${address}. ${advice}`)
   }
+
   const balance = await provider.getBalance(address)
   if (value <= balance) return
+
   const [held, sent] = formatEthPair(balance, value)
   throw new WalletError(
     'BALANCE_TOO_LOW',

@@ -38,6 +38,7 @@ export function buildProvenCall(anchored: AnchoredState, call: ProofCall): Call 
 function buildDraw(anchored: AnchoredState, { seedEpoch, maxCandidates }: ProofCallOf<'draw'>): Call | undefined {
   const finality = anchored.state.proveFinalizedEpoch()
   if (finality.epoch <= seedEpoch) return undefined
+
   const proof = {
     timestamp: anchored.timestamp,
     state: toStateArgs(anchored),
@@ -49,6 +50,7 @@ function buildDraw(anchored: AnchoredState, { seedEpoch, maxCandidates }: ProofC
 
 function buildReportIfShown(anchored: AnchoredState, { pool, minStatus }: ProofCallOf<'report'>): Call | undefined {
   if (pool.validator >= anchored.state.validatorCount) return undefined
+
   const { slashed, exitEpoch, withdrawableEpoch } = anchored.state.proveValidator(pool.validator).validator
   const epochs = { exitEpoch: toEpochOrInfinity(exitEpoch), withdrawableEpoch: toEpochOrInfinity(withdrawableEpoch) }
   const status = computePoolStatus(
@@ -78,14 +80,17 @@ function buildProveBalances(
 ): Call {
   const { state } = anchored
   const entries = []
+
   for (const { id, publicKey, amount } of queued) {
     const validator = state.findValidatorIndex(publicKey)
     if (validator !== undefined) return buildReport(anchored, { id, validator })
+
     const position = state.findDepositPosition({ publicKey, withdrawalCredentials: credentials, amount })
     if (position === undefined)
       throw new ProofsError('FAILED', `the state has neither the deposit nor the validator of pool ${id}`, { id })
     entries.push({ id, position })
   }
+
   // From Gloas on, the first call of a balance proof must show that the payload of the state's block arrived. Otherwise
   // that block's withdrawals would have left the validators without reaching the staking contract.
   const blockHash = first === 1 ? state.proveLatestBlockHash() : undefined
@@ -122,16 +127,21 @@ function buildWithdrawFromPools(
     ({ validatorIndex, withdrawableEpoch }) => withdrawableEpoch <= epoch && candidateIndices.has(validatorIndex),
   )
   if (hasLateWithdrawal) return undefined
+
   let remaining = shortfall
   let count = 0
+
   for (const [position, index] of candidates.entries()) {
     if (remaining <= 0n) break
+
     const { activationEpoch, exitEpoch } = anchored.state.proveValidator(index).validator
     if (exitEpoch !== FAR_FUTURE_EPOCH || activationEpoch + BigInt(shardCommitteePeriod) > epoch) continue
     remaining -= anchored.state.getBalance(index) * WEI_PER_GWEI
     count = position + 1
   }
+
   if (count === 0) return undefined
+
   const selected = candidates.slice(0, count)
   const args = [
     anchored.timestamp,
@@ -151,11 +161,13 @@ function buildConfirmWithdrawal(
   { pool, requestEpoch }: ProofCallOf<'confirmWithdrawal'>,
 ): Call | undefined {
   if (getStateEpoch(anchored) <= requestEpoch) return undefined
+
   // The last entry is the newest one.
   const position = anchored.state.pendingWithdrawals.findLastIndex(
     ({ validatorIndex }) => validatorIndex === BigInt(pool.validator),
   )
   if (position === -1) return undefined
+
   const args = [
     pool.id,
     anchored.timestamp,

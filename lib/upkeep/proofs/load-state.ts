@@ -35,6 +35,7 @@ export async function loadState<State extends { readonly root: Root }>(
 
   for (const node of nodes) {
     const startedAt = performance.now()
+
     // Some nodes find a finalized state only by its slot, not by its root (Teku issue 11050, Lodestar issue 7780). They
     // signal that in different ways, so a node is asked by slot unless it has begun to send a state.
     for (const stateId of [stateRoot, String(slot)]) {
@@ -44,6 +45,7 @@ export async function loadState<State extends { readonly root: Root }>(
       try {
         const served = await node.getStateSsz(stateId, { timeLimitMs: leftMs, onProgress })
         if (served === undefined) continue
+
         const state = open(served)
         if (state.root === stateRoot) return state
         break

@@ -13,6 +13,7 @@ import { loadState } from './load-state.ts'
 import type { ProverNotice, ProverResponse, ThreadRequest } from './prover.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
+
 const port = parentPort
 
 try {
@@ -25,6 +26,7 @@ try {
 
 const spec: ChainSpec = workerData
 applyPreset(spec)
+
 // These modules need Lodestar's preset.
 const { createBeaconNode } = await import('#ethereum/beacon/node.ts')
 const { openState } = await import('#ethereum/proofs/provable-state.ts')
@@ -55,10 +57,12 @@ async function open(request: ThreadRequest): Promise<ProvableState | undefined> 
 async function handleRequest(request: ThreadRequest): Promise<ProverResponse> {
   const state = await open(request)
   if (state === undefined) return { isMissing: true }
+
   const anchored = { ...request.anchor, state }
   const { subject } = request
   if (subject === 'slashedStake') return { answer: state.getSlashedStake() }
   if (typeof subject === 'number') return { answer: proveValidatorBalance(anchored, subject) }
+
   const call = buildProvenCall(anchored, subject)
   return { answer: call && { ...call, data: encodeCalldata(call) } }
 }

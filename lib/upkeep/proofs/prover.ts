@@ -82,6 +82,7 @@ export function createProverThread(source: StateSource, signal: AbortSignal): Re
   signal.addEventListener('abort', () => thread.close(), { once: true })
 
   let { urls } = source
+
   const onNotice = (notice: ProverNotice): void => {
     if ('progress' in notice) onProgress?.(notice.progress)
     // A slow node is asked last from now on. Otherwise it could use up the time limit of every download.
@@ -90,6 +91,7 @@ export function createProverThread(source: StateSource, signal: AbortSignal): Re
 
   return async (request) => {
     signal.throwIfAborted()
+
     const timeLimitMs = onProgress === undefined ? getOperatorTimeLimitMs(spec) : undefined
     const answer = await thread.request({ ...request, urls, timeLimitMs }, onNotice)
     // The signal may have aborted while the thread was working.
@@ -133,6 +135,7 @@ export function createProofs({
 
     return steps.add(async () => {
       runningStep = {}
+
       try {
         return await callersStep.run(runningStep, work, runningStep)
       } finally {
@@ -160,6 +163,7 @@ export function createProofs({
     signal?: AbortSignal,
   ): Promise<ProverAnswer> {
     lastUsed = location
+
     const { slot, proposerIndex, parentRoot, stateRoot, bodyRoot } = location.block
     const anchor = { header: { slot, proposerIndex, parentRoot, stateRoot, bodyRoot }, timestamp: location.timestamp }
     const answer = await requestProof({ stateRoot, slot, anchor, subject }).catch((cause: unknown) => {
@@ -190,8 +194,10 @@ export function createProofs({
   async function findReusableState(next: BeaconHeaderInfo, signal?: AbortSignal): Promise<StateLocation | undefined> {
     const known = lastUsed
     if (known === undefined) return undefined
+
     const isKept = kept?.location === known && stopwatch() < kept.until
     if (!isKept && getEpoch(known.block) !== getEpoch(next)) return undefined
+
     const now = await beacon.getHeader(String(known.next.slot), signal)
     return now?.root === known.next.root ? known : undefined
   }
@@ -214,10 +220,12 @@ export function createProofs({
       if (answer !== undefined) step.location = location
       return answer
     }
+
     if (step.location !== undefined) return prove(step.location)
 
     const next = await findAnchorBlock(signal)
     if (next === undefined) return undefined
+
     const known = await findReusableState(next, signal)
     const answer = known && (await prove(known))
     if (answer !== undefined) return answer
@@ -256,6 +264,7 @@ export function createProofs({
         const next = await findAnchorBlock(signal)
         const location = next && (await findNewestState(next, signal))
         if (location === undefined) throw new ProofsError('NO_STATE', 'the beacon node has no provable state yet')
+
         const gwei = (await proveFromNewest(location, 'slashedStake', signal)) as bigint
         slashedStake = { slot: location.block.slot, gwei }
         return gwei

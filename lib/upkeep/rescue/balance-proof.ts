@@ -52,18 +52,22 @@ export const getNextBalanceProofCall = (account: Account, request: ContextReques
  */
 export async function completeBalanceProof(context: TaskContext, target: ProofTarget): Promise<void> {
   const abandonedBefore = context.snapshots.abandonedCount
+
   for (let lastRefusedStep = ''; ; ) {
     const call = await getNextProvableCall(context, target)
     if (call === undefined) return
+
     // Identify the step by its method and leading arguments. The others are the proof.
     const step = [call.method, ...call.args.slice(0, 2).filter((argument) => typeof argument !== 'object')].join('/')
     const outcome = await context.send(call)
+
     if (
       outcome.status === 'refused' &&
       (step === lastRefusedStep || context.snapshots.abandonedCount - abandonedBefore >= MAX_ABANDONED_SNAPSHOTS)
     ) {
       throw new StakerError('REFUSED', describeRevert({ name: outcome.error, args: outcome.args }))
     }
+
     lastRefusedStep = outcome.status === 'refused' ? step : ''
   }
 }

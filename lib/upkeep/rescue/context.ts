@@ -54,6 +54,7 @@ export async function openContext(
     send: contracts.send,
   }
   const readPools = createPoolReader(contracts)
+
   return async () => {
     const pools = await readPools()
     // Without a provable state, use epoch 0. A later epoch would make calls due that cannot be proven yet, and their
@@ -75,13 +76,16 @@ export function createPoolReader(
   contracts: Pick<Contracts, 'read'>,
 ): () => Promise<Pick<PoolTaskContext, 'networkReader' | 'pools'>> {
   const pools = new Map<PoolId, Pool>()
+
   return async () => {
     const networkReader = await createNetworkReader(contracts, { ...EMPTY_NETWORK, pools })
+
     for (const { id, stage, penaltyEpoch } of await networkReader.getPackedPools()) {
       const known = pools.get(toPoolId(id))
       const isSame = known?.stage === stage && known.isSlashed === (penaltyEpoch !== 0)
       if (!isSame || stage === 'requested' || stage === 'deposited') pools.delete(toPoolId(id))
     }
+
     const all = await networkReader.getPools(listIds(networkReader.lastIds.poolId))
     for (const pool of all) pools.set(pool.id, pool)
     return { networkReader, pools: all }
@@ -125,6 +129,7 @@ export function createWalletSender(
 /** Converts a revert into a refusal. Rethrows any other error. */
 function toRefusal(error: unknown): Extract<TransactionOutcome, { status: 'refused' }> {
   if (!isRevert(error)) throw error
+
   const { data } = error as { readonly data?: string | null }
   const custom = data ? decodeRevert(data) : undefined
   return { status: 'refused', error: custom?.name ?? 'Reverted', args: custom?.args ?? {} }

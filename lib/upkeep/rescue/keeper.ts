@@ -57,12 +57,15 @@ export class Keeper {
     if ((await read(context, 'withdrawalQueue', 'nextRequestId')) > last) return undefined
     if ((await this.#readFreeEtherAfter(context, last)) < 0n) await expirePools(context)
     await finalize(context)
+
     // A negative `free` is the ETH that the requests up to `last` still lack.
     const free = await this.#readFreeEtherAfter(context, last)
     const staked = free < 0n ? await withValidators(context, filterLivePools(context)) : []
     if (free < 0n) await this.#withdrawFromPools(context, free, staked)
+
     const isEmpty = free < 0n && isAllEmpty(context, staked)
     this.#emptySince = isEmpty ? (this.#emptySince ?? getSlotTimestamp(context)) : undefined
+
     // A request is paid only by a balance proof whose snapshot was taken at least `minRequestAge` after it.
     const payableFrom =
       Number((await readWithdrawalRequest(context, last)).requestedAt) + getPeriodSeconds(context, 'minRequestAge')
@@ -84,25 +87,30 @@ export class Keeper {
   async #readFreeEtherAfter(context: PoolTaskContext, request: bigint): Promise<bigint> {
     const free = await read(context, 'stakingPool', 'freeEther')
     if (free >= 0n) return free
+
     const next = await read(context, 'withdrawalQueue', 'nextRequestId')
     let left = await readUnallocatedEther(context)
     this.#values.delete(next)
+
     for (let id = next; id <= request && left > free; id++) {
       const value = this.#values.get(id) ?? (await readWithdrawalRequest(context, id)).value
       this.#values.set(id, value)
       left -= value
     }
+
     // After a loss, requests are paid less than their value. `freeEther` accounts for that, so it is a lower bound.
     return left > free ? left : free
   }
 
   async #withdrawFromPools(context: PoolTaskContext, free: bigint, staked: readonly StakedPool[]): Promise<void> {
     await reportBlockingPools(context, free, staked)
+
     const send = async (call: Call): Promise<TransactionOutcome> => {
       const outcome = await context.send(call)
       this.#refusal = outcome.status === 'refused' ? outcome : undefined
       return outcome
     }
+
     await withdraw({ ...context, send }, free)
     await confirmWithdrawals(context)
   }
@@ -125,6 +133,7 @@ export class Keeper {
     // slashing. If payments are still paused although the cause is gone, a new proof ends the pause.
     if (shares === 0n || (await predictPauseEnd(context)) !== undefined) return undefined
     if (await isSlashingPaused(context)) return { since: Math.max((await readLastProofTime(context)) + 1, payableFrom) }
+
     // If the last proof already covers the request, `finalize` pays it. If its ETH is missing, a proof is too early.
     const isCovered = requestedAt <= (await read(context, 'accounting', 'payableUntil'))
     return isCovered || (await this.#readFreeEtherAfter(context, request)) < 0n ? undefined : { since: payableFrom }
@@ -151,11 +160,13 @@ const LAYOUT_ERRORS: readonly string[] = [
  */
 async function sendProof(context: PoolTaskContext, target: ProofTarget, lastResort: LastResort): Promise<void> {
   let isRejected = false
+
   const send = async (call: Call): Promise<TransactionOutcome> => {
     const outcome = await context.send(call)
     isRejected ||= outcome.status === 'refused' && LAYOUT_ERRORS.includes(outcome.error)
     return outcome
   }
+
   await proveAllBalances({ ...context, send }, target)
   if (isRejected) await lastResort(context, 'proofRejected')
 }
@@ -186,6 +197,7 @@ async function reportBlockingPools(
   const byId = new Map(staked.map((stakedPool) => [stakedPool.pool.id, stakedPool]))
   const emptied: StakedPool[] = []
   let shortfall = -free - (await read(context, 'poolWithdrawals', 'pendingEther'))
+
   for (const { pool, request } of await findPendingWithdrawals(context)) {
     const stakedPool = byId.get(pool.id)
     if (stakedPool === undefined) continue
@@ -197,12 +209,15 @@ async function reportBlockingPools(
       shortfall += request.amount * WEI_PER_GWEI
     } else if (request.isExit && request.dueEpoch === 0n) await report(context, stakedPool)
   }
+
   const withdrawable = staked.filter(({ validator }) => canWithdrawFrom(validator, context))
   if (shortfall <= 0n || withdrawable.length === 0) return
   for (const stakedPool of emptied) await report(context, stakedPool)
+
   const ids = (await read(context, 'poolWithdrawals', 'candidates', FRONT_CANDIDATES)).map(Number)
   if (withdrawable.some(({ pool }) => ids.includes(pool.id))) return
   for (const stakedPool of staked) if (ids.includes(stakedPool.pool.id)) await report(context, stakedPool)
+
   const unindexed = withdrawable.find(({ pool }) => pool.stage === 'deposited')
   if (unindexed !== undefined) await report(context, unindexed)
 }

@@ -29,6 +29,7 @@ export function createLastResort({
   readonly progress: Pick<Progress, 'onWaiting'>
 }): LastResort {
   const reported = new Set<Obstacle>()
+
   return async (context, obstacle) => {
     if (mayDeclareWindDown) return declareWindDown(context)
     if (reported.has(obstacle) || !(await canDeclareWindDown(context))) return

@@ -52,6 +52,7 @@ export async function rescue(account: Account, request: RescueRequest): Promise<
   const { progress, signal } = request
   const { round, slotMs } = await startRescue(account, request)
   let paid = 0n
+
   for (let refusal = ''; ; await sleep(slotMs, undefined, { signal })) {
     try {
       const done = await round()
@@ -80,13 +81,16 @@ async function startRescue(account: Account, rescueRequest: RescueRequest) {
   const open = await readOpenRequests(account)
   const createdIds: bigint[] = []
   const isRequesting = shouldRequest ?? needsNewRequest(network, { amount, held: holdings.balance, open })
+
   if (isRequesting && !holdings.overview.isWoundDown) {
     for (const call of buildRequestCalls(account, holdings, amount)) {
       const receipt = await send(call).catch(rethrowRevert)
+
       if (call.to === network.addresses.wrappedBondEther) {
         progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wbETH that the request needs')
         continue
       }
+
       const created = parseWithdrawalRequest(network, receipt)
       createdIds.push(created.requestId)
       progress.onSent(
@@ -96,6 +100,7 @@ async function startRescue(account: Account, rescueRequest: RescueRequest) {
       )
     }
   }
+
   const continued =
     createdIds.length > 0 ? open.filter((request) => !isDust(network, request)) : dropDust(network, open)
   const ids = new Set([...continued.map(({ id }) => id), ...createdIds])
@@ -165,6 +170,7 @@ type RoundOptions = AdvanceOptions & { readonly amount: Amount; readonly lastRes
 export async function runRound(account: Account, context: PoolTaskContext, options: RoundOptions): Promise<Round> {
   if (await isWoundDown(context)) {
     if (options.amount === 'all') return redeemAfterWindDown(account, context, options.progress)
+
     const open = await readOpenRequests(account, options.ids)
     const paid = await claimAll(account, open, options.progress)
     if (open.length > 0 && open.every(({ stage }) => stage === 'ready')) return { paid, isOver: true }

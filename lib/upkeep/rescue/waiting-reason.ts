@@ -27,13 +27,16 @@ export async function describeWait(
   { free, payableFrom, refusal }: WaitState,
 ): Promise<string | undefined> {
   const pauseEnd = await predictPauseEnd(context)
+
   if (pauseEnd !== undefined) {
     return `waiting: slashed pools may lose more ETH than the bonds cover, so no request is paid before their penalties are proven: ${formatEpoch(context, pauseEnd)}`
   }
+
   if (free >= 0n) {
     if (payableFrom <= getSlotTimestamp(context)) return undefined
     return `the ETH is there, but a request is not paid at once, so that nobody outruns a slashing: ${formatWait(context, payableFrom)}`
   }
+
   const pendingEther = await read(context, 'poolWithdrawals', 'pendingEther')
   return pendingEther > 0n ? describePendingEther(context, pendingEther) : describeMissingEther(context, refusal)
 }
@@ -52,19 +55,23 @@ async function describePendingEther(context: PoolTaskContext, pendingEther: bigi
 async function describeMissingEther(context: PoolTaskContext, refusal: WaitState['refusal']): Promise<string> {
   const live = filterLivePools(context)
   const staked = await withValidators(context, live)
+
   if (staked.some(({ validator }) => canWithdrawFrom(validator, context))) {
     // `NoWithdrawablePool` is temporary here: the contract rejects a state from the epoch of the pool's last
     // withdrawal.
     if (refusal === undefined || refusal.error === 'NoWithdrawablePool')
       return 'waiting for the next epoch: then a pool can be asked for ETH'
+
     const why =
       refusal.error === 'FeeTooLow'
         ? 'the beacon chain has many requests, and its fee for one more is too high'
         : describeRevert({ name: refusal.error, args: refusal.args })
     return `no pool could be asked for ETH, and the next try is in the next epoch: ${why}${await describeWindDownDeadline(context)}`
   }
+
   const dated = describeEarliestEther(context, staked)
   if (dated !== undefined) return dated
+
   const isQueued = staked.length < live.length || staked.some(({ validator }) => !Number.isFinite(validator.exitEpoch))
   const reason = isQueued
     ? "waiting until a pool is active: its ETH is in Ethereum's entry queue, which can take months"

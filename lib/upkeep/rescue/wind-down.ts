@@ -23,6 +23,7 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
   // Each request costs a transaction here, so dust is left to the page.
   const open = (await readOpenRequests(account)).filter((request) => !isDust(network, request))
   let paid = await claimAll(account, open, progress)
+
   for (const { id, stage } of open) {
     if (stage !== 'ready')
       progress.onSent(
@@ -31,9 +32,12 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
         `took request ${id} back`,
       )
   }
+
   await exitAll(context)
+
   const isComplete = await isEmpty(context)
   const due = await (await getLatestView(network)).read('windDown', 'redeemable', address)
+
   if (due >= MIN_PAYMENT || (isComplete && due > 0n)) {
     progress.onSent(
       'windDown.redeem',
@@ -42,6 +46,7 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
     )
     paid += due
   }
+
   if (!isComplete)
     progress.onWaiting(
       "the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months",

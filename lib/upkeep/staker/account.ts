@@ -47,11 +47,13 @@ export function rethrowRevert(cause: unknown): never {
 /** Returns the first call that `run` would send. Sends nothing. Undefined if there is none. */
 export async function dryRun(account: Account, run: (account: Account) => Promise<unknown>): Promise<Call | undefined> {
   let first: Call | undefined
+
   const send = async (call: Call): Promise<never> => {
     if (first === undefined) await account.network.provider.call({ ...call, from: account.address })
     first ??= call
     throw new Error('a dry run ends at its first call')
   }
+
   await run({ ...account, send }).catch((error: unknown) => {
     if (first === undefined) throw error
   })

@@ -62,9 +62,11 @@ export function buildRequestCalls(
 ): readonly LeavingCall[] {
   const { overview } = holdings
   const stake = computeStakeValue(overview, holdings)
+
   if (stake < network.minRequest) {
     throw new StakerError('INSUFFICIENT_BALANCE', `${address} holds no bETH: stake first, or use the key that holds it`)
   }
+
   const refusal = checkWithdrawal(network, overview, { amount: amount === 'all' ? stake : amount, balance: stake })
   if (refusal !== undefined) throw new StakerError('REFUSED', refusal)
   return withdraw(network, overview, { ...holdings, address }, amount)
@@ -91,11 +93,13 @@ export async function claimAll(
 ): Promise<bigint> {
   const ids = open.filter(({ claimable }) => claimable > 0n).map(({ id }) => id)
   let paid = 0n
+
   for (const call of await claimInBatches(network, ids, address)) {
     const receipt = await send(call).catch(rethrowRevert)
     const amount = parseClaimedAmount(network, receipt)
     onSent('withdrawalQueue.claimWithdrawals', receipt, `claimed ${formatEth(amount)}`)
     paid += amount
   }
+
   return paid
 }

@@ -88,13 +88,16 @@ async function findFurthestProven(
   const findAtOrBelow = createFinder(source, lastClosedId)
   let end = await source.getNextId()
   let best: Snapshot | undefined
+
   for (let blocks = 0; blocks < SNAPSHOT_BLOCKS; blocks++) {
     const last = await findAtOrBelow(end - 1n)
     if (last === undefined || last.timestamp < since) break
+
     const first = await findFirstInBlock(findAtOrBelow, last)
     if (best === undefined || first.nextPoolId > best.nextPoolId) best = first
     end = first.id
   }
+
   return best
 }
 
@@ -108,12 +111,14 @@ type Finder = (id: bigint) => Promise<Snapshot | undefined>
  */
 function createFinder(source: SnapshotSource, lastClosedId: bigint): Finder {
   const known = new Map<bigint, Snapshot>()
+
   return async (highest) => {
     for (let id = highest; id > lastClosedId; id--) {
       const snapshot = known.get(id) ?? (await source.getSnapshot(id))
       known.set(id, snapshot)
       if (snapshot.timestamp !== 0n) return snapshot
     }
+
     return undefined
   }
 }
@@ -124,10 +129,12 @@ function createFinder(source: SnapshotSource, lastClosedId: bigint): Finder {
  */
 async function findFirstInBlock(findAtOrBelow: Finder, last: Snapshot): Promise<Snapshot> {
   let first = last
+
   for (let step = 1n, isGrowing = true; step > 0n; step = isGrowing ? 2n * step : step / 2n) {
     const earlier = await findAtOrBelow(first.id - step)
     if (earlier?.timestamp === last.timestamp) first = earlier
     else isGrowing = false
   }
+
   return first
 }

@@ -21,6 +21,7 @@ export async function readTurnout({ read }: Pick<Contracts, 'read'>, from: numbe
   let expected = 0
   let eligible = 0
   let last = 1
+
   for (let first = 1; first <= last; first += TURNOUT_PAGE) {
     const page = await read({
       contract: 'producers',
@@ -33,5 +34,6 @@ export async function readTurnout({ read }: Pick<Contracts, 'read'>, from: numbe
     if (last > MAX_IDS)
       throw new ChainError('MALFORMED', `producers.turnout: expected at most ${MAX_IDS} producers, got ${last}`)
   }
+
   return { expected, eligible }
 }

@@ -19,6 +19,7 @@ const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b))
  */
 export function listTurnCandidates(taskId: string, turn: number, lastId: number): readonly ProducerId[] {
   if (lastId === 0) return []
+
   let step = Math.ceil(lastId * GOLDEN_RATIO_CONJUGATE)
   while (gcd(step, lastId) !== 1) step++
   const first = hash('sha256', taskId, 'buffer').readUInt32BE() + (turn % lastId) * step
@@ -38,6 +39,7 @@ export function computeRank(input: {
 }): number {
   const { taskId, self, producers } = input
   if (!producers.includes(self)) return producers.length
+
   const getSortKey = createSortKey(taskId)
   const ownKey = getSortKey(self)
   return producers.filter((id) => getSortKey(id) < ownKey).length
@@ -52,6 +54,7 @@ export function sortForTask<Id extends number>(taskId: string, ids: readonly Id[
 function createSortKey(taskId: string): (id: number) => number {
   const digest = hash('sha256', taskId, 'buffer')
   const [start = 0, first = 0, second = 0] = [0, 4, 8].map((at) => digest.readUInt32BE(at))
+
   // Each step is a bijection on 32-bit integers, so two ids never get the same key.
   return (id) => {
     const once = Math.imul(id ^ start, first | 1)

@@ -66,6 +66,7 @@ export const balanceProofTask: Task = {
   needsBeaconState: true,
   async run(context) {
     if (await isWoundDown(context)) return
+
     const lastProofTime = await readLastProofTime(context)
     const isPaused = await isSlashingPaused(context)
     const now = getSlotTimestamp(context)
@@ -79,6 +80,7 @@ export const balanceProofTask: Task = {
       ? { since: lastProofTime + 1 }
       : await findProofTarget(context, { lastProofTime, isPaused })
     if (target.since > now) return
+
     const minUrgency = changesPause ? DEADLINE_URGENCY : 1
     // While a mass slashing unfolds, each further report voids the snapshot. So do not wait for the next turn.
     const prover = changesPause && !isPaused ? { ...context, hasSent: () => false } : context
@@ -92,6 +94,7 @@ export const balanceProofTask: Task = {
  */
 async function wouldChangePause(context: TaskContext, isPaused: boolean): Promise<boolean> {
   if (context.backoff.isDelayed('predictPause', context.epoch)) return false
+
   try {
     return isPaused !== ((await predictPauseEnd(context)) !== undefined)
   } catch (error) {
@@ -142,9 +145,11 @@ export async function proveAllBalances(context: TaskContext, target: ProofTarget
   const backoffId = `proveBalances/${await read(context, 'pools', 'lastSlashingSerial')}`
   if (context.backoff.isDelayed(backoffId, context.epoch)) return
   context.backoff.begin(backoffId, context.epoch)
+
   const { snapshots } = context
   const abandonedBefore = snapshots.abandonedCount
   let hasSnapshot = false
+
   while (snapshots.abandonedCount - abandonedBefore < MAX_ABANDONED_SNAPSHOTS) {
     const { abandonedCount } = snapshots
     // Normally an operator sends one call per turn, and leaves the rest to the next operator. It continues if the next
@@ -156,6 +161,7 @@ export async function proveAllBalances(context: TaskContext, target: ProofTarget
     // snapshot, so lift the delay but remember the earlier failures.
     if (!mustContinue && context.hasSent?.())
       return hasSnapshot ? context.backoff.undo(backoffId) : context.backoff.end(backoffId)
+
     const call = await getNextProvableCall(context, target)
     const isSnapshot = call?.method === 'takeSnapshot'
     if (call === undefined) return context.backoff.end(backoffId)
@@ -177,6 +183,7 @@ export async function getNextProvableCall(
   target: ProofTarget,
 ): Promise<Call | undefined> {
   const { abandonedCount } = context.snapshots
+
   try {
     return await getNextProofCall(context, target)
   } catch (error) {
@@ -199,6 +206,7 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   const source = createSnapshotSource(context)
   const lastProvenId = await read(context, 'accounting', 'lastProvenSnapshotId')
   if ((await source.getSnapshot(lastProvenId)).timestamp >= since) return undefined
+
   const report = await findSlashingReport(context).catch((error: unknown) => {
     if (!isBeaconFailure(error)) throw error
     // The snapshot's state may still be provable, and the tasks of the pools report slashings too.
@@ -206,10 +214,12 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
     return undefined
   })
   if (report !== undefined) return report
+
   const lastVoidedId = await read(context, 'pools', 'lastSlashingSerial')
   const lastClosedId = lastVoidedId > lastProvenId ? lastVoidedId : lastProvenId
   const snapshot = await context.snapshots.choose(source, { since, lastClosedId })
   if (snapshot === undefined) return { contract: 'accounting', method: 'takeSnapshot', args: [] }
+
   const call = await proveNext(context, snapshot).catch((error: unknown) => {
     context.snapshots.abandon(source, snapshot)
     throw error
@@ -231,15 +241,18 @@ async function findSlashingReport(context: ProverContext): Promise<Call | undefi
       .filter(({ stage, penaltyEpoch }) => ['indexed', 'exiting', 'stopped'].includes(stage) && penaltyEpoch === 0)
       .map(({ id, index }) => [toValidatorIndex(index), toPoolId(id)]),
   )
+
   for (const { index, slashed } of await readValidators(context, [...poolIds.keys()], 'head')) {
     const id = poolIds.get(index)
     if (!slashed || id === undefined) continue
+
     const call = await context.proofs.prove(
       { kind: 'report', pool: { id, validator: index }, minStatus: { stage: 'stopped', isSlashed: true } },
       context.signal,
     )
     if (call !== undefined && (await context.contracts.estimate(call, context.payer)) !== undefined) return call
   }
+
   return undefined
 }
 
@@ -288,6 +301,7 @@ async function findBreakEven(context: TaskContext): Promise<number> {
   // `auctionFrom` moves only with a paid proof. A proof that came before the auction began does not postpone it.
   const auctionFrom = Number(await read(context, 'payroll', 'auctionFrom'))
   if (getSlotTimestamp(context) <= auctionFrom) return Infinity
+
   const shares = await read(
     context,
     'payroll',
@@ -298,6 +312,7 @@ async function findBreakEven(context: TaskContext): Promise<number> {
   const pay = await read(context, 'stakingPool', 'getPooledEthByShares', shares)
   const cost = GAS_PER_UPKEEP_UNIT * (await context.getGasPrice())
   if (pay === 0n || pay < cost) return Infinity
+
   // The pay rises evenly from 0, for one interval.
   const risenFor = Math.min(getSlotTimestamp(context) - auctionFrom, getPeriodSeconds(context, 'balanceProofInterval'))
   return auctionFrom + 1 + Math.floor((risenFor * MIN_COVERAGE * Number(cost)) / Number(pay))
@@ -319,6 +334,7 @@ async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, la
     first,
     credentials,
   } as const
+
   const buildCall = async (size: number) => {
     const isInBatch = (pool: ProvenPool | QueuedPool): boolean => pool.id < first + size
     const validators = indexed.filter(isInBatch).map(({ validator }) => validator)
@@ -333,6 +349,7 @@ async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, la
       context.signal,
     )
   }
+
   const fitted = await context.proofs.runStep(() => fitBatch(context, { items, buildCall }))
   if (fitted === undefined) throw new ProofsError('NO_STATE', `the chain has dropped the block of snapshot ${id}`)
   return fitted.call
@@ -344,6 +361,7 @@ async function proveNext(context: ProverContext, { id, timestamp, nextPoolId, la
  */
 async function needsSlashingsProof(context: ReadContext, call: Call): Promise<boolean> {
   if (call.method !== 'proveBalances' || (await read(context, 'pools', 'lastSlashingSerial')) === 0n) return false
+
   try {
     await context.contracts.read(call)
     return false
@@ -363,6 +381,7 @@ async function readProofTargets(context: ProverContext, { id, first, items }: Po
     validator: toValidatorIndex(targets.validators[index]),
   }))
   const queued: QueuedPool[] = []
+
   for (const poolId of targets.queued) {
     const [publicKey, { sent }] = await Promise.all([
       read(context, 'pools', 'publicKey', poolId),
@@ -370,5 +389,6 @@ async function readProofTargets(context: ProverContext, { id, first, items }: Po
     ])
     queued.push({ id: toPoolId(poolId), publicKey: toPublicKey(publicKey), amount: sent })
   }
+
   return { indexed, queued }
 }

@@ -25,6 +25,7 @@ export const choreTasks: readonly Task[] = [
 /** Expels a producer that has sent no check-in (a signed statement that it is running) for `unbondingPeriod`. */
 async function expel(context: TaskContext): Promise<void> {
   if (!isGracePeriodOver(context)) return
+
   const cutoff = getSlotTimestamp(context) - getPeriodSeconds(context, 'unbondingPeriod')
   const producers = await context.networkReader.getProducers(
     pickIdRange(context, context.networkReader.lastIds.producerId, PRODUCERS_PER_BLOCK),
@@ -42,12 +43,15 @@ async function expel(context: TaskContext): Promise<void> {
 export async function returnPay(context: PoolTaskContext): Promise<void> {
   const { backoff, epoch, pools, contracts } = context
   if (!isGracePeriodOver(context)) return
+
   for (const { id } of pools.filter(({ stage }) => stage === 'stopped' || stage === 'closed')) {
     if (context.hasSent?.()) return
     if (backoff.isDelayed(`returnPay/${id}`, epoch)) continue
     backoff.begin(`returnPay/${id}`, epoch)
+
     const { shares } = await read(context, 'payroll', 'earned', id)
     if (shares === 0n) continue
+
     const baseline = await read(context, 'payroll', 'getBaseline', id)
     const isLate = epoch > Number(baseline.stopped) + contracts.parameters.deadline
     if (isLate) await context.send({ contract: 'payroll', method: 'returnPay', args: [id] })

@@ -66,6 +66,7 @@ export async function requestDraw(context: PoolTaskContext): Promise<void> {
     (pool) => pool.clusterStage === 'serving' && context.epoch >= getTermEnd(pool, parameters),
   )
   if (ended.length === 0) return
+
   const pool = ended.reduce((first, other) =>
     getTermEnd(other, parameters) < getTermEnd(first, parameters) ? other : first,
   )
@@ -92,11 +93,13 @@ async function isTimeToDraw(context: TaskContext, pool: Pool): Promise<boolean> 
 /** Proves the seed of the oldest open draw. The call carries out all draws of that seed. */
 async function draw(context: TaskContext): Promise<void> {
   if ((await read(context, 'clusters', 'oldestRequest')) === NO_OPEN_DRAW) return
+
   const drawId = await read(context, 'clusters', 'nextDrawId')
   const seedEpoch = toEpoch(await read(context, 'clusters', 'getSeedEpoch', drawId))
   // `finalizedEpoch` is that of the head, but the proof uses the provable state, which may be an epoch older. A state
   // of epoch n has finalized epoch n − 2 at best.
   if (Math.min(context.finalizedEpoch, context.epoch - 2) <= seedEpoch) return
+
   const buildCall = (maxCandidates: number) => proveCall(context, { kind: 'draw', seedEpoch, maxCandidates })
   await sendBatch(context, `draw/${drawId}/${context.epoch}`, { items: MAX_DRAW_CANDIDATES, buildCall })
 }
@@ -113,6 +116,7 @@ export async function exitPools(context: PoolTaskContext): Promise<void> {
     pool.clusterStage === 'retired' || (isOverdue(pool) && isGracePeriodOver(context))
   const due = filterLivePools(context).filter((pool) => pool.stage === 'indexed' && hasFailed(pool))
   if (due.length === 0 || (await isWoundDown(context))) return
+
   for (const { pool, validator } of await withValidators(context, due)) {
     if (context.hasSent?.()) return
     if (

@@ -104,6 +104,7 @@ function getReportId({ pool, validator }: StakedPool, epoch: number): string {
 export async function report(context: TaskContext, stakedPool: StakedPool): Promise<void> {
   const status = computePoolStatus(stakedPool.validator, context.epoch)
   if (!isAheadOf(status, stakedPool.pool)) return
+
   const call = {
     kind: 'report',
     pool: { id: stakedPool.pool.id, validator: stakedPool.validator.index },

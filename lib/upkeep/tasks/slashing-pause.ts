@@ -19,6 +19,7 @@ const WEI_PER_ETHER = 10n ** 18n
 export async function predictPauseEnd(context: TaskContext): Promise<number | undefined> {
   const slashed = (await readAllLivePools(context)).filter(({ penaltyEpoch }) => context.epoch < penaltyEpoch)
   if (slashed.length === 0) return undefined
+
   const indices = slashed.map(({ index }) => toValidatorIndex(index))
   const balances = new Map(
     (await readValidators(context, indices)).map(({ index, balance }) => [index, balance * WEI_PER_GWEI]),
@@ -28,12 +29,14 @@ export async function predictPauseEnd(context: TaskContext): Promise<number | un
   // threshold keeps the pause on until its own penalty: the pools that are left after that stay below the threshold.
   let atRisk = 0n
   let slashedStake: bigint | undefined
+
   for (const { index, penaltyEpoch } of slashed.toSorted((a, b) => b.penaltyEpoch - a.penaltyEpoch)) {
     atRisk += balances.get(toValidatorIndex(index)) ?? 0n
     if (atRisk <= threshold) continue
     slashedStake ??= await readSlashedStake(context)
     if ((atRisk * slashedStake) / context.contracts.parameters.totalLossThreshold > threshold) return penaltyEpoch
   }
+
   return undefined
 }
 

@@ -17,8 +17,10 @@ export const createUpkeepPayTask = (payer: Address): Task => ({
     const { contracts, backoff, epoch } = context
     if (backoff.isDelayed('claimUpkeep', epoch)) return
     backoff.begin('claimUpkeep', epoch, contracts.parameters.balanceProofInterval)
+
     const { shares, snapshotIds } = await read(context, 'payroll', 'claimableUpkeep', payer, MAX_PROOFS_PER_CLAIM)
     if (shares === 0n) return
+
     const buildCall = (size: number): Call => ({
       contract: 'payroll',
       method: 'claimUpkeep',
@@ -27,6 +29,7 @@ export const createUpkeepPayTask = (payer: Address): Task => ({
     const fitted = await fitBatch(context, { items: snapshotIds.length, buildCall })
     const gas = fitted && (await contracts.estimate(fitted.call, payer))
     if (fitted === undefined || gas === undefined) return
+
     const worth = await read(context, 'stakingPool', 'getPooledEthByShares', shares)
     if (worth >= MIN_CLAIM_RATIO * gas * (await context.getGasPrice())) await context.send(fitted.call)
   },

@@ -35,7 +35,9 @@ export const windDownTask: Task = {
       )
       return exitAll(withDeadlineUrgency({ ...context, pools }))
     }
+
     if (!isGracePeriodOver(context)) return
+
     const age = getSlotTimestamp(context) - Number(await read(context, 'stakingPool', 'lastProofAt'))
     if (age >= getPeriodSeconds(context, 'windDownAfter') || (await hasOverdueRequest(context)))
       await declareWindDown(context)
@@ -87,6 +89,7 @@ export async function exitAll(context: PoolTaskContext): Promise<void> {
   // A request takes a block or two to show in the beacon state. The backoff keeps it from being sent twice.
   const due = ids.filter((id) => !context.backoff.isDelayed(`exit/${id}`, context.epoch)).slice(0, MAX_EXITS_PER_CALL)
   if (due.length === 0) return
+
   const fee = await quoteRequestFee(context)
   const buildCall = (size: number): Call => ({
     contract: 'poolWithdrawals',

@@ -68,8 +68,10 @@ export async function readUnallocatedEther(context: TaskContext): Promise<bigint
  */
 export async function withdraw(context: TaskContext, free: bigint): Promise<void> {
   if (free >= 0n || (await isWoundDown(context))) return
+
   const shortfall = -free - (await read(context, 'poolWithdrawals', 'pendingEther'))
   if (shortfall <= 0n) return
+
   // Read 8 extra candidates, because some may be too young or exiting.
   const count = Math.min(MAX_CANDIDATES, Number(shortfall / MIN_POOL_BALANCE) + 8)
   const ids = (await read(context, 'poolWithdrawals', 'candidates', count)).map(toPoolId)
@@ -77,8 +79,10 @@ export async function withdraw(context: TaskContext, free: bigint): Promise<void
   const candidates = pools.flatMap(({ validatorIndex }) => validatorIndex ?? [])
   // A candidate lacks its index if that was reported after the pools were cached. Retry in the next block.
   if (candidates.length < ids.length || ids.length === 0) return
+
   const staked = await withValidators(context, filterLivePools({ pools }))
   if (!staked.some(({ validator }) => canWithdrawFrom(validator, context))) return
+
   const { shardCommitteePeriod } = context.contracts.chain
   const base = { kind: 'withdraw', shortfall, shardCommitteePeriod } as const
   const fee = await quoteRequestFee(context)
@@ -119,15 +123,18 @@ export async function findPendingWithdrawals(
 ): Promise<readonly { readonly pool: LivePool; readonly request: BeaconWithdrawal }[]> {
   const found = []
   let pendingEther = await read(context, 'poolWithdrawals', 'pendingEther')
+
   // Withdrawals go through the pools by id, so this loop usually ends early.
   for (const pool of filterLivePools(context)) {
     if (pendingEther <= 0n) break
     if (pool.stage === 'deposited') continue
+
     const request = await readLastBeaconWithdrawal(context, pool.id)
     if (!isWithdrawalPending(request, context)) continue
     pendingEther -= request.amount * WEI_PER_GWEI
     found.push({ pool, request })
   }
+
   return found
 }
 
@@ -151,6 +158,7 @@ export async function confirmWithdrawals(context: PoolTaskContext): Promise<void
 /** Pays the requests that the last balance proof left open, once more ETH has arrived. */
 export async function finalize(context: TaskContext): Promise<void> {
   if (await isWoundDown(context)) return
+
   const paid = await read(context, 'withdrawalQueue', 'finalize')
   if (paid > 0n) await context.send({ contract: 'withdrawalQueue', method: 'finalize', args: [] })
 }

@@ -38,6 +38,7 @@ export function createDepositChain({ rpc, deployment, sender }: Dependencies): D
       'eth_call',
       await requestAtBlock(rpc, block, (blockTag) => rpc.request('eth_call', [call, blockTag], signal)),
     )
+
     try {
       return parse(ABI.decodeFunctionResult(method, returnData)[0])
     } catch (cause) {
@@ -49,6 +50,7 @@ export function createDepositChain({ rpc, deployment, sender }: Dependencies): D
       )
     }
   }
+
   return {
     async getHead(signal) {
       const head = await rpc.getBlock('latest', signal)

@@ -85,6 +85,7 @@ export class DirtySet {
   add(log: RpcLog): boolean {
     const subject = parseSubject(log)
     if (subject === undefined) return false
+
     const isNewProducer = log.topics[0] === REGISTERED && this.#mark('newProducers', subject.id, log.blockNumber)
     return this.#mark(subject.kind, subject.id, log.blockNumber) || isNewProducer
   }

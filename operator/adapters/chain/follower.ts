@@ -50,11 +50,13 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
   const feed = new NetworkFeed({ ...options, reader: createReader(options), store })
 
   let isInitialized = false
+
   const poll = async (): Promise<boolean> => {
     if (!isInitialized) await feed.begin(signal)
     isInitialized = true
     return feed.poll(signal)
   }
+
   const first = poll().then(() => toChainView(feed))
   const stored = store.read()
   let view =
@@ -65,10 +67,13 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
   const sync = async (): Promise<boolean> => {
     // If the start fell back to the stored state, the first poll may still be running.
     await first.catch(() => undefined)
+
     const hasMoved = await poll()
     if (!hasMoved && view.headBlock === feed.head.number) return false
     view = toChainView(feed)
+
     let failure: string | undefined
+
     for (const listener of listeners) {
       try {
         listener(view)
@@ -79,9 +84,11 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
         })
       }
     }
+
     reportTask({ log, name: 'acting on a new block' }, failure)
     return true
   }
+
   keepPolling({ ...options, sync }, signal).catch(logFailure(log, 'following the execution client', signal))
   return {
     view: () => view,
@@ -114,6 +121,7 @@ async function withStoredFallback(fresh: Promise<ChainView>, stored: ChainView, 
   const timeout = delay(TIMEOUT_MS, undefined, { ref: false }).then(() => {
     throw new Error('the execution client does not answer')
   })
+
   try {
     return await Promise.race([fresh, timeout])
   } catch (error) {
@@ -139,9 +147,11 @@ async function keepPolling(
   let isFailing = false
   const { wait, wake } = createInterruptibleSleep(signal)
   subscribeToHeads?.(wake)
+
   while (!signal.aborted) {
     await wait(delayMs)
     if (signal.aborted) return
+
     try {
       // A head event triggers a poll for each block. The timer only covers events that were lost, or that came before
       // the execution client had the block. So it can be slower after a poll that found a new head.

@@ -107,9 +107,11 @@ export class NetworkFeed {
     const block = await getFinalizedBlock(this.#options, signal)
     const saved = this.#options.store.read()
     if (saved !== undefined && saved.block.number > 0) await this.#assertCanonical(saved.block, signal)
+
     // Operator keys may have been added to the data directory since the state was saved. The saved state then lacks
     // their producers.
     const lacksKeys = saved !== undefined && !this.#scope.hasAllKeys(saved.state)
+
     // Keep the saved state if the client has no newer finalized block. `Number(lacksKeys)` makes one exception: if the
     // saved state lacks producers and the client's finalized block is the same one, that block is read again.
     if (block === undefined || (saved !== undefined && saved.block.number >= block.number + Number(lacksKeys))) {
@@ -129,6 +131,7 @@ export class NetworkFeed {
         this.#warnIfPruned(error, block)
       }
     }
+
     this.#headState = this.#final.state
   }
 
@@ -138,12 +141,15 @@ export class NetworkFeed {
   async #assertCanonical({ number, hash }: FinalizedBlock, signal?: AbortSignal): Promise<void> {
     const served = await this.#options.rpc.getBlock(number, signal).catch(ignorePruned)
     if (served?.hash === hash) return
+
     if (served !== undefined) {
       const message = `expected block ${number} to be ${hash}, which was final, got ${served.hash}: check --rpc-url. If the client is right, ${STORE_HINT}`
       throw new ChainError('OTHER_CHAIN', message, { number })
     }
+
     // The client did not return the block. If its head is higher, it has merely pruned the block, which is no error.
     if ((await this.#requireBlock('latest', signal)).number > number) return
+
     const message = `the execution client does not have block ${number} yet: wait until it is synced. If it is, ${STORE_HINT}`
     throw new ChainError('BEHIND', message, { number })
   }
@@ -234,11 +240,13 @@ export class NetworkFeed {
     const base = this.#final.block
     const isKnown = (hash: string): boolean => hash === base.hash || this.#readBlocks.has(hash)
     const newBlocks: BlockRef[] = []
+
     for (let current = head; !isKnown(current.hash); current = await this.#requireBlock(current.parentHash, signal)) {
       if (current.number <= base.number) {
         const message = `expected a head after the final block ${base.number} ${base.hash}, got ${head.number} ${head.hash}`
         throw new ChainError('BEHIND', message, { head: head.number })
       }
+
       newBlocks.push(current)
       if (
         newBlocks.length === MAX_WALK_BLOCKS ||
@@ -247,20 +255,25 @@ export class NetworkFeed {
       )
         break
     }
+
     const first = newBlocks.at(-1)
     const parent = first?.parentHash ?? head.hash
     // The new blocks do not extend the previous head, so there was a reorg or a gap. The ids that an abandoned branch
     // has changed are still marked as dirty, so reading them again at the new head undoes those changes.
     if (parent !== this.#head?.hash) this.#isStale = true
     if (first !== undefined && !isKnown(parent)) await this.#readRange(base.number + 1, first.number - 1, signal)
+
     const task = { log: this.#options.log, name: 'reading logs', isOptional: true, signal }
+
     try {
       for (const block of newBlocks.toReversed()) {
         const request = { wanted: this.#watchedEvents, block, isHead: block === head }
+
         for (const log of await trackTask(task, () => readBlockLogs(this.#options.rpc, request, signal))) {
           this.#dirty.add(log)
           this.#isStale ||= mayChange(this.#headState, log)
         }
+
         this.#readBlocks.set(block.hash, block.number)
       }
     } catch (error) {
@@ -284,7 +297,9 @@ export class NetworkFeed {
     // each finalized block, with or without a log. If this operator missed a rotation, which hands the pool to a new
     // cluster, it would go on signing with its old share.
     this.#dirty.addAll({ pools: this.#scope.listHeldPools() }, block.number)
+
     const earlier = this.#final.state
+
     try {
       const { number, hash, timestamp } = block
       this.#final = { block: { number, hash, timestamp }, state: this.#dropIdlePools(await this.#readDirty(block)) }
@@ -295,9 +310,11 @@ export class NetworkFeed {
       this.#warnIfPruned(error, block)
       return
     }
+
     reportTask({ log: this.#options.log, name: FINALIZED_STATE_TASK })
     this.#dirty.prune(block.number)
     for (const [hash, number] of this.#readBlocks) if (number < block.number) this.#readBlocks.delete(hash)
+
     const isChanged = this.#final.state.producers !== earlier.producers || this.#final.state.pools !== earlier.pools
     this.#isStale ||= isChanged
     this.#save(isChanged)
@@ -317,6 +334,7 @@ export class NetworkFeed {
     if (since > to) return
     // Some clients leave out pruned logs without an error.
     if (to - since >= MIN_KEPT_BLOCKS) return this.#markAll(to)
+
     try {
       for (const log of await this.#ranges.read({ ...toLogFilter(this.#watchedEvents), from: since, to }, signal)) {
         if (this.#dirty.add(log) && mayChange(this.#headState, log)) this.#isStale = true

@@ -29,6 +29,7 @@ type Stored = {
 export function readStoredChainIdentity(store: Pick<Store, 'get'>, registry: Address): ChainIdentity | undefined {
   const text = store.get(STORE_NAMESPACE, 'owner')
   if (text === undefined) return undefined
+
   const network = JSON.parse(text) as NetworkIdentity
   return network.registry === registry ? { chainId: BigInt(network.chainId), genesis: network.genesis } : undefined
 }
@@ -40,10 +41,13 @@ export function readStoredChainIdentity(store: Pick<Store, 'get'>, registry: Add
 function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity): void {
   const text = store.get(STORE_NAMESPACE, 'owner')
   if (text === undefined) return
+
   const bound = JSON.parse(text) as NetworkIdentity
+
   for (const field of ['chainId', 'genesis', 'registry'] as const) {
     if (field === 'genesis' ? !isOtherGenesis(bound.genesis, network.genesis) : bound[field] === network[field])
       continue
+
     const message = `expected the ${field} ${bound[field]} that this data directory was used with, got ${network[field]}: for another network, create new keys in another directory with "openpools init"`
     throw new ChainError('OTHER_CHAIN', message, { field })
   }
@@ -55,6 +59,7 @@ function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity):
  */
 export function bindToNetwork(store: Pick<Store, 'get' | 'put'>, network: NetworkIdentity): void {
   assertSameNetwork(store, network)
+
   const bound = store.get(STORE_NAMESPACE, 'owner')
   if (bound === undefined || (JSON.parse(bound) as NetworkIdentity).genesis === undefined)
     store.put(STORE_NAMESPACE, 'owner', JSON.stringify(network))
@@ -81,6 +86,7 @@ export class NetworkStore {
   read(): FinalizedNetwork | undefined {
     const text = this.#store.get(STORE_NAMESPACE, 'final')
     if (text === undefined) return undefined
+
     const { block, producers, pools } = JSON.parse(text, (key, value) =>
       BIGINT_FIELDS.has(key) ? BigInt(value) : value,
     ) as Stored

@@ -66,10 +66,12 @@ export class OperatorScope {
    */
   async readAll(known: NetworkState, block: BlockId): Promise<NetworkState> {
     const ownIds: ProducerId[] = []
+
     for (const operator of this.#identity.operators) {
       const id = await this.#reader.read({ contract: 'producers', method: 'getProducerId', args: [operator] }, block)
       if (id !== 0n) ownIds.push(toProducerId(id))
     }
+
     const { poolId } = await readLastIds(this.#reader, block)
     return this.read(
       known,
@@ -87,11 +89,13 @@ export class OperatorScope {
     // An id may come from a branch that was reorganized away, and not exist at this block. Ids are assigned in
     // sequence, so those above the last assigned one are left out.
     const last = await readLastIds(this.#reader, block)
+
     const add = async (state: NetworkState, { producers = [], pools = [] }: Partial<Ids>): Promise<NetworkState> => {
       const ids = { producers: capIds(last.producerId, producers), pools: capIds(last.poolId, pools) }
       const found = await readNetwork(this.#reader, ids, block)
       return { producers: merge(state.producers, found.producers), pools: merge(state.pools, found.pools) }
     }
+
     const newProducers = await readNetwork(
       this.#reader,
       { producers: capIds(last.producerId, dirty.newProducers), pools: [] },
@@ -186,12 +190,14 @@ export function sampleProducers(seed: string, last: number): readonly ProducerId
     // Bucket `b` chooses among the ids that equal `b` modulo `SAMPLED_PRODUCERS`.
     const candidates = Math.floor((last - bucket) / SAMPLED_PRODUCERS) + 1
     let chosen = 0
+
     for (let next = 0; next < candidates; ) {
       chosen = next
       next = Math.floor(
         ((chosen + 1) * 2 ** 32) / (hash('sha256', `${seed}/${bucket}/${chosen}`, 'buffer').readUInt32BE() + 1),
       )
     }
+
     return toProducerId(bucket + chosen * SAMPLED_PRODUCERS)
   })
 }

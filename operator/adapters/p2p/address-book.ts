@@ -97,11 +97,13 @@ export class AddressBook {
    */
   getNodes(producers: readonly ProducerId[]): Map<string, PeerNode> {
     const nodes = new Map<string, PeerNode>()
+
     for (const producer of [...new Set(producers)].sort((a, b) => a - b)) {
       const registration = this.#getRegistration(producer)
       const found = registration && this.#parseAddress(registration)
       if (found !== undefined) nodes.set(found.peerId, withProducer(nodes.get(found.peerId), producer, found))
     }
+
     return nodes
   }
 
@@ -117,13 +119,16 @@ export class AddressBook {
     if (!this.#followed.has(producer) && this.getNode(peerId, [producer]) === undefined) {
       const producers = this.#batch?.producers ?? new Set<ProducerId>()
       producers.add(producer)
+
       const flush = (): Promise<boolean> => {
         this.#batch = undefined
         return this.#lookUp([...producers])
       }
+
       this.#batch ??= { producers, done: sleep(BATCH_WINDOW_MS, undefined, { ref: false }).then(flush) }
       await this.#batch.done
     }
+
     return this.getNode(peerId, [producer])
   }
 
@@ -136,6 +141,7 @@ export class AddressBook {
     this.#lastId ??= withTimeout(this.#options.producerLookup?.last()).finally(() => {
       this.#lastId = undefined
     })
+
     const lastOnChain = await this.#lastId
     const last = [...this.#followed.keys()].reduce((a: number, b) => Math.max(a, b), lastOnChain ?? 0)
     let isChainAvailable = lastOnChain !== undefined
@@ -146,6 +152,7 @@ export class AddressBook {
     const first = random.readUInt32BE(0) % size
     const step = ((random.readUInt32BE(4) | 1) >>> 0) % size
     const drawn = new Map<string, PeerNode>()
+
     const take = (producers: readonly ProducerId[]): void => {
       for (const producer of producers) {
         // Skip unknown producers, and those without an open port, whose address starts with the peer id.
@@ -153,23 +160,28 @@ export class AddressBook {
         for (const [peerId, node] of this.getNodes([producer])) if (!drawn.has(peerId)) drawn.set(peerId, node)
       }
     }
+
     let position = 0
+
     for (
       let readCount = 0;
       position < size && readCount < MAX_DRAW_READS && drawn.size < count;
       readCount += DRAW_PAGE_SIZE
     ) {
       const page: ProducerId[] = []
+
       for (; position < size && page.length < DRAW_PAGE_SIZE; position++) {
         const id = (first + position * step) % size
         if (id >= 1 && id <= last) page.push(id as ProducerId)
       }
+
       if (isChainAvailable)
         isChainAvailable = await this.#lookUp(
           page.filter((producer) => !this.#followed.has(producer) && !this.#lookups.has(producer)),
         )
       take(page)
     }
+
     // Fall back to the followed producers, which matters while the execution client is down.
     if (drawn.size < count) take([...this.#followed.keys()])
     return [...drawn.values()]
@@ -190,11 +202,14 @@ export class AddressBook {
   async #lookUp(producers: readonly ProducerId[]): Promise<boolean> {
     const registrations = producers.length === 0 ? [] : await withTimeout(this.#options.producerLookup?.read(producers))
     if (registrations === undefined) return false
+
     const at = monotonicClock.now()
+
     for (const producer of producers) {
       const registration = registrations.find((registration) => registration.producer === producer)
       this.#lookups.set(producer, { registration: registration && this.#limitChanges(registration), at })
     }
+
     return true
   }
 
@@ -202,6 +217,7 @@ export class AddressBook {
   #limitChanges(registration: RegisteredPeer): RegisteredPeer {
     const known = this.#getRegistration(registration.producer)
     if (known === undefined || known.address === registration.address) return registration
+
     const changes =
       this.#changes.get(registration.producer) ?? new TokenBucket(ADDRESS_CHANGE_RATE, monotonicClock.now())
     this.#changes.set(registration.producer, changes)
@@ -215,9 +231,12 @@ export class AddressBook {
   #parseAddress({ producer, operator, address: text }: RegisteredPeer): PeerAddress | undefined {
     const { ownProducerIds, peerId, log } = this.#options
     if (ownProducerIds.includes(producer)) return undefined
+
     const known = this.#parsed.get(producer)
     if (known?.text === text) return known.found
+
     let found: PeerAddress | undefined
+
     try {
       const parsed = parsePeerAddress(text, operator)
       if (parsed.peerId === peerId) throw new Error('its peer id is that of this node, which does not serve it')
@@ -228,6 +247,7 @@ export class AddressBook {
         reason: getErrorMessage(error),
       })
     }
+
     this.#parsed.set(producer, { text, found })
     return found
   }

@@ -50,9 +50,11 @@ export class DialBack {
       this.#results = new Map()
       return
     }
+
     this.#nextRoundAt ??= now + FIRST_ROUND_DELAY_MS
     if (now < this.#nextRoundAt) return
     this.#nextRoundAt = now + ROUND_INTERVAL_MS
+
     const connections = peers.flatMap(({ direct }) => direct ?? [])
     const byPeerId = new Map(connections.map((connection) => [connection.remotePeer.toString(), connection]))
     const chosen = [...byPeerId].toSorted(() => Math.random() - 0.5).slice(0, PEERS_PER_ROUND)
@@ -71,11 +73,13 @@ export class DialBack {
     stream.addEventListener('message', () =>
       stream.abort(new Error('the peer sent bytes on a stream that carries none')),
     )
+
     const targets = (
       await Promise.all(endpoints.map((endpoint) => new DialFilter().targets(endpoint, localAddresses)))
     ).flat()
     // Send no result if `DialFilter` forbids the dial: a 0 would wrongly report the port as closed.
     if (targets.length === 0) throw new Error('nothing to dial')
+
     const results = await Promise.all(
       targets.slice(0, MAX_TARGETS).map((address) => probePeer({ peerId, address }, DIAL_TIMEOUT_MS, localAddresses)),
     )
@@ -95,6 +99,7 @@ export class DialBack {
 async function requestDialBack(connection: Connection): Promise<boolean> {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS)
   const stream = await connection.newStream(DIAL_BACK, { signal })
+
   try {
     const [{ data }] = await once(stream, 'message', { signal })
     return data.subarray()[0] === 1

@@ -128,15 +128,18 @@ export class DialScheduler {
     if (isMember && hasEndpoint() && peerId > node.peerId && now - (this.#indirectSince ?? now) < SECOND_DIALER_MS)
       return false
     this.#isDialing = true
+
     const waitMs = getBackoff(this.#dials++, {
       first: MIN_REDIAL_MS,
       max: MAX_REDIAL_MS[links.length > 0 ? 'relayed' : 'disconnected'],
     })
+
     const onSettled = (): void => {
       this.#isDialing = false
       // The jitter keeps many nodes from redialing at the same moment.
       this.#dialAt = monotonicClock.now() + waitMs * (0.75 + Math.random() / 2)
     }
+
     dial(node).then(onSettled, onSettled)
     return true
   }
@@ -148,6 +151,7 @@ export class DialScheduler {
     // The node with the smaller peer id builds the circuits. The other one steps in only while there is no connection
     // at all, because the first may be in a long backoff.
     if (!hasSmallerId && now - (this.disconnectedSince ?? now) < DIRECT_FIRST_MS + SECOND_DIALER_MS) return false
+
     const usableLinks = links.filter(({ isHealthy, readyMs }) => isHealthy || readyMs === undefined).length
     const recentDials = [...this.#pending.values()].filter((at) => now - at < NEXT_RELAY_MS).length
     // Stop if there are enough circuits, counting those that were just requested. An unhealthy circuit may recover, so
@@ -156,9 +160,11 @@ export class DialScheduler {
       return false
     // A new direct connection may be about to send its first pong. More dials would only slow a busy machine down.
     if (this.#pending.size >= MAX_PENDING || links.some(({ connection }) => connection.direct)) return false
+
     const relay = this.#chooseRelay(now, relays())
     if (relay === undefined) return false
     this.#pending.set(relay, now)
+
     const onSettled = () => this.#pending.delete(relay)
     dialViaRelay(relay, node).then(onSettled, onSettled)
     return true
@@ -178,20 +184,24 @@ export class DialScheduler {
         links.some(({ connection }) => getRelayId(connection) === via.peerId)
       )
         return []
+
       const { at = 0, backoffMs = 0, connection } = this.#relayRequests.get(relay) ?? {}
       const waitMs = connection === direct.id ? backoffMs : Math.min(backoffMs, RELAY_BACKOFF_MS.reconnected)
       return now < at + waitMs
         ? []
         : [{ relay, direct, at, waitMs, rank: hash('sha256', this.#dialer.peerId + node.peerId + via.peerId) }]
     })
+
     for (const { relay, direct, waitMs } of candidates.sort((a, b) => a.at - b.at || (a.rank < b.rank ? -1 : 1))) {
       const rateLimit = requests.get(direct) ?? new TokenBucket(RELAY_LIMITS.ownRequests, now)
       requests.set(direct, rateLimit)
       if (!rateLimit.take(1, now)) continue
+
       const backoffMs = getNextBackoff(waitMs, RELAY_BACKOFF_MS)
       this.#relayRequests.set(relay, { at: now, backoffMs, connection: direct.id })
       return relay
     }
+
     return undefined
   }
 }

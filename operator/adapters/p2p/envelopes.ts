@@ -25,6 +25,7 @@ export function encodeEnvelopeHeader({ from, to }: Envelope): Uint8Array {
 export function decodeEnvelope(frame: Uint8Array): Envelope {
   if (frame.byteLength <= HEADER_BYTES)
     throw new FrameError('FRAME_EMPTY', 'expected a message in the envelope, got none')
+
   const view = new DataView(frame.buffer, frame.byteOffset)
   return {
     from: view.getUint32(0) as ProducerId,

@@ -33,17 +33,20 @@ export class FrameReader {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     let offset = 0
+
     while (offset + HEADER_BYTES <= bytes.length) {
       const end = offset + HEADER_BYTES + this.#checkLength(view.getUint32(offset))
       if (end > bytes.length) break
       yield bytes.subarray(offset + HEADER_BYTES, end)
       offset = end
     }
+
     this.#rest = new Uint8Array(bytes.subarray(offset))
   }
 
   #checkLength(length: number): number {
     if (length === 0) throw new FrameError('FRAME_EMPTY', 'the peer sent an empty frame')
+
     if (length > this.#limit) {
       throw new FrameError(
         'FRAME_TOO_LARGE',
@@ -51,6 +54,7 @@ export class FrameReader {
         { length },
       )
     }
+
     return length
   }
 }

@@ -83,6 +83,7 @@ export class Heartbeats {
       rank: this.#ranks.get(id) ?? hash('sha256', Buffer.concat([this.owner.key.raw, Buffer.from(id)])),
     }))
     this.#ranks = new Map(ranked.map(({ id, rank }) => [id, rank]))
+
     const chosen = ranked.sort((a, b) => (a.rank < b.rank ? -1 : 1)).slice(0, count)
     return chosen.map(({ peer }) => peer)
   }
@@ -97,8 +98,10 @@ export class Heartbeats {
     slot?: Slot,
   ): Promise<HeartbeatReport> {
     setMaxListeners(0, signal)
+
     const challenge = randomBytes(CHALLENGE_BYTES)
     this.#pendingChallenges.add(challenge)
+
     const payload = Buffer.concat([challenge, slot === undefined ? NONE : await this.#sign(slot)])
     const responses = peers.map(async (peer) => {
       const answer = await this.#request(await peer, payload, signal)
@@ -111,6 +114,7 @@ export class Heartbeats {
       result.status === 'fulfilled' ? [result.value] : [],
     )
     this.#pendingChallenges.delete(challenge)
+
     const doppelgangers = answers.flatMap(({ since }) => since ?? [])
     const latest = Math.max(-1, ...answers.map((answer) => answer.slot ?? -1))
     return {
@@ -144,12 +148,15 @@ export class Heartbeats {
   async #request(connection: Connection, payload: Buffer, signal: AbortSignal): Promise<Buffer> {
     const idle = this.#idleStreams.get(connection)
     this.#idleStreams.delete(connection)
+
     const reader =
       idle?.stream.writeStatus === 'writable'
         ? idle
         : new RecordReader(await connection.newStream(HEARTBEAT, { signal }), 2 * SIGNED_BYTES)
+
     try {
       reader.stream.send(payload)
+
       const response = await reader.read(signal)
       this.#idleStreams.get(connection)?.stream.abort(new Error('there is another stream'))
       this.#idleStreams.set(connection, reader)
@@ -174,6 +181,7 @@ export class Heartbeats {
   /** Returns the signed number. Undefined unless this node's own key has signed it. */
   async #verify(signed: Buffer, challenge?: Buffer): Promise<number | undefined> {
     if (signed.equals(NONE)) return undefined
+
     const isOwn = await this.owner.key.publicKey.verify(
       this.#encodeSignedText(signed, challenge),
       signed.subarray(NUMBER_BYTES),
@@ -197,12 +205,14 @@ type RequestingPeer = {
  */
 export async function serveHeartbeats(stream: Stream, from: Connection, peer: RequestingPeer): Promise<never> {
   const requests = new RecordReader(stream, CHALLENGE_BYTES + SIGNED_BYTES)
+
   for (let body = await requests.read(AbortSignal.timeout(STEP_TIMEOUT_MS)); ; ) {
     const challenge = body.subarray(0, CHALLENGE_BYTES)
     const heartbeat = body.subarray(CHALLENGE_BYTES)
     const known = peer.heartbeat ?? NONE
     // A heartbeat starts with its slot in big-endian order, so comparing the bytes compares the slots.
     if (heartbeat.compare(known) > 0) peer.heartbeat = heartbeat
+
     const others = peer.connections.filter((connection) => connection !== from)
     const proofs = others.map((connection) => requestProof(connection, challenge))
     const proof = others.length === 0 ? NONE : await Promise.any(proofs).catch(() => NONE)
@@ -216,6 +226,7 @@ export async function serveHeartbeats(stream: Stream, from: Connection, peer: Re
 async function requestProof(connection: Connection, challenge: Buffer): Promise<Buffer> {
   const signal = AbortSignal.timeout(STEP_TIMEOUT_MS)
   const stream = await connection.newStream(CHALLENGE, { signal })
+
   try {
     stream.send(challenge)
     return await new RecordReader(stream, SIGNED_BYTES).read(signal)

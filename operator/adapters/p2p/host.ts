@@ -23,10 +23,12 @@ export type Host = Awaited<ReturnType<typeof createHost>>
  */
 export async function createHost(options: Libp2pOptions, findBudget?: (peerId: string) => PeerBudget | undefined) {
   let hostComponents: Components | undefined
+
   const capturingTcp = (components: Components) => {
     hostComponents = components
     return tcp()(components)
   }
+
   const node = await createLibp2p({
     ...options,
     transports: [capturingTcp, ...(options.transports ?? [])],
@@ -56,8 +58,10 @@ export async function createHost(options: Libp2pOptions, findBudget?: (peerId: s
       const attempts: { readonly stop: AbortController; readonly connection: Promise<Connection> }[] = []
       const aborted = once(signal, 'abort').then(() => undefined)
       let first: Connection | undefined
+
       for (const address of targets.slice(0, MAX_TARGETS)) {
         if (first !== undefined || signal.aborted) break
+
         const stop = new AbortController()
         const connection = dial(address, stop.signal).then((opened) => {
           first ??= opened
@@ -67,6 +71,7 @@ export async function createHost(options: Libp2pOptions, findBudget?: (peerId: s
         attempts.push({ stop, connection })
         await Promise.race([connection.catch(() => undefined), sleep(DIAL_STAGGER_MS, undefined, { ref: false })])
       }
+
       if (!signal.aborted)
         await Promise.race([Promise.any(attempts.map(({ connection }) => connection)).catch(() => undefined), aborted])
       if (first !== undefined) return first

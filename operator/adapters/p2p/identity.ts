@@ -60,17 +60,21 @@ export async function createPeerAddress({
 export function parsePeerAddress(text: string, operator: Address): PeerAddress {
   try {
     if (text.length > MAX_ADDRESS_LENGTH) throw new Error(`longer than ${MAX_ADDRESS_LENGTH} characters`)
+
     const [multiaddrText = '', proof = ''] = text.split('#')
     const address = multiaddr(multiaddrText)
     const names = address.getComponents().map(({ name }) => name)
     const id = address.getComponents().at(-1)
     const isWellFormed = names.length === 1 || (names.length === 3 && names[1] === 'tcp')
     if (!isWellFormed || id?.name !== 'p2p' || id.value === undefined) throw new Error('it has other components')
+
     const peerId = peerIdFromString(id.value)
     if (peerId.type !== 'Ed25519') throw new Error('its peer id is not an ed25519 key')
+
     if (peerId.publicKey.verify(encodePossessionMessage(operator), Buffer.from(proof, 'base64url')) !== true) {
       throw new Error(`without a proof that the peer is of operator ${operator}`)
     }
+
     return { peerId: peerId.toString(), address }
   } catch (error) {
     const reason = `expected an address like /ip4/203.0.113.7/tcp/8640/p2p/12D3Koo…, got ${text.slice(0, 80)}: ${getErrorMessage(error)}`

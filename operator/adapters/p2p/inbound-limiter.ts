@@ -49,12 +49,15 @@ export class InboundLimiter {
       handshakes: new TokenBucket(PEER_HANDSHAKE_RATE, 0),
     }
     this.#known.set(peerId, known)
+
     const { sources } = known
+
     for (const source of addresses.flatMap((address) => getSourceKey(address) ?? [])) {
       sources.delete(source)
       sources.add(source)
       this.#peerIdsBySource.set(source, (this.#peerIdsBySource.get(source) ?? new Set<string>()).add(peerId))
     }
+
     for (const oldest of sources) {
       if (sources.size <= MAX_SOURCES_PER_PEER) break
       sources.delete(oldest)
@@ -136,6 +139,7 @@ export function createConnectionGater(
     },
     denyInboundEncryptedConnection(id, connection) {
       clearTimeout(timeouts.get(connection))
+
       const admission = getAdmission(id.toString())
       return admission === 'unknown' ? isRelayed(connection) : admission === 'denied'
     },
@@ -152,6 +156,7 @@ const IP4_MAPPED_PREFIX = '00000000000000000000ffff'
 function getSourceKey(address: Multiaddr): string | undefined {
   const ip = address.getComponents().find(({ name }) => name === 'ip4' || name === 'ip6')
   if (ip === undefined) return undefined
+
   // The first byte is the code of the protocol.
   const hex = Buffer.from(multiaddr(`/${ip.name}/${ip.value}`).bytes.subarray(1)).toString('hex')
   if (hex.startsWith(IP4_MAPPED_PREFIX)) return hex.slice(-2 * IP4_BYTES)

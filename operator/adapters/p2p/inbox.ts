@@ -53,6 +53,7 @@ export class Inbox {
 
   #read(reader: FrameReader, chunk: Uint8Array): void {
     const now = monotonicClock.now()
+
     try {
       for (const frame of reader.push(chunk)) {
         if (this.#messages.take(1, now) && this.#bytes.take(frame.byteLength, now)) {
@@ -70,6 +71,7 @@ export class Inbox {
   #drop(now: number): void {
     this.dropped++
     if (this.#drops.take(1, now)) return
+
     const { burst, perSecond } = DROPPED_MESSAGE_RATE
     throw new FloodError(
       'TOO_MANY_FRAMES',

@@ -53,6 +53,7 @@ export class Link {
   constructor(connection: Connection, onReady: () => void) {
     this.connection = connection
     this.#onReady = onReady
+
     // `newStream` throws at once, instead of rejecting, if the transport has ended during the handshake. `tick` then
     // finds the link silent and aborts the connection.
     const openStream = async (): Promise<Stream> =>
@@ -86,6 +87,7 @@ export class Link {
     stream.addEventListener('message', ({ data }) => {
       // Each side has at most one ping outstanding, so a chunk holds at most one ping and one pong.
       if (data.byteLength > 2) return this.connection.abort(new Error('the peer sent several pings at once'))
+
       const bytes = data.subarray()
       if (bytes.includes(PONG_BYTE) && this.#stream !== undefined) this.#onPong()
       if (!bytes.includes(PING_BYTE)) return
@@ -103,6 +105,7 @@ export class Link {
     this.#pingMs += TICK_MS
     this.#silentMs += TICK_MS
     if (this.readyMs !== undefined) this.readyMs += TICK_MS
+
     if (this.#isAwaitingPong) {
       const isDead = Math.min(this.#pingMs, this.#silentMs) >= SILENT_MS || this.#pingMs >= UNANSWERED_MS
       if (isDead) this.connection.abort(new Error('the peer does not answer'))

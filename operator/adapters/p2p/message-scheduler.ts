@@ -23,10 +23,12 @@ export class MessageScheduler {
   schedule(work: () => void): void {
     const now = performance.now()
     const endsAt = this.#endsAt ?? this.#startSlice(now + MIN_SLICE_MS)
+
     if (this.#waiting.length === 0 && now < endsAt) {
       work()
       return
     }
+
     this.#waiting.push(work)
     if (this.#waiting.length === 1) this.#yield(now)
     else if (this.#waiting.length > MAX_WAITING) this.#waiting.shift()?.()
@@ -50,6 +52,7 @@ export class MessageScheduler {
   /** Handles one message, and lets its promise continuations run before the next. */
   #runNext(until: number): void {
     const work = this.#waiting[0]
+
     try {
       work?.()
     } finally {

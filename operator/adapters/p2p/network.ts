@@ -89,11 +89,13 @@ export async function startNetwork(options: NetworkOptions) {
       ).flat()
       if (peers.get(id) !== undefined) inboundLimiter.addSources(id, targets)
       if (targets.length > 0) return host.dialFirst(targets, AbortSignal.timeout(CONNECT_MS))
+
       for (const endpoint of endpoints) {
         if (!warnedEndpoints.has(endpoint))
           log.warn('peer not dialed: its address is internal or does not resolve', { address: endpoint.toString() })
         warnedEndpoints.add(endpoint)
       }
+
       throw new Error('nothing to dial')
     },
     dialViaRelay: (via, to) =>
@@ -128,6 +130,7 @@ export async function startNetwork(options: NetworkOptions) {
     secret: privateKey.raw,
   })
   const pendingPeers = new PendingPeers((id, producer) => peers.admit(id, producer))
+
   const getAdmission = (id: string): Admission => {
     const peer = peers.get(id)
     if (peer === undefined) return 'unknown'
@@ -166,6 +169,7 @@ export async function startNetwork(options: NetworkOptions) {
   node.addEventListener('connection:close', ({ detail }) =>
     peers.get(detail.remotePeer.toString())?.removeConnection(detail),
   )
+
   const dialBack = new DialBack()
   const serve = (
     protocol: string,
@@ -188,6 +192,7 @@ export async function startNetwork(options: NetworkOptions) {
   await serve(DIAL_BACK, (stream, _, peer) => dialBack.serve(stream, peer.node, getLocalAddresses()))
   await serve(HEARTBEAT, serveHeartbeats)
   if (heartbeats !== undefined) await serve(CHALLENGE, (stream) => heartbeats.prove(stream))
+
   try {
     for (const text of listen) await listenOn(host, multiaddr(text))
   } catch (error) {
@@ -197,9 +202,11 @@ export async function startNetwork(options: NetworkOptions) {
 
   const ports = new Set<string>()
   const closing = new AbortController()
+
   /** Listens on the ports of this node's registered addresses, unless `listen` was given. */
   const listenAsRegistered = (): void => {
     if (listen.length > 0) return
+
     for (const port of ownEndpoints.flatMap((endpoint) => endpoint.getComponents()[1]?.value ?? [])) {
       if (ports.has(port)) continue
       ports.add(port)
@@ -305,6 +312,7 @@ async function listenWhenFree(host: Host, address: Multiaddr, log: Log, signal: 
     } catch (error) {
       log.error('others cannot dial this operator', { reason: getErrorMessage(error), againInSeconds: waitMs / 1_000 })
     }
+
     await sleep(waitMs, undefined, { signal, ref: false })
   }
 }
@@ -318,8 +326,10 @@ async function listenOn(host: Host, address: Multiaddr): Promise<void> {
     const message = `cannot listen for other operators on ${address}: ${describeListenFailure(cause)}`
     throw new NetworkError('CANNOT_LISTEN', message, { listen: [address.toString()] }, { cause })
   })
+
   const [ip, tcp] = address.getComponents()
   if (ip?.value !== '0.0.0.0' && ip?.value !== '::') return
+
   const port = tcp?.value === '0' ? /\/tcp\/(\d+)/.exec(host.node.getMultiaddrs().join())?.[1] : tcp?.value
   const otherFamily = ip.name === 'ip4' ? '/ip6/::' : '/ip4/0.0.0.0'
   await host.listen(multiaddr(`${otherFamily}/tcp/${port}`)).catch(() => undefined)

@@ -51,10 +51,12 @@ export class Outbox {
   /** Queues a message. Never throws or waits. If the queue is full, the oldest copy or else message is dropped. */
   push(envelope: Envelope, { isCopy }: Pick<SendOptions, 'isCopy'> = {}): void {
     const { bytes } = envelope
+
     if (bytes.byteLength === 0 || bytes.byteLength > this.#limits.message) {
       this.dropped++
       return
     }
+
     const queue = isCopy ? this.#copies : this.#queue
     queue.push({ envelope, at: monotonicClock.now() })
     this.#queuedBytes += bytes.byteLength
@@ -72,16 +74,20 @@ export class Outbox {
   /** Writes as much as the stream accepts. It is called again on `drain`, on each tick, and for each new connection. */
   flush(): void {
     this.#dropStale()
+
     const stream = this.#stream
+
     if (stream === undefined || stream.writeStatus !== 'writable') {
       if (this.#length > 0) this.openStream()
       return
     }
+
     try {
       while (this.#length > 0 && !stream.writableNeedsDrain) this.#sendNext(stream)
     } catch {
       // The stream has closed. The next call opens a new one.
     }
+
     this.#abortIfStuck(stream)
   }
 
@@ -90,6 +96,7 @@ export class Outbox {
     const pieces: Uint8Array[] = []
     let size = 0
     const getQueue = (): QueuedMessage[] => (this.#queue.length > 0 ? this.#queue : this.#copies)
+
     for (let next = getQueue()[0]; next !== undefined; next = getQueue()[0]) {
       const { envelope } = next
       const { bytes } = envelope
@@ -100,6 +107,7 @@ export class Outbox {
       pieces.push(encodeFrameHeader(HEADER_BYTES + bytes.byteLength), encodeEnvelopeHeader(envelope), bytes)
       size += bytes.byteLength
     }
+
     stream.send(Buffer.concat(pieces))
   }
 
@@ -110,6 +118,7 @@ export class Outbox {
     // Abort a stream that is still opening: the process behind the old connection may be paused and never respond.
     this.#opening?.abort()
     this.#opening = undefined
+
     const stream = this.#stream
     this.#stream = undefined
     stream?.close({ signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) }).catch((error: Error) => stream.abort(error))
@@ -120,6 +129,7 @@ export class Outbox {
   openStream(): void {
     if (this.#connection === undefined || this.#opening !== undefined || this.#stream?.writeStatus === 'writable')
       return
+
     const opening = new AbortController()
     this.#opening = opening
     this.#newStream(this.#connection, opening.signal)
@@ -151,6 +161,7 @@ export class Outbox {
       this.#blockedSince = undefined
       return
     }
+
     this.#blockedSince ??= monotonicClock.now()
     if (monotonicClock.now() - this.#blockedSince > STUCK_MS) stream.abort(new Error('the peer stopped reading'))
   }

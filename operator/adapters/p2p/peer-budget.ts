@@ -42,6 +42,7 @@ export type Spend = (cost: Cost, count: number) => void
  */
 function createBuckets(limits: ConnectionLimits, multiplier = 1): (cost: Cost, count: number) => boolean {
   const buckets = new Map<Cost, TokenBucket>()
+
   return (cost, count) => {
     const { burst, perSecond } = limits[COSTS[cost].limit]
     const now = monotonicClock.now()
@@ -55,8 +56,10 @@ function createBuckets(limits: ConnectionLimits, multiplier = 1): (cost: Cost, c
 /** Creates a budget with these limits. */
 export function createSpender(limits: ConnectionLimits): Spend {
   const take = createBuckets(limits)
+
   return (cost, count) => {
     if (take(cost, count)) return
+
     const { limit, code, name } = COSTS[cost]
     throw new FloodError(
       code,
@@ -80,6 +83,7 @@ export class InboundPeerBudget {
   add(): Spend {
     const takeOwn = createBuckets(INBOUND_PEER_LIMITS.each)
     const takeGuaranteed = createBuckets(INBOUND_PEER_LIMITS.guaranteed)
+
     return (cost, count) => {
       if (!takeOwn(cost, count))
         throw new FloodError('INBOUND_PEER_LIMIT', `too many ${COSTS[cost].name} from an inbound peer`)
@@ -126,6 +130,7 @@ export class PeerBudget {
       work()
     } catch (error) {
       if (!(error instanceof FloodError)) throw error
+
       const budget = this.successor ?? this
       budget.#onOffence(error)
       connection.abort(error)

@@ -120,25 +120,32 @@ export class PeerSet {
 
   #reconcile(now: number): void {
     if (this.#isClosed) return
+
     const { book } = this.#options
     const { clusters, registered } = this.#view
     // Follow again even if the view is the same: an address change that the rate limit deferred may take effect now.
     book.follow(registered)
+
     const memberNodes = book.getNodes(clusters.flatMap(({ members }) => members))
     this.#entryByProducer.clear()
+
     for (const [id, entry] of this.#entries) {
       if (entry.clusters.length > 0) entry.memberUntil = now + MEMBER_GRACE_MS
       entry.clusters = []
+
       const node = book.getNode(id, [...entry.peer.node.producers, ...(memberNodes.get(id)?.producers ?? [])])
       if (node === undefined) this.#drop(entry)
       else this.#updateNode(entry, node)
     }
+
     for (const node of memberNodes.values()) this.#ensureEntry(node, now)
+
     for (const { pool, members } of clusters) {
       const entries = [...new Set(members.flatMap((member) => this.#entryByProducer.get(member) ?? []))]
       const cluster = { pool, entries }
       for (const entry of entries) entry.clusters.push(cluster)
     }
+
     const pools = new Set(clusters.map(({ pool }) => pool))
     for (const key of this.#drawn.keys()) if (key !== 'witnesses' && !pools.has(key)) this.#drawn.delete(key)
     this.advance(now)
@@ -148,6 +155,7 @@ export class PeerSet {
   hasCapacityFor(peer: Peer): boolean {
     if (peer.isBanned) return false
     if (peer.isWanted || peer.links.length > 0) return true
+
     const { inbound, capacity } = this.#listInboundPeers()
     const rank = this.#entries.get(peer.node.peerId)?.rank ?? Number.POSITIVE_INFINITY
     return inbound.filter((entry) => entry.rank < rank).length < capacity
@@ -189,10 +197,12 @@ export class PeerSet {
    */
   getRecipient(producer: ProducerId, now: number): Peer | undefined {
     const { book } = this.#options
+
     if (!this.#entryByProducer.has(producer)) {
       const [node] = book.getNodes([producer]).values()
       if (node !== undefined) this.adopt(this.#ensureEntry(node, now).peer, producer)
     }
+
     const entry = this.#entryByProducer.get(producer)
     if (entry !== undefined) entry.memberUntil = now + MEMBER_GRACE_MS
     return entry?.peer
@@ -201,10 +211,12 @@ export class PeerSet {
   /** Pings the peers and flushes their queues. Call it every `TICK_MS`. */
   tick(now: number): void {
     const sentinels: Peer[] = []
+
     for (const peer of this.all) {
       if (peer.isWanted && peer.direct !== undefined) sentinels.push(peer)
       if (sentinels.length === SENTINELS.count) break
     }
+
     const failing = sentinels.filter(({ links }) => !links.some(({ isHealthy }) => isHealthy))
     if (failing.length >= SENTINELS.failing) this.#alarmUntil = now + SENTINELS.alarmMs
     for (const peer of this.all) peer.tick(now < this.#alarmUntil || sentinels.includes(peer))
@@ -217,13 +229,17 @@ export class PeerSet {
   advance(now: number): void {
     if (now - this.#refreshedAt > REDRAW_INTERVAL_MS) {
       this.#refreshedAt = now
+
       const refreshed = this.#options.book.refresh(new Set(this.#entryByProducer.keys()), now)
       refreshed.then(() => this.#reconcile(monotonicClock.now())).catch(() => undefined)
     }
+
     const witnesses = this.#selectReachable('witnesses', WITNESSES.wanted, now)
     this.witnesses = witnesses.map(({ peer }) => peer).filter(({ direct }) => direct !== undefined)
+
     const unsettled = new Set<Entry>()
     for (const entry of this.#entries.values()) if (!isSettled(entry)) unsettled.add(entry)
+
     const spares: SpareRelays = new Map(
       [...new Set([...unsettled].flatMap(({ clusters }) => clusters))].map((cluster) => [
         cluster,
@@ -235,12 +251,15 @@ export class PeerSet {
     for (const entry of drawn) if (!isSettled(entry)) unsettled.add(entry)
 
     for (const entry of unsettled) this.#updateRole(entry, drawn.has(entry), now)
+
     if ([...unsettled].some(isInbound)) {
       const { inbound, capacity } = this.#listInboundPeers()
       for (const { peer } of inbound.slice(capacity)) peer.closeAll()
     }
+
     const wanted = [...unsettled].filter(({ peer }) => peer.isWanted)
     let remainingDials = MAX_DIALS_PER_TICK
+
     // The least recently dialed peer comes first. Otherwise many offline peers could take all dials of each tick.
     for (const entry of wanted.sort((a, b) => a.dialedAt - b.dialedAt)) {
       // A new connection is always noted. Otherwise its pool would go on dialing spare relays during a long start.
@@ -287,6 +306,7 @@ export class PeerSet {
   #selectSpareRelays({ pool, entries }: Cluster, now: number): readonly Entry[] {
     const indirect = entries.filter(({ dials }) => dials.needsRelay(now))
     if (indirect.length === 0) return []
+
     const isAnyUnreachable = indirect.some(
       ({ dials }) => now - (dials.disconnectedSince ?? now) > SPARE_RELAYS.moreAfterMs,
     )
@@ -307,30 +327,38 @@ export class PeerSet {
     const { book, secret } = this.#options
     const drawn = this.#drawn.get(key) ?? { nodes: [], at: 0, isDrawing: false }
     this.#drawn.set(key, drawn)
+
     if (!drawn.isDrawing && now - drawn.at > REDRAW_INTERVAL_MS) {
       Object.assign(drawn, { at: now, isDrawing: true })
+
       const drawing =
         key === 'witnesses'
           ? book.draw(secret, WITNESSES.drawn)
           : book.draw(Buffer.from(`relays of pool ${key}`), SPARE_RELAYS.drawn)
       drawing.then((nodes) => Object.assign(drawn, { nodes, isDrawing: false })).catch(() => undefined)
     }
+
     const found: Entry[] = []
     let reachable = 0
+
     for (const { peerId, producers } of drawn.nodes) {
       if (reachable >= count) break
+
       const node = this.get(peerId)?.node ?? book.getNode(peerId, producers)
       if (node === undefined) continue
+
       const entry = this.#ensureEntry(node, now)
       found.push(entry)
       if (!entry.dials.hasFailed) reachable++
     }
+
     return found
   }
 
   #ensureEntry(node: PeerNode, now: number): Entry {
     const known = this.#entries.get(node.peerId)
     if (known !== undefined) return known
+
     const peer = new Peer(node, this.#options.host)
     const rank = hash(
       'sha256',

@@ -96,12 +96,14 @@ export class Peer {
   constructor(node: PeerNode, host: PeerHost) {
     this.node = node
     this.#host = host
+
     const spendAsWanted = createSpender(CONNECTION_LIMITS)
     const spendAsInbound = host.inboundBudget.add()
     const onOffence = (reason: Error): void => this.#ban(reason)
     this.budget = new PeerBudget(onOffence, (cost, count) =>
       (this.isWanted ? spendAsWanted : spendAsInbound)(cost, count),
     )
+
     for (const channel of CHANNELS) {
       this.#outboxes.set(channel, new Outbox(channel))
       this.#inboxes.set(
@@ -149,6 +151,7 @@ export class Peer {
   /** The best direct connection that has answered a ping. */
   get direct(): Connection | undefined {
     if (this.isDirectlyConnected) return this.active
+
     const direct = this.links.filter(({ connection, readyMs }) => connection.direct && readyMs !== undefined)
     return (direct.find(({ isHealthy }) => isHealthy) ?? direct[0])?.connection
   }
@@ -166,10 +169,12 @@ export class Peer {
 
   send(channel: Channel, envelope: Envelope, { isUrgent = false, isCopy = false }: SendOptions = {}): void {
     if (this.isBanned) return
+
     if (isCopy && !this.#admitCopy(envelope)) {
       this.#droppedCopies++
       return
     }
+
     this.#activeLink?.markSent()
     this.#outboxes.get(channel)?.push(envelope, { isCopy })
     if (!isUrgent || channel !== 'duty' || this.#spareLink === undefined) return
@@ -190,16 +195,20 @@ export class Peer {
   /** Adopts a new inbound or outbound connection, or aborts it if the peer may have no more. */
   addConnection(connection: Connection): void {
     if (connection.direction === 'inbound') this.budget.guard(connection, () => this.budget.spend('requests'))
+
     // Keep one circuit per relay and direction. Otherwise a few Byzantine members could hold all circuits that an
     // honest relay allows to this node.
     const isReplaced = (old: Connection): boolean =>
       old.direction === connection.direction && getRelayId(old) === getRelayId(connection)
     if (!connection.direct) this.#abortWhere(isReplaced, 'there is a newer circuit through this relay')
+
     const sameKind = this.connections.filter(({ direct }) => direct === connection.direct || !this.isWanted)
+
     if (this.#closed || this.isBanned || connection.status !== 'open' || sameKind.length >= MAX_CONNECTIONS) {
       connection.abort(new Error('no more connections of this peer'))
       return
     }
+
     this.links = [new Link(connection, () => this.#chooseLink()), ...this.links]
     this.#chooseLink()
   }
@@ -241,6 +250,7 @@ export class Peer {
   /** Chooses the connection for messages, and closes the circuits that are not needed or too slow. */
   #reviewLinks(): void {
     this.#chooseLink()
+
     if (
       this.links.some(
         ({ connection, isHealthy, readyMs = 0 }) => connection.direct && isHealthy && readyMs > DIRECT_STABLE_MS,
@@ -248,6 +258,7 @@ export class Peer {
     ) {
       this.#abortWhere(({ direct, direction }) => !direct && direction === 'outbound', 'there is a direct connection')
     }
+
     this.#closeSlowCircuit()
   }
 
@@ -313,13 +324,16 @@ export class Peer {
 
   #useLinks(active: Link | undefined, spare: Link | undefined): void {
     if (active === this.#activeLink && spare === this.#spareLink) return
+
     const dutyOutbox = this.#outboxes.get('duty')
+
     // When the spare circuit takes over, it keeps its stream. A new stream would cost a round trip, and a Byzantine
     // relay can force this change in the middle of a proposal.
     if (active !== undefined && active === this.#spareLink && dutyOutbox !== undefined) {
       this.#outboxes.set('duty', this.#spareOutbox)
       this.#spareOutbox = dutyOutbox
     }
+
     this.#activeLink = active
     this.#spareLink = spare
     for (const outbox of this.#outboxes.values()) outbox.switchTo(active?.connection)
@@ -341,12 +355,14 @@ export class Peer {
   // Bans the peer after invalid data or a flood. The ban doubles with each offence.
   #ban(reason: Error): void {
     if (this.#closed || this.isBanned) return
+
     if (reason instanceof FloodError && reason.code === 'INBOUND_PEER_LIMIT') {
       this.#backoffUntil = monotonicClock.now() + INBOUND_PEER_BACKOFF_MS
       this.#disconnect(reason)
       this.#host.onInboundLimit(this.node, reason)
       return
     }
+
     this.#bannedUntil = monotonicClock.now() + this.#nextBanMs
     this.#nextBanMs = getNextBackoff(this.#nextBanMs, BAN_MS)
     this.#disconnect(reason)

@@ -59,8 +59,10 @@ export class PendingPeers {
   getBudget(peerId: string): PeerBudget {
     const known = this.#pending.get(peerId)
     if (known !== undefined) return known.budget
+
     const [oldest] = this.#pending.keys()
     if (oldest !== undefined && this.#pending.size >= MAX_WAITING) this.#settle(oldest, undefined)
+
     const budget = new PeerBudget(undefined, createSpender(UNKNOWN_PEER_LIMITS))
     const timer = setTimeout(() => this.#settle(peerId, undefined), HELLO_TIMEOUT_MS).unref()
     this.#pending.set(peerId, { budget, timer, outcome: Promise.withResolvers() })
@@ -88,9 +90,11 @@ export class PendingPeers {
       await new RecordReader(stream, HELLO_BYTES).read(AbortSignal.timeout(HELLO_TIMEOUT_MS))
     ).readUInt32BE() as ProducerId
     stream.abort(new Error('heard'))
+
     const pending = this.#find(from)
     if (pending === undefined || pending.hasSentHello) return
     pending.hasSentHello = true
+
     const peerId = from.remotePeer.toString()
     const peer = await this.#identify(peerId, producer)
     if (this.#find(from) === pending) this.#settle(peerId, peer)
@@ -104,14 +108,17 @@ export class PendingPeers {
   #settle(peerId: string, peer: Peer | undefined): void {
     const pending = this.#pending.get(peerId)
     if (pending === undefined) return
+
     const { budget, timer, connection, outcome } = pending
     this.#pending.delete(peerId)
     clearTimeout(timer)
+
     if (peer === undefined) connection?.abort(new Error('not a registered producer'))
     else if (connection !== undefined) {
       budget.successor = peer.budget
       peer.addConnection(connection)
     }
+
     outcome.resolve(peer)
   }
 }

@@ -29,6 +29,7 @@ function createRawProtocol(
     )
     throw new Error('the port check is over')
   }
+
   return () => ({ protocol: PORT_CHECK, secureInbound: secure, secureOutbound: secure })
 }
 
@@ -48,6 +49,7 @@ export function servePortChecks(getLocalAddresses: () => readonly Multiaddr[]): 
       (await new DialFilter().targets(multiaddr(`/${name}/${host}/tcp/${port}`), getLocalAddresses())).length === 0
     )
       return
+
     const socket = connect({ host, port, signal: AbortSignal.timeout(DIAL_MS) }, () => socket.destroy()).on(
       'error',
       () => undefined,

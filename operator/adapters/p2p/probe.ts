@@ -49,6 +49,7 @@ export async function probePeer(
   const signal = AbortSignal.timeout(timeoutMs)
   const targets = await resolveTargets([address], localAddresses, signal)
   if (targets.length === 0) return false
+
   let isExpectedPeer = false
   const prober = await createLibp2p({
     transports: [tcp()],
@@ -94,6 +95,7 @@ export async function queryPeers(query: PeerQuery, timeoutMs: number): Promise<H
     log: silentLog,
   })
   book.follow(peers.registered)
+
   const memberNodes = book.getNodes(peers.clusters.flatMap(({ members }) => members))
   const members = heartbeats.choose(
     new Map([...memberNodes].filter(([, { endpoints }]) => endpoints.length > 0)),
@@ -104,6 +106,7 @@ export async function queryPeers(query: PeerQuery, timeoutMs: number): Promise<H
   )
   const signal = AbortSignal.timeout(timeoutMs)
   setMaxListeners(0, signal)
+
   const dials = [...nodes.values()].map(async ({ endpoints }) => {
     const connection = await host.dialFirst(await resolveTargets(endpoints, localAddresses, signal), signal)
     await sendHello(connection, chooseHelloProducer(ownProducerIds, peers.registered, host.node.peerId.toString()))

@@ -40,10 +40,12 @@ const LISTS = Object.entries(RANGES).map(([scope, ranges]) => [scope as AddressS
 
 function toBlockList(ranges: readonly string[]): BlockList {
   const list = new BlockList()
+
   for (const range of ranges) {
     const [network = '', prefix] = range.split('/')
     list.addSubnet(network, Number(prefix), isIP(network) === 6 ? 'ipv6' : 'ipv4')
   }
+
   return list
 }
 
@@ -103,6 +105,7 @@ const LOCAL_NAME = /^[^.]+$|\.(local|localhost)$/i
 // /etc/resolv.conf again, whereas Node's default resolver keeps the servers that it found at the start.
 async function resolveByDns(host: string): Promise<readonly string[]> {
   if (LOCAL_NAME.test(host)) return (await lookup(host, { all: true })).map(({ address }) => address)
+
   const resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 2 })
   const found = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
   return found.flatMap((result) => (result.status === 'fulfilled' ? result.value : []))
@@ -126,9 +129,11 @@ export class DialFilter {
     for (const ip of (await Promise.all(localAddresses.map((address) => this.resolveIps(address)))).flat())
       allowed.add(classifyIp(ip))
     allowed.delete('never')
+
     // Skip local names if only public addresses are allowed: `lookup` can take seconds for them.
     const [host] = peer.getComponents()
     if (allowed.size === 1 && host?.name.startsWith('dns') && LOCAL_NAME.test(host.value ?? '')) return []
+
     const portAndId = multiaddr(peer.getComponents().slice(1))
     return (await this.resolveIps(peer))
       .slice(0, MAX_TARGETS)
@@ -142,6 +147,7 @@ export class DialFilter {
     if (host?.value === undefined) return []
     if (host.name === 'ip4' || host.name === 'ip6') return [host.value]
     if (!['dns', 'dns4', 'dns6'].includes(host.name)) return []
+
     const ips = await this.#resolve(host.value).catch(() => [])
     return ips.filter((ip) => host.name === 'dns' || isIP(ip) === (host.name === 'dns6' ? 6 : 4))
   }

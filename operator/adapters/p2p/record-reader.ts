@@ -33,6 +33,7 @@ export class RecordReader {
     if (this.stream.readStatus === 'closed')
       throw new Error(`the stream closed before a record of ${this.#length} bytes had arrived`)
     this.#pending = { ...Promise.withResolvers<Buffer>(), bytes: Buffer.alloc(this.#length), filled: 0 }
+
     try {
       return await raceAbort(this.#pending.promise, signal)
     } finally {

@@ -31,6 +31,7 @@ export function createJobRunner(
   signal: AbortSignal,
 ): JobRunner {
   const limiter = new PQueue({ concurrency })
+
   const tryOnce = async (job: Job): Promise<JobOutcome | 'failed'> => {
     try {
       const task = { log, name: `the jobs of the queue ${queue}`, isOptional: true, mayWait: true, signal }
@@ -53,17 +54,22 @@ export function createJobRunner(
       return 'failed'
     }
   }
+
   return async ({ id, data, attempt: firstAttempt }) => {
     // Yield first: the service that registered the handler may still be in its constructor or start function.
     await undefined
+
     let failures = 0
+
     for (let attempt = firstAttempt; !signal.aborted; attempt++) {
       const outcome = await limiter.add(() => tryOnce({ id, data, attempt }))
       if (outcome === 'failed') failures++
       else if (outcome.done) return true
+
       const delayMs = outcome === 'failed' ? getBackoff(failures - 1, BACKOFF_MS) : outcome.retryInMs
       await sleep(Math.min(delayMs, MAX_SLEEP_MS), undefined, { signal }).catch(() => undefined)
     }
+
     return false
   }
 }

@@ -57,14 +57,17 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
   const connection = new Redis(url, { maxRetriesPerRequest: null, reconnectOnError }).setMaxListeners(0)
   const queueOptions = { connection, prefix: `openpools:jobs:${computeMac().slice(0, 16)}` }
   let hasWarned = false
+
   const onError = (error: unknown): void => {
     if (!hasWarned && !stop.signal.aborted)
       log.warn('jobs not stored in Redis: they run in this process alone', { reason: getErrorMessage(error) })
     hasWarned = true
   }
+
   connection.on('error', onError).on('ready', () => {
     hasWarned = false
   })
+
   const stop = new AbortController()
   const queues = new Map<string, Queue<StoredJob>>()
   const workers = new Map<string, { readonly worker: Worker<StoredJob>; readonly finish: JobRunner }>()
@@ -75,8 +78,10 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
   async function store(name: string, { id, data }: Omit<Job, 'attempt'>): Promise<boolean> {
     const queue = queues.get(name) ?? new Queue<StoredJob>(name, queueOptions).on('error', onError)
     queues.set(name, queue)
+
     const text = JSON.stringify({ id, data })
     const options = toJobOptions(id)
+
     try {
       return await trackTask({ log, name: 'storing jobs in Redis', isOptional: true }, async () => {
         await queue.add(name, { text, mac: computeMac(name, text) }, options)
@@ -92,11 +97,13 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     const key = `${name}/${job.id}`
     const known = started.get(key)
     if (known !== undefined) return known
+
     let isOpen = true
     const finished = runner(job).finally(() => {
       isOpen = false
     })
     started.set(key, finished)
+
     const keepStored = async (): Promise<void> => {
       for (;;) {
         await sleep(paceMs ?? STORE_INTERVAL_MS, undefined, { ref: false })
@@ -104,6 +111,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
         await store(name, job)
       }
     }
+
     keepStored().catch(onError)
     return finished
   }
@@ -129,6 +137,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
 
     process(name, concurrency, handler) {
       if (workers.has(name)) throw new Error(`queue ${name} has a handler already`)
+
       const runner = createJobRunner({ queue: name, concurrency, handler }, log, stop.signal)
       const lockDuration = paceMs ?? LOCK_MS
       const worker = new Worker<StoredJob>(

@@ -27,11 +27,13 @@ export function openStoreQueue({ store, log }: { readonly store: Store; readonly
     const key = `${queue}/${id}`
     const runner = runners.get(queue)
     if (runner === undefined) return
+
     const work = async (): Promise<void> => {
       if (!(await runner({ id, data: JSON.parse(text) as Job['data'], attempt: 1 }))) return
       done.set(key, true)
       store.delete(getNamespace(queue), id)
     }
+
     const ended = work().catch(logFailure(log, `job ${key}`, stop.signal))
     running.set(
       key,
@@ -42,13 +44,16 @@ export function openStoreQueue({ store, log }: { readonly store: Store; readonly
   return {
     async add(queue, id, data) {
       if (running.has(`${queue}/${id}`) || done.has(`${queue}/${id}`)) return
+
       const text = JSON.stringify(data)
+
       try {
         if (store.get(getNamespace(queue), id) === undefined) store.put(getNamespace(queue), id, text)
       } catch (error) {
         if (!runners.has(queue)) throw error
         log.warn('job not stored: it runs, but a restart would lose it', { queue, id, reason: getErrorMessage(error) })
       }
+
       run(queue, id, text)
     },
 

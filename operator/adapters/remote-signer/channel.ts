@@ -23,6 +23,7 @@ export function onLines(socket: Readable, onLine: (line: string) => void): void 
   let bufferedBytes = 0
   socket.on('data', (chunk: Buffer) => {
     let from = 0
+
     for (let end = chunk.indexOf(NEWLINE); end >= 0 && !socket.destroyed; end = chunk.indexOf(NEWLINE, from)) {
       const line = Buffer.concat([...pieces, chunk.subarray(from, end)]).toString('utf8')
       pieces = []
@@ -30,6 +31,7 @@ export function onLines(socket: Readable, onLine: (line: string) => void): void 
       from = end + 1
       onLine(line)
     }
+
     const rest = chunk.subarray(from)
     if (rest.length === 0) return
     pieces.push(rest)

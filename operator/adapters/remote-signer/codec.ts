@@ -32,6 +32,7 @@ export function encodeLine(value: unknown): string {
 export function decodeLine(text: string): unknown {
   return JSON.parse(text, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || !('$' in value)) return value
+
     const tagged = value as Tagged
     if (tagged.$ === 'map') return new Map(tagged.is as [unknown, unknown][])
     if (tagged.$ === 'none') return undefined

@@ -76,6 +76,7 @@ export async function connectSigner(signer: SignerEndpoint | ChildSigner, listen
   const { log = silentLog } = listeners
   const callAsTask = (request: Parameters<typeof connection.call>[0]): Promise<unknown> =>
     trackTask({ log, name: `the call ${request.call} to the signer` }, () => connection.call(request))
+
   try {
     const { seed, lost, producers, backups } = await connection.greeted
     return {
@@ -138,19 +139,23 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
     closeReason ??= reason
     transport.kill()
   }
+
   const createLostError = () =>
     new RemoteSignerError('UNREACHABLE', `the connection to the signer process is lost: ${closeReason}`)
 
   onLines(transport.socket, (line) => {
     silentProbes = 0
+
     const id = Number(/^\{"id":(\d+)/.exec(line)?.[1])
     const { result, failure } = parseResponse(line)
     const error = failure && new RemoteSignerError(failure.code as RemoteSignerError['code'], failure.message)
+
     if (id === GREETING_ID) {
       if (error !== undefined) return greeted.reject(error)
       greeting = result as Greeting
       return greeted.resolve(greeting)
     }
+
     const call = pending.get(id)
     if (call === undefined) return
     pending.delete(id)
@@ -183,14 +188,17 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
     greeting: () => greeting,
     async call(request) {
       if (closeReason !== undefined) throw createLostError()
+
       const id = ++lastId
       const text = encodeLine({ id, ...request })
+
       if (pending.size >= MAX_PENDING_CALLS || pendingText + text.length > MAX_PENDING_TEXT) {
         throw new RemoteSignerError(
           'BUSY',
           `the signer process has not answered ${pending.size} earlier calls: check its disk and its load`,
         )
       }
+
       pendingText += text.length
       transport.socket.write(`${text}\n`)
       return new Promise((resolve, reject) => pending.set(id, { resolve, reject, length: text.length }))
@@ -220,6 +228,7 @@ function parseResponse(line: string): Omit<Response, 'id'> {
   } catch {
     // The parser's error is dropped because it quotes the line, and a response can contain a secret.
   }
+
   return {
     failure: {
       code: 'BAD_ANSWER',
@@ -241,7 +250,9 @@ function createRemoteKeys(
     const name = `${work}${producer === 1 ? '' : ` for its keys number ${producer}`}`
     return trackTask({ log, name }, () => connection.call({ producer, call, args }))
   }
+
   type Parts = ProducerKeys & { readonly records: Pick<ProducerKeys, keyof typeof CALLS.records> }
+
   const createProxy = <Part extends keyof typeof CALLS>(part: Part): Parts[Part] => {
     const calls = Object.keys(CALLS[part]).map((name) => [
       name,
@@ -249,6 +260,7 @@ function createRemoteKeys(
     ])
     return Object.fromEntries(calls) as Parts[Part]
   }
+
   const pools = () => connection.greeting()?.producers.find(({ number }) => number === producer)?.shares ?? []
   return {
     operatorKey: { ...createProxy('operatorKey'), address: operator },

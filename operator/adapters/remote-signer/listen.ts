@@ -49,6 +49,7 @@ export async function listen(
   server.on('connection', (socket: Socket) => {
     const [oldest] = handshaking.size < MAX_HANDSHAKES ? [] : handshaking.values()
     oldest?.destroy()
+
     const endpoint = getRemoteEndpoint(socket)
     handshaking.set(endpoint, socket)
     socket.once('close', () => handshaking.delete(endpoint))

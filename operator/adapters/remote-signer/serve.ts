@@ -74,6 +74,7 @@ export function serveKeys({
 }: SignerServerOptions): (socket: Duplex) => void {
   const calls = new Map([...producers].map(([number, keys]) => [number, createHandlers(keys)]))
   const sockets = new Set<Duplex>()
+
   const greet = (socket: Duplex): void => {
     const publicKeys = [...producers].map(([number, { operatorKey, signingKey, restoredIn, shares }]) => ({
       number,
@@ -86,9 +87,11 @@ export function serveKeys({
       `${encodeLine({ id: GREETING_ID, result: { seed, producers: publicKeys, lost, backups: backups() } satisfies Greeting })}\n`,
     )
   }
+
   const listShares = () => [...producers.values()].flatMap(({ shares }) => shares.pools())
   let greetedShares = listShares()
   let greetedBackups = encodeLine(backups())
+
   /** Pushes changes to all operators. They cache the public data of the shares, which each peer message needs. */
   const greetIfChanged = (): void => {
     const shares = listShares()
@@ -101,6 +104,7 @@ export function serveKeys({
     if (!areSame) onSharesChanged()
     for (const socket of sockets) greet(socket)
   }
+
   /** The connection that may sign, with the fencing token of its lease. */
   let holder: { readonly fence: number; readonly socket: Duplex } | undefined
 
@@ -110,6 +114,7 @@ export function serveKeys({
     if (holder !== undefined && fence <= holder.fence)
       throw new RemoteSignerError('FENCED', 'the lease of this process is out of date: another process works')
     admit(claimedNetwork)
+
     if (holder !== undefined && holder.socket !== socket) {
       log.warn(
         'another operator process has taken over this signer: if that happens often, check that all have the same --redis-url',
@@ -117,24 +122,29 @@ export function serveKeys({
       // Calls that the previous holder still has in flight get no response.
       holder.socket.destroy()
     }
+
     holder = { fence, socket }
     log.debug('a process takes over', { fence })
   }
+
   const perform = (socket: Duplex, { producer, call, args }: Request): unknown => {
     if (producer === undefined && call === 'claim') return claim(socket, args)
     // It needs no lease, so that a standby knows the state of its signer too.
     if (producer === undefined && call === 'listTasks') return listTasks()
+
     // A process checks the deployment before it competes for the lease.
     if (producer === undefined && verification !== undefined) {
       if (call === 'listVerifications') return verification.list(network(args[0], 'the deployment'))
       if (call === 'recordVerification') return verification.record(verificationRecord(args[0], 'the deployment'))
     }
+
     const handler = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (handler === undefined)
       throw new RemoteSignerError('BAD_REQUEST', `the signer process knows no call ${call}: run one release everywhere`)
     if (holder?.socket !== socket) throw new RemoteSignerError('FENCED', 'this process has no lease at the signer')
     return handler(args)
   }
+
   const respond = async (socket: Duplex, incoming: Request): Promise<Response> => {
     try {
       return { id: incoming.id, result: await perform(socket, incoming) }
@@ -173,21 +183,26 @@ function readWithBackpressure(socket: Duplex, handle: (line: string) => Promise<
   const lines: string[] = []
   const open = { calls: 0, text: 0 }
   const isFull = (): boolean => open.calls >= MAX_OPEN_CALLS || open.text >= MAX_OPEN_TEXT || socket.writableNeedDrain
+
   const proceed = (): void => {
     while (!socket.destroyed && !isFull()) {
       const line = lines.shift()
       if (line === undefined) return void socket.resume()
       open.calls++
       open.text += line.length
+
       const done = (): void => {
         open.calls--
         open.text -= line.length
         proceed()
       }
+
       handle(line).then(done, (error: Error) => socket.destroy(error))
     }
+
     socket.pause()
   }
+
   socket.on('drain', proceed)
   onLines(socket, (line) => {
     lines.push(line)

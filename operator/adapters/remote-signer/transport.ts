@@ -24,6 +24,7 @@ export function dialSigner({ host, port, accessKey }: SignerEndpoint): Transport
   const pskCallback = () => ({ psk: accessKey, identity: 'work' })
   const socket = connect({ ...ENCRYPTION, host, port, checkServerIdentity: () => undefined, pskCallback })
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS)
+
   const ended = new Promise<string>((resolve) => {
     socket.on('error', (error) => resolve(getErrorMessage(error)))
     socket.once('close', () =>
@@ -42,6 +43,7 @@ export function spawnSigner({ args, env }: ChildSigner, onLogLine: (line: string
     detached: true,
   })
   onLines(child.stdout as Readable, onLogLine)
+
   const ended = new Promise<string>((resolve) => {
     child.on('error', (error) => resolve(`the signer process cannot be started: ${getErrorMessage(error)}`))
     child.once('close', (status, signal) =>

@@ -19,8 +19,10 @@ class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'>
  */
 export function lockDataDir(dataDir: string): { readonly release: () => void } {
   const file = join(dataDir, '.lock')
+
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 })
+
     const db = lockFile(file)
     return { release: () => db.close() }
   } catch (error) {
@@ -34,6 +36,7 @@ export function lockDataDir(dataDir: string): { readonly release: () => void } {
 
 function lockFile(file: string): DatabaseSync {
   const db = new DatabaseSync(file)
+
   try {
     db.exec('PRAGMA busy_timeout = 0; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
     return db

@@ -44,6 +44,7 @@ export function openDerivedStore({ path, log }: { readonly path: string; readonl
     return openStore(path)
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'DAMAGED') throw error
+
     const file = resolveSymlink(path)
     const aside = `${file}.broken`
     log.warn('the store is damaged: setting it aside and deriving its content again', {
@@ -86,6 +87,7 @@ export function openStore(path: string): SqliteStore {
       // A nested transaction is part of the outer one.
       if (db.isTransaction) return change()
       run(() => db.exec('BEGIN IMMEDIATE'))
+
       try {
         const result = change()
         run(() => db.exec('COMMIT'))
@@ -104,6 +106,7 @@ export function openStore(path: string): SqliteStore {
 
 function open(path: string): DatabaseSync {
   let db: DatabaseSync | undefined
+
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     closeSync(openSync(path, 'a', 0o600))
@@ -114,18 +117,22 @@ function open(path: string): DatabaseSync {
     )
     db.exec('PRAGMA cache_size = -4096')
     assertIntact(db, path)
+
     if (!migrate(db, VERSIONS)) {
       const version = getSchemaVersion(db)
       const message = `expected a store of a version up to ${VERSIONS.steps.length} in ${path}, got ${version}: run the release that made it, or a newer one`
       throw new StoreError('WRONG_VERSION', message, { path, version })
     }
+
     assertValidJson(db, path)
+
     const pageSize = Number(db.prepare('PRAGMA page_size').get()?.page_size)
     db.exec(`PRAGMA max_page_count = ${Math.floor(MAX_FILE_BYTES / pageSize)}`)
     return db
   } catch (error) {
     db?.close()
     if (error instanceof StoreError) throw error
+
     const code = isCorruptionError(error) ? 'DAMAGED' : 'CANNOT_OPEN'
     const reason = describeFileError(error) ?? getErrorMessage(error)
     throw new StoreError(code, `cannot open the store ${path}: ${reason}`, { path }, { cause: error })
@@ -170,10 +177,12 @@ function withStoreErrors<T>(path: string, action: () => T): T {
     // SQLite reports both a full disk and `max_page_count` as SQLITE_FULL.
     if (getSqliteErrorCode(error) === SQLITE_FULL)
       throw new StoreError('TOO_LARGE', `the store ${path}, or its disk, is full`, { path }, { cause: error })
+
     if (isCorruptionError(error)) {
       const message = `the store ${path} is damaged: restart the operator, which derives its content again`
       throw new StoreError('DAMAGED', message, { path }, { cause: error })
     }
+
     throw new StoreError('FAILED', `the store ${path} failed: ${getErrorMessage(error)}`, { path }, { cause: error })
   }
 }
@@ -181,6 +190,7 @@ function withStoreErrors<T>(path: string, action: () => T): T {
 function assertSize(key: string, bytes: number): void {
   if (key.length > MAX_KEY_LENGTH)
     throw new StoreError('TOO_LARGE', `expected a key of at most ${MAX_KEY_LENGTH} characters, got ${key.length}`)
+
   if (bytes > MAX_VALUE_BYTES) {
     throw new StoreError('TOO_LARGE', `expected a value of at most ${MAX_VALUE_BYTES} bytes, got ${bytes} for ${key}`, {
       key,

@@ -26,6 +26,7 @@ type PollOptions<T> = { readonly what: string; readonly read: () => Promise<T>; 
  */
 export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: AbortSignal): () => T | undefined {
   let latest: T | undefined
+
   const poll = async (): Promise<void> => {
     while (!signal.aborted) {
       try {
@@ -33,9 +34,11 @@ export function pollEachMinute<T>({ what, read, log }: PollOptions<T>, signal: A
       } catch (error) {
         if (!signal.aborted) log.warn(`cannot read ${what}`, { reason: getErrorMessage(error) })
       }
+
       await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined)
     }
   }
+
   poll().catch(logFailure(log, `following ${what}`, signal))
   return () => latest
 }
@@ -64,11 +67,14 @@ export async function readEarnings({ contracts, self }: Sources): Promise<Earnin
  */
 export async function readRunningPay({ contracts, self }: Sources, { pools }: NetworkState): Promise<bigint> {
   let shares = 0n
+
   for (const { id, members, validatorIndex } of pools.values()) {
     if (validatorIndex === undefined || !members.includes(self)) continue
+
     const account = await contracts.read({ contract: 'payroll', method: 'earned', args: [id] })
     shares += account.shares / BigInt(members.length)
   }
+
   return shares === 0n
     ? 0n
     : contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [shares] })

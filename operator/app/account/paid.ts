@@ -61,18 +61,21 @@ export async function readPaid(sources: Sources): Promise<ReadonlyMap<ProducerId
   const empty: Ledger = { since: now, block: headBlock, totals: {} }
   let ledger: Ledger = stored === undefined ? empty : JSON.parse(stored)
   if (headBlock - ledger.block > MIN_KEPT_BLOCKS && (await omitsLogs(sources, ledger.block + 1))) ledger = empty
+
   const events = await readClaims(sources, ledger.block + 1).catch((error: unknown) => {
     // Clients have no common error for pruned logs, so any refusal of such old blocks counts as one.
     if (!isRefusal(error) || headBlock - ledger.block <= MIN_KEPT_BLOCKS) throw error
     ledger = empty
     return []
   })
+
   const add = (claims: typeof events): void => {
     for (const { id, shares, cdt } of claims) {
       const [sharesBefore, cdtBefore] = ledger.totals[id] ?? ['0', '0']
       ledger.totals[id] = [String(BigInt(sharesBefore) + shares), String(BigInt(cdtBefore) + cdt)]
     }
   }
+
   add(events.filter(({ blockNumber }) => blockNumber <= finalizedBlock))
   ledger.block = Math.max(ledger.block, finalizedBlock)
   if (JSON.stringify(ledger) !== stored) store.put(STORE_NAMESPACE, KEY, JSON.stringify(ledger))

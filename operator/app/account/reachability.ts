@@ -9,6 +9,7 @@ const LOCAL_NAME = /^[^.]+$|\.(localhost|local|internal|lan|home\.arpa|test|exam
 export function classifyReachability(address: string): 'unreachable' | 'local' | 'public' {
   const [, kind = '', host = ''] = address.split('/')
   if (kind.startsWith('dns')) return LOCAL_NAME.test(host) ? 'local' : 'public'
+
   const scope = classifyIp(host)
   if (scope === 'never') return 'unreachable'
   return scope === 'public' ? 'public' : 'local'
@@ -17,6 +18,7 @@ export function classifyReachability(address: string): 'unreachable' | 'local' |
 /** @throws AppError OUT_OF_REACH for an address that no other operator can dial. */
 export function assertReachable(address: string, chainId: bigint): void {
   if (address === '' || !isPublicChain(chainId) || classifyReachability(address) === 'public') return
+
   const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine, or "none"`
   throw new AppError('OUT_OF_REACH', message, { address, chainId })
 }

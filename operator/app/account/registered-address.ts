@@ -40,19 +40,23 @@ export async function updatePeerAddresses<P extends { readonly self: ProducerId 
   signal: AbortSignal,
 ): Promise<void> {
   if (address !== undefined) assertReachable(address, chainId)
+
   const { head } = chain.view()
   const known = head.producers
   const endpoint = address ?? parseEndpoint(producers.flatMap(({ self }) => known.get(self)?.peerAddress ?? [])[0])
+
   for (const producer of producers) {
     const { self } = producer
     const registered = known.get(self)
     if (registered === undefined || !needsOperator(head, registered) || endpoint === undefined) continue
+
     const { operator, peerAddress } = registered
     const wanted = withProtocolVersion(
       replaceAddress(await createPeerAddress({ address: endpoint, seed, operator }), peerAddress),
       epoch,
     )
     if (peerAddress === wanted) continue
+
     // The call gets the gas limits of one with a deadline, because a member that nobody can reach misses its duties.
     const outcome = await sendAs(
       producer,

@@ -126,8 +126,10 @@ export function compareHeadWithClock(
       found: `has a head that is ${lead === 1 ? '1 slot' : `${lead} slots`} ahead of this clock`,
       advice: `set the clock (NTP). ${SLOT_DURATION_HINT}`,
     }
+
   const advice = `check that it is synced, has peers and is not overloaded, and set this clock (NTP) if it is ahead. ${SLOT_DURATION_HINT}`
   if (age > getMaxHeadAgeSlots(spec) + tolerance) return { found: `has a head that is ${age} slots old`, advice }
+
   const isLate = delayMs > Math.max(getSlotDurationMs(spec, now), LATE_MS)
   return isLate ? { found: `reports each head ${Math.round(delayMs / 1_000)} s late`, advice } : undefined
 }
@@ -147,9 +149,11 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
     return toUnsynced('has no execution client', 'start the execution client that it uses')
   if (response.is_syncing === true && distance > MAX_SYNC_DISTANCE) return toUnsynced(`is ${distance} slots behind`)
   if (response.is_optimistic === true) return toUnsynced('waits for its execution client', 'wait until that is synced')
+
   const fault = compareHeadWithClock({ spec, head, now: Date.now() })
   if (fault !== undefined) return toUnsynced(fault.found, fault.advice)
   if (!isOffline) return PASSED
+
   const advice = 'check the connection between the two: without it the node builds no blocks'
   return toFailed('follows the chain, but reports its execution client as offline', advice, 'minor')
 }
@@ -182,21 +186,27 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
       throw error
     },
   )
+
   const watchHeadByPolling = async (): Promise<CheckResult> => {
     const wait = (ms: number) => sleep(ms, undefined, { signal: checkSignal })
     // The stream has to be open before the head moves.
     await wait(graceMs / 2)
+
     const { head } = await readSyncStatus(url, checkSignal)
+
     for (let polls = 0; polls < 4 * HEAD_WAIT_SLOTS; polls++) {
       await wait(slotMs / 4)
+
       const now = await readSyncStatus(url, checkSignal)
       // A syncing node emits no head events.
       if (now.head === head || now.response.is_syncing === true) continue
       await wait(graceMs)
       return toFailed('has a new head, but its events are held back', advice)
     }
+
     return { status: 'unproven', reason: 'no new head has come, so its events were not seen' }
   }
+
   return Promise.race([eventArrived, watchHeadByPolling()]).finally(() => done.abort())
 }
 
@@ -245,6 +255,7 @@ async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Pro
   // Hosted nodes and proxies may lack this method. The age of the head then decides alone.
   const syncing = await rpc.request('eth_syncing', [], signal).catch(() => false)
   if (!isSynced(syncing)) return toUnsynced('is syncing')
+
   // A client whose beacon node has died does not say that it is syncing.
   const age = describeOldHead((await readBlock(rpc, 'latest', signal))?.timestamp ?? 0)
   return age === undefined
@@ -263,6 +274,7 @@ const HEAD_POLLS_PER_SLOT = 12
 export const createTimelyHeadCheck = (spec: SlotSchedule): Pick<Check<CheckedClient>, 'run'> => ({
   async run({ rpc }, signal) {
     const slots = new Set<number>()
+
     for (let polls = 0; polls < (MAX_LATE_BLOCKS + 1) * HEAD_POLLS_PER_SLOT; polls++) {
       const now = Date.now()
       const timestamp = (await readBlock(rpc, 'latest', signal))?.timestamp ?? 0
@@ -278,6 +290,7 @@ export const createTimelyHeadCheck = (spec: SlotSchedule): Pick<Check<CheckedCli
         )
       await sleep(getSlotDurationMs(spec, now) / HEAD_POLLS_PER_SLOT, undefined, { signal })
     }
+
     return { status: 'unproven', reason: 'too few new blocks have come to see whether they arrive within their slots' }
   },
 })
@@ -285,6 +298,7 @@ export const createTimelyHeadCheck = (spec: SlotSchedule): Pick<Check<CheckedCli
 /** Checks that the client serves logs. Only those of the latest block are requested: the operator needs no old ones. */
 async function checkLogs({ rpc, registry }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {
   const advice = 'let it serve eth_getLogs, or use another client'
+
   try {
     const logs = await rpc.request(
       'eth_getLogs',

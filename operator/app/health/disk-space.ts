@@ -26,23 +26,27 @@ export function watchDiskSpace(dir: string, clock: Clock): () => unknown {
   const file = join(dir, TEST_FILE)
   let triedAt = -Infinity
   let failure: unknown
+
   return () => {
     const now = clock.now()
     // If the clock was set back, the cached result is not used.
     if (now >= triedAt && now - triedAt < CACHE_MS) return failure
     triedAt = now
     failure = undefined
+
     try {
       writeFileSync(file, TEST_DATA)
       rmSync(file)
     } catch (error) {
       failure = error
+
       try {
         rmSync(file, { force: true })
       } catch {
         // On a read-only disk the file cannot be removed. The first error is the more useful one.
       }
     }
+
     return failure
   }
 }

@@ -569,6 +569,7 @@ export function listFindings(facts: Facts): readonly Finding[] {
     const [cause] = causes.flatMap((code) => all.find((other) => other.code === code) ?? [])
     return cause === undefined ? finding : findRoot(cause)
   }
+
   const families = Map.groupBy(all, findRoot)
 
   return all.flatMap((root) => {
@@ -629,6 +630,7 @@ function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
   const isLacking = !(synced.length > 0 ? synced : usable).some(hasNo('lacking'))
   const isSevere = { down: usable.length === 0, unsynced: synced.length === 0, lacking: isLacking, minor: false }
   const sorted: Record<keyof typeof isSevere, Case[]> = { down: [], unsynced: [], lacking: [], minor: [] }
+
   for (const node of nodes) {
     const label = nodes.length === 1 ? NODE_LABELS[kind] : `${NODE_LABELS[kind]} ${node.name}`
     const state = node.state === 'otherChain' ? 'on another chain' : node.state === 'behind' ? 'behind' : 'down'
@@ -637,6 +639,7 @@ function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
     for (const { weight, found, advice } of isUsable(node) ? node.faults : [])
       sorted[isSevere[weight] ? weight : 'minor'].push({ cause: `${label} ${found}`, advice })
   }
+
   return sorted
 }
 
@@ -645,6 +648,7 @@ function findLateHead(facts: Facts): readonly Case[] {
   const { spec, head, now } = facts
   if (spec === undefined || findNodeFaults(facts, 'beacon').unsynced.length > 0) return []
   if (head === undefined) return ['the beacon node has not reported its head yet']
+
   const fault = compareHeadWithClock({ spec, head: head.slot, now, delayMs: head.delayMs })
   return fault === undefined ? [] : [{ cause: `the beacon node ${fault.found}`, advice: fault.advice }]
 }
@@ -665,6 +669,7 @@ function findStalled({ producers, view, spec, now }: Facts) {
 /** Finds the producers that attest nowhere while others of this operator do, unless their clusters explain that. */
 function findLoneStalls(facts: Facts): readonly Case[] {
   if (facts.producers.every(({ state }) => state !== 'attesting')) return []
+
   const stopped = facts.pools.clusters.filter(({ recent }) => recent.at(-1)?.isSigned === false)
   return findStalled(facts).filter(
     ({ isLocal, producerId }) => !isLocal && !stopped.some(({ own }) => own.includes(producerId)),
@@ -679,6 +684,7 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
       cause: `${problem}, and this machine has no IPv4 address`,
       advice: 'connect it by IPv4, which operators need',
     }
+
   const silent = listOthers(facts).flatMap((producer) =>
     tryParsePeerAddress(producer)
       .filter(hasEndpoint)
@@ -695,6 +701,7 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
  */
 function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 'unproven'): readonly Case[] {
   if (spec === undefined) return []
+
   const epochMs = getEpochMs(spec, now)
   const limitMs = TASK_EPOCHS * epochMs
   const cases = tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
@@ -702,6 +709,7 @@ function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 
     if (runningMs >= limitMs)
       return wanted === weight ? { title: `${name} hangs`, cause: `it began ${formatDuration(runningMs)} ago` } : []
     if (failure === null) return []
+
     const { reason, firstAgoMs, lastAgoMs } = failure
     const isLasting = firstAgoMs >= limitMs && firstAgoMs - lastAgoMs >= epochMs && lastAgoMs < limitMs
     if (isLasting || (name.startsWith(SIGNER_SYNC_TASK) && !hasSucceeded))

@@ -77,10 +77,13 @@ export class Health {
 
   add(more: Partial<HealthSources>): void {
     this.#sources = { ...this.#sources, ...more }
+
     const { chain, beacon } = more
+
     const onNewBlock = (): void => {
       this.#lastBlockAt = this.#monotonic.now()
     }
+
     onNewBlock()
     chain?.onChange(onNewBlock)
     beacon?.follow(
@@ -104,12 +107,14 @@ export class Health {
     const { clock } = this.#sources
     let previousCodes = ''
     let cancel = (): void => {}
+
     const poll = (): void => {
       const facts = this.#collectFacts()
       logMembers(facts.pools.clusters)
 
       const findings = listFindings(facts).filter(({ stops, isUnproven }) => stops.includes('readiness') && !isUnproven)
       foldWarnings(findings.some(isNodeOutage))
+
       const codes = findings.map(({ code }) => code).join()
       if (codes !== '' && codes !== previousCodes)
         log.warn('not ready', { reasons: findings.map(({ title, cause }) => `${title} (${cause})`) })
@@ -117,6 +122,7 @@ export class Health {
       previousCodes = codes
       cancel = clock.at((clock.now() + POLL_INTERVAL_MS) as Milliseconds, poll)
     }
+
     poll()
     this.#signal.addEventListener('abort', () => cancel(), { once: true })
   }

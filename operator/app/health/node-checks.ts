@@ -29,6 +29,7 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
   const watch = <Node>(check: Check<Node>, node: Node, url: string): (() => Fault | undefined) => {
     let fault: Fault | undefined
     let unanswered = { count: 0, reason: '' }
+
     const repeat = async (): Promise<void> => {
       while (!signal.aborted) {
         const result = await runCheck(check, node, signal)
@@ -36,6 +37,7 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
           result.status === 'unreachable'
             ? { count: unanswered.count + 1, reason: result.reason }
             : { count: 0, reason: '' }
+
         // An unreachable node keeps its last result. The endpoint's health reports that it is down.
         if (result.status === 'failed') {
           const { found, advice } = result.fault
@@ -45,6 +47,7 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
           if (fault !== undefined) log.info('a node passes a check again', { node: redactUrl(url) })
           fault = undefined
         }
+
         const slots = Math.min(
           check.getIntervalSlots(spec),
           result.status === 'passed' ? Infinity : (check.retrySlots ?? RETRY_SLOTS),
@@ -52,12 +55,15 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
         await sleep(slots * getSlotDurationMs(spec, Date.now()), undefined, { signal, ref: false })
       }
     }
+
     repeat().catch(logFailure(log, 'checking a node', signal))
+
     return () => {
       if (fault !== undefined || unanswered.count < MAX_UNANSWERED) return fault
       return { weight: 'minor', found: `cannot be checked: ${unanswered.reason}`, advice: UNANSWERED_ADVICE }
     }
   }
+
   const beacon = beaconUrls.map((url) => BEACON_CHECKS.map((check) => watch(check, { url, spec }, url)))
   const execution = rpcUrls.map((url) =>
     EXECUTION_CHECKS.map((check) => watch(check, { rpc: new JsonRpc(url), registry }, url)),

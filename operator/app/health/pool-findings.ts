@@ -51,6 +51,7 @@ export function findSilentMembers(
 ): Case | undefined {
   const found = clusters.filter((cluster) => cluster.state === state && listSilentOthers(cluster).length > 0)
   if (found.length === 0) return undefined
+
   const silent = formatIds('producer', found.flatMap(listSilentOthers))
   return { title: toTitle(namePools(found)), cause: `nothing came from ${silent} at the latest attestation` }
 }
@@ -136,6 +137,7 @@ export function findLostBlocks({ blocks }: PoolFacts, oldestSlot: number): Case 
 export function findStalledDeposits({ seats }: PoolFacts): Case | undefined {
   const found = seats.filter(({ deposit }) => deposit !== null && deposit.silent.length > 0)
   if (found.length === 0) return undefined
+
   const silent = formatIds(
     'producer',
     found.flatMap(({ deposit }) => deposit?.silent ?? []),
@@ -146,6 +148,7 @@ export function findStalledDeposits({ seats }: PoolFacts): Case | undefined {
 export function findStalledCeremonies({ seats }: PoolFacts): readonly Case[] {
   const cases = seats.flatMap(({ poolId, phase, stall, rotationDeadlineAt }) => {
     if (stall === null) return []
+
     const end =
       rotationDeadlineAt === null
         ? ''

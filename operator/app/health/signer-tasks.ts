@@ -12,6 +12,7 @@ type Source = { readonly listTasks: () => Promise<readonly TaskState[]>; readonl
 export function watchSignerTasks({ listTasks, clock, log }: Source, signal: AbortSignal): () => readonly TaskState[] {
   let tasks: readonly TaskState[] = []
   const task = { log, name: 'asking the signer for its tasks', signal }
+
   const poll = async (): Promise<void> => {
     for (;;) {
       await runTask(task, async () => {
@@ -20,6 +21,7 @@ export function watchSignerTasks({ listTasks, clock, log }: Source, signal: Abor
       await sleep(clock, POLL_INTERVAL_MS, signal)
     }
   }
+
   poll().catch(logFailure(log, task.name, signal))
   return () => tasks
 }

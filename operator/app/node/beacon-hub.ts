@@ -24,6 +24,7 @@ export function createBeaconHub<Node extends BeaconNode>(
   const followers = new Set<Handlers>()
   let head: HeadEvent | undefined
   let finalized: FinalizedEvent | undefined
+
   // An error of one follower must not stop the others.
   const deliverSafely = (deliver: () => void): void => {
     try {
@@ -34,6 +35,7 @@ export function createBeaconHub<Node extends BeaconNode>(
       })
     }
   }
+
   node.follow(
     {
       onHead(event) {
@@ -53,6 +55,7 @@ export function createBeaconHub<Node extends BeaconNode>(
     follow(handlers, followSignal) {
       followers.add(handlers)
       followSignal.addEventListener('abort', () => followers.delete(handlers), { once: true })
+
       const knownHead = head
       const knownFinalized = finalized
       queueMicrotask(() => {

@@ -21,9 +21,12 @@ export function createCrowdingWarner(
   const filterOwn = (members: readonly ProducerId[]): readonly ProducerId[] =>
     members.filter((member) => own.has(member))
   let warned = new Set<PoolId>()
+
   return (pools) => {
     if (own.size < 2) return
+
     const crowded = new Set<PoolId>()
+
     for (const { id, members, ceremony } of pools) {
       const cluster = [members, ceremony?.members ?? []].find(
         (candidate) => filterOwn(candidate).length > Math.max(1, computeMaxFaulty(candidate.length)),
@@ -31,12 +34,14 @@ export function createCrowdingWarner(
       if (cluster === undefined) continue
       crowded.add(id)
       if (warned.has(id)) continue
+
       const data = { pool: id, producers: filterOwn(cluster), max: computeMaxFaulty(cluster.length) }
       log.warn(
         'this process serves too many members of one cluster, which stops when it does: move some to another machine',
         data,
       )
     }
+
     warned = crowded
   }
 }

@@ -36,6 +36,7 @@ const SLASHING_WARNING = 'as two at once can get validators slashed'
  */
 export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { readonly log: Log }): Promise<number> {
   const ownAddresses = listOwnAddresses(query.ownProducerIds, query.peers.registered)
+
   const search = async () => {
     const [report, ...probes] = await Promise.all([
       queryPeers(query, TIMEOUT_MS),
@@ -49,6 +50,7 @@ export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { read
         report.doppelgangerSince === undefined ? undefined : describeConnectedSince(report.doppelgangerSince),
     }
   }
+
   const first = await search()
   const { report, doppelganger } =
     first.doppelganger === undefined ? first : await delay(PREDECESSOR_EXIT_MS).then(search)
@@ -57,6 +59,7 @@ export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { read
       'DOPPELGANGER',
       `another operator with the same keys ${doppelganger}: stop it first, ${SLASHING_WARNING}`,
     )
+
   const slot = Math.max(first.report.slot, report.slot)
   log.info('no other operator with the same keys found', {
     peersAnswered: report.answers,
@@ -106,20 +109,24 @@ export async function watchDoppelgangers(
     const slot = Math.max(0, Math.min(time.now(), (beacon.latest().head?.slot ?? 0) + 1)) as Slot
     // Record the heartbeat before sending it. If peers ever know a later one than the records, those are an old copy.
     await Promise.all(signers.map((signer) => signer.recordHeartbeat(slot)))
+
     const { doppelgangerSince, slot: reportedSlot = -1 } =
       (await network.sendHeartbeat(slot, AbortSignal.timeout(TIMEOUT_MS))) ?? {}
     const isForeignHeartbeat = reportedSlot > handledSlot
     handledSlot = Math.max(handledSlot, slot, reportedSlot)
+
     if (doppelgangerSince !== undefined && doppelgangerSince <= heartbeats.owner.since) {
       return end(
         `DOPPELGANGER: another operator with the same keys ${describeConnectedSince(doppelgangerSince)}: stop it first, ${SLASHING_WARNING}`,
       )
     }
+
     if (isForeignHeartbeat && reportedSlot > time.now() + toleranceSlots) {
       return end(
         `peers have heard this operator in slot ${reportedSlot}, which is still to come here: this machine may be an old copy`,
       )
     }
+
     if (isForeignHeartbeat || doppelgangerSince !== undefined) {
       log.error(
         `DOPPELGANGER: another operator with the same keys has run beside this one: stop it, ${SLASHING_WARNING}`,
@@ -129,6 +136,7 @@ export async function watchDoppelgangers(
       )
       areRecordsSuspect = true
     }
+
     if (!areRecordsSuspect) return
     await assumeSigned()
     areRecordsSuspect = false
@@ -136,6 +144,7 @@ export async function watchDoppelgangers(
       reason: 'a doppelganger may have signed what the records do not show',
     })
   }
+
   for (;;) {
     await sleep(clock, HEARTBEAT_MS, signal)
     await runTask({ log, name: 'looking for doppelgangers', signal }, sendHeartbeat)

@@ -35,12 +35,14 @@ type Sources = {
  */
 export function createDutyPools({ chain, shares, indices, addresses }: Sources): DutyPools {
   const bound = new BoundedMap<string, readonly PublicKey[]>(MAX_CACHED_CLUSTERS)
+
   const bind: Inputs['bind'] = (publicShares, tweak) => {
     const id = `${hashPublicShares(publicShares)}/${tweak}`
     const found = bound.get(id) ?? computeBoundPublicShares(publicShares, BigInt(tweak))
     bound.set(id, found)
     return found
   }
+
   let cache:
     | (Inputs & { readonly held: readonly PoolShareInfo[]; readonly epochs: Map<Epoch, readonly DutyPool[]> })
     | undefined
@@ -50,6 +52,7 @@ export function createDutyPools({ chain, shares, indices, addresses }: Sources):
       const held = shares.pools()
       const areSharesUnchanged =
         cache?.held.length === held.length && held.every((share, index) => share === cache?.held[index])
+
       if (
         !areSharesUnchanged ||
         cache?.view.head !== view.head ||
@@ -65,6 +68,7 @@ export function createDutyPools({ chain, shares, indices, addresses }: Sources):
           epochs: new BoundedMap(MAX_CACHED_EPOCHS),
         }
       }
+
       const inputs = cache
       const pools = inputs.epochs.get(epoch) ?? held.flatMap((share) => toDutyPool(share, inputs, epoch) ?? [])
       inputs.epochs.set(epoch, pools)
@@ -90,6 +94,7 @@ function toDutyPool(
   const head = view.head.pools.get(poolId)
   const finalized = view.finalized.pools.get(poolId)
   if (head?.publicKey === undefined || head.tweak === undefined || isClosed(head)) return undefined
+
   // Beacon nodes reject a whole request for duties if one validator is unknown in that epoch, so the index must be
   // finalized. The deposit is then finalized too, and no reorg can change the tweak.
   const validatorIndex = finalized?.validatorIndex ?? indices.get(head.publicKey)
@@ -101,6 +106,7 @@ function toDutyPool(
   // the hash of the successful attempt's public shares, for the latest term only. A share with another hash is left
   // over from a failed attempt.
   if (head.terms.at(-1)?.drawId === drawId && hashPublicShares(publicShares) !== head.publicSharesHash) return undefined
+
   const operators = members.flatMap((id) => view.head.producers.get(id)?.operator ?? [])
   const peerAddresses = members.map((id) => view.finalized.producers.get(id)?.peerAddress ?? '')
   if (operators.length !== members.length) return undefined

@@ -51,19 +51,24 @@ export async function connectExecution(
   // `rpc` follows the highest head, which any client can claim. These answers are kept, so the order of trust counts.
   const [url] = bestFirst ?? []
   const ethCall = createEthCall(url === undefined ? rpc : ChainRpc.create({ url, identity: rpc.identity }), signal)
+
   const call: EthCall = async (to, data) => {
     const stored = store.get(STORE_NAMESPACE, getCacheKey(data))
     if (stored !== undefined) return stored as Hex
+
     const response = await ethCall(to, data)
     responses.set(getCacheKey(data), response)
     return response
   }
+
   const deployment = await readCheckedDeployment({ rpc, call, registry, spec }, signal)
+
   const storeDeployment = (): void => {
     // A record fixes only the addresses. Parameters from a less trusted client must not outlast this run.
     if (url !== undefined && url !== urls[0]) return
     for (const [key, response] of responses) store.put(STORE_NAMESPACE, key, response)
   }
+
   return { rpc, deployment, storeDeployment }
 }
 
@@ -84,6 +89,7 @@ export async function readCheckedDeployment(
   signal: AbortSignal,
 ): Promise<Deployment> {
   assertSameChain({ spec, chainId: rpc.identity.chainId })
+
   const deployment = await withSyncCheck(rpc, () => readDeployment(call, registry), signal)
   assertSameClock(spec, deployment.chain)
   return deployment
@@ -104,6 +110,7 @@ export async function withSyncCheck<T>(
   } catch (error) {
     const isNotFound =
       error instanceof DeploymentError || (error instanceof AppError && error.code === 'NOT_REGISTERED')
+
     if (isNotFound && !isSynced(await rpc.request('eth_syncing', [], signal))) {
       throw new AppError(
         'SYNCING',
@@ -112,6 +119,7 @@ export async function withSyncCheck<T>(
         { cause: error },
       )
     }
+
     throw error
   }
 }
@@ -125,6 +133,7 @@ type Chains = {
 /** @throws AppError OTHER_CHAIN if the endpoints serve different chains. */
 export function assertSameChain({ spec, chainId }: Chains): void {
   if (spec.depositChainId === chainId) return
+
   const message = `the beacon node is of chain ${spec.depositChainId}, the execution client of chain ${chainId}: check --beacon-url and --rpc-url`
   throw new AppError('OTHER_CHAIN', message, { beacon: spec.depositChainId, execution: chainId })
 }
@@ -136,6 +145,7 @@ export function assertSameChain({ spec, chainId }: Chains): void {
 export function assertSameClock(spec: ChainSpec, chain: ChainFacts): void {
   const { genesisTime, slotsPerEpoch } = chain
   if (genesisTime * 1000 === spec.genesisTimeMs && slotsPerEpoch === spec.slotsPerEpoch) return
+
   const message = `the deployment is for a chain with genesis at ${genesisTime}, the beacon node's is at ${spec.genesisTimeMs / 1000}: check --registry and --beacon-url`
   throw new AppError('OTHER_CHAIN', message, { genesisTime, slotsPerEpoch })
 }

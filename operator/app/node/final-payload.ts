@@ -21,6 +21,7 @@ export function createFinalPayload(
       event === undefined ? (await beacon.getFinality(signal)).finalized : { epoch: event.epoch, root: event.block }
     // Epoch 0 means that the chain has not finalized yet, and the checkpoint then names no block.
     if (epoch === 0 || block === known?.block) return
+
     const payload = await beacon.getPayloadHash(block, signal)
     // After a sync from a checkpoint, nodes lack this block for a while.
     if (payload === undefined)

@@ -29,6 +29,7 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
   // The last schedule of each node. It is kept while the node is down, so that an outage neither hides a fork nor
   // changes which slot durations most nodes agree on.
   const latest: (Schedule | undefined)[] = urls.map(() => undefined)
+
   const read = async (): Promise<UnknownFork | undefined> => {
     const requests = urls.map(async (url, index) => {
       const schedule = await loadSchedule({ url, timeoutMs: TIMEOUT_MS })
@@ -39,6 +40,7 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
     })
     // If all nodes have failed, rethrow the first one's error.
     if ((await Promise.allSettled(requests)).every(({ status }) => status === 'rejected')) await requests[0]
+
     const schedules = latest.filter((schedule) => schedule !== undefined)
     mayDeposit = allowsDeposits(schedules.map(({ forks }) => forks))
     applySlotChanges({ spec, log }, schedules)
@@ -50,6 +52,7 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
         return found === undefined ? [] : [{ ...found, node: redactUrl(url) }]
       })
       .toSorted((a, b) => a.at - b.at)
+
     if (fork !== undefined && fork.name !== warnedFork) {
       warnedFork = fork.name
       log.warn('install a newer release before this fork', {
@@ -58,8 +61,10 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
         node: fork.node,
       })
     }
+
     return fork
   }
+
   const getScheduleFaults = (index: number): readonly Fault[] => {
     const own = latest[index]?.forks
     // A fork that is not scheduled has the highest uint64 as its epoch.
@@ -67,9 +72,11 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
       .flatMap((schedule) => Object.entries(schedule?.forks ?? {}))
       .find(([key, epoch]) => key.endsWith('_EPOCH') && Number.isSafeInteger(Number(epoch)) && own?.[key] !== epoch)
     if (own === undefined || missing === undefined) return []
+
     const found = `does not have ${missing[0]} = ${missing[1]}, as another node does`
     return [{ weight: 'minor', found, advice: 'update the node that is out of date before that fork' }]
   }
+
   return {
     unknownFork: pollEachMinute({ what: 'the fork schedule', read, log }, signal),
     getScheduleFaults,
@@ -81,6 +88,7 @@ function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readon
   const agreed = chooseSlotChanges(schedules.map(({ slotChanges }) => slotChanges))
   if (JSON.stringify(agreed) === JSON.stringify(spec.slotChanges ?? [])) return
   spec.slotChanges = agreed
+
   const changes = agreed.map(
     ({ epoch, slotMs }) => `${slotMs} ms from epoch ${epoch}, ${new Date(getEpochStartTime(spec, epoch)).toJSON()}`,
   )

@@ -50,10 +50,12 @@ async function startSigner({ passwordFile }: LocalSignerConfig, { config, lifecy
     NODE_OPTIONS: '',
   }
   const signerLog = log.child({ process: 'signer' })
+
   const onLogLine = (line: string): void => {
     const { level, time: _, msg, ...data } = JSON.parse(line) as Record<string, unknown>
     signerLog[LOG_LEVELS.find((known) => known === level) ?? 'error'](String(msg), data)
   }
+
   const { close, claim, ...signer } = await connectSigner({ args, env }, { onLost: lifecycle.fail, onLogLine, log })
   lifecycle.onStop('signer process', close)
   return { ...signer, takeOver: ({ network }) => claim(0, network) }
@@ -70,9 +72,11 @@ export async function openKeys(host: Host): Promise<KeySource> {
     'passwordFile' in signerConfig ? await startSigner(signerConfig, host) : await openSharedKeys(signerConfig, host)
   protectDataDir(dataDir, log)
   lifecycle.onStop('lock', lockDataDir(dataDir).release)
+
   const keys = producers.map((signer) => {
     const dir = getProducerDir(dataDir, signer.number)
     createPrivateDirectory(dir)
+
     const store = openDerivedStore({ path: join(dir, STATE_FILE), log })
     lifecycle.onStop('store', () => store.close())
     return { operator: toAddress(signer.operatorKey.address), signer, store }
@@ -89,9 +93,11 @@ export function assertTwoUsers(
   chainId: bigint,
 ): void {
   if (singleUser || !isPublicChain(chainId)) return
+
   const canReadKeys =
     'passwordFile' in keys || [dataDir, dirname(keys.accessKeyFile)].some((dir) => existsSync(join(dir, 'signer')))
   if (!canReadKeys) return
+
   const message = `chain ${chainId} is a public one, and the operator’s user could read the keys: call "openpools install" as root to give the signer a user of its own, or add --single-user`
   throw new AppError('SINGLE_USER', message, { chainId })
 }

@@ -33,6 +33,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
   const controller = new AbortController()
   // Every duty and every request listens to this signal.
   setMaxListeners(0, controller.signal)
+
   const closers: { readonly name: string; readonly close: () => unknown }[] = []
   let stopping: Promise<void> | undefined
 
@@ -48,6 +49,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
       }
     }
   }
+
   const stop = (reason: string): Promise<void> => {
     stopping ??= (async () => {
       log.info('stopping', { reason })
@@ -56,14 +58,17 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
     })()
     return stopping
   }
+
   const stopAndExit = (reason: string, status: number): void => {
     stop(reason)
       .then(log.flush)
       .finally(() => process.exit(status))
       .catch(() => undefined)
   }
+
   const onUnhandled = (error: unknown): void => {
     const data = { reason: getErrorMessage(error), stack: error instanceof Error ? error.stack : undefined }
+
     // Interrupted work may fail in any way.
     if (controller.signal.aborted) log.debug('interrupted', data)
     else if (!(error instanceof ProtectionLostError)) log.error(UNHANDLED_ERROR, data)
@@ -72,6 +77,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
       stopAndExit('slashing protection records lost', 1)
     }
   }
+
   const onSignal = (name: NodeJS.Signals): void => stopAndExit(name, 0)
 
   process.on('SIGUSR2', () => log.info('log level changed by SIGUSR2', { to: log.toggleDebug() }))
@@ -82,11 +88,13 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
   if (hasTerminal) process.on('SIGHUP', onSignal)
   process.on('uncaughtException', onUnhandled)
   process.on('unhandledRejection', onUnhandled)
+
   const fail = (reason: string): void => {
     if (controller.signal.aborted) return
     log.fatal('ending: start again to take part', { reason })
     stopAndExit(reason, 1)
   }
+
   return { signal: controller.signal, onStop: (name, close) => void closers.push({ name, close }), stop, fail }
 }
 
@@ -98,6 +106,7 @@ type Start = (process: { readonly log: ProcessLog; readonly lifecycle: Lifecycle
  */
 export async function runService(log: ProcessLog, start: Start): Promise<void> {
   const lifecycle = startLifecycle(log)
+
   try {
     await start({ log, lifecycle })
   } catch (error) {

@@ -42,6 +42,7 @@ export function notifySignerOfChanges(
   signal: AbortSignal,
 ): void {
   let lastFingerprint: string | undefined
+
   const notify = (view: ChainView): void => {
     const fingerprint = computeFingerprint(view, spec, self)
     if (fingerprint === lastFingerprint) return
@@ -52,6 +53,7 @@ export function notifySignerOfChanges(
         log.error('the signer could not follow the chain: check its --rpc-url', { reason: getErrorMessage(error) })
     })
   }
+
   notify(chain.view())
   signal.addEventListener('abort', chain.onChange(notify), { once: true })
 }

@@ -51,14 +51,17 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
     new TransactionSender({ rpc, signer: signer.transactionSigner, store, budget, log, ...timing }, signal)
   const sender = createSender(keys)
   const contracts = createContracts({ rpc, deployment, sender })
+
   const readHead = async () => {
     const block = await rpc.getBlock('latest', signal)
     if (block === undefined)
       throw new ChainError('BEHIND', 'the execution client has no latest block: wait until it is synced')
     return block
   }
+
   const trySendAs = async (producer: OwnKeys, call: Call, callSignal?: AbortSignal): Promise<TransactionOutcome> => {
     if (producer.operator === keys.operator) return contracts.send(call, callSignal)
+
     const [estimate, block] = await Promise.all([contracts.estimate(call, producer.operator), readHead()])
     const { maxFeePerGas } = await suggestFees(rpc, block, callSignal)
     // A call that would revert needs no gas. Otherwise fund twice the cost: fees may rise until the transfer is
@@ -78,6 +81,7 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
       )
     return createContracts({ rpc, deployment, sender: createSender(producer) }).send(call, callSignal)
   }
+
   return {
     address: keys.operator,
     /** The contracts, to which this account sends. */
@@ -98,6 +102,7 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
         } catch (error) {
           if (!isHeldBack(error)) throw error
         }
+
         await sleep(RETRY_SLOTS * slotMs, undefined, { signal: callSignal ?? signal })
       }
     },

@@ -30,6 +30,7 @@ export function findRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readon
 export function requireRegistered<K extends Pick<OwnKeys, 'operator'>>(keys: readonly K[], state: NetworkState) {
   const registered = findRegistered(keys, state)
   if (registered.length > 0) return registered
+
   const operator = keys[0]?.operator
   const message = `operator ${operator} is not registered with this deployment: register it with "openpools register" first`
   throw new AppError('NOT_REGISTERED', message, { operator })

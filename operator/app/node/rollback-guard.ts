@@ -37,6 +37,7 @@ export async function readChainTime(beacon: Chain, now: number, signal?: AbortSi
   const fault = compareHeadWithClock({ spec, head, now }, TOLERANCE_EPOCHS)
   if (fault !== undefined)
     throw new AppError('SYNCING', `the beacon node ${fault.found}: ${fault.advice}`, { head, byClock: clockSlot })
+
   const slot = Math.max(0, clockSlot, head) as Slot
   const targetEpoch = Math.floor(slot / slotsPerEpoch) as Epoch
   const { justified } = await beacon.getFinality(signal)
@@ -65,15 +66,18 @@ export async function resume(
   heartbeatSlot = -1,
 ): Promise<void> {
   const { slot, ...vote } = await readChainTime(beacon, clock.now(), signal)
+
   if (heartbeatSlot > slot) {
     const message = `peers have heard this operator in slot ${heartbeatSlot}, but its clock and beacon node are at slot ${slot}: set the clock`
     throw new AppError('SYNCING', message, { heard: heartbeatSlot, slot })
   }
+
   const oldestRecentSlot = slot - Math.ceil(RESTART_WINDOW_MS / slotsToMs({ clock, beacon }, 1))
   const areOld = await Promise.all(
     signers.map((signer) => signer.resume({ slot, vote }, { reserved: oldestRecentSlot, heartbeat: heartbeatSlot })),
   )
   if (!areOld.includes(true)) return
+
   const missing =
     heartbeatSlot > Math.max(oldestRecentSlot, 0)
       ? `slot ${heartbeatSlot}, in which peers heard this operator`
@@ -105,8 +109,10 @@ export async function assumeSigned({ signers, beacon, clock }: ResumeOptions, si
  */
 export async function resumeAfterClockJumps(options: ResumeOptions, signal: AbortSignal): Promise<void> {
   const { signers, clock, log } = options
+
   for (;;) {
     await sleep(clock, POLL_INTERVAL_MS, signal)
+
     try {
       await trackTask({ log, name: 'watching the clock', signal }, async () => {
         const haveJumped = await Promise.all(signers.map((signer) => signer.hasClockJumped()))

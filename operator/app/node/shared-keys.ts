@@ -45,6 +45,7 @@ async function letHealthyGoFirst(
   signal: AbortSignal,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs
+
   while (!isHealthy() && performance.now() < deadline) {
     enter('not healthy, and waits a moment in case another of its processes is')
     await sleep(Math.min(RETRY_MS, timeoutMs), undefined, { signal })
@@ -57,6 +58,7 @@ async function connect(
   { lifecycle, log }: Host,
 ): Promise<RemoteSigner> {
   const accessKey = readAccessKey(accessKeyFile)
+
   for (;;) {
     try {
       return await connectSigner({ host, port, accessKey }, { onLost: lifecycle.fail, log })
@@ -78,34 +80,42 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
   const { redisUrl: url } = config
   const remote = await connect(config, host)
   lifecycle.onStop('connection to the signer process', () => remote.close())
+
   const { producers, seed, lost, backups, listTasks, verification } = remote
   let hasLoggedStandby = false
+
   const standBy = (enter: TakeoverOptions['enter']): void => {
     if (!hasLoggedStandby) log.info(STANDING_BY)
     hasLoggedStandby = true
     enter(STANDING_BY)
   }
+
   const claim = async (fence: number, network: NetworkIdentity): Promise<void> => {
     await remote.claim(fence, network)
     log.info('this process does the work now')
   }
+
   // Without Redis, each process claims the signer with the fencing token 0. The signer displaces a holder only for a
   // higher token, so the claim succeeds only while the signer is free. With rising tokens, two processes would displace
   // each other forever.
   const takeOverIfFree: SharedKeys['takeOver'] = async (work) => {
     const { network, enter } = work
     await letHealthyGoFirst(work, leaseMs ?? HEAD_START_MS, lifecycle.signal)
+
     for (;;) {
       try {
         return await claim(0, network)
       } catch (error) {
         if (!(error instanceof RemoteSignerError) || error.code !== 'FENCED') throw error
       }
+
       standBy(enter)
       await sleep(RETRY_MS, undefined, { signal: lifecycle.signal })
     }
   }
+
   if (url === undefined) return { producers, seed, lost, backups, listTasks, verification, takeOver: takeOverIfFree }
+
   // Only an operator with Redis loads its client.
   const { openLease } = await import('#operator/adapters/lease/redis-lease.ts')
   const onLost = (): void => lifecycle.fail('another process has taken over')
@@ -117,14 +127,17 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
     ...(leaseMs !== undefined && { leaseMs }),
   })
   lifecycle.onStop('lease', () => lease.release())
+
   const takeOver: SharedKeys['takeOver'] = async (work) => {
     const { network, enter, ...health } = work
     await letHealthyGoFirst(work, leaseMs ?? HEAD_START_MS, lifecycle.signal)
+
     const onWait = (denial: LeaseDenial): void =>
       denial.status === 'busy'
         ? standBy(enter)
         : enter(`waiting for Redis (check --redis-url, with its password): ${denial.reason}`)
     await claim(await lease.take({ ...health, onWait }, lifecycle.signal), network)
   }
+
   return { producers, seed, lost, backups, listTasks, verification, takeOver }
 }

@@ -31,6 +31,7 @@ export function watchValidatorIndices(
   signal: AbortSignal,
 ): ValidatorIndices {
   let indices: ReadonlyMap<PublicKey, ValidatorIndex> = new Map()
+
   const poll = async (): Promise<void> => {
     const { head, finalized } = chain.view()
     const unreported = listProducerPools(head, self).filter(
@@ -40,13 +41,16 @@ export function watchValidatorIndices(
       publicKey === undefined || indices.has(publicKey) ? [] : [publicKey],
     )
     if (keys.length === 0) return
+
     for (const { publicKey, index, activationEpoch } of await beacon.getValidators(keys, 'head', signal)) {
       if (!keys.includes(publicKey) || !Number.isFinite(activationEpoch)) continue
       log.info('validator has left the entry queue', { publicKey, validatorIndex: index, activationEpoch })
       indices = new Map([...indices, [publicKey, index]])
     }
   }
+
   const task = { log, name: 'looking for validators in the entry queue', signal }
+
   const watch = async (): Promise<void> => {
     for (;;) {
       let slots = beacon.spec.slotsPerEpoch
@@ -57,6 +61,7 @@ export function watchValidatorIndices(
       await sleep(clock, slotsToMs({ clock, beacon }, slots), signal)
     }
   }
+
   watch().catch(logFailure(log, task.name, signal))
   return () => indices
 }

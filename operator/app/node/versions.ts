@@ -20,6 +20,7 @@ type Servers = { readonly beaconUrls: readonly string[]; readonly rpcUrls: reado
 /** Reduces a reported version to one short line of printable ASCII. Null if nothing is left. */
 export function sanitizeVersion(version: unknown): string | null {
   if (typeof version !== 'string') return null
+
   const line = version
     .slice(0, MAX_VERSION_LENGTH)
     .replaceAll(/[^\x20-\x7e]+/g, ' ')
@@ -32,6 +33,7 @@ export function watchVersions({ beaconUrls, rpcUrls, log }: Servers, signal: Abo
   // Errors are ignored here: the endpoint's health already reports them.
   const readAll = (urls: readonly string[], request: (url: string) => Promise<unknown>) =>
     Promise.all(urls.map((url) => request(url).then(sanitizeVersion, () => null)))
+
   const readBeaconVersion = async (url: string): Promise<unknown> => {
     const request = async (path: string) =>
       (await getData({ url, path, timeoutMs: TIMEOUT_MS }, signal)) as VersionResponse | null
@@ -39,6 +41,7 @@ export function watchVersions({ beaconUrls, rpcUrls, log }: Servers, signal: Abo
     if (typeof node?.name === 'string' && typeof node.version === 'string') return `${node.name}/${node.version}`
     return (await request('/eth/v1/node/version'))?.version
   }
+
   const read = async (): Promise<Versions> => {
     const [beacon, execution] = await Promise.all([
       readAll(beaconUrls, readBeaconVersion),
@@ -46,5 +49,6 @@ export function watchVersions({ beaconUrls, rpcUrls, log }: Servers, signal: Abo
     ])
     return { beacon, execution }
   }
+
   return pollEachMinute({ what: 'the versions of the nodes', read, log }, signal)
 }

@@ -119,6 +119,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const loadSpec = async () => loadFirstSpec((await rank()).beaconUrls, signal)
   const spec = await waitFor({ what: 'the beacon node', reporter, log }, loadSpec, signal)
   assertTwoUsers(config, spec.depositChainId)
+
   const faults = watchNodes({ beaconUrls, rpcUrls, registry, spec, log }, signal)
   const getSyncFault = (index: number) => faults.beacon(index).find(({ weight }) => weight === 'unsynced')?.found
   const beacon = createBeaconHub(
@@ -129,6 +130,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const { unknownFork, getScheduleFaults, mayDeposit } = watchForks({ urls: beaconUrls, spec, log }, signal)
   const getBeaconFaults = (index: number) => [...faults.beacon(index), ...getScheduleFaults(index)]
   reporter.add({ beacon, versions, unknownFork, faults: { ...faults, beacon: getBeaconFaults } })
+
   // This is no rule of health, which `takeOver` gets from `health`. Until the clock and the head roughly agree,
   // `resume` cannot run and nothing can be signed, so this process must not compete for the work at all.
   const chainTimeStep = { what: 'a synced beacon node', reporter, log }
@@ -148,12 +150,14 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const check = { chainId: rpc.identity.chainId, deployment, verification, hasRunBefore }
   await waitFor({ what: 'the verification of the deployment', reporter, log }, () => verifyDeployment(check), signal)
   storeDeployment()
+
   const readBalance = async () =>
     parseQuantity('eth_getBalance', await rpc.request('eth_getBalance', [operator, 'latest'], signal))
   const balance = pollEachMinute({ what: 'the balance that pays for gas', read: readBalance, log }, signal)
   const finalPayload = createFinalPayload(beacon, log)
   rpc.watch(slotsToMs({ clock, beacon }, 1), signal, finalPayload)
   reporter.add({ execution: rpc, balance })
+
   const subscribeToHeads = (listener: () => void): void =>
     beacon.follow({ onHead: listener, onFinalized: listener }, signal)
   const listHeldShares = () => keys.flatMap(({ signer }) => signer.shares.pools())
@@ -181,15 +185,18 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     signal,
   )
   reporter.add({ chain })
+
   const findProducers = () => withSyncCheck(rpc, () => requireRegistered(keys, chain.view().head), signal)
   const producers = await waitFor({ what: 'its registration', reporter, log }, findProducers, signal)
   const ownProducerIds = producers.map(({ self }) => self)
   reporter.add({ ownProducerIds })
+
   if (producers.length < keys.length) {
     log.warn('some producers in the data directory are not registered: they are left out until the next start', {
       registered: ownProducerIds,
     })
   }
+
   const networkIdentity = { chainId: String(rpc.identity.chainId), genesis: rpc.identity.genesis, registry }
   // This name goes into heartbeat signatures and the job queue's keys, so all processes of this operator must derive
   // the same one. It leaves out the hash of block 0, which some execution clients have pruned.
@@ -215,6 +222,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   })
   // A copy of the data directory may be running elsewhere, with its own slashing protection records.
   reporter.enter('looking for another operator with the same keys')
+
   // Any call will do: the signer rejects all calls of a process that is no longer the active one.
   const assertWorking = () => first.signer.hasClockJumped()
   const heartbeats = new Heartbeats({
@@ -240,13 +248,16 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // If the slashing protection records may be outdated, `resume` makes the signers treat everything up to the current
   // slot as signed. This cannot be undone, so it runs only now, when both clients are known to be on the right chain.
   const resumeOptions = { signers: keys.map(({ signer }) => signer), beacon, clock, log }
+
   const syncAndResume = async (): Promise<void> => {
     // Each signer needs its own reading of the chain first. `notifySignerOfChanges` logs it if that fails.
     await Promise.allSettled(keys.map(({ signer }) => signer.shares.sync()))
     await resume(resumeOptions, signal, heartbeatSlot)
   }
+
   await waitFor(chainTimeStep, syncAndResume, signal)
   resumeAfterClockJumps(resumeOptions, signal).catch(logFailure(log, 'watching the clock', signal))
+
   const readAssumedSigned = async () =>
     Math.max(...(await Promise.all(keys.map(({ signer }) => signer.getAssumedSignedEpoch()))))
   reporter.add({
@@ -258,17 +269,22 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   // Connect to the members of this operator's clusters.
   const network = await startNetwork({ ...p2pOptions, seed })
   onStop('network', () => network.close())
+
   let lastPeerView: PeerView | undefined
+
   const updatePeers = (): void => {
     const peers = toPeerView(chain.view().head, ownProducerIds, listHeldShares())
     if (!isDeepStrictEqual(peers, lastPeerView)) network.follow(peers)
     lastPeerView = peers
   }
+
   updatePeers()
   chain.onChange(updatePeers)
+
   const warnOfCrowding = createCrowdingWarner(ownProducerIds, log)
   chain.onChange(() => warnOfCrowding(chain.view().head.pools.values()))
   reporter.add({ network })
+
   const doppelgangerOptions = {
     ...resumeOptions,
     network,
@@ -305,6 +321,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
     gas: () => payer.budget.status(),
     producers: startWorkflows(resources, producers),
   })
+
   const paidSources = { ownProducerIds, payroll: deployment.addresses.payroll, contracts: payer.contracts, rpc, store }
   reporter.add({
     paid: pollEachMinute(
@@ -312,17 +329,21 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
       signal,
     ),
   })
+
   const readLaunch = createLaunchReader(payer.contracts, () => clock.now())
   reporter.add({
     networkWaitsFor: pollEachMinute({ what: 'what the network waits for', read: readLaunch, log }, signal),
   })
+
   const time = new SlotClock(clock, spec)
+
   const register = (): Promise<void> => {
     const epoch = time.getEpoch(Math.max(0, time.now()) as Slot)
     const registration = { chainId: payer.contracts.chainId, chain, producers, seed, address: config.address, epoch }
     const task = { log, name: 'registering the address', mayWait: true, signal }
     return trackTask(task, () => updatePeerAddresses({ ...registration, sendAs: payer.sendAs, log }, signal))
   }
+
   retryUntilRegistered({ chain, clock }, register, logFailure(log, 'registering the address', signal))
 
   reporter.enter(RUNNING)

@@ -97,6 +97,7 @@ export function startWorkflows(
     onSent: metrics.upkeepSent,
   }
   startUpkeep({ ...upkeep, ownProducerIds: producers.map(({ self }) => self), payer: payer.address }, signal)
+
   const checkInProducers = producers.map(({ self, signer: { operatorKey } }) => ({ self, operatorKey }))
   const getCheckInObstacle = startCheckIns({ producers: checkInProducers, chain, contracts, health, log }, signal)
   return producerSources.map((sources) => ({ ...sources, checkInObstacle: () => getCheckInObstacle(sources.self) }))
@@ -169,9 +170,11 @@ function startProducer(
   )
   const ceremonies = createCeremonyStatistics(log)
   logStalls({ ...common, spec, parameters: contracts.parameters, records: ceremonies.ceremonies }, signal)
+
   const disputes = startDisputes(common)
   const ceremonyPorts = { ...common, ...keys, disputes, restoredIn: signer.restoredIn, observer: ceremonies.observer }
   startCeremonies({ ...ceremonyPorts, secrets: signer.ceremony, store, termEvidence }, signal)
+
   const read = () => readEarnings({ contracts, self })
   const earnings = pollEachMinute({ what: 'the unclaimed pay', read, log }, signal)
   const readRunning = () => readRunningPay({ contracts, self }, chain.view().head)

@@ -45,6 +45,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
     const from = getProducerDir(dataDir, number)
     const keys = keyFiles.get(number) ?? readKeyFiles(from)
     keyFiles.set(number, keys)
+
     const shares = heldShares.map((share) => {
       const files = shareFiles.get(share) ?? readShareFiles(from, getShareName(share))
       shareFiles.set(share, files)
@@ -55,8 +56,10 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
 
   const copyAll = async (to: string): Promise<void> => {
     let isComplete = true
+
     for (const [number, { shares }] of producers) {
       const heldShares = shares.pools()
+
       try {
         const task = { log, name: `the backup of the keys number ${number}`, isOptional: true }
         await trackSignerTask(task, () => copy(number, heldShares, to))
@@ -71,7 +74,9 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
         })
       }
     }
+
     if (!isComplete) return
+
     // If the backup's disk is not mounted, the copies succeed into the directory below the mount point.
     const [source, target] = await Promise.all([stat(dataDir), stat(to)])
     const lacksOwnDisk = source.dev === target.dev || (await statfs(to)).type === TMPFS_MAGIC
@@ -85,6 +90,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
 
   const copyWhileDue = async (to: string): Promise<void> => {
     isRunning = true
+
     try {
       while (isDue) {
         isDue = false
@@ -111,6 +117,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
   }
 
   update()
+
   const timer = setInterval(update, BACKUP_CHECK_MS).unref()
   return { update, status, stop: () => clearInterval(timer) }
 }

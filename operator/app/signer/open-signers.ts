@@ -41,12 +41,15 @@ export async function openSigners(
   onBound: () => void,
 ) {
   protectDataDir(dataDir, log)
+
   const password = readOperatorPassword(passwordFile)
   const producerDirs = listProducerDirs(dataDir)
   let keysNetwork = checkKeysNetwork(producerDirs, { registry }, '--registry')
+
   const assertKeysNetwork = (found: Partial<KeysNetwork>, flags: string): void => {
     if (keysNetwork !== undefined) assertNetworkMatches({ dir: dataDir, network: keysNetwork }, found, flags)
   }
+
   const chain = createJsonRpcChain({
     urls: rpcUrls,
     registry,
@@ -55,16 +58,19 @@ export async function openSigners(
   })
   const unboundDirs = new Set(producerDirs.filter((dir) => readKeysNetwork(dir) === undefined))
   let claimedChainId: string | undefined
+
   /** @throws ChainError OTHER_CHAIN unless an operator is in the network of the keys. */
   const assertOwnDeployment = (claimed: DeploymentId): void => {
     if (claimed.registry !== registry)
       throw new ChainError('OTHER_CHAIN', `expected the --registry of the signer, ${registry}, got ${claimed.registry}`)
     assertKeysNetwork(claimed, 'the operator’s --rpc-url')
   }
+
   const admit = (claimed: DeploymentId): void => {
     assertOwnDeployment(claimed)
     claimedChainId = claimed.chainId
   }
+
   // An operator claims the signer only after it has verified the deployment and found its registration. Waiting for
   // that keeps a signer that was started with a wrong setting from binding the keys for good.
   const bindIfConfirmed = async (dir: string, network: KeysNetwork): Promise<void> => {
@@ -74,15 +80,18 @@ export async function openSigners(
     keysNetwork = network
     onBound()
   }
+
   /** The keys, by producer number. */
   const producers = new Map<number, Signer>()
   const isOwn = (account: string): boolean =>
     [...producers.values()].some(({ operatorKey }) => operatorKey.address === account)
   const lost: string[] = []
+
   for (const dir of producerDirs) {
     try {
       const signer = await openSigner({ dataDir: dir, password, chain, isOwn })
       signer.chainTracker.onSync(({ deployment }) => bindIfConfirmed(dir, getDeploymentNetwork(deployment)))
+
       const task = {
         log,
         name: `the periodic reading of the chain for the keys number ${getProducerNumber(dataDir, dir)}`,
@@ -100,14 +109,18 @@ export async function openSigners(
       lost.push(`${error.message}. Stop this operator, run "openpools restore", and start it again`)
     }
   }
+
   // The first message is enough, because one `openpools restore` repairs all producers.
   if (producers.size === 0) throw new ProtectionLostError('PROTECTION_LOST', lost[0] ?? '')
+
   let recording: Promise<void> | undefined
+
   const recordForAll = async (deployment: VerificationRecord): Promise<void> => {
     const lacking = [...producers.values()].filter((signer) => !isRecorded(signer.readVerification(), deployment))
     for (const signer of lacking) await signer.recordVerification(deployment)
     if (lacking.length > 0) onBound()
   }
+
   const verification = {
     list: (deployment: DeploymentId): readonly VerificationRecord[] =>
       [...producers.values()]

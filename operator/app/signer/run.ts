@@ -20,13 +20,16 @@ import type { SignerSettings } from './settings.ts'
  */
 async function createConnectionHandler(settings: SignerSettings, log: ProcessLog, lifecycle: Lifecycle) {
   const opened = await openSigners({ ...settings, log }, lifecycle.onStop, (): void => backups.update())
+
   const onError = (error: unknown): void => {
     if (error instanceof OpenPoolsError) log.debug('a call is refused', { reason: error.message })
     else log.warn('the signer could not complete a request of the operator', { reason: getErrorMessage(error) })
+
     // A full disk is no reason to exit: signing resumes once there is space.
     const isFull = error instanceof Error && getSqliteErrorCode(error.cause) === SQLITE_FULL
     if (error instanceof ProtectionLostError && !isFull) lifecycle.fail(error.message)
   }
+
   const backups = startBackups({ ...settings, producers: opened.producers, log })
   lifecycle.onStop('backups', backups.stop)
   return serveKeys({
@@ -61,6 +64,7 @@ export async function runChild(settings: SignerSettings): Promise<void> {
   const socket = new Socket({ fd: PARENT_CHANNEL }).on('error', () => undefined)
   const exit = (): void => process.exit(0)
   socket.once('close', () => void lifecycle.stop('the operator has ended').then(exit, exit))
+
   try {
     const serve = await createConnectionHandler(settings, log, lifecycle)
     serve(socket)

@@ -55,6 +55,7 @@ const getVariableName = (flag: Flag): string => `OPENPOOLS_${flag.replaceAll('-'
 
 function resolvePath(text: string, base: string): string {
   if (!/^~(\/|$)/.test(text)) return resolve(base, text)
+
   const home = findHomeDir()
   if (home === undefined) throw createError('HOME is not set: give --data-dir, and all paths without ~')
   return resolve(home, `.${text.slice(1)}`)
@@ -62,6 +63,7 @@ function resolvePath(text: string, base: string): string {
 
 function readFlags(argv: readonly string[]) {
   const options = Object.fromEntries(SIGNER_FLAGS.map((flag) => [flag, { type: 'string', multiple: true } as const]))
+
   try {
     const { values } = parseArgs({ args: [...argv], options: { ...options, child: { type: 'boolean' } } })
     return values as Partial<Record<Flag, string[]>> & { readonly child?: boolean }
@@ -86,13 +88,16 @@ export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): S
   const configDir = resolvePath(getOverride('config-dir') ?? dataDir, cwd)
   if (isRoot() && isInstalledDataDir(dataDir))
     throw createError('systemd runs the signer of this machine: "sudo openpools install" starts or restarts it')
+
   const file = join(configDir, SETTINGS_FILE)
   const saved = parseSettingsToMap(readIfPresent(file)?.toString('utf8') ?? '', file)
+
   const read = (flag: Flag, expected: string, isValid: (text: string) => boolean, fallback = ''): string => {
     const text = getOverride(flag) ?? saved.get(getVariableName(flag)) ?? fallback
     if (isValid(text)) return text
     throw createError(`--${flag} (or ${getVariableName(flag)}) is missing or invalid: give ${expected}`)
   }
+
   const splitUrls = (text: string): readonly string[] => text.split(/,(?=\s*https?:)/).map((url) => url.trim())
   const areUrls = (text: string): boolean =>
     splitUrls(text).every((url) => /^https?:\/\/\S+$/i.test(url) && URL.canParse(url))

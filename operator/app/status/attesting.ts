@@ -60,6 +60,7 @@ export function watchAttesting(
     silentSince = Math.min(time.now(), Math.max(silentSince, last?.slot ?? silentSince))
     return (time.now() - silentSince) / time.slotsPerEpoch
   }
+
   const findActiveSeats = async (): Promise<readonly Pool[]> => {
     const { head, finalized } = chain.view()
     const epoch = time.getEpoch(time.now() as Slot)
@@ -75,32 +76,39 @@ export function watchAttesting(
     if (keys.length === 0) return []
     // While attestations succeed, the beacon node need not be asked.
     if (activeSeats.length > 0 && hasShare && updateSilence() < 2) return seats
+
     const validators = await beacon.getValidators(keys, 'head', signal)
     const active = validators.filter(({ activationEpoch, exitEpoch }) => activationEpoch <= epoch && epoch < exitEpoch)
     return seats.filter((pool) => active.some(({ publicKey }) => publicKey === pool.publicKey))
   }
+
   const poll = async (): Promise<void> => {
     const wasIdle = activeSeats.length === 0 || !hasShare
     activeSeats = await findActiveSeats()
     if (wasIdle) silentSince = time.now()
     if (activeSeats.length === 0) return
+
     const held = await shares()
     hasShare = activeSeats.some(({ id, terms }) =>
       held.some(({ poolId, drawId }) => poolId === id && drawId === terms.at(-1)?.drawId),
     )
   }
+
   const task = { log, name: 'looking for active validators', signal }
+
   const pollEachEpoch = async (): Promise<void> => {
     for (;;) {
       await runTask(task, poll)
       await sleep(clock, time.slotsPerEpoch * time.slotMs, signal)
     }
   }
+
   pollEachEpoch().catch(logFailure(log, task.name, signal))
 
   return () => {
     if (activeSeats.length === 0 || !hasShare) return { state: 'idle' }
     if (updateSilence() < MAX_SILENT_EPOCHS) return { state: 'attesting' }
+
     const missed = records().findLast(
       ({ type, state, slot }) => type === 'attestation' && state === 'missed' && slot >= silentSince,
     )

@@ -19,6 +19,7 @@ export function createCeremonyStatistics(log: Log) {
 
   const set = (status: CeremonyRecord): void => {
     ceremonies.set(getCeremonyKey(status), status)
+
     const ended = [...ceremonies.entries()].filter(([, { outcome }]) => outcome !== undefined)
     for (const [key] of ended.slice(0, -MAX_ENDED_CEREMONIES)) ceremonies.delete(key)
   }
@@ -38,6 +39,7 @@ export function createCeremonyStatistics(log: Log) {
         // would overwrite the outcome and show the ceremony as running again.
         if (last?.outcome === REGISTERED && last.attempt === attempt) return
         set({ poolId, drawId, attempt, ...progress })
+
         const { stage, waitingFor } = progress
         log.debug('ceremony stage', { pool: poolId, drawId, stage, waitingFor })
       },

@@ -24,6 +24,7 @@ export function toCeremonyStatus(
   const pool = state?.pools.get(record.poolId)
   const { ceremony } = pool ?? {}
   const base = { ...record, members: NO_MEMBERS, oldMembers: NO_MEMBERS, isRegistered: false, deadlineAt: null }
+
   if (ceremony?.drawId === record.drawId) {
     const deadlineAt = spec === undefined ? null : getEpochStartTime(spec, record.deadline + 1)
     // In a rotation, the old cluster signs the result only while the finalized epoch is recent, so that a reorg cannot
@@ -33,6 +34,7 @@ export function toCeremonyStatus(
     const blocker = record.blocker ?? (needsFinality ? lateFinality : undefined) ?? null
     return { ...base, blocker, members: ceremony.members, oldMembers: pool?.members ?? NO_MEMBERS, deadlineAt }
   }
+
   const isRegistered = pool?.terms.at(-1)?.drawId === record.drawId
   return isRegistered ? { ...base, members: pool?.members ?? NO_MEMBERS, isRegistered } : base
 }

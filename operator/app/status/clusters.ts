@@ -28,6 +28,7 @@ export function summarizeClusters(
   const clusters = pools.map(({ pool: { poolId, members, quorum }, recent, latest }): ClusterSummary => {
     const cluster = { poolId, members, quorum, recent, own: members.filter((id) => ownProducerIds.includes(id)) }
     if (latest === undefined) return { ...cluster, state: 'unknown', heard: [], silent: [] }
+
     const silent = members.filter((id) => !latest.heard.includes(id))
     return { ...cluster, state: judge(cluster, latest, hearsOthers), heard: latest.heard, silent }
   })
@@ -69,9 +70,11 @@ export const listSilentOthers = ({ silent, own }: ClusterSummary): readonly numb
 /** Returns a function that logs which members have fallen silent or have returned since its last call. */
 export function createMemberLogger(log: Log): (clusters: readonly ClusterSummary[]) => void {
   let silentByPool = new Map<number, readonly number[]>()
+
   return (clusters) => {
     const previous = silentByPool
     silentByPool = new Map()
+
     for (const cluster of clusters) {
       const { poolId, state, heard, members, quorum } = cluster
       const before = previous.get(poolId)?.filter((id) => members.includes(id)) ?? []

@@ -58,10 +58,12 @@ export function createDutyStatistics(): DutyStatistics {
     if (!counted.has(`${id}/${field}`)) counts[DUTY_NAMES[type]][field]++
     counted.set(`${id}/${field}`, true)
   }
+
   const addMisses = (type: DutyType, reason: ReasonCode, change: number): void => {
     counts[DUTY_NAMES[type]].missed += change
     missedBecause[reason] = (missedBecause[reason] ?? 0) + change
   }
+
   const record = (durations: number[], ms: number): void => {
     durations.push(Math.round(ms * 100) / 100)
     if (durations.length > MAX_DURATIONS) durations.shift()
@@ -72,6 +74,7 @@ export function createDutyStatistics(): DutyStatistics {
       due: (type, id) => count(type, 'due', id),
       completed(type, id) {
         count(type, 'done', id)
+
         // A duty is done if any seat has done it.
         const reason = missReasons.get(id)
         if (reason !== undefined) addMisses(type, reason, -1)

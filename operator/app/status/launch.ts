@@ -13,6 +13,7 @@ export function createLaunchReader(
 ): () => Promise<string | undefined> {
   const read = ((contract, method, ...args) => contracts.read({ contract, method, args } as never)) as BlockView['read']
   let isOver = false
+
   return async () => {
     const [{ minProducers }, time] = [contracts.parameters, now() / 1_000]
     const launch = isOver ? undefined : await getLaunch({ read }, minProducers, time)

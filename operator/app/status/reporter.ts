@@ -192,6 +192,7 @@ function buildPoolStatuses(
   { chain, beacon, parameters, clock }: StatusSources,
 ): readonly PoolStatus[] {
   if (chain === undefined || beacon === undefined || parameters === undefined) return []
+
   const held = shares.pools()
   const context = {
     view: chain.view(),
@@ -225,6 +226,7 @@ function buildPoolStatuses(
 
 function listClusters({ producers, beacon, clock }: StatusSources): readonly ClusterSummary[] {
   if (beacon === undefined) return []
+
   const seats = producers.flatMap(({ outlook }) => outlook().seats)
   return summarizeClusters(seats, {
     ownProducerIds: producers.map(({ self }) => self),

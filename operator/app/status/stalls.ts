@@ -66,20 +66,24 @@ export function findStall(pool: Pool, context: StallContext): Stall | undefined 
   const stall = (code: StallCode, reason: string): Stall => ({ code, reason, deadline })
   const lateFinality = describeLateFinality(context)
   if (lateFinality !== undefined) return stall('NO_FINALITY', lateFinality)
+
   if (ceremony === undefined) {
     return stall(
       'NOT_DRAWN',
       'the next cluster is not drawn: too few producers have checked in, or no operator has sent the draw',
     )
   }
+
   const record = records.findLast(({ poolId, drawId }) => poolId === pool.id && drawId === ceremony.drawId)
   if (record === undefined)
     return stall('NO_RESULT', 'no attempt has begun on this node: the draw is not final yet, or the log says why')
   if (record.outcome !== undefined) return stall('NO_RESULT', `attempt ${record.attempt} has failed: ${record.outcome}`)
   if (record.blocker !== null)
     return stall(record.blocker === UNSIGNED_PARTICIPATION ? 'MEMBERS_MISSING' : 'BLOCKED', record.blocker)
+
   const progress = `attempt ${record.attempt} is at the stage "${record.stage}"`
   if (record.waitingFor.length === 0) return stall('NO_RESULT', progress)
+
   // Member indices start at 1 with the new cluster, and continue with the old one.
   const producers = [...ceremony.members, ...pool.members]
   const missing = new Set(record.waitingFor.map((member) => producers[member - 1]))
@@ -113,18 +117,22 @@ export function logStalls(
     const now = clock.now()
     const epoch = getEpochAt(spec, now)
     const stalled: typeof reported = new Map()
+
     for (const pool of listProducerPools(view.head, self)) {
       const stall = findStall(pool, { view, spec, parameters, now, records: records() })
       if (stall === undefined) continue
+
       const before = reported.get(pool.id)
       const isDue = before === undefined || epoch >= before.warnedIn + computeGraceEpochs(parameters)
       stalled.set(pool.id, { stall, warnedIn: isDue ? epoch : before.warnedIn })
       if (!isDue) continue
+
       const deadline =
         stall.deadline === null ? null : new Date(getEpochStartTime(spec, stall.deadline + 1)).toISOString()
       const message = pool.termStart === undefined ? 'key generation is stalled' : 'rotation is stalled'
       log.warn(message, { pool: pool.id, code: stall.code, reason: stall.reason, deadline })
     }
+
     for (const [poolId, { stall }] of reported) {
       const isPastDeadline = stall.deadline !== null && epoch > stall.deadline
       if (!isPastDeadline || view.head.pools.get(poolId)?.clusterStage !== 'retired') continue
@@ -134,6 +142,7 @@ export function logStalls(
         reason: stall.reason,
       })
     }
+
     for (const poolId of drawing) {
       if (view.head.pools.get(poolId)?.clusterStage !== 'retired') continue
       log.warn(
@@ -141,6 +150,7 @@ export function logStalls(
         { pool: poolId },
       )
     }
+
     drawing = listProducerPools(view.head, self).flatMap(({ id, clusterStage }) =>
       clusterStage === 'drawing' ? [id] : [],
     )

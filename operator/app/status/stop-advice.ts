@@ -94,6 +94,7 @@ export function adviseOnStop({ now, role, seesChain, clusters, outlooks, ceremon
   if (losses.length > 0) return { verdict: 'no', reasons }
   if (doubts.length > 0) return { verdict: 'unknown', reasons }
   if (reasons.length > 0) return { verdict: 'better not', reasons }
+
   const reason =
     clusters.length === 0 ? 'no pool needs this operator now' : 'each pool has enough members without this operator'
   return { verdict: 'yes', reasons: [reason, ...describeBareQuorums((cluster) => !canHaveSpare(cluster))] }

@@ -57,6 +57,7 @@ export function createAttestationStages(ports: StagePorts): DutyStages<Attestati
       // A later round means that members disagreed or a leader failed, so the data is refreshed.
       const data = view.getAttestationData(duty.slot, fetched.has(duty))
       fetched.add(duty)
+
       try {
         return await raceAbort(data, signal, createError)
       } catch (cause) {
@@ -77,6 +78,7 @@ export function createAttestationStages(ports: StagePorts): DutyStages<Attestati
         throw watch.end() ?? failure
       })
       watch.end()
+
       const data = decodeForDuty(duty, value)
       if (data === undefined) throw new DutyError('VALUE_REFUSED', 'a quorum decided on malformed data')
       return { value: data, round }

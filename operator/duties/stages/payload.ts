@@ -21,13 +21,16 @@ export function createPayloadStages(ports: StagePorts): DutyStages<PayloadDuty, 
     })),
     async broadcast(duty, _, signature, signal) {
       const { slot, block } = duty
+
       const isPublished = async (): Promise<boolean> => {
         const status = await beacon.getPayloadStatus(slot, signal).catch(() => undefined)
         return status?.beaconBlockRoot === block.blockRoot && status.payloadPresent
       }
+
       // Beacon nodes ignore the payload of a block that they do not have.
       const createError = (): DutyError => new DutyError('NOT_PUBLISHED', 'the block of this payload has not arrived')
       await waitUntilPublished(time, { isPublished: () => hasBlock(ports, block, signal), createError }, signal)
+
       const publish = (): Promise<void> => beacon.publishPayload(block, signature, signal)
       await publishOrWait(
         time,

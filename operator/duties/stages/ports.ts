@@ -51,6 +51,7 @@ export async function signMessage(
   message: DutyMessage,
 ): Promise<Signed> {
   const request = toSignRequest(ports, duty, message)
+
   try {
     return { root: computeSigningRoot(message, request.fork), partial: await ports.signer.sign(request) }
   } catch (cause) {
@@ -69,11 +70,13 @@ export async function publishWithRetry(
   signal: AbortSignal,
 ): Promise<void> {
   const startedAt = time.clock.now()
+
   for (;;) {
     try {
       return await publish()
     } catch (cause) {
       if (isAlreadyKnown(cause)) return
+
       const hadTime = time.clock.now() - startedAt >= time.slotMs * MIN_PUBLISH_FRACTION
       if (signal.aborted && !hadTime) throw new DutyError('SIGNED_LATE', undefined, { cause })
 

@@ -70,6 +70,7 @@ export function createProposalStages(ports: Ports): DutyStages<ProposalDuty, Pro
     async fetch({ pool, slot }, signal) {
       const randao = { type: 'randao', pool, slot } as const
       partials.requestMissing(randao)
+
       const reveal = await partials.aggregate(randao, signal).catch((cause) => {
         throw new DutyError('NO_RANDAO', getErrorMessage(cause), { cause })
       })
@@ -79,12 +80,15 @@ export function createProposalStages(ports: Ports): DutyStages<ProposalDuty, Pro
     },
     async agree(duty, fetch, signal) {
       let building: Promise<ProducedBlock> | undefined
+
       const build = (): Promise<ProducedBlock> => {
         building = fetch()
         return building
       }
+
       const choice = await offers.choose(duty, build, signal)
       choices.set(duty, { ...choice, building })
+
       // If the block is never published, this log line shows which member built it.
       const { block, leader, turn } = choice
       log.info('block chosen', {
@@ -111,6 +115,7 @@ export function createProposalStages(ports: Ports): DutyStages<ProposalDuty, Pro
         { what: 'block', canPublish: block.fullSsz !== undefined, publish, isPublished },
         signal,
       )
+
       // The report waits for this node's own block, which may take longer than the leader's.
       const chosen = choices.get(duty)
       if (chosen !== undefined) report(duty, chosen).catch(logFailure(log, 'reporting a block'))

@@ -50,6 +50,7 @@ export function publishOrWait(
   const createError = (): DutyError =>
     new DutyError('NOT_PUBLISHED', `the member that has built the ${what} has not published it`)
   if (!canPublish) return waitUntilPublished(time, { isPublished, createError }, signal)
+
   // Several members may have built the same. A beacon node that has it already may refuse it.
   const publishOnce = (): Promise<void> =>
     publish().catch(async (refusal: unknown) => {

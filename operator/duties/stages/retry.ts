@@ -79,6 +79,7 @@ export async function signWithRetry(
           duty: getDutyId(duty),
           reason: getErrorMessage(failure),
         })
+
       const delay = getBackoff(retries, SIGN_RETRY_DELAY)
       await sleepOrThrow(time.clock, delay * time.slotMs, signal, () => failure)
     }

@@ -33,6 +33,7 @@ export const FIELD_ORDER =
 export function assertNativeBls(): void {
   const key = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(1))
   const message = new Uint8Array(32).fill(2)
+
   if (!blst.verify(message, key.toPublicKey(), key.sign(message), true, true)) {
     throw new BlsError(
       'NO_NATIVE_BACKEND',

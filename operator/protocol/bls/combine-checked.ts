@@ -36,18 +36,23 @@ export function combineChecked(
 ): Combined {
   const combine = (candidates: readonly MemberPartial[], culprits: readonly MemberIndex[]): Combined => {
     const used = candidates.slice(0, key.quorum)
+
     try {
       const signature = used.length === key.quorum ? scheme.combine(used, key.quorum) : undefined
+
       if (signature !== undefined && scheme.verify(key.publicKey, root, signature)) {
         return { signature, signers: used.map(({ index }) => index), culprits }
       }
     } catch {
       // A partial signature is not a valid point. Verifying them one by one finds it.
     }
+
     return { signature: undefined, signers: [], culprits }
   }
+
   const first = combine(partials, [])
   if (first.signature !== undefined || partials.length < key.quorum) return first
+
   const valid = partials.filter(({ index, signature }) => {
     const share = key.publicShares[index - 1]
     return share !== undefined && scheme.verify(share, root, signature)

@@ -42,10 +42,13 @@ function toMclG1(point: Affine): G1 {
 function unpad(bytes: Uint8Array): Uint8Array {
   if (bytes.length !== 2 * PADDED_BYTES)
     throw new BlsError('BAD_POINT', `expected ${2 * PADDED_BYTES} bytes of EIP-2537, got ${bytes.length}`)
+
   const elements = [bytes.subarray(0, PADDED_BYTES), bytes.subarray(PADDED_BYTES)]
+
   if (elements.some((element) => element.subarray(0, PADDING_BYTES).some((byte) => byte !== 0))) {
     throw new BlsError('BAD_POINT', 'a field element lacks the 16 leading zero bytes of EIP-2537')
   }
+
   const joined = Buffer.concat(elements.map((element) => element.subarray(PADDING_BYTES)))
   // The top three bits are flags. A field element never sets them.
   if (((joined[0] ?? 0) & 0xe0) !== 0) throw new BlsError('BAD_POINT', 'a field element is not below the modulus')
@@ -103,6 +106,7 @@ const encodings = new WeakMap<G1, Hex>()
 export function g1FromEip2537(hex: Hex): G1 {
   const cached = pointCache.get(hex)
   if (cached !== undefined) return cached
+
   const point = toMclG1(parseNativeG1(unpad(hexToBytes(hex))))
   pointCache.set(hex, point)
   encodings.set(point, g1ToEip2537(point))
@@ -147,8 +151,10 @@ export const G: G1 = scalarFromBigInt(1n).getPublicKey()
  */
 export function multiply(base: G1, scalar: Scalar): G1 {
   if (base === G) return multiplyGenerator(scalar)
+
   const blinding = new herumi.SecretKey()
   blinding.setByCSPRNG()
+
   // scalar − r, evaluated as a polynomial at −1, so that no secret passes through a BigInt.
   const blinded = evaluatePolynomial([scalar, blinding], -1n)
   return sumPoints([multiplyPublic(base, blinded), multiplyPublic(base, blinding)])
@@ -157,6 +163,7 @@ export function multiply(base: G1, scalar: Scalar): G1 {
 function multiplyGenerator(scalar: Scalar): G1 {
   // blst refuses zero as a secret key.
   if (scalar.isZero()) return new herumi.PublicKey()
+
   const bytes = scalar.serialize()
   const secret = blst.SecretKey.fromBytes(bytes)
   bytes.fill(0)
@@ -166,6 +173,7 @@ function multiplyGenerator(scalar: Scalar): G1 {
 /** Returns base^scalar in variable time. Never use it for a secret scalar: see `multiply`. */
 export function multiplyPublic(base: G1, scalar: Scalar): G1 {
   if (base === G) return multiplyGenerator(scalar)
+
   const product = base.clone()
   product.mul(scalar)
   return product

@@ -9,6 +9,7 @@ export type IndexedPoint = { readonly index: number; readonly point: G1 }
 /** Evaluates a committed polynomial in the exponent at a member index: Π_k commitments[k]^(at^k). */
 export function evaluateCommitments(commitments: readonly G1[], at: number): G1 {
   assertIndex(at)
+
   const value = new herumi.PublicKey()
   value.share([...commitments], toFieldId(at))
   return value
@@ -20,6 +21,7 @@ export function evaluateCommitments(commitments: readonly G1[], at: number): G1 
  */
 function assertDistinct(indices: readonly number[]): void {
   indices.forEach(assertIndex)
+
   if (indices.length === 0 || new Set(indices).size !== indices.length) {
     throw new BlsError('BAD_INDEX', `expected distinct member indices, got [${indices.join(', ')}]`, { indices })
   }
@@ -37,6 +39,7 @@ export function computeLagrangeCoefficients(indices: readonly number[]): {
   readonly denominator: bigint
 } {
   assertDistinct(indices)
+
   const fractions = indices.map((i) => {
     const others = indices.filter((j) => j !== i).map(BigInt)
     const above = others.reduce((product, j) => product * j, 1n)
@@ -59,6 +62,7 @@ function gcd(a: bigint, b: bigint): bigint {
 /** Interpolates in the exponent: returns G^f(0) for the polynomial f through these points. */
 export function interpolate(points: readonly IndexedPoint[]): G1 {
   assertDistinct(points.map(({ index }) => index))
+
   const value = new herumi.PublicKey()
   value.recover(
     points.map(({ point }) => point),
@@ -73,6 +77,7 @@ export function interpolate(points: readonly IndexedPoint[]): G1 {
  */
 export function haveDegreeBelow(threshold: number, values: readonly G1[]): boolean {
   const binomials = Array.from({ length: threshold + 1 }, (_, k) => scalarFromBigInt(binomial(threshold, k)))
+
   for (let from = 0; from + threshold < values.length; from++) {
     const window = values.slice(from, from + threshold + 1)
     const terms = window.map((value, k) => multiplyPublic(value, binomials[k] ?? scalarFromBigInt(0n)))
@@ -80,6 +85,7 @@ export function haveDegreeBelow(threshold: number, values: readonly G1[]): boole
     const odd = sumPoints(terms.filter((_, k) => k % 2 === 1))
     if (!even.isEqual(odd)) return false
   }
+
   return true
 }
 

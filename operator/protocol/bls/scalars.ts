@@ -10,12 +10,15 @@ const SCALAR_BYTES = 32
 export function scalarFromBytes(bytes: Uint8Array): Scalar {
   if (bytes.length !== SCALAR_BYTES)
     throw new BlsError('BAD_SCALAR', `expected a scalar of ${SCALAR_BYTES} bytes, got ${bytes.length}`)
+
   const scalar = new herumi.SecretKey()
+
   try {
     scalar.deserialize(bytes)
   } catch {
     throw new BlsError('BAD_SCALAR', 'the scalar is not below the group order')
   }
+
   return scalar
 }
 
@@ -28,6 +31,7 @@ export function sampleScalar(draw: () => Uint8Array): Scalar {
     const bytes = draw()
     // The order has 255 bits.
     bytes[0] = (bytes[0] ?? 0) & 0x7f
+
     try {
       const scalar = scalarFromBytes(bytes)
       if (!scalar.isZero()) return scalar

@@ -13,6 +13,7 @@ const keyCache = new BoundedMap<PublicKey, NativeKey>(KEY_CACHE_SIZE)
 function parsePublicKey(publicKey: PublicKey): NativeKey {
   const cached = keyCache.get(publicKey)
   if (cached !== undefined) return cached
+
   const key = blst.PublicKey.fromBytes(hexToBytes(publicKey), true)
   keyCache.set(publicKey, key)
   return key
@@ -41,6 +42,7 @@ export function verifySignature(
  */
 export function fastAggregateVerify(publicKeys: readonly PublicKey[], message: Root, signature: BlsSignature): boolean {
   if (publicKeys.length === 0) return false
+
   try {
     const parsed = blst.Signature.fromBytes(hexToBytes(signature), true)
     return blst.fastAggregateVerify(hexToBytes(message), publicKeys.map(parsePublicKey), parsed)
@@ -60,6 +62,7 @@ export type SignedBy = { readonly publicKey: PublicKey; readonly signature: BlsS
  */
 export function verifyEach(signed: readonly SignedBy[], message: Root): boolean {
   if (signed.length === 0) return false
+
   try {
     const sets = signed.map(({ publicKey, signature }) => ({
       pk: parsePublicKey(publicKey),
@@ -79,6 +82,7 @@ export function verifyEach(signed: readonly SignedBy[], message: Root): boolean 
 export function aggregateSignatures(signatures: readonly (BlsSignature | PartialSignature)[]): BlsSignature {
   if (signatures.length === 0)
     throw new BlsError('TOO_FEW_PARTIALS', 'expected at least one signature to aggregate, got none')
+
   try {
     return bytesToHex(blst.aggregateSerializedSignatures(signatures.map(hexToBytes), true).toBytes()) as BlsSignature
   } catch (cause) {

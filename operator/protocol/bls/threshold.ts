@@ -18,6 +18,7 @@ export function combinePartials(partials: readonly IndexedPartial[], threshold: 
   if (partials.length < threshold) {
     throw new BlsError('TOO_FEW_PARTIALS', `expected ${threshold} partial signatures, got ${partials.length}`)
   }
+
   const used = partials.slice(0, threshold)
   const { coefficients, denominator } = computeLagrangeCoefficients(used.map(({ index }) => index))
   const sum = sumMultiples(used.map((partial, at) => parseMultiple(partial, coefficients[at] ?? 0n)))
@@ -34,8 +35,10 @@ const FIELD_BYTES = 48
 function parseMultiple({ index, signature }: IndexedPartial, coefficient: bigint): Multiple {
   const bytes = hexToBytes(signature)
   const isNegative = coefficient < 0n
+
   try {
     if (((bytes[0] ?? INFINITY_FLAG) & INFINITY_FLAG) !== 0) throw new Error('infinity')
+
     const point = blst.Signature.fromBytes(bytes)
     return isNegative ? { times: -coefficient, point: negate(point) } : { times: coefficient, point }
   } catch (cause) {
@@ -46,10 +49,12 @@ function parseMultiple({ index, signature }: IndexedPartial, coefficient: bigint
 /** Returns −point. blst's bindings cannot negate, so each component of y is replaced by p − y. */
 function negate(point: Point): Point {
   const bytes = Buffer.from(point.toBytes(false))
+
   for (const at of Y_PARTS) {
     const part = BigInt(`0x${bytes.toString('hex', at, at + FIELD_BYTES)}`)
     if (part > 0n) bytes.write((FIELD_ORDER - part).toString(16).padStart(2 * FIELD_BYTES, '0'), at, 'hex')
   }
+
   return blst.Signature.fromBytes(bytes)
 }
 
@@ -60,10 +65,12 @@ function negate(point: Point): Point {
 function sumMultiples(multiples: readonly Multiple[]): Point {
   const bits = Math.max(...multiples.map(({ times }) => times.toString(2).length))
   let sum: readonly Point[] = []
+
   for (let bit = 1n << BigInt(bits - 1); bit > 0n; bit >>= 1n) {
     const added = multiples.filter(({ times }) => (times & bit) !== 0n).map(({ point }) => point)
     sum = [blst.aggregateSignatures([...sum, ...sum, ...added])]
   }
+
   return blst.aggregateSignatures([...sum])
 }
 

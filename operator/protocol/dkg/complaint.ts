@@ -58,6 +58,7 @@ export function makeComplaint(
   const key = dealing.joinKeys[dealer - 1]
   if (typeof key !== 'string')
     throw new DkgError('BAD_DEALING_SHAPE', `member ${dealer} has not joined the ceremony`, { member: dealer })
+
   const dealerKey = parseJoinKey(key, dealer)
   const shared = multiply(dealerKey, ephemeral)
   const statement = createSharedPointStatement(
@@ -79,11 +80,14 @@ export function makeComplaint(
 export function judgeComplaint(context: AttemptContext, dealing: Dealing, complaint: Complaint): Judgement {
   const { dealer, member } = complaint
   if (!hasValidLengths(dealing, context)) return { guilty: 'dealer', fault: 'shape' }
+
   const dealerKey = tryParsePoint(dealing.joinKeys[dealer - 1])
   if (dealerKey === undefined) return { guilty: 'dealer', fault: 'join-key' }
+
   const memberKey = tryParsePoint(dealing.joinKeys[member - 1])
   const shared = tryParsePoint(complaint.sharedPoint)
   const parties = { context, dealer, member }
+
   if (
     memberKey === undefined ||
     shared === undefined ||
@@ -91,6 +95,7 @@ export function judgeComplaint(context: AttemptContext, dealing: Dealing, compla
   ) {
     return { guilty: 'complainer', fault: 'proof' }
   }
+
   const fault = findShareFault(dealing, parties, shared)
   return fault === 'none' ? { guilty: 'complainer', fault } : { guilty: 'dealer', fault }
 }
@@ -101,6 +106,7 @@ function findShareFault(dealing: Dealing, { context, dealer, member }: Parties, 
   const bytes = xorShare(ciphertext, deriveSharePad(shared, context, dealer, member))
   const share = orUndefined(() => scalarFromBytes(bytes))
   if (share === undefined) return 'share-range'
+
   const commitments = orUndefined(() => parseCommitments(dealing))
   if (commitments === undefined) return 'commitment'
   return verifyShare(share, commitments, member) ? 'none' : 'share'

@@ -78,6 +78,7 @@ export function makeDealing(
   )
   const ciphertexts = joinKeys.slice(0, context.size).map((joinKey, i) => {
     if (joinKey === null) return null
+
     const shared = multiply(parseJoinKey(joinKey, i + 1), ephemeral)
     return bytesToHex(
       xorShare(scalarToBytes(evaluatePolynomial(coefficients, i + 1)), deriveSharePad(shared, context, dealer, i + 1)),
@@ -106,9 +107,11 @@ function checkWellFormed(sizes: ClusterSizes, dealing: Dealing): readonly G1[] {
     throw createError(`hold ${sizes.threshold} commitments, got ${commitments.length}`)
   if (joinKeys.length !== countMembers(sizes) || ciphertexts.length !== sizes.size)
     throw createError(`serve ${sizes.size} members`)
+
   if (ciphertexts.some((text, i) => (joinKeys[i] === null ? text !== null : !isCiphertext(text)))) {
     throw createError('hold a ciphertext of 32 bytes for each joined member and no other')
   }
+
   parseJoinKey(joinKeys[dealer - 1] ?? '0x', dealer)
   return parseCommitments(dealing)
 }
@@ -123,16 +126,19 @@ export function checkDealing(context: PublicContext, dealing: Dealing): readonly
   const commitments = checkWellFormed(context, dealing)
   const constantTerm = commitments[0] as G1
   const publicShare = context.currentPublicShares[getDealerShareIndex(context, dealer) - 1]
+
   if (context.current !== undefined && g1ToCompressed(constantTerm) !== publicShare) {
     throw new DkgError('BAD_CONSTANT_TERM', `member ${dealer} deals a secret that is not its own share`, {
       member: dealer,
     })
   }
+
   if (!verifyDleq(createConstantTermStatement(context, dealer, constantTerm), dealing.proof)) {
     throw new DkgError('BAD_PROOF', `member ${dealer} has not proven that it knows its constant term`, {
       member: dealer,
     })
   }
+
   return commitments
 }
 
@@ -154,11 +160,13 @@ export function openShare(
     member,
   )
   let share: Scalar
+
   try {
     share = scalarFromBytes(xorShare(hexToBytes(ciphertexts[member - 1] ?? '0x'), pad))
   } catch {
     return undefined
   }
+
   return verifyShare(share, commitments, member) ? share : undefined
 }
 

@@ -55,6 +55,7 @@ export function decodeChoice(sizes: ClusterSizes, bytes: Uint8Array): Choice {
 
 function checkDealers(sizes: ClusterSizes, dealings: readonly { readonly dealer: MemberIndex }[]): void {
   const dealers = dealings.map(({ dealer }) => dealer)
+
   if (dealers.length !== countDealings(sizes) || new Set(dealers).size !== dealers.length) {
     throw new DkgError('BAD_DEALERS', `expected ${countDealings(sizes)} different dealers, got [${dealers.join(', ')}]`)
   }
@@ -86,14 +87,17 @@ export function checkSigned(
  */
 export function checkChoice(context: PublicContext, chosen: readonly SignedDealing[], signers: Signers): void {
   const { current, currentPublicShares } = context
+
   if (current !== undefined && hashPublicShares(currentPublicShares) !== current.publicSharesHash) {
     throw new DkgError(
       'OTHER_KEY',
       `the public shares do not have the hash ${current.publicSharesHash}, which the chain shows`,
     )
   }
+
   const dealings = chosen.map(({ dealing }) => dealing)
   checkDealers(context, dealings)
+
   for (const { dealing, signature } of chosen) {
     checkSigned(context, { statement: { kind: 'dealing', dealing }, signature }, signers)
     checkDealing(context, dealing)

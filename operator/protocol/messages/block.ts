@@ -52,5 +52,6 @@ export function decodeOffer(bytes: Uint8Array): Offer {
   if (bytes.length > MAX_OFFER_BYTES) {
     throw new CodecError('TOO_LONG', `expected an offer of at most ${MAX_OFFER_BYTES} bytes, got ${bytes.length}`)
   }
+
   return decode(offer, bytes)
 }

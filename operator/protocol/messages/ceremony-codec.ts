@@ -125,6 +125,7 @@ const dealing = mapped(
   },
   ({ currentKey, ...value }, { size, currentSize }) => {
     assertWellFormed(currentSize > 0 || currentKey === null, 'no key of a current member in a key generation')
+
     const currentKeys = Array.from({ length: currentSize }, (_, index) =>
       size + index + 1 === value.dealer ? currentKey : null,
     )
@@ -177,6 +178,7 @@ export function decodeCeremony(bytes: Uint8Array, shape: ClusterSizes): Ceremony
     currentSize,
     maxValueBytes: getChoiceLength(shape),
   })
+
   if (message.kind === 'join') {
     const expected = message.member > size ? currentSize : 0
     assertWellFormed(
@@ -184,5 +186,6 @@ export function decodeCeremony(bytes: Uint8Array, shape: ClusterSizes): Ceremony
       'all public shares from a current member, none from a drawn one',
     )
   }
+
   return message
 }

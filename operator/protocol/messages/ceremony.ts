@@ -33,6 +33,7 @@ export function getDealingHash(context: AttemptId, dealing: Dealing): Root {
   const cached = dealingHashes.get(dealing)
   if (cached !== undefined && cached.poolId === poolId && cached.attempt === attempt && cached.drawId === drawId)
     return cached.hash
+
   const hash = computeDealingHash(context, dealing)
   dealingHashes.set(dealing, { poolId, drawId, attempt, hash })
   return hash

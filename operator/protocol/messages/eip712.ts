@@ -33,6 +33,7 @@ export function getDomainSeparator(domain: SigningDomain): Root {
   const name = `${domain.chainId}/${domain.contract}`
   const cached = separators.get(name)
   if (cached !== undefined) return cached
+
   const separator = computeSeparator(domain)
   separators.set(name, separator)
   return separator
@@ -54,9 +55,11 @@ export function createStructHasher(type: string): (values: readonly FieldValue[]
     .slice(type.indexOf('(') + 1, -1)
     .split(',')
     .map((field) => field.startsWith('bytes '))
+
   return (values) => {
     const words = Buffer.alloc((values.length + 1) * WORD)
     writeWord(words, 0, typeHash)
+
     for (const [i, value] of values.entries()) {
       writeWord(
         words,
@@ -64,6 +67,7 @@ export function createStructHasher(type: string): (values: readonly FieldValue[]
         dynamic[i] === true && typeof value === 'string' ? (keccak256(hexToBytes(value)) as Root) : value,
       )
     }
+
     return keccak256(words) as Root
   }
 }

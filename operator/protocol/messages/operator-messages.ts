@@ -23,11 +23,13 @@ export function computeMessageDigest(message: OperatorMessage): Root {
       return computeParticipationDigest(message.kind, message.domainSeparator, message)
     case 'CheckIn':
       return computeCheckInDigest(message.domainSeparator, message.timestamp)
+
     case 'DutyCopy': {
       const { domainSeparator, slot, repetition, frameHash } = message
       const recipients = bytesToHex(Uint8Array.from(message.recipients))
       return computeTypedDigest(domainSeparator, hashDutyCopy([slot, recipients, repetition, frameHash]))
     }
+
     case 'ceremony':
       return computeCeremonyDigest(message.context, message.statement)
     case 'complaint':
@@ -72,6 +74,7 @@ export function getSignOnceKey(message: OperatorMessage): SignOnceKey | undefine
   if (message.kind === 'qbft')
     return { ...getRecordScope(message.instance), round: message.statement.round, type: message.statement.type }
   if (message.kind !== 'ceremony' && message.kind !== 'complaint') return undefined
+
   // The type includes the member index, because in a rotation one producer may act as two members.
   const type =
     message.kind === 'ceremony'

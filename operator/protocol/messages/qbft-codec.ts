@@ -73,7 +73,9 @@ function toWire(message: QbftMessage): Wire {
       bytes: message.value,
     }
   }
+
   const { signed, roundChanges, prepares, value } = message
+
   if (signed.type === 'round-change') {
     const isPrepared = signed.preparedValue !== ZERO_ROOT
     return {
@@ -83,6 +85,7 @@ function toWire(message: QbftMessage): Wire {
       bytes: (isPrepared && value) || EMPTY_BYTES,
     }
   }
+
   if (signed.type === 'commit' || value === undefined) return { ...signed, kind: signed.type }
   return {
     ...signed,
@@ -103,14 +106,18 @@ function fromWire(decoded: Wire): QbftMessage {
       value: decoded.bytes,
     }
   }
+
   const toMessage = (content: Statement) => {
     const signed = { ...content, sender: decoded.sender, signature: decoded.signature }
     return { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined } as const
   }
+
   const change = createStatement('round-change', decoded.round, ZERO_ROOT)
+
   if (decoded.kind === 'round-change') {
     const { preparedRound, preparedValue } = decoded
     const message = toMessage({ ...change, preparedRound, preparedValue })
+
     if (preparedValue !== ZERO_ROOT) {
       return {
         ...message,
@@ -118,12 +125,14 @@ function fromWire(decoded: Wire): QbftMessage {
         value: decoded.bytes,
       }
     }
+
     assertWellFormed(
       decoded.signers.length + decoded.bytes.length === 0,
       'nothing with a round change that names no value',
     )
     return message
   }
+
   if (decoded.kind !== 'proposal') return toMessage(createStatement(decoded.kind, decoded.round, decoded.value))
   assertWellFormed(decoded.signers.length > 0 || decoded.preparesRound === 0, 'the prepares of a round, got none')
   return {

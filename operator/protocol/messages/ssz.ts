@@ -43,6 +43,7 @@ export function decode<T>(codec: Codec<T>, bytes: Uint8Array, limits: Limits = {
   const { type } = codec
   if (bytes.length > type.maxSize)
     throw new CodecError('TOO_LONG', `expected at most ${type.maxSize} bytes, got ${bytes.length}`)
+
   try {
     const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
     return codec.read(type.deserialize(view, { reuseBytes: true }) as never, { ...NO_LIMITS, ...limits })
@@ -107,6 +108,7 @@ export function uint<T extends number = number>(
     if (Number.isSafeInteger(value) && value >= 0 && value < 256 ** bytes) return value
     throw new RangeError(`expected a number of ${bytes} bytes, got ${value}`)
   }
+
   return mapped(plain(new ssz.UintNumberType(bytes)), write, (value, limits) => {
     if (value >= min(limits) && value <= max(limits)) return value as T
     throw new CodecError('MALFORMED', `expected a number from ${min(limits)} to ${max(limits)}, got ${value}`)
@@ -119,6 +121,7 @@ export function hex<T extends Hex = Hex>(length: number): Codec<T> {
     if (value.length === 2 + 2 * length) return hexToBytes(value)
     throw new RangeError(`expected ${length} bytes, got ${value.length / 2 - 1}`)
   }
+
   return mapped(plain(new ssz.ByteVectorType(length)), write, (bytes) => bytesToHex(bytes) as T)
 }
 
@@ -147,11 +150,13 @@ export function list<T>(item: Codec<T>, max: Limit, min: Limit = max): Codec<rea
 /** Returns the codec of an object. It writes these fields alone, in this order. */
 export function container<F extends Fields>(fields: F): Codec<{ readonly [K in keyof F]: ValueOf<F[K]> }> {
   const entries = Object.entries(fields)
+
   const mapFields = <T>(get: (field: Codec<unknown>, name: string) => T): Record<string, T> => {
     const result: Record<string, T> = {}
     for (const [name, field] of entries) result[name] = get(field, name)
     return result
   }
+
   return {
     type: new ssz.ContainerType(mapFields(({ type }) => type)),
     write: (value) => mapFields((field, name) => field.write(value[name])),

@@ -117,9 +117,11 @@ export class QbftEngine {
   /** Validates a rejected proposal again. Call it when the local view of the chain has changed. */
   reconsider(): readonly QbftEffect[] {
     const proposal = this.#proposal
+
     if (this.#decision === undefined && proposal !== undefined && !proposal.valid) {
       proposal.valid = this.#settings.isValid(proposal.value, proposal.justified)
     }
+
     return this.#advance()
   }
 
@@ -140,7 +142,9 @@ export class QbftEngine {
    */
   timeout(round: number): readonly QbftEffect[] {
     if (this.#decision !== undefined || round !== this.#round || round >= this.#maxRound) return []
+
     const ownRoundChange = this.#messages.roundChanges.get(this.#settings.self)
+
     if (ownRoundChange?.signed.round === round && this.#isAhead()) {
       this.#effects.broadcastRoundChange(ownRoundChange)
       this.#effects.startTimer(this.#round)
@@ -150,6 +154,7 @@ export class QbftEngine {
     } else {
       this.#changeRound(round + 1)
     }
+
     return this.#advance()
   }
 
@@ -166,6 +171,7 @@ export class QbftEngine {
   /** Processes a message from an authenticated peer. Ignored before `start`. Never throws. */
   receive(from: MemberIndex, message: QbftMessage): readonly QbftEffect[] {
     if (this.#round === 0 || from === this.#settings.self || this.#messages.isDropped(from)) return []
+
     const fault = message.kind === 'decided' ? this.#onDecided(message) : this.#onStatement(from, message)
     if (fault !== undefined) this.#messages.reportFault(from, fault)
     return this.#advance()
@@ -177,6 +183,7 @@ export class QbftEngine {
     // Algorithm 3:17: a member that has decided answers a ROUND-CHANGE with the quorum of commits.
     if (this.#decision !== undefined) return this.#decidedReplies.reply(signed, this.#decision)
     if (signed.round < 1 || signed.round > this.#maxRound) return undefined
+
     switch (signed.type) {
       case 'prepare':
         return message.value === undefined ? this.#onPrepare(signed) : this.#onProposal(message, message.value)
@@ -198,23 +205,28 @@ export class QbftEngine {
     // is none yet. Any other is an extra proposal, which just counts as its sender's prepare.
     const isExtraProposal = this.#firstRound.isLeaderless(signed.round) && (!isLeader || this.#proposal !== undefined)
     if (!isLeader && !isExtraProposal) return 'not-leader'
+
     const earlier = isExtraProposal ? undefined : this.#proposal?.signed
     if (earlier?.round === signed.round) return this.#messages.checkEquivocation(earlier, signed)
     if (computeRoot(value) !== signed.value) return 'bad-value'
+
     // Too late to prepare. But a quorum may have committed this root, and only the value is missing to decide.
     if (signed.round < this.#round) {
       if (this.#messages.commits.findQuorum(signed.round, quorum)?.root === signed.value)
         this.#messages.addValue(signed.value, value)
       return undefined
     }
+
     const candidate = { round: signed.round, root: signed.value, roundChanges, prepares, quorum }
     const justification = justifyProposal(candidate, this.#messages.verifySignature)
     if (justification === undefined) return 'bad-justification'
     if (signed.round > this.#round) this.#enterRound(signed.round)
+
     const fault = this.#onPrepare(signed)
     if (fault !== undefined || this.#messages.isDropped(signed.sender)) return fault
     if (this.#firstRound.isLeaderless(signed.round)) this.#messages.addValue(signed.value, value)
     if (isExtraProposal) return undefined
+
     const justified = justification === 'prepared'
     this.#proposal = { signed, value, justified, valid: isValid(value, justified), prepared: false }
     return undefined
@@ -228,6 +240,7 @@ export class QbftEngine {
   /** Algorithm 2:8, for a quorum of commits that another member sends in reply to our ROUND-CHANGE (3:17). */
   #onDecided(message: DecidedMessage): ProvenFault | undefined {
     if (this.#decision !== undefined) return undefined
+
     const decision = justifyDecision(message, this.#settings, this.#messages.verifySignature)
     if (decision === undefined) return 'bad-justification'
     this.#messages.checkCommits(decision.proof)
@@ -271,6 +284,7 @@ export class QbftEngine {
       this.#decide({ round, root: found.root, value, proof: found.statements })
       return true
     }
+
     return false
   }
 
@@ -298,8 +312,10 @@ export class QbftEngine {
     const isLeaderless = this.#firstRound.isLeaderless(this.#round)
     if (this.#proposed || (isLeaderless ? this.#prepared !== undefined : getLeader(this.#round) !== self)) return false
     if (this.#proposal !== undefined && (!isLeaderless || this.#proposal.valid)) return false
+
     const changes = this.#messages.roundChanges.listForRound(this.#round)
     if (this.#round > 1 && changes.length < quorum) return false
+
     const roundChanges = changes.map(({ signed }) => signed)
     const highest = findHighestPrepared(roundChanges)
     // A member has a prepared value in round 1 only after a restart.
@@ -308,6 +324,7 @@ export class QbftEngine {
     const justified = highest !== undefined
     if (value === undefined || !isValid(value, justified)) return false
     this.#proposed = true
+
     const prepares = changes.find((change) => change.signed === highest)?.prepares ?? []
     this.#sign({ type: 'prepare', value: this.#settings.computeRoot(value) }, (signed) => {
       this.#messages.prepares.add(signed)
@@ -347,24 +364,29 @@ export class QbftEngine {
    */
   #tryCommit(): boolean {
     if (this.#committed) return false
+
     const found = this.#messages.prepares.findQuorum(this.#round, this.#settings.quorum)
     if (
       found === undefined ||
       (found.root !== this.#proposal?.signed.value && !this.#firstRound.isLeaderless(this.#round))
     )
       return false
+
     const value = this.#findValue(found.root)
     if (value === undefined) return false
     // Returning true makes `#advance` try again, because the remaining prepares may still be a quorum.
     if (this.#messages.dropForgedPrepares(found.statements) > 0) return true
     this.#committed = true
     this.#firstRound.restoreTimeout(this.#round)
+
     const certificate = { round: this.#round, root: found.root, value, prepares: found.statements }
+
     const onSigned = (signed: SignedStatement): void => {
       this.#prepared = certificate
       this.#messages.commits.add(signed)
       this.#effects.broadcastVote(signed)
     }
+
     this.#sign({ type: 'commit', value: found.root }, onSigned, certificate)
     return true
   }
@@ -387,6 +409,7 @@ export class QbftEngine {
   #tryRoundChange(): boolean {
     if (!this.#isRoundChangeDue) return false
     this.#isRoundChangeDue = false
+
     const prepared = this.#prepared
     const preparedFields = { preparedRound: prepared?.round ?? 0, preparedValue: prepared?.root ?? ZERO_ROOT }
     this.#sign({ type: 'round-change', value: ZERO_ROOT, ...preparedFields }, (signed) => {

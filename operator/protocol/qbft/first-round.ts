@@ -36,6 +36,7 @@ export class FirstRound {
   isSplit(round: number): boolean {
     const { size, quorum, self, firstRoundMs } = this.#settings
     if (!this.isLeaderless(round) || this.#prepares.get(1, self) === undefined) return false
+
     const prepareCount = this.#prepares.count(1)
     if (prepareCount < quorum || this.#prepares.findQuorum(1, quorum) !== undefined) return false
     if (prepareCount === size) return true

@@ -47,6 +47,7 @@ export function createQbftIdentity(options: QbftIdentityOptions): QbftIdentity {
     const id = `${type}/${round}/${value}/${preparedRound}/${preparedValue}`
     const cached = digests.get(id)
     if (cached !== undefined) return cached
+
     const digest = computeQbftDigest(domainSeparator, instance, statement)
     digests.set(id, digest)
     return digest
@@ -55,11 +56,14 @@ export function createQbftIdentity(options: QbftIdentityOptions): QbftIdentity {
   async function resume(): Promise<QbftResumption> {
     let round = 1
     let prepared: PreparedCertificate | undefined
+
     for (const record of await key.listSigned(getRecordScope(instance))) {
       round = Math.max(round, record.round)
+
       const certificate = record.body.length > 0 ? decodeCertificate(record.body, limits) : undefined
       if (certificate !== undefined && certificate.round > (prepared?.round ?? 0)) prepared = certificate
     }
+
     return { round, prepared }
   }
 

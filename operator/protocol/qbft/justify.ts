@@ -19,12 +19,15 @@ type QuorumCheck = {
  */
 function isQuorum({ statements, quorum, type, round, value }: QuorumCheck, verify: Verify): boolean {
   if (statements.length < quorum) return false
+
   const senders = new Set<number>()
+
   for (const statement of statements) {
     if (statement.type !== type || statement.round !== round) return false
     if (value !== undefined && statement.value !== value) return false
     senders.add(statement.sender)
   }
+
   return senders.size === statements.length && statements.every(verify)
 }
 
@@ -64,6 +67,7 @@ export function justifyProposal(proposal: ProposalJustification, verify: Verify)
   if (!roundChanges.every(isWellFormedRoundChange)) return undefined
   if (!isQuorum({ statements: roundChanges, quorum, type: 'round-change', round, value: ZERO_ROOT }, verify))
     return undefined
+
   const highest = findHighestPrepared(roundChanges)
   if (highest === undefined) return prepares.length === 0 ? 'free' : undefined
   if (highest.preparedValue !== root || !isPrepared({ roundChange: highest, prepares, quorum }, verify))
@@ -111,6 +115,7 @@ export function justifyDecision(
 ): Decision | undefined {
   const round = proof[0]?.round
   if (round === undefined) return undefined
+
   const root = computeRoot(value)
   if (!isQuorum({ statements: proof, quorum, type: 'commit', round, value: root }, verify)) return undefined
   return { round, root, value, proof }

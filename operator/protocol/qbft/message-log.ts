@@ -64,6 +64,7 @@ export class MessageLog {
     if (earlier !== undefined && earlier.round > signed.round) return this.reportSuspicion(signed.sender, 'stale-round')
     if (!this.verifySignature(signed)) return 'bad-signature'
     if (!justifyRoundChange({ statement: signed, prepares, quorum }, this.verifySignature)) return 'bad-justification'
+
     const valueRoot = value === undefined ? ZERO_ROOT : computeRoot(value)
     if (valueRoot !== signed.preparedValue) return 'bad-value'
     this.roundChanges.set({ signed, prepares, value: value && (find(valueRoot) ?? value) })
@@ -92,10 +93,12 @@ export class MessageLog {
   /** Drops prepares with a bad signature. Returns how many. */
   dropForgedPrepares(prepares: readonly SignedStatement[]): number {
     const forged = prepares.filter((signed) => signed.sender !== this.#settings.self && !this.verifySignature(signed))
+
     for (const signed of forged) {
       this.prepares.drop(signed)
       this.reportFault(signed.sender, 'bad-signature')
     }
+
     return forged.length
   }
 

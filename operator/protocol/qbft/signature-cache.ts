@@ -14,6 +14,7 @@ export class SignatureCache {
   readonly check = (signed: SignedStatement): boolean => {
     const { size, verify } = this.#settings
     if (signed.sender < 1 || signed.sender > size) return false
+
     const cached = this.#verified.get(signed.signature)
     if (cached !== undefined && isIdentical(cached, signed)) return true
     if (!verify(signed)) return false

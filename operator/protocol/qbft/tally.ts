@@ -11,10 +11,12 @@ export class Tally {
 
   add(statement: SignedStatement): void {
     let round = this.#rounds.get(statement.round)
+
     if (round === undefined) {
       round = new Map()
       this.#rounds.set(statement.round, round)
     }
+
     if (!round.has(statement.sender)) round.set(statement.sender, statement)
   }
 
@@ -29,13 +31,16 @@ export class Tally {
   ): { readonly root: Root; readonly statements: readonly SignedStatement[] } | undefined {
     const statements = this.#rounds.get(round)
     if (statements === undefined || statements.size < quorum) return undefined
+
     const byValue = new Map<Root, SignedStatement[]>()
+
     for (const statement of statements.values()) {
       const same = byValue.get(statement.value) ?? []
       same.push(statement)
       byValue.set(statement.value, same)
       if (same.length === quorum) return { root: statement.value, statements: same }
     }
+
     return undefined
   }
 

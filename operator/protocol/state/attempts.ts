@@ -49,6 +49,7 @@ export function getCeremonyContext(
 ): CeremonyContext | undefined {
   const { ceremony, groupKey, publicSharesHash } = pool
   if (ceremony === undefined) return undefined
+
   const size = ceremony.members.length
   const { chainId, contract, attempt } = attemptId
   const drawn = {
@@ -70,6 +71,7 @@ export function getCeremonyContext(
   const term = pool.terms.at(-1)
   if (lowestIndex === undefined || term === undefined || groupKey === undefined || publicSharesHash === undefined)
     return undefined
+
   const currentSize = pool.members.length
   return {
     ...drawn,

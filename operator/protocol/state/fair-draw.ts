@@ -24,6 +24,7 @@ export async function checkDraw(contracts: Pick<Contracts, 'read'>, drawId: numb
   // below would pass with 0 eligible of 0 expected.
   if (requestedAt === 0)
     throw new ChainError('MALFORMED', `clusters.getDraw: expected the time of draw ${drawId}, got 0`)
+
   const { expected, eligible } = await readTurnout(contracts, requestedAt)
   if (2 * eligible >= expected) return
   throw new DrawError(

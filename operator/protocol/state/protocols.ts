@@ -25,6 +25,7 @@ const SUPPORT_PATTERN = /^([1-9]\d?),([1-9]\d?)@(\d{1,12})$/
 function parseProtocolSupport(registered: string): ProtocolSupport {
   const match = SUPPORT_PATTERN.exec(registered.split('#', 3)[2] ?? '')
   if (match === null) return { before: OLDEST_PROTOCOL, protocol: OLDEST_PROTOCOL, from: 0 }
+
   const [, before, protocol, from] = match
   return { before: Number(before), protocol: Number(protocol), from: Number(from) }
 }
@@ -53,6 +54,7 @@ export function getClusterProtocol(
 export function withProtocolVersion(registered: string, now: Epoch, newest: number = NEWEST_PROTOCOL): string {
   const support = parseProtocolSupport(registered)
   if (support.protocol === newest) return registered
+
   const current = getClusterProtocol([registered], now, newest)
   const suffix = current === newest ? `${newest},${newest}@0` : `${current},${newest}@${now + NOTICE_EPOCHS}`
   return `${stripProtocolVersion(registered)}#${suffix}`

@@ -40,6 +40,7 @@ type Sources = {
 function areSharesProven(context: CeremonyContext, result: CeremonyResult, holders: readonly ShareHolder[]): boolean {
   const { groupKey, publicShares } = result
   if (groupKey !== context.current?.groupKey || publicShares.length !== context.size) return false
+
   const signed = [...new Map(holders.map(({ member, partial }) => [member, partial]))].flatMap(
     ([member, signature]) => {
       const publicKey = publicShares[member - 1]
@@ -93,6 +94,7 @@ export function createCeremonies(sources: Sources) {
         'NOT_FINAL',
         "the signer's finalized chain is too far behind its last duty: check its execution client, or wait for finality",
       )
+
     const state = states.get(context)
     await (state.isPledged ? states.flush(context) : states.save(context, { ...state, isPledged: true }))
   }
@@ -112,12 +114,14 @@ export function createCeremonies(sources: Sources) {
     // can verify that the `holders` have shares of it. In a key generation anybody could make up a key and matching
     // shares. So in all other cases the signer only endorses the result that it has computed itself.
     const current = context.dealer === undefined ? undefined : context.current
+
     if (current === undefined ? !isOwnResult(context, digest) : !areSharesProven(context, result, holders)) {
       throw new CeremonyError(
         'BAD_RESULT',
         'the signer cannot endorse this result: it has not computed the result, or too few new members have proven their shares',
       )
     }
+
     if (current !== undefined) await pledge(context, current)
     // If the attempt has ended during the awaits above, `eraseEnded` may have removed the pledge. The result must not
     // be signed without one.
@@ -145,7 +149,9 @@ export function createCeremonies(sources: Sources) {
     async eraseEnded(chainState: ChainState): Promise<void> {
       // A pledge must not be erased while the share that it restricts is still on the disk.
       shares.finishErasures()
+
       const { finalized, deployment } = chainState
+
       for (const name of states.listAttempts()) {
         const pool = finalized?.pools.get(name.poolId)
         if (finalized === undefined || pool === undefined || guardsShare(name, chainState)) continue
@@ -153,6 +159,7 @@ export function createCeremonies(sources: Sources) {
         seats.forget(name)
         unerased.set(attemptIdToHex(name), name)
       }
+
       for (const [id, name] of unerased) {
         await states.erase(name)
         unerased.delete(id)

@@ -80,13 +80,16 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
    */
   function getConstantTerm(context: CeremonyContext) {
     if (context.current === undefined) return randomScalar()
+
     const share = findPresentShare(context)
+
     if (share === undefined) {
       throw new CeremonyError(
         'SHARE_MISSING',
         `this signer has no share of pool ${context.poolId}, draw ${context.current.drawId}`,
       )
     }
+
     return scalarFromBytes(share.secret.toBytes())
   }
 
@@ -96,10 +99,12 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
     const state = states.get(context)
     const hash = getDealingHash(context, dealing)
     const stored = state.complaints[hash]
+
     if (stored !== undefined) {
       await states.flush(context)
       return stored
     }
+
     if (Object.values(state.complaints).filter((earlier) => earlier.dealer === dealer).length >= MAX_COMPLAINTS) {
       throw new CeremonyError(
         'CONFLICTING_STEP',
@@ -107,6 +112,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
         { dealer },
       )
     }
+
     const complaint = makeComplaint(context, { dealing, member }, { ephemeral: fromHex(state.ephemeral) })
     await states.save(context, { ...state, complaints: { ...state.complaints, [hash]: complaint } })
     return complaint
@@ -118,6 +124,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       const stored = states.find(context)
       const state = stored ?? createState(context)
       await (stored === undefined ? states.save(context, state) : states.flush(context))
+
       const { joinKey, proofs } = state
       for (const { member } of proofs) ownDigests.add(computeCeremonyDigest(context, { kind: 'join', member, joinKey }))
       return { joinKey, proofs, currentPublicShares: findPresentShare(context)?.info.publicShares ?? [] }
@@ -128,11 +135,14 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       const dealer = requireSeat(context.dealer, 'deals')
       if (joins.length !== context.size)
         throw new CeremonyError('BAD_JOIN_KEYS', `expected ${context.size} joins, got ${joins.length}`)
+
       for (const [index, join] of joins.entries()) {
         if (join === null) continue
+
         const statement = { kind: 'join', member: (index + 1) as MemberIndex, joinKey: join.joinKey } as const
         checkSigned(context, { statement, signature: join.signature }, { operators, verifyEcdsa })
       }
+
       // Before it reshares a key, the signer itself checks that enough producers were eligible for the draw. Only
       // producers that have recently checked in on chain are eligible. Hostile operators could stop the check-ins of
       // the honest producers, so that only the attacker's producers are drawn and receive the key.
@@ -140,6 +150,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
 
       const state = states.get(context)
       let { dealing } = state
+
       if (dealing === undefined) {
         const receiverKeys = joins.map((join) => join?.joinKey ?? null)
         const coefficients = [
@@ -151,6 +162,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       } else {
         await states.flush(context)
       }
+
       ownDigests.add(computeCeremonyDigest(context, { kind: 'dealing', dealing }))
       return dealing
     },
@@ -160,6 +172,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       const member = requireSeat(context.receiver, 'gets a share')
       const { dealer, joinKeys } = dealing
       checkSigned(context, { statement: { kind: 'dealing', dealing }, signature }, { operators, verifyEcdsa })
+
       const { joinKey, ephemeral } = states.get(context)
       if (joinKeys[member - 1] !== joinKey) return { share: 'missing' }
       if (openShare(context, dealing, { member, ephemeral: fromHex(ephemeral) }) !== undefined) return { share: 'good' }
@@ -172,6 +185,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
           member: dealer,
         })
       }
+
       const complaint = await complain(context, dealing, member)
       ownDigests.add(computeComplaintDigest(context, complaint, getDealingHash(context, dealing)))
       return { share: 'bad', complaint }
@@ -181,6 +195,7 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       const { context, members, operators } = await seats.get(attemptId)
       const member = requireSeat(context.receiver, 'gets a share')
       checkChoice({ ...context, currentPublicShares }, chosen, { operators, verifyEcdsa })
+
       const dealings = chosen.map(({ dealing }) => dealing)
       const state = states.get(context)
       const received = dealings.map((dealing) => {
@@ -195,10 +210,12 @@ export function createCeremonySecrets({ seats, states, shares, checkDraw }: Sour
       })
       const result = computeResult(context, dealings)
       const digest = computeResultDigest(context, result)
+
       // A second result must not replace the share of the first.
       if (state.signed !== undefined && state.signed !== digest) {
         throw new CeremonyError('CONFLICTING_STEP', 'already made a share of other dealings')
       }
+
       await (state.signed === undefined ? states.save(context, { ...state, signed: digest }) : states.flush(context))
 
       const secret = toNativeKey(toHex(combineShares(context, received)))

@@ -9,11 +9,14 @@ type Entry<State> = { state: State; saved: number; written: number; writing: Pro
  */
 export function createDurableStates<State>(sealed: SealedStates) {
   const entries = new Map<string, Entry<State>>()
+
   const findEntry = (name: string): Entry<State> | undefined => {
     const cached = entries.get(name)
     if (cached !== undefined) return cached
+
     const bytes = sealed.load(name)
     if (bytes === undefined) return undefined
+
     // No schema check is needed: the encryption is authenticated, so this module has written the text.
     const loaded: Entry<State> = {
       state: JSON.parse(bytes.toString('utf8')) as State,
@@ -24,19 +27,23 @@ export function createDurableStates<State>(sealed: SealedStates) {
     entries.set(name, loaded)
     return loaded
   }
+
   const setState = (name: string, state: State): Entry<State> => {
     const entry = findEntry(name) ?? { state, saved: 0, written: 0, writing: undefined }
     entry.state = state
     entries.set(name, entry)
     return entry
   }
+
   const write = async (name: string, entry: Entry<State>): Promise<void> => {
     const { saved } = entry
     await sealed.save(name, Buffer.from(JSON.stringify(entry.state), 'utf8'))
     entry.written = saved
   }
+
   const flushEntry = async (name: string, entry: Entry<State>): Promise<void> => {
     const { saved } = entry
+
     while (entry.written < saved) {
       entry.writing ??= write(name, entry).finally(() => {
         entry.writing = undefined
@@ -44,6 +51,7 @@ export function createDurableStates<State>(sealed: SealedStates) {
       await entry.writing
     }
   }
+
   return {
     find: (name: string): State | undefined => findEntry(name)?.state,
     /**

@@ -56,6 +56,7 @@ export function openSealedStates({
   readonly storageKey: Uint8Array
 }) {
   createPrivateDirectory(directory)
+
   const selectIds = database.prepare('SELECT id FROM states WHERE sealed IS NOT NULL')
   const find = database.prepare('SELECT sealed FROM states WHERE id = ?')
   // Null marks an erased value.
@@ -67,19 +68,24 @@ export function openSealedStates({
   // A `KeyObject` is faster: for a key in plain bytes, Node throws and catches an exception internally on each use.
   const wrappingKey = createSecretKey(storageKey)
   const keyPath = (id: string) => join(directory, `${id}${KEY_SUFFIX}`)
+
   const readKey = (id: string): KeyObject | undefined => {
     const sealed = readIfPresent(keyPath(id))
     return sealed === undefined ? undefined : toKeyObject(unseal(wrappingKey, id, sealed))
   }
+
   const createKey = async (id: string): Promise<KeyObject> => {
     const bytes = randomBytes(32)
     await writeDurably(keyPath(id), seal(wrappingKey, id, bytes))
     return toKeyObject(bytes)
   }
+
   const keys = new Map<string, Promise<KeyObject>>()
+
   const getOrCreateKey = async (id: string): Promise<KeyObject> => {
     const pending = keys.get(id) ?? (async () => readKey(id) ?? createKey(id))()
     keys.set(id, pending)
+
     try {
       return await pending
     } catch (failure) {
@@ -87,6 +93,7 @@ export function openSealedStates({
       throw failure
     }
   }
+
   const assertNotErased = (id: string): void => {
     if (isErased(id)) throw new CeremonyError('CONFLICTING_STEP', `ceremony ${id} is over and erased`, { id })
   }
@@ -102,6 +109,7 @@ export function openSealedStates({
     load(id: string): Buffer | undefined {
       const sealed = find.get(id)?.sealed
       if (!(sealed instanceof Uint8Array)) return undefined
+
       const key = readKey(id)
       if (key === undefined) throw new CeremonyError('BAD_STATE', `the key of ceremony ${id} is missing`, { id })
       return unseal(key, id, Buffer.from(sealed))
@@ -112,6 +120,7 @@ export function openSealedStates({
      */
     async save(id: string, value: Uint8Array): Promise<void> {
       assertNotErased(id)
+
       const key = await getOrCreateKey(id)
       assertNotErased(id)
       database.record(() => write.run(id, seal(key, id, value)), 'written')

@@ -39,6 +39,7 @@ export function createSeats(sources: {
   function findPool({ chainId, contract, poolId, drawId, attempt }: AttemptId, state = chainTracker.getState()) {
     const pool = state?.finalized?.pools.get(poolId)
     if (state?.finalized === undefined || pool?.ceremony?.drawId !== drawId) return undefined
+
     const { deployment } = state
     const final = getFinalizedAttempt({ pool, epoch: getFinalizedEpoch(state) }, deployment.attemptLength)
     if (chainId !== deployment.chainId || contract !== deployment.addresses.ceremonies || final?.number !== attempt)
@@ -62,14 +63,17 @@ export function createSeats(sources: {
     async get(attemptId: AttemptId): Promise<DrawnSeat> {
       const pool = findPool(attemptId) ?? findPool(attemptId, await chainTracker.sync([attemptId.poolId]))
       if (pool === undefined) throw createNotDrawnError(attemptId)
+
       const cached = seats.get(attemptIdToHex(attemptId))
       if (cached !== undefined) return cached
+
       const participants = listParticipants(pool)
       const operators = await chainTracker.getOperators(participants)
       const self = participants[operators.indexOf(address)]
       const context = self === undefined ? undefined : getCeremonyContext(pool, attemptId, self)
       if (context === undefined)
         throw new CeremonyError('NO_SEAT', `${address} is not among the members of pool ${attemptId.poolId}`)
+
       const members = pool.ceremony?.members ?? []
       const seat = seats.get(attemptIdToHex(attemptId)) ?? { context, members, operators, ownDigests: new Set<Root>() }
       seats.set(attemptIdToHex(attemptId), seat)

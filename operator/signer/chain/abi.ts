@@ -195,6 +195,7 @@ export const decodePools = (result: unknown, ids: readonly PoolId[]): readonly P
     decodeStructs(result, ids.length, (view, index) => {
       const id = view.number(POOL_VIEW_WORDS.poolId)
       if (id !== ids[index]) throw new RangeError(`expected pool ${ids[index]}, got ${id}`)
+
       const pool = view.uints(POOL_VIEW_WORDS.pool)
       const keys = readKeys(view.follow(POOL_VIEW_WORDS.keys))
       const cluster = readCluster(view.follow(POOL_VIEW_WORDS.cluster))

@@ -39,6 +39,7 @@ export const describeTooEarly = (epoch: number, maxEpoch: number): string =>
 export function assertNotInFuture({ slot, vote }: SigningScope, state: Blocks | undefined): void {
   if (state === undefined)
     throw new RecordError('TOO_EARLY', 'the signer has not read the chain yet: check its execution client')
+
   const epoch = Math.max(
     Math.floor(slot / state.deployment.slotsPerEpoch),
     vote?.sourceEpoch ?? 0,

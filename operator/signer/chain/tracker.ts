@@ -103,15 +103,18 @@ export function createChainTracker(sources: {
     // wins, because the stored one may itself have come from a faulty client. The spread ignores fields that a later
     // release has added and the stored deployment lacks.
     const isOtherDeployment = !isDeepStrictEqual({ ...deployment, ...state?.deployment }, deployment)
+
     if (state !== undefined && isOtherDeployment && listOwnPools().length > 0) {
       const expected = describeDeployment(state.deployment)
       const actual = describeDeployment(deployment)
       const found = actual === expected ? "other addresses or constants for it: check the signer's client" : actual
       throw new ChainError('OTHER_CHAIN', `expected ${expected}, whose shares the signer has, got ${found}`)
     }
+
     const previous = isOtherDeployment ? undefined : state
     const blocks = await chain.getBlocks()
     const lastFinalized = previous?.finalized
+
     // Blocks are ordered by timestamp, because `getBlocks` checks the finalized timestamp against the local clock.
     // Nothing checks block numbers, so one huge false number in the store would make all true blocks look outdated
     // forever.
@@ -121,11 +124,13 @@ export function createChainTracker(sources: {
         `expected a head after the final block ${lastFinalized.block.number}, got ${blocks.head.number}`,
       )
     }
+
     const ids = [...new Set([...listOwnPools(), ...named])]
     const toPoolsAtBlock = (block: SignerBlock, pools: Iterable<Pool>): PoolsAtBlock => ({
       block,
       pools: new Map([...pools].filter(({ id }) => ids.includes(id)).map((pool) => [pool.id, pool])),
     })
+
     const readPoolsAt = async (
       block: SignerBlock,
       earlier: PoolsAtBlock | undefined,
@@ -135,18 +140,21 @@ export function createChainTracker(sources: {
       const pools = await chain.getPools(isSame ? ids.filter((id) => !requestedPools.has(id)) : ids, block)
       return pools && toPoolsAtBlock(block, [...(isSame ? earlier.pools.values() : []), ...pools])
     }
+
     const head = await readPoolsAt(blocks.head, previous?.head)
     if (head === undefined)
       throw new ChainError(
         'BEHIND',
         `the execution client lacks the state of its head ${blocks.head.number}: wait until it is synced`,
       )
+
     // Never go back to an earlier finalized block, even if the client does.
     const final =
       (blocks.finalized?.timestamp ?? -1) >= (lastFinalized?.block.timestamp ?? 0)
         ? blocks.finalized
         : lastFinalized?.block
     let finalized = final && (await readPoolsAt(final, lastFinalized))
+
     if (final !== undefined && finalized === undefined) {
       // The client has pruned the finalized state, so infer it from the head (docs/decisions/0041-what-an-operator-reads.md).
       const point = { epoch: computeFinalizedEpoch(deployment, final.slot), timestamp: final.timestamp }
@@ -155,6 +163,7 @@ export function createChainTracker(sources: {
         inferFinalizedState(toNetworkState(head), point, toNetworkState(lastFinalized)).pools.values(),
       )
     }
+
     requestedPools = new Set(ids)
     return { deployment, head, finalized }
   }
@@ -164,6 +173,7 @@ export function createChainTracker(sources: {
    * because it comes in every slot.
    */
   let storedFingerprint = ''
+
   async function commit(next: ChainState): Promise<ChainState> {
     const fingerprint = serialize({ ...next, head: { ...next.head, block: next.finalized?.block ?? next.head.block } })
     // Store before acting, so that a restart never takes the signer back to an earlier finalized block.
@@ -196,6 +206,7 @@ export function createChainTracker(sources: {
         throttled = reading.then(throttle, throttle)
         queued = { named: pools, reading }
       }
+
       for (const id of named.slice(0, MAX_EXTRA_POOLS - queued.named.size)) queued.named.add(id)
       return queued.reading
     },

@@ -31,8 +31,10 @@ async function readWithRetries<T>(read: () => Promise<T>, { isAnswer }: Judge<T>
     } catch (error) {
       if (isAnswer(error) || (error instanceof ChainError && error.code === 'TIMEOUT')) throw error
     }
+
     await pause(delayMs)
   }
+
   return read()
 }
 
@@ -58,6 +60,7 @@ export function createTrustOrder<Client>({ clients, check, log }: Options<Client
 
   async function isWorking(client: Client): Promise<boolean> {
     if (!faulty.has(client)) return true
+
     if (!checks.has(client)) {
       const checking = check(client)
         .catch(() => false)
@@ -68,6 +71,7 @@ export function createTrustOrder<Client>({ clients, check, log }: Options<Client
         })
       checks.set(client, Promise.race([checking, pause(CHECK_WAIT_MS)]))
     }
+
     await checks.get(client)
     return !faulty.has(client)
   }
@@ -101,6 +105,7 @@ export function createTrustOrder<Client>({ clients, check, log }: Options<Client
       const answer = !errors.has(client) && (await ask(client))
       if (answer) return answer.result
     }
+
     throw errors.get(first)
   }
 }

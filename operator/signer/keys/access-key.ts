@@ -21,12 +21,14 @@ export async function openAccessKey(dataDir: string): Promise<Uint8Array> {
  */
 export function readAccessKey(path: string): Uint8Array {
   const text = readIfPresent(path)?.toString('utf8').trim()
+
   if (text === undefined) {
     throw new KeyFileError(
       'NO_KEYS',
       `there is no access key at ${path}: copy ${ACCESS_KEY} from the signer's data directory`,
     )
   }
+
   if (!/^[0-9a-f]{64}$/.test(text))
     throw new KeyFileError(
       'BAD_FILE',

@@ -73,6 +73,7 @@ export async function writeKeystore(options: {
   const iv = randomBytes(16)
   const ciphertext = applyCipher(key, iv, bytes)
   bytes.fill(0)
+
   const { name, parameters } = serializeKdf(kdf)
   const crypto = {
     kdf: { function: name, params: parameters, message: '' },
@@ -99,12 +100,14 @@ export async function readKeystore(
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined)
     throw new KeyFileError('BAD_FILE', `the keystore ${path} is missing: put a backup back`, { path })
+
   try {
     const { crypto, pubkey } = keystoreFile(JSON.parse(text), 'the file')
     const { checksum, cipher } = crypto
     const kdf = parseKdf(crypto.kdf.function, crypto.kdf.params)
     const stretching = cache.get(getKdfId(kdf)) ?? stretch(password, kdf)
     cache.set(getKdfId(kdf), stretching)
+
     const { key } = await stretching
     if (computeChecksum(key, cipher.message) === toHex(checksum.message))
       return toSecretKey(applyCipher(key, cipher.params.iv, cipher.message), toHex(pubkey))
@@ -116,6 +119,7 @@ export async function readKeystore(
       { cause },
     )
   }
+
   assertNotUtf16(password)
   throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
 }

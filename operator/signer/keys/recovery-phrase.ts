@@ -43,6 +43,7 @@ export function parsePhrase(text: string): RecoveryPhrase {
   const createError = (reason: string) =>
     new KeyFileError('BAD_PHRASE', `this is not a recovery phrase of "openpools init", because ${reason}`)
   if (words.length !== 24) throw createError(`it has ${words.length} words instead of 24`)
+
   const unknown = words.findIndex((word) => wordlists.en?.getWordIndex(word) === -1)
   if (unknown >= 0) throw createError(`word ${unknown + 1} is not one of BIP-39: look for a typo`)
   if (!Mnemonic.isValidMnemonic(words.join(' ')))

@@ -71,16 +71,20 @@ export async function openShareStore(options: {
   const { directory, derivedKey, databaseId } = options
   createPrivateDirectory(directory)
   shredUnfinished(directory)
+
   const shares = new Map<string, Share>()
   const derivedKeys: DerivedKeys = new Map([[getKdfId(derivedKey.kdf), Promise.resolve(derivedKey)]])
+
   for (const name of readdirSync(directory).filter((file) => /^pool-\d+-round-\d+\.json$/.test(file))) {
     const share = await readShare(join(directory, name), { ...options, known: derivedKeys })
     shares.set(getShareName(share.info), share)
   }
+
   /** The shares that are removed, but whose files a crash or a failing disk has left behind. */
   const unerased = new Set(
     readdirSync(directory).flatMap((file) => (file.endsWith(ERASING_SUFFIX) ? basename(file, ERASING_SUFFIX) : [])),
   )
+
   const finishErasures = (): void => {
     for (const name of unerased) {
       const description = join(directory, `${name}.json`)
@@ -94,6 +98,7 @@ export async function openShareStore(options: {
       unerased.delete(name)
     }
   }
+
   /** Overwrites a share, then removes it. */
   const remove = (poolId: PoolId, drawId: number): void => {
     const name = getShareName({ poolId, drawId })
@@ -101,7 +106,9 @@ export async function openShareStore(options: {
     unerased.add(name)
     finishErasures()
   }
+
   finishErasures()
+
   /** Keystores that a crash has left without a description. Replacing one would free its secret without overwriting it. */
   const orphans = new Set(
     readdirSync(directory).filter((file) => file.endsWith('.keystore.json') && !shares.has(file.split('.')[0] ?? '')),
@@ -122,6 +129,7 @@ export async function openShareStore(options: {
     async add(share: Share): Promise<void> {
       // An unfinished erasure may concern the very file names that this share gets.
       finishErasures()
+
       const { info, origin } = share
       const { poolId, drawId } = info
       // The pool's stored shares that the new one may replace or conflict with.
@@ -132,6 +140,7 @@ export async function openShareStore(options: {
       // Each attempt at a ceremony gives the same cluster different shares, and only starts if the previous one has
       // failed.
       const isNextAttempt = later?.info.drawId === drawId && later.info.attempt < info.attempt
+
       if (isNextAttempt) {
         remove(poolId, drawId)
       } else if (later !== undefined && (origin === 'generated' || later.info.drawId === drawId)) {
@@ -145,6 +154,7 @@ export async function openShareStore(options: {
           `pool ${poolId} already has a share of draw ${later.info.drawId}, refused one of draw ${drawId}`,
         )
       }
+
       const name = getShareName(info)
       const keystore = `${name}.keystore.json`
       const description = `Open Pools share ${info.memberIndex} of pool ${poolId}`
@@ -155,6 +165,7 @@ export async function openShareStore(options: {
         password: derivedKey,
         description,
       })
+
       const { attempt, members, memberIndex, groupKey, publicShares } = info
       const file = {
         version: 1,
@@ -170,6 +181,7 @@ export async function openShareStore(options: {
         keystore,
       }
       await writeDurably(join(directory, `${name}.json`), `${JSON.stringify(file, null, 2)}\n`)
+
       // Never remove a share of this same draw: it has the same file name as the share that was just written.
       const earlier = rivals.filter((rival) => rival.info.drawId !== drawId)
       if (origin === 'generated') for (const rival of earlier) remove(poolId, rival.info.drawId)
@@ -188,6 +200,7 @@ async function readShare(
   },
 ): Promise<Share> {
   const file = parseShareFile(path)
+
   if (file.databaseId !== options.databaseId) {
     throw new ProtectionLostError(
       'PROTECTION_LOST',
@@ -195,9 +208,11 @@ async function readShare(
       { path },
     )
   }
+
   const { poolId, round: drawId, attempt, members, origin, memberIndex, groupKey, publicShares } = file
   const secret = await readKeystore(join(options.directory, file.keystore), options.password, options.known)
   const found = bytesToHex(secret.toPublicKey().toBytes()) as PublicKey
+
   if (publicShares[memberIndex - 1] !== found) {
     throw new KeyFileError(
       'BAD_FILE',
@@ -205,6 +220,7 @@ async function readShare(
       { path },
     )
   }
+
   return { info: { poolId, drawId, attempt, members, memberIndex, groupKey, publicShares }, origin, secret }
 }
 

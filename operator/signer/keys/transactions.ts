@@ -35,6 +35,7 @@ export const OPERATOR_CALLS: { readonly [C in ContractName]?: readonly (keyof (t
 function findAllowedMethod(addresses: SignerDeployment['addresses'], to: Address, data: Hex): string | undefined {
   const contract = (Object.keys(OPERATOR_CALLS) as ContractName[]).find((name) => addresses[name] === to)
   if (contract === undefined) return undefined
+
   const selectors: Readonly<Record<string, Hex>> = SELECTORS[contract]
   const methods: readonly string[] = OPERATOR_CALLS[contract] ?? []
   return methods.find((method) => selectors[method] === data.slice(0, 10))
@@ -77,8 +78,10 @@ function findViolation(
   // to another of its producers, which pays that producer's gas.
   if (data === '0x')
     return sources.isOwn(to) ? undefined : `expected a transfer to an account of this signer, got one to ${to}`
+
   const method = findAllowedMethod(deployment.addresses, to, data)
   if (method === undefined) return `expected a call of an operator's work, got ${data.slice(0, 10)} to ${to}`
+
   const maxValue = PAYABLE_METHODS.has(method) ? MAX_CALL_VALUE : 0n
   return value > maxValue ? `expected at most ${maxValue} wei for ${method}, got ${value}` : undefined
 }
@@ -93,6 +96,7 @@ function toMinimalBytes(value: bigint | number): Uint8Array {
 function encodeRlp(item: Uint8Array | readonly (Uint8Array | readonly [])[]): Uint8Array {
   const [body, offset] = item instanceof Uint8Array ? [item, 0x80] : [Buffer.concat(item.map(encodeRlp)), 0xc0]
   if (offset === 0x80 && body.length === 1 && (body[0] ?? 0) < 0x80) return body
+
   const length = toMinimalBytes(body.length)
   const head = body.length < 56 ? [offset + body.length] : [offset + 55 + length.length, ...length]
   return Buffer.concat([Uint8Array.from(head), body])
@@ -108,16 +112,20 @@ export function createTransactionSigner(privateKey: Uint8Array, sources: Sources
   // Concurrent calls share one request. The nonce is not cached, so a wrong answer from the client has no lasting
   // effect.
   let nonceRequest: Promise<number> | undefined
+
   const assertNonceNear = async ({ nonce, data }: UnsignedTransaction): Promise<void> => {
     nonceRequest ??= sources.getNonce().finally(() => {
       nonceRequest = undefined
     })
+
     const isAddressChange = data.slice(0, 10) === SELECTORS.producers.setPeerAddress
     const limit = (await nonceRequest) + (isAddressChange ? MAX_PENDING_ADDRESS_NONCES : MAX_PENDING_NONCES)
     if (nonce < limit) return
+
     const message = `the signer refuses a transaction until earlier ones are in a block of its client: expected a nonce below ${limit}, got ${nonce}`
     throw new TransactionError('NONCE_TOO_HIGH', message, { nonce, limit })
   }
+
   return {
     address,
     async signTransaction(transaction) {
@@ -125,6 +133,7 @@ export function createTransactionSigner(privateKey: Uint8Array, sources: Sources
       if (violation !== undefined)
         throw new TransactionError('NOT_OUR_WORK', `the signer refuses a transaction: ${violation}`)
       await assertNonceNear(transaction)
+
       const { chainId, nonce, maxPriorityFeePerGas, maxFeePerGas, gasLimit, to, value, data } = transaction
       const numbers = [chainId, nonce, maxPriorityFeePerGas, maxFeePerGas, gasLimit].map(toMinimalBytes)
       const fields = [...numbers, hexToBytes(to), toMinimalBytes(value), hexToBytes(data), []] as const

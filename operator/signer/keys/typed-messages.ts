@@ -47,15 +47,18 @@ function checkNotInFuture(message: OperatorMessage, state: ChainState, { listAtt
       ? 'the present'
       : undefined
   }
+
   if (message.kind === 'Participation' || message.kind === 'SeenParticipation') {
     const { secondsPerSlot, slotsPerEpoch } = state.deployment
     return message.termStart > getNextEpoch(state) + MAX_SECONDS_AHEAD / (secondsPerSlot * slotsPerEpoch)
       ? 'a term that has begun'
       : undefined
   }
+
   // What remains to check is a QBFT message without a slot. It belongs to a ceremony, which the signer must have
   // joined.
   if (message.kind !== 'qbft' || getRecordScope(message.instance).slot !== undefined) return undefined
+
   const { poolId, height } = message.instance
   return listAttempts().some((attempt) => attempt.poolId === poolId && getAttemptHeight(attempt) === height)
     ? undefined
@@ -71,6 +74,7 @@ function checkNotInFuture(message: OperatorMessage, state: ChainState, { listAtt
 export function createTypedOperatorKey({ signOnce, ...key }: GatedKey, sources: Sources): OperatorKey {
   function isOwn(message: OperatorMessage, digest: Root): boolean {
     if (message.kind === 'ceremony' || message.kind === 'complaint') return sources.hasCreated(message.context, digest)
+
     const deployment = sources.getChainState()?.deployment
     if (deployment === undefined) return false
     return (
@@ -81,12 +85,14 @@ export function createTypedOperatorKey({ signOnce, ...key }: GatedKey, sources: 
       })
     )
   }
+
   return {
     address: key.address,
     reserveSlots: async (upTo) => key.reserveSlots(upTo),
     listSigned: async (instance) => key.listSigned(instance),
     async sign(message, body) {
       const digest = computeMessageDigest(message)
+
       if (!isOwn(message, digest)) {
         const expected =
           'context' in message ? 'that the signer has made' : "for the deployment on the signer's execution client"
@@ -94,16 +100,19 @@ export function createTypedOperatorKey({ signOnce, ...key }: GatedKey, sources: 
           kind: message.kind,
         })
       }
+
       const state = sources.getChainState()
       const expectedTime = state && checkNotInFuture(message, state, sources)
       if (expectedTime !== undefined)
         throw new RecordError('TOO_EARLY', `expected a message about ${expectedTime}, got another ${message.kind}`)
+
       // A copy only says who has sent a message, as a connection does. A record would make it wait for the disk, and
       // would use up the rate limit on records, which votes need.
       if (message.kind === 'DutyCopy') {
         assertNotInFuture({ slot: message.slot }, state)
         return key.signWithoutRecord(digest)
       }
+
       // A message that cannot conflict with others gets its own digest as its key, so it is recorded but never refused.
       const signOnceKey: SignOnceKey = getSignOnceKey(message) ?? {
         domain: message.kind,

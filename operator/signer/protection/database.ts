@@ -76,6 +76,7 @@ export function createDatabase(path: string, id: string, metadata: Readonly<Reco
     throw new KeyFileError('KEYS_EXIST', `there is already a slashing protection database at ${path}`, { path })
   // An empty file is an empty database. SQLite gives its other files the same access rights.
   closeSync(openSync(path, 'wx', OWNER_ONLY))
+
   const database = connect(path)
   database.exec(`PRAGMA user_version = ${MIGRATIONS.first}; BEGIN; ${SCHEMA}`)
   for (const entry of Object.entries({ ...metadata, id }))
@@ -86,6 +87,7 @@ export function createDatabase(path: string, id: string, metadata: Readonly<Reco
 
 function connect(path: string): DatabaseSync {
   const database = new DatabaseSync(path, { timeout: TIMEOUT_MS })
+
   try {
     // The exclusive lock also guards the whole directory: a second process fails here. The checkpoint syncs all that
     // the previous process has written.
@@ -96,6 +98,7 @@ function connect(path: string): DatabaseSync {
     return database
   } catch (cause) {
     database.close()
+
     if (getSqliteErrorCode(cause) === SQLITE_BUSY) {
       throw new KeyFileError(
         'DATA_DIR_IN_USE',
@@ -104,6 +107,7 @@ function connect(path: string): DatabaseSync {
         { cause },
       )
     }
+
     throw createUnusableError(path, cause)
   }
 }
@@ -116,10 +120,12 @@ function connect(path: string): DatabaseSync {
 export function openDatabase(givenPath: string, id: string) {
   const path = resolveSymlink(givenPath)
   const opened = statSync(path, { throwIfNoEntry: false })
+
   if (opened === undefined && path !== givenPath) {
     const message = `${givenPath} is a link to ${path}, and nothing is there: mount that disk. If it is lost for good, remove the link`
     throw new ProtectionLostError('CANNOT_WRITE', message, { path, id })
   }
+
   if (opened === undefined) {
     throw new ProtectionLostError(
       'PROTECTION_LOST',
@@ -127,10 +133,13 @@ export function openDatabase(givenPath: string, id: string) {
       { path, id },
     )
   }
+
   assertWritable(path)
   for (const file of [path, `${path}-wal`]) restrictToOwner(file)
+
   const database = connect(path)
   const found = readDatabaseId(database)
+
   if (found !== id) {
     database.close()
     throw new ProtectionLostError(
@@ -143,16 +152,20 @@ export function openDatabase(givenPath: string, id: string) {
       },
     )
   }
+
   let isKnown: boolean
+
   try {
     isKnown = migrate(database, MIGRATIONS)
   } catch (cause) {
     database.close()
     throw createUnusableError(path, cause)
   }
+
   if (!isKnown) {
     const version = getSchemaVersion(database)
     database.close()
+
     const first = MIGRATIONS.first
     const last = MIGRATIONS.first + MIGRATIONS.steps.length
     const message = `the slashing protection records at ${path} have version ${version}, but this release reads only ${first} to ${last}: open them with the release that made them`
@@ -163,6 +176,7 @@ export function openDatabase(givenPath: string, id: string) {
   // those records. So each transaction first checks that the path still leads to the file that was opened.
   const assertPresent = (): void => {
     const now = statSync(givenPath, { throwIfNoEntry: false })
+
     if (now === undefined || now.ino !== opened.ino || now.dev !== opened.dev) {
       throw new ProtectionLostError(
         'PROTECTION_LOST',
@@ -171,6 +185,7 @@ export function openDatabase(givenPath: string, id: string) {
       )
     }
   }
+
   const begin = database.prepare('BEGIN IMMEDIATE')
   const commit = database.prepare('COMMIT')
   const rollback = database.prepare('ROLLBACK')
@@ -178,9 +193,11 @@ export function openDatabase(givenPath: string, id: string) {
   const mark = database.prepare(
     "INSERT INTO meta VALUES ('tidied', ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value",
   )
+
   const rollBackIfOpen = (): void => {
     if (database.isTransaction) rollback.run()
   }
+
   const toProtectionError = (cause: unknown): ProtectionLostError =>
     cause instanceof ProtectionLostError ? cause : createUnusableError(path, cause)
   // SQLite's unsynced writes are all in the WAL, so syncing that file makes them durable. It is opened twice, for the
@@ -201,16 +218,19 @@ export function openDatabase(givenPath: string, id: string) {
   const assertDiskHealthy = (): void => {
     if (diskFailure !== undefined) throw diskFailure
   }
+
   const start = (): void => {
     assertDiskHealthy()
     assertPresent()
     needsSync = false
     begin.run()
   }
+
   const finish = (): void => {
     commit.run()
     committed++
     if (!needsSync) return
+
     try {
       fdatasyncSync(wal)
       onDisk = committed
@@ -228,14 +248,17 @@ export function openDatabase(givenPath: string, id: string) {
    */
   const record = <T>(write: () => T, durability: Durability = 'synced'): T => {
     const isNested = database.isTransaction
+
     try {
       if (!isNested) start()
       if (durability === 'synced') needsSync = true
+
       const result = write()
       if (!isNested) finish()
       return result
     } catch (cause) {
       rollBackIfOpen()
+
       // A bad value is harmless on its own. But in a nested transaction, the steps that were rolled back may already
       // have changed in-memory state, so it counts as a failure of the records.
       if (!isNested && isBadValueError(cause)) {
@@ -246,13 +269,16 @@ export function openDatabase(givenPath: string, id: string) {
           { cause },
         )
       }
+
       throw toProtectionError(cause)
     }
   }
 
   let syncing: Promise<void> | undefined
+
   const syncWal = async (): Promise<void> => {
     const covered = committed
+
     try {
       await sync(walForAsyncSync)
       if (diskFailure !== undefined) throw diskFailure
@@ -264,6 +290,7 @@ export function openDatabase(givenPath: string, id: string) {
       syncing = undefined
     }
   }
+
   /** Group commit: callers that arrive during a sync share the next one. */
   const syncUpTo = async (upTo: number): Promise<void> => {
     while (onDisk < upTo) {
@@ -272,6 +299,7 @@ export function openDatabase(givenPath: string, id: string) {
       await syncing
     }
   }
+
   /**
    * Fsyncs all committed transactions without blocking the main thread. Returns undefined instead of a promise if they
    * are on disk already.
@@ -281,7 +309,9 @@ export function openDatabase(givenPath: string, id: string) {
     if (diskFailure !== undefined) return Promise.reject(diskFailure)
     return onDisk === committed ? undefined : syncUpTo(committed)
   }
+
   let committedAtCheckpoint = 0
+
   /**
    * Checkpoints the WAL if it has grown. This blocks on the disk, so call it when no duty is urgent.
    * @throws ProtectionLostError
@@ -289,6 +319,7 @@ export function openDatabase(givenPath: string, id: string) {
   const checkpointIfDue = (): void => {
     if (committed - committedAtCheckpoint < COMMITS_PER_CHECKPOINT || database.isTransaction) return
     assertDiskHealthy()
+
     try {
       checkpoint.get()
     } catch (cause) {
@@ -297,11 +328,13 @@ export function openDatabase(givenPath: string, id: string) {
       diskFailure = toProtectionError(cause)
       throw diskFailure
     }
+
     // The first commit after a checkpoint restarts the WAL, which waits for the disk. Commit a dummy row now, so that a
     // duty's record does not have to wait.
     record(() => mark.run(String(Date.now())), 'written')
     committedAtCheckpoint = committed
   }
+
   const close = (): void => {
     closeSync(wal)
     // An asynchronous fsync may still be using this descriptor.

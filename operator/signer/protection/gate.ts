@@ -58,21 +58,26 @@ export function openGate(database: ProtectionDatabase, reservations: Pick<Reserv
     checkAndRecord(key: SignOnceKey, digest: Root, body?: Uint8Array) {
       const { slot = NO_SLOT, domain, instance, round, type } = key
       assertIntegers(slot, round)
+
       const primaryKey = [slot, domain, instance, round, type] as const
       const earlier = slot > newest ? undefined : find.get(...primaryKey)?.digest
       if (earlier === digest) return database.assertDiskHealthy()
+
       if (earlier !== undefined) {
         const message = `expected digest ${String(earlier)} for ${primaryKey.join(' ')}, got ${digest}`
         throw new GateError('CONFLICTING_MESSAGE', message, { ...key, earlier, digest })
       }
+
       if (key.slot !== undefined && slot <= reservations.lost.slot) {
         const message = `cannot sign for ${instance} (${domain}): its records may have been lost in a reboot or a restore`
         throw new GateError('RECORDS_LOST', message, { ...key, digest })
       }
+
       if (key.slot !== undefined && slot <= prunedUpTo) {
         const message = `cannot sign for ${instance} (${domain}): the records up to slot ${prunedUpTo} were pruned`
         throw new GateError('RECORDS_LOST', message, { ...key, digest })
       }
+
       database.record(
         () => insert.run(...primaryKey, digest, body === undefined || body.length === 0 ? null : body),
         getDurability(key),
@@ -105,6 +110,7 @@ export function openGate(database: ProtectionDatabase, reservations: Pick<Reserv
       const maxSlot = Math.min(Number(row?.newest ?? 0) - SLOTS_KEPT, now - SLOTS_KEPT, oldest + SLOTS_PER_PRUNE - 1)
       // `oldest` is 0 if there is no record of any duty.
       if (oldest === 0 || maxSlot < oldest) return
+
       const upTo = Number(lastUpTo.get(maxSlot)?.slot)
       database.record(() => {
         deleteUpTo.run(upTo)

@@ -63,6 +63,7 @@ export function createInterchange(
 
   const toRootField = (row: Record<string, unknown>) =>
     row.signing_root === NO_ROOT ? {} : { signing_root: String(row.signing_root) }
+
   // EIP-3076 has no field for a low watermark, so both exports add it as a record without a signing root.
   const exportBlocks = (key: string) => {
     const watermark = Number(selectWatermark.get(key)?.slot ?? -1)
@@ -71,6 +72,7 @@ export function createInterchange(
       ? rows
       : [{ slot: String(watermark) }, ...rows]
   }
+
   const exportAttestations = (key: string) => {
     const watermark = selectWatermark.get(key)
     const source = Number(watermark?.source_epoch ?? -1)
@@ -103,12 +105,14 @@ export function createInterchange(
     import: (text, chain) => {
       const file = parseInterchange(text)
       const { genesis_validators_root: root } = file.metadata
+
       if (root !== chain.genesisValidatorsRoot) {
         throw new InterchangeError(
           'OTHER_CHAIN',
           `expected records of the chain ${chain.genesisValidatorsRoot}, got those of ${root}`,
         )
       }
+
       for (const entry of file.data) assertPast(entry, chain)
       database.record(() => {
         for (const entry of file.data) {
@@ -116,6 +120,7 @@ export function createInterchange(
           // stored under the validator's key until `ValidatorKeys.bind` moves them.
           const key = validatorKeys.getGroupKey(entry.pubkey) ?? (entry.pubkey as PublicKey)
           for (const block of entry.signed_blocks) insertBlock.run(key, block.slot, block.signing_root ?? NO_ROOT)
+
           for (const attestation of entry.signed_attestations) {
             insertAttestation.run(
               key,
@@ -124,6 +129,7 @@ export function createInterchange(
               attestation.signing_root ?? NO_ROOT,
             )
           }
+
           protection.raiseWatermark(key, {
             sourceEpoch: findMax(entry.signed_attestations.map((attestation) => attestation.source_epoch)),
             targetEpoch: findMax(entry.signed_attestations.map((attestation) => attestation.target_epoch)),
@@ -149,6 +155,7 @@ function assertPast(
   const slot = findMax(signed_blocks.map((block) => block.slot))
   const epoch = findMax(signed_attestations.map((attestation) => attestation.target_epoch))
   if (slot <= lastSlot && epoch <= lastEpoch) return
+
   const found = slot > lastSlot ? `a block of slot ${slot}` : `an attestation for epoch ${epoch}`
   throw new InterchangeError(
     'NOT_YET_SIGNED',

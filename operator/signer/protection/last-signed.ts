@@ -15,6 +15,7 @@ export function createLastSignedQuery(
       UNION ALL SELECT max(target_epoch), NULL FROM attestations WHERE public_key = :key
       UNION ALL SELECT NULL, max(slot) FROM blocks WHERE public_key = :key
     )`)
+
   return (key, slotsPerEpoch) => {
     const row = last.get({ key })
     return Math.max(Number(row?.epoch ?? -1), Math.floor(Number(row?.slot ?? -1) / slotsPerEpoch)) as Epoch

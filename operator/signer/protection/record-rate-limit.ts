@@ -15,10 +15,12 @@ const PAGE_BYTES = 4_096
 export function createRecordRateLimit(): (body?: Uint8Array) => void {
   let budget = MAX_BURST_BYTES
   let refilledAt = performance.now()
+
   return (body) => {
     const now = performance.now()
     budget = Math.min(MAX_BURST_BYTES, budget + (Math.max(0, now - refilledAt) * BYTES_PER_SECOND) / 1_000)
     refilledAt = now
+
     const cost = RECORD_BYTES + Math.ceil((body?.length ?? 0) / PAGE_BYTES) * PAGE_BYTES
     if (cost > budget)
       throw new RecordError(

@@ -33,10 +33,12 @@ export function openReservations(database: ProtectionDatabase, boot: string | un
   const write = database.prepare(
     'INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value',
   )
+
   const readReserved = (key: string): Reserved => {
     const text = read.get(key)?.value
     return text === undefined ? NONE : JSON.parse(String(text))
   }
+
   const storedBoot = read.get('boot')?.value
   const isSameBoot = storedBoot === (boot ?? UNKNOWN_BOOT)
   const storedBound = readReserved(RESERVED_KEY)
@@ -47,6 +49,7 @@ export function openReservations(database: ProtectionDatabase, boot: string | un
   let heartbeat = Number(read.get('heartbeat')?.value ?? -1)
   // The bound that is in force. One from before a reboot does not count: the next `reserveSlots` stores the new boot id.
   let reserved = isSameBoot ? storedBound : NONE
+
   /** Raises `lost` to this slot and these epochs, and fsyncs it. Called when the records may be incomplete. */
   const markLost = ({ slot, vote }: SigningScope): void => {
     const next = maxOfEach(lost, { ...NONE, ...vote, slot })
@@ -54,6 +57,7 @@ export function openReservations(database: ProtectionDatabase, boot: string | un
     database.record(() => write.run('lost', JSON.stringify(next)))
     lost = next
   }
+
   return {
     /**
      * The bound up to which records may be missing, after a reboot, a rollback or a restore. The signer signs no new

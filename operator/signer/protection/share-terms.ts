@@ -50,6 +50,7 @@ export function createShareTerms(sources: {
    */
   const mayHaveLostPledge = ({ info }: Share): boolean => {
     if (restoredIn < 0) return false
+
     // A member only pledges after the draw of the next cluster is finalized, so every later head shows that draw. If a
     // head from after the restore shows that this share's cluster is still the latest and that no successor is drawn,
     // there cannot have been a pledge.
@@ -60,6 +61,7 @@ export function createShareTerms(sources: {
     // Otherwise assume a pledge until finality has passed the restore, and after that for as long as the finalized
     // block shows a ceremony that began before the restore.
     if (view === undefined || view.finalizedEpoch * view.slotsPerEpoch <= restoredIn) return true
+
     const ceremony = view.finalized.get(info.poolId)?.ceremony
     return ceremony !== undefined && ceremony.since * view.slotsPerEpoch <= restoredIn
   }
@@ -76,6 +78,7 @@ export function createShareTerms(sources: {
     )
     if (openPledges.length === 0 && !mayHaveLostPledge(share)) return undefined
     if (view !== undefined && epoch <= getLastSafeSigningEpoch(view.finalizedEpoch)) return undefined
+
     const reason = `may have agreed to a rotation: the chain is final up to epoch ${view?.finalizedEpoch ?? 'none'}, too little to sign for epoch ${epoch}`
     return { rule: 'FINALITY_BEHIND', reason }
   }
@@ -84,12 +87,14 @@ export function createShareTerms(sources: {
   const findRefusal = (share: Share, epoch: Epoch): Refusal | undefined => {
     const { poolId, drawId } = share.info
     const head = view?.head.get(poolId)
+
     // The head shows no term of the pool. A share from the key generation is the pool's first, so no other cluster
     // comes before it. A share from a rotation must wait until the chain shows its takeover.
     if (head === undefined || head.terms.length === 0) {
       if (share.origin === 'rotated') return refuseOtherTerm(`nothing is known of the clusters of pool ${poolId}`)
       return checkFinality(share, epoch)
     }
+
     const term = findSigningTerm({ head, finalized: view?.finalized.get(poolId) }, epoch)
     if (term === undefined) return refuseOtherTerm(`the rotation that epoch ${epoch} falls to is not final`)
     if (term.drawId !== drawId)
@@ -104,6 +109,7 @@ export function createShareTerms(sources: {
     const { info } = share
     const pool = view?.finalized.get(info.poolId)
     if (pool !== undefined && isClosed(pool)) return true
+
     const terms = getFinalizedTerms(info.poolId)
     const first = terms[0]
     const last = terms.at(-1)
@@ -114,6 +120,7 @@ export function createShareTerms(sources: {
     if (info.drawId < first.drawId) return true
     if (info.drawId < last.drawId) return finalizedEpoch >= last.from
     if (info.drawId > last.drawId) return isCeremonyFinalized(info)
+
     // The share is of the last term's draw. It is obsolete only if it comes from another attempt of the ceremony than
     // the one that succeeded, in which case its public shares differ from those on chain.
     const finalHash = pool?.publicSharesHash
@@ -121,6 +128,7 @@ export function createShareTerms(sources: {
   }
 
   const withWatermark = new Set<Share>()
+
   /**
    * For each share that came from a rotation, raises the key's low watermark to the highest values that the previous
    * cluster may have signed: an attestation from epoch `from` − 2 to `from` − 1, and a block in the last slot before
@@ -133,6 +141,7 @@ export function createShareTerms(sources: {
       const from = findOwnTerm(share)?.from ?? 0
       // `from` is 0 for a pool's first cluster, which has no predecessor, and for a term that is not finalized yet.
       if (from === 0 || withWatermark.has(share)) continue
+
       const hasEarlier = shares.list().some(({ info }) => info.poolId === poolId && info.drawId < drawId)
       if (hasEarlier) continue
       protection.raiseWatermark(groupKey, {

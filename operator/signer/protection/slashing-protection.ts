@@ -67,9 +67,11 @@ export function createSlashingProtection(
   // A cache of each key's highest recorded epochs. An attestation above them needs no query. The cache cannot go stale,
   // because only this process writes records.
   const highestByKey = new Map<PublicKey, Omit<LowWatermark, 'slot'>>()
+
   const getHighest = (publicKey: PublicKey): Omit<LowWatermark, 'slot'> => {
     const cached = highestByKey.get(publicKey)
     if (cached !== undefined) return cached
+
     const row = selectMaxEpochs.get(publicKey)
     const watermark = readWatermark(publicKey)
     const highest = {
@@ -105,13 +107,16 @@ export function createSlashingProtection(
      */
     recordAttestation(attestation: SignedAttestation) {
       assertIntegers(attestation.sourceEpoch, attestation.targetEpoch)
+
       const verdict = checkAttestation(attestation)
       if (verdict.kind === 'refused') throw new SlashingProtectionError(verdict.rule, verdict.reason)
       if (verdict.kind === 'repeat') return database.assertDiskHealthy()
+
       const { publicKey, sourceEpoch, targetEpoch, signingRoot } = attestation
       // No fsync is needed within the epochs that the signer has reserved on disk ahead of time (reservations.ts).
       const durability = reservations.coversAttestation(attestation) ? 'written' : 'synced'
       database.record(() => insertAttestation.run(publicKey, targetEpoch, sourceEpoch, signingRoot), durability)
+
       const highest = getHighest(publicKey)
       highestByKey.set(publicKey, {
         sourceEpoch: Math.max(highest.sourceEpoch, sourceEpoch),
@@ -121,6 +126,7 @@ export function createSlashingProtection(
     /** Like `recordAttestation`, for a block. Its record is always synced. */
     recordBlock(block: SignedBlock) {
       assertIntegers(block.slot)
+
       const verdict = checkBlock(block)
       if (verdict.kind === 'refused') throw new SlashingProtectionError(verdict.rule, verdict.reason)
       if (verdict.kind === 'repeat') return database.assertDiskHealthy()
@@ -140,6 +146,7 @@ export function createSlashingProtection(
       const next = keyAfter.get(lastPrunedKey)?.key ?? ''
       lastPrunedKey = String(next)
       if (lastPrunedKey === '') return
+
       const publicKey = lastPrunedKey as PublicKey
       const upTo = Math.min(
         getHighest(publicKey).targetEpoch - EPOCHS_KEPT,

@@ -29,19 +29,24 @@ const findMin = (numbers: readonly number[]): number =>
 export function checkVote(vote: Vote, signed: readonly Vote[], watermark: LowWatermark): Verdict {
   const { sourceEpoch, targetEpoch, signingRoot } = vote
   if (sourceEpoch > targetEpoch) return refuse('SOURCE_AFTER_TARGET', `source after target in ${formatVote(vote)}`)
+
   const sameTarget = signed.filter((record) => record.targetEpoch === targetEpoch)
   if (sameTarget.some((record) => record.signingRoot !== signingRoot || record.sourceEpoch !== sourceEpoch))
     return refuse('DOUBLE_VOTE', `another attestation for target ${targetEpoch} was signed`)
   if (sameTarget.length > 0) return { kind: 'repeat' }
+
   const inner = signed.find((record) => surrounds(vote, record))
   if (inner !== undefined)
     return refuse('SURROUNDING_VOTE', `${formatVote(vote)} surrounds the signed ${formatVote(inner)}`)
+
   const outer = signed.find((record) => surrounds(record, vote))
   if (outer !== undefined)
     return refuse('SURROUNDED_VOTE', `${formatVote(vote)} is surrounded by the signed ${formatVote(outer)}`)
+
   // As EIP-3076 requires, also refuse anything older than the oldest record, because the history may be incomplete.
   const source = Math.max(watermark.sourceEpoch, findMin(signed.map((record) => record.sourceEpoch)))
   if (sourceEpoch < source) return refuse('SOURCE_TOO_OLD', `source ${sourceEpoch} is below ${source}`)
+
   const target = Math.max(watermark.targetEpoch, findMin(signed.map((record) => record.targetEpoch)))
   if (targetEpoch <= target) return refuse('TARGET_TOO_OLD', `target ${targetEpoch} is not above ${target}`)
   return { kind: 'new' }
@@ -64,6 +69,7 @@ export function checkProposal(
   if (sameSlot.some((record) => record.signingRoot !== signingRoot))
     return refuse('DOUBLE_BLOCK', `another block for slot ${slot} was signed`)
   if (sameSlot.length > 0) return { kind: 'repeat' }
+
   const last = signed.reduce((max, record) => Math.max(max, record.slot), watermark.slot)
   return slot > last ? { kind: 'new' } : refuse('SLOT_TOO_OLD', `slot ${slot} is not above ${last}`)
 }
@@ -83,6 +89,7 @@ export function checkAcrossClusters(
     const reason = `source ${sourceEpoch} is below ${takeover - 2}, where the record of a cluster from epoch ${takeover} begins`
     return { rule: 'SOURCE_TOO_OLD', reason }
   }
+
   if (sourceEpoch !== targetEpoch || targetEpoch === 0) return undefined
   return {
     rule: 'SOURCE_AFTER_TARGET',

@@ -43,6 +43,7 @@ export function createValidatorKeys(
       database.record(() => {
         put.run(PREFIX + groupKey, publicKey)
         for (const move of moves) move.run(groupKey, publicKey)
+
         // Imported records always come with a low watermark, and raising it invalidates the cache of highest epochs.
         for (const { source_epoch, target_epoch, slot } of takeWatermark.all(publicKey)) {
           protection.raiseWatermark(groupKey, {

@@ -19,6 +19,7 @@ async function drawn(): Promise<Network> {
   await net.draw()
   return net
 }
+
 async function keyed(): Promise<Network> {
   const net = await drawn()
   await net.completeDkg(1)
@@ -47,6 +48,7 @@ function steal({ depositContract, thief, facts }: Network, secret: SecretKey) {
 function inOneBlock({ ethereum, ethers }: Network, work: () => Promise<unknown>): Promise<void> {
   return ethereum.inSlot(async () => {
     await ethers.provider.send('evm_setAutomine', [false])
+
     try {
       await work()
     } finally {
@@ -63,6 +65,7 @@ const tryPending = ({ pools }: Network, call: Call) => pools.deposit.staticCall(
 /** Asserts that the beacon chain has given the first pool our credentials, and so many ETH. */
 async function assertOurs(net: Network, ether: number): Promise<void> {
   await net.wait({ epochs: 12 })
+
   const { withdrawalCredentials, balance } = await net.getValidator(1)
   assert.deepEqual([withdrawalCredentials, balance], [await net.stakingPool.withdrawalCredentials(), ether * 1e9])
 }
@@ -71,15 +74,18 @@ describe('Thieves that know a whole group key', () => {
   it('A01 A04 take nothing by depositing first for it, and for each key that the pool is about to get', async () => {
     const net = await keyed()
     await steal(net, await net.getGroupSecret(1))
+
     for (let i = 0; i < 3; i++) {
       const { call, secret } = await net.buildDepositArgs(1)
       await steal(net, secret)
       await assertReverts(net.pools.deposit(...call), 'StaleDeposit')
+
       // The expected block number and deposit count only make a late call revert cheaply. Correct ones do not help the
       // thieves.
       const [, , parentNumber, depositCount] = (await net.buildDepositArgs(1)).call
       await assertReverts(net.pools.deposit(1, call[1], parentNumber, depositCount, call[4]), 'InvalidDepositSignature')
     }
+
     await net.deposit(1)
     await assertOurs(net, 480)
     assert.equal(net.beacon.getTotalOwed(net.thief.address), 4e9)
@@ -114,12 +120,14 @@ describe('Thieves that know a whole group key', () => {
     const net = await keyed()
     const restore = await net.save()
     await net.ethereum.mine()
+
     const onParent = await net.save()
     // On the first branch a stranger's deposit comes before the pool's, and the pool's key becomes public.
     let first: Awaited<ReturnType<Network['buildDepositArgs']>> | undefined
     await inOneBlock(net, async () => {
       const { call, terms } = await net.buildDepositArgs(1)
       await steal(net, newKey())
+
       const depositRoot = await net.depositContract.get_deposit_root({ blockTag: 'pending' })
       const parentHash = (await net.ethers.provider.getBlock('latest'))?.hash ?? ''
       const secret = boundSecret(net.verifier(net.pools), await net.getGroupSecret(1), {
@@ -130,6 +138,7 @@ describe('Thieves that know a whole group key', () => {
       first = { call: [1, call[1], call[2], call[3] + 1n, g2(signDeposit(secret, terms))], secret, terms }
       await net.pools.deposit(...first.call, GAS)
     })
+
     const { call, secret } = first ?? assert.fail()
     assert.equal(await net.pools.publicKey(1), compressed(secret))
 
@@ -147,6 +156,7 @@ describe('Thieves that know a whole group key', () => {
     const net = await keyed()
     const restore = await net.save()
     await net.ethereum.mine()
+
     const { call, secret } = await net.buildDepositArgs(1)
     await restore()
     // This block names the key, as a registration would (EIP-8205). Its number and its deposits are the same.
@@ -158,6 +168,7 @@ describe('Thieves that know a whole group key', () => {
     const net = await drawn()
     const used = newKey()
     await steal(net, used)
+
     const history = {
       poolId: 1,
       parentHash: id('even if they knew it'),
@@ -167,6 +178,7 @@ describe('Thieves that know a whole group key', () => {
       toScalar(boundSecret(net.verifier(net.pools), secret, history)) + ORDER - toScalar(secret)
     const groupSecret = toSecretKey(toScalar(used) + 2n * ORDER - getTweak(used))
     assert.notEqual(getTweak(groupSecret) % ORDER, getTweak(used) % ORDER)
+
     await net.completeDkg(1, { groupSecret })
 
     // Now they know the block, and bring the group key that would fit.
@@ -186,6 +198,7 @@ describe('Thieves that know a whole group key', () => {
     const infinity = { xHi: ZeroHash, xLo: ZeroHash, yHi: ZeroHash, yLo: ZeroHash }
     const result = await net.signCeremonyResult(1, { groupKey: `0xc0${'00'.repeat(47)}` })
     await assertReverts(net.ceremonies.completeDkg(1, infinity, result), 'InvalidGroupKey')
+
     // Before a key is registered, no key fits.
     const parentNumber = await net.ethers.provider.getBlockNumber()
     await assertReverts(
@@ -198,11 +211,13 @@ describe('Thieves that know a whole group key', () => {
   it('A03 get no ETH out with a signature that the beacon chain would drop', async () => {
     const net = await keyed()
     const changes = [{ credentials: id('others') }, { gwei: 479n * GWEI }, { genesisForkVersion: '0x00000002' }]
+
     for (const change of changes) {
       const { call, secret, terms } = await net.buildDepositArgs(1)
       const signature = g2(signDeposit(secret, { ...terms, ...change }))
       await assertReverts(net.pools.deposit(1, call[1], call[2], call[3], signature), 'InvalidDepositSignature')
     }
+
     const { call, terms } = await net.buildDepositArgs(1)
     const unbound = g2(signDeposit(await net.getGroupSecret(1), terms))
     await assertReverts(net.pools.deposit(1, call[1], call[2], call[3], unbound), 'InvalidDepositSignature')
@@ -214,6 +229,7 @@ describe('Thieves that know a whole group key', () => {
     await net.requestPool()
     await net.draw()
     await net.completeDkg(2, { groupSecret: await net.getGroupSecret(1) })
+
     const [, groupKey, ...rest] = (await net.buildDepositArgs(1)).call
     await assertReverts(net.pools.deposit(2, groupKey, ...rest), 'InvalidDepositSignature')
     for (const poolId of [1, 2]) await net.deposit(poolId)

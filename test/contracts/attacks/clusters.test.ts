@@ -31,11 +31,13 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       epochs: (await net.clusters.cluster(poolId)).termStart + net.parameters.term - BigInt(net.beacon.epoch),
     })
   }
+
   async function drawNext(poolId: number): Promise<void> {
     await toTermEnd(poolId)
     await net.clusters.requestDraw(poolId)
     await net.draw()
   }
+
   const readPenalties = async (id: bigint) => (await net.producers.producer(id)).penalties
   const charges = () => net.producers.queryFilter(net.producers.filters.BondPenalized())
 
@@ -44,9 +46,11 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     await net.register(96, { owner: net.thief.address })
     await toTermEnd(1)
     await net.rotate(1)
+
     const seats = [...(await net.clusters.getMembers(1))]
     const victims = seats.filter((id) => honest.includes(id))
     assert.ok(victims.length > 0 && victims.length <= 5, `${victims.length} honest members`)
+
     const readBondValue = async (id: bigint) =>
       net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
     const before = await readBondValue(1n)
@@ -68,22 +72,27 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       assert.equal(await readPenalties(id), victims.includes(id) ? CHARGE : 0n)
       assert.ok((await readBondValue(id)) >= before - CHARGE)
     }
+
     for (const id of seats) assert.equal(await readPenalties(id), CHARGE)
   })
 
   it('A32 A63 A79 an owner of a third that keeps five members offline keeps the seats that it was drawn for', async () => {
     const online = PLACES.slice(5)
     const members = [...(await net.clusters.getMembers(1))]
+
     for (let week = 1; week < 8; week++) {
       await net.advance({ days: 7 })
       await expect(net.clusters.requestDraw(1)).to.be.revertedWithCustomError(net.clusters, 'TooEarly')
     }
+
     await drawNext(1)
+
     const { next } = await net.clusters.cluster(1)
     // With the five offline it stalls the rotation for six days. Then it signs them absent.
     await net.advance({ days: 6 })
     await expect(net.clusters.requestDraw(1)).to.be.revertedWithCustomError(net.clusters, 'NoDrawDue')
     assert.deepEqual([...(await net.clusters.getMembers(1))], members)
+
     const participation = PLACES.map((index) => (online.includes(index) ? 10_000 : 0))
     await net.endTerm(1, { participation, signers: online, result: { members: online, dealers: online } })
     assert.deepEqual([[...(await net.clusters.getMembers(1))], await charges()], [[...next], []])
@@ -96,6 +105,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     const staked = await net.stakingPool.balanceOf(net.staker)
     validator.isOffline = true
     await drawNext(1)
+
     const nine = PLACES.slice(7)
     await expect(net.endTerm(1, { result: { dealers: nine } })).to.be.revertedWithCustomError(
       net.ceremonies,
@@ -105,15 +115,18 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     await net.exitPool(1)
     await net.wait({ epochs: 8 })
     assert.ok(validator.exit <= net.beacon.epoch && net.ethereum.now - since < 63.2 * DAY)
+
     await net.report(1)
     await net.advance({ days: 11 })
     assert.deepEqual([validator.balance, await net.reportAll()], [0, [1]])
 
     let paid = 0n
+
     for (const { id } of net.members) {
       paid += await readPenalties(id)
       assert.equal((await readPenalties(id)) > 0n, members.includes(id))
     }
+
     expect(paid).to.be.closeTo(BigInt(validator.lost) * 10n ** 9n, parseEther('0.01'))
     assert.ok((await net.stakingPool.balanceOf(net.staker)) > staked)
   })
@@ -125,6 +138,7 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     await net.makePools()
     for (const { id, owner } of net.members) await net.producers.connect(await net.as(owner)).leaveNetwork(id)
     await net.advance({ days: 77 })
+
     for (const { id, owner } of net.members) {
       await net.producers.withdrawBond(id)
       assert.ok((await net.stakingPool.balanceOf(owner)) > BOND)
@@ -136,10 +150,12 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     validator.isOffline = true
     await net.advance({ epochs: (net.parameters.term * 3n) / 5n })
     validator.isOffline = false
+
     const getPay = async (poolId: number): Promise<bigint> => {
       await toTermEnd(poolId)
       return at(await getEvents(net.rotate(poolId), net.payroll, 'TermPaid'), 0).shares
     }
+
     const lazy = await getPay(1)
     const activePay = await getPay(2)
     const fullPay = (net.parameters.maxPoolSize * net.parameters.term * 33n * 8n) / 10n ** 10n
@@ -151,18 +167,22 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
     const gasPrice = 2n * 10n ** 8n
     await net.launch()
     await addPools(net, { active: 300 })
+
     const earned = async (helper: typeof net.thief) =>
       net.stakingPool.getPooledEthByShares((await net.payroll.claimableUpkeep(helper, 9)).shares)
     const cost = (await getReceipt(net.proveBalances())).gasUsed * gasPrice
     await net.wait({ days: 2 })
     await net.proveBalances()
+
     /** Returns the time from which a balance proof pays its gas. Operators count then. */
     async function bidTime(): Promise<number> {
       let time = Number(await net.payroll.auctionFrom())
       while ((await net.payroll.priceAt(time, 300)) * 328n < cost) time += 384
       return time
     }
+
     const drawCounts = { bot: 0n, operators: 0n }
+
     for (let next = net.ethereum.now + 224 * 384; drawCounts.bot < 3n; ) {
       const bid = await bidTime()
       await net.wait({ seconds: Math.max(0, Math.min(bid, next) - net.ethereum.now) })
@@ -170,13 +190,16 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
       drawCounts[bid < next ? 'operators' : 'bot'] += 1n
       if (bid >= next) next += 224 * 384
     }
+
     expect(await earned(net.thief)).to.be.at.most(drawCounts.bot * cost)
     assert.ok(drawCounts.operators > 0n)
+
     expect(await earned(net.stranger)).to.be.within(drawCounts.operators * cost, 2n * drawCounts.operators * cost)
   })
 
   it('A33 a bad dealer that completes the rotation itself is still convicted', async () => {
     await drawNext(1)
+
     const ceremony = await createCeremony(net, 1)
     const { members, next } = await net.clusters.cluster(1)
     const index = members.findIndex((id) => id !== next[0])

@@ -38,13 +38,16 @@ for (const [layout, load] of [
     it('is required when a slashed pool exceeds the bonds, again for each snapshot', async () => {
       const net = await load()
       await slashAndReport(net, [1])
+
       for (const snapshotId of [await net.snapshot(), await net.snapshot()]) {
         const args = await net.buildProofArgs(snapshotId)
         await assertReverts(net.accounting.proveBalances(...args), 'SlashingsProofNeeded', snapshotId)
+
         const vector = await net.buildSlashingsArgs(snapshotId)
         await net.accounting.proveSlashings(...vector)
         await net.accounting.proveBalances(...args)
         assert.equal(await net.stakingPool.isSlashingPaused(), false)
+
         await assertReverts(net.accounting.proveSlashings(...vector), 'ObsoleteSnapshot')
       }
     })
@@ -54,10 +57,12 @@ for (const [layout, load] of [
       const prove = net.accounting.proveSlashings
       const [, oldState, empty, oldBranch] = await net.buildSlashingsArgs(await net.snapshot())
       await slashAndReport(net, [1])
+
       const [id, state, leaves, branch] = await net.buildSlashingsArgs(await net.snapshot())
       const raised = leaves.with(-1, `0x${'00'.repeat(31)}01`)
       for (const forged of [empty, raised, leaves.toReversed()])
         await assertReverts(prove(id, state, forged, branch), 'LeafNotProven')
+
       const innerNodes = Array.from({ length: 1_024 }, (_, i) => sha256(concat(leaves.slice(2 * i, 2 * i + 2))))
       for (const forged of [[], innerNodes, [...leaves, ZeroHash]])
         await assertReverts(prove(id, state, forged, branch), 'WrongLeafCount')
@@ -74,11 +79,13 @@ describe('The expected penalty, with mainnet.json', () => {
     const slashings = Array.from({ length: 8_192 }, (_, age) => ({ epoch: net.beacon.epoch - age, amount: 32e9 + age }))
     net.beacon.addSlashings(slashings)
     await net.ethereum.mine()
+
     const snapshotId = await net.snapshot()
     const { state } = await net.ethereum.stateAt()
     const sent = await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
     const { slashedStake } = at(await getEvents(sent, net.accounting, 'SlashingsProven'), 0)
     assert.equal(slashedStake, state.slashedStake * 10n ** 9n)
+
     assertNear(slashedStake, 8_192n * 32n * ETH, 33n * ETH)
 
     // After Glamsterdam a call pays at least 64 gas per byte (EIP-7976), and 110,000 for a new slot (EIP-8037).
@@ -86,19 +93,24 @@ describe('The expected penalty, with mainnet.json', () => {
     const { gasUsed } = await getReceipt(sent)
     assert.ok(bytes < MAX_CALL_BYTES)
     assert.ok(21_000 + 64 * bytes + 110_000 <= SLASHINGS_PROOF_GAS)
+
     assertGasBelow(gasUsed + 110_000n, MAX_CALL_GAS)
   })
 
   it('A91 holds up no request when kept double votes slash one pool every 18 days', async () => {
     const net = await tenPools()
     await net.stake(50n * ETH)
+
     for (const poolId of [1, 2, 3]) {
       await slashAndReport(net, [poolId])
+
       const requestId = await net.request(10n * ETH)
       await finalizeRequests(net)
       assert.ok((await net.withdrawalQueue.request(requestId)).isPaid)
+
       await net.wait({ days: 18 })
     }
+
     assert.equal(await net.accounting.lastPausedAt(), 0n)
   })
 
@@ -113,14 +125,17 @@ describe('The expected penalty, with mainnet.json', () => {
         await net.producers.connect(await net.as(owner)).leaveNetwork(id)
       await slashAndReport(net, [1])
       assert.equal(await proveAndReadPause(net), false)
+
       const limit = hasLeft
         ? ((await net.stakingPool.totalSupply()) * net.parameters.exitFee) / 10_000n
         : await net.stakingPool.balanceOf(net.producers)
       const edge = (net.parameters.totalLossThreshold * limit) / (480n * ETH)
       slashStrangers(net, (edge * 995n) / 1_000n - 480n * ETH)
       assert.equal(await proveAndReadPause(net), false)
+
       await net.wait({ epochs: 11 })
       assert.ok(!(await upkeep.settle()).includes('takeSnapshot'))
+
       slashStrangers(net, edge / 100n)
       assert.deepEqual(await upkeep.settle(), ['takeSnapshot', 'proveSlashings', 'proveBalances'])
       assert.equal(await net.stakingPool.isSlashingPaused(), true)
@@ -133,6 +148,7 @@ describe('The expected penalty, with mainnet.json', () => {
     net.beacon.slashStrangers(0.5)
     await slashAndReport(net, [1])
     await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot())))
+
     const snapshotId = await net.snapshot()
     await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
     await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
@@ -156,11 +172,14 @@ describe('The expected penalty, with mainnet.json', () => {
         const net = await tenPools()
         net.beacon.slashStrangers(part)
         await slashAndReport(net, [1])
+
         const snapshotId = await net.snapshot()
+
         for (const first of [1, 6]) {
           if (first === vectorBefore) await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
           await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, first, 5)))
         }
+
         assert.equal(await net.stakingPool.isSlashingPaused(), isPaused)
       }
     }
@@ -169,17 +188,23 @@ describe('The expected penalty, with mainnet.json', () => {
   it('A68 pauses early in a mass slashing that unfolds over days, but lets the first leavers go', async () => {
     const net = await tenPools()
     await net.stake(100n * ETH)
+
     const payments = []
+
     for (const poolId of [1, 2, 3, 4, 5]) {
       net.beacon.slashStrangers(0.01)
       await slashAndReport(net, [poolId])
+
       const requestId = await net.request(10n * ETH)
       await finalizeRequests(net)
       payments.push((await net.withdrawalQueue.request(requestId)).isPaid)
       await net.wait({ days: 1 })
     }
+
     assert.deepEqual(payments, [true, false, false, false, false])
+
     await net.advance({ days: 20 })
+
     const [early, late] = [await net.withdrawalQueue.request(1), await net.withdrawalQueue.request(2)]
     assertNear(early.claimable, 10n * ETH, ETH / 100n)
     assertNear(late.claimable, 10n * (await getSharePrice(net)), ETH / 50n)
@@ -192,6 +217,7 @@ describe('The expected penalty, with mainnet.json', () => {
     await slashAndReport(net, [1, 2])
     await net.request(10n * ETH)
     await net.wait({ epochs: 10 })
+
     const snapshot = await net.snapshot()
     net.beacon.slashStrangers(0.3)
     await net.request(10n * ETH)
@@ -211,13 +237,16 @@ describe('The report of a slashing, with mainnet.json', () => {
     net.beacon.slashStrangers(0.1)
     await slash(net, [2, 3])
     await net.report(2)
+
     const halfProven = await net.snapshot()
     await accounting.proveBalances(...(await net.buildProofArgs(halfProven, 1, 9)))
     await net.report(3)
+
     for (const id of [untouched, withVector, halfProven]) {
       await assertReverts(accounting.proveSlashings(...(await net.buildSlashingsArgs(id))), 'SnapshotVoided', id)
       await assertReverts(accounting.proveBalances(...(await net.buildProofArgs(id))), 'SnapshotVoided', id)
     }
+
     assert.equal(await proveAndReadPause(net), true)
   })
 
@@ -225,6 +254,7 @@ describe('The report of a slashing, with mainnet.json', () => {
     const net = await tenPools()
     await slashAndReport(net, [1])
     await net.wait({ days: 50 })
+
     const snapshotId = await net.snapshot()
     await net.report(1)
     await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
@@ -236,6 +266,7 @@ describe('The report of a slashing, with mainnet.json', () => {
     const target = { since: net.ethereum.now + 1 }
     await net.accounting.proveBalances(...(await net.buildProofArgs(await net.snapshot(), 1, 9)))
     assert.equal((await getNextProofCall(await upkeep.work(), target))?.method, 'proveBalances')
+
     await slash(net, [2, 3])
     await completeBalanceProof(await upkeep.work(), target)
     assert.deepEqual(
@@ -259,14 +290,18 @@ describe('The report of a slashing, with mainnet.json', () => {
     const upkeep = await createUpkeep(net)
     const target = { since: net.ethereum.now + 1 }
     const victims = [1, 2, 3, 4]
+
     for (let attempt = 0; attempt < 5; attempt++) {
       const context = await upkeep.work()
+
       const send: typeof context.send = async (call) => {
         if (call.method === 'proveBalances') await slashAndReport(net, victims.splice(0, 1))
         return context.send(call)
       }
+
       await proveAllBalances({ ...context, send }, target)
     }
+
     assert.deepEqual(victims, [])
     assert.ok((await net.stakingPool.lastProofAt()) >= target.since)
   })

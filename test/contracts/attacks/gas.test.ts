@@ -25,9 +25,11 @@ const write = ({ ethers }: Network, contract: string, slot: bigint | string, wor
 /** Writes closed pools into storage: thousands would take minutes to make. */
 async function addClosed(net: Network, count: number): Promise<void> {
   const { pools, addresses, ethers } = net
+
   for (let id = FIRST; id < FIRST + count; id++) {
     await write(net, addresses.pools, getStorageSlot(id, SLOTS.pools), packed([1, 80], [2, 112], [STAGE.closed, 240]))
   }
+
   await write(
     net,
     addresses.pools,
@@ -47,6 +49,7 @@ async function addPendingRequests(net: Network, count: number): Promise<void> {
   const list = BigInt(keccak256(toBeHex(SLOTS.asking, 32)))
   for (const id of ids)
     await write(net, addresses.poolWithdrawals, getStorageSlot(id, SLOTS.asked), packed([1, 0], [beacon.epoch, 48]))
+
   for (let i = 0; i < count; i += 8) {
     await write(
       net,
@@ -55,6 +58,7 @@ async function addPendingRequests(net: Network, count: number): Promise<void> {
       packed(...ids.slice(i, i + 8).map((id, index) => [id, 32 * index] as const)),
     )
   }
+
   await write(net, addresses.poolWithdrawals, SLOTS.asking, BigInt(count))
   assert.equal(await poolWithdrawals.pendingEther(), BigInt(count) * GWEI)
 }
@@ -75,6 +79,7 @@ describe('Withdrawals at the largest sizes', () => {
     const net = await running()
     await addClosed(net, 2_000)
     await net.stake(300n * ETH)
+
     const [poolId = 0] = await net.makePools()
     for (const old of [1, 2, 3]) net.beacon.exit(await net.pools.publicKey(old))
     await net.wait({ days: 2 })
@@ -95,11 +100,13 @@ describe('Withdrawals at the largest sizes', () => {
     const net = await noPools()
     const { withdrawalQueue, staker } = net
     await net.stake(ETH)
+
     const requestGas = await measureGas(
       withdrawalQueue.connect(staker).requestWithdrawals(Array(64).fill(2n * GWEI), staker),
     )
     await finalizeRequests(net)
     assert.equal(await withdrawalQueue.nextRequestId(), 33n)
+
     assertGasBelow(await measureGas(withdrawalQueue.finalize()), requestGas / 4n, 'finalize')
     assert.equal(await withdrawalQueue.nextRequestId(), 65n)
   })

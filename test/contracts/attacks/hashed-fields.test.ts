@@ -53,10 +53,12 @@ async function assertEachFieldMatters<F extends object>(
   submit: (fields: F) => Promise<unknown>,
 ) {
   const restore = await net.save()
+
   for (const [name, value] of Object.entries(fields)) {
     await assert.doesNotReject(assertReverts(submit({ ...fields, [name]: alter(value) }), error), `altered ${name}`)
     await restore()
   }
+
   await submit(fields)
   await restore()
 }
@@ -188,9 +190,11 @@ describe('A signature covers its domain and every field', () => {
   it("of a deposit, and of its key's tweak", async () => {
     const net = await running()
     await net.stake(300n * ETH)
+
     const poolId = await net.requestPool()
     await net.draw()
     await net.completeDkg(poolId)
+
     const groupSecret = await net.getGroupSecret(poolId)
     const { call, terms } = await net.buildDepositArgs(poolId)
     const [, groupKey, parentNumber, depositCount] = call
@@ -211,6 +215,7 @@ describe('A signature covers its domain and every field', () => {
 describe('A stored hash', () => {
   it('of a verdict lets a dealer be convicted once in each pool and draw, and shields no other dealer', async () => {
     const net = await rotating()
+
     // A conviction also shows that the complaint's proof is bound to the same context on chain and off chain.
     async function convict(poolId: number, producerId: bigint) {
       const { members, dealers } = await net.clusters.getCeremony(poolId)
@@ -219,6 +224,7 @@ describe('A stored hash', () => {
       const sent = net.dkgDisputes.disputeDealing(poolId, dealing, complaint)
       assert.equal(at(await getEvents(sent, net.dkgDisputes, 'DealerConvicted'), 0).dealer, producerId)
     }
+
     const first = [...(await net.clusters.getMembers(1))]
     const inBoth = [...(await net.clusters.getMembers(2))].filter((id) => first.includes(id))
     await convict(1, at(inBoth, 0))

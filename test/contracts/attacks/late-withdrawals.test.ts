@@ -14,8 +14,10 @@ async function delayWithdrawal(epochs: number) {
   await net.request(200n * ETH)
   await net.withdrawFromPools()
   await net.confirmWithdrawal(1)
+
   const due = Number((await net.poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch)
   await net.toEpoch(due - 1)
+
   const ahead = Array.from({ length: epochs * PARTIALS_PER_EPOCH }, () => ({
     publicKey: '0x',
     amount: 1,
@@ -28,10 +30,12 @@ async function delayWithdrawal(epochs: number) {
 describe('A confirmed partial withdrawal that is late, with mainnet.json', () => {
   it('A23 cannot be asked for again during the grace period, nor by a state of that period', async () => {
     const { net, due } = await delayWithdrawal(GRACE_EPOCHS + 5)
+
     for (const late of [1, GRACE_EPOCHS]) {
       await net.toEpoch(due + late)
       await assertReverts(net.withdrawFromPools(), 'NoShortfall')
     }
+
     const { timestamp, state } = await net.ethereum.stateAt()
     const index = Number((await net.pools.pool(1)).validator)
     await net.toEpoch(due + GRACE_EPOCHS + 1)
@@ -47,8 +51,10 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
     await net.toEpoch(due + GRACE_EPOCHS + 1)
     await net.withdrawFromPools()
     await net.wait({ epochs: 1 })
+
     const { length } = net.beacon.pendingPartials
     await net.ethereum.mine()
+
     const { timestamp, state } = await net.ethereum.stateAt()
     const confirm = (position: number) =>
       net.poolWithdrawals.confirmWithdrawal(1, timestamp, state.state, state.pendingWithdrawal(position))
@@ -61,6 +67,7 @@ describe('A confirmed partial withdrawal that is late, with mainnet.json', () =>
     const upkeep = await createUpkeep(net)
     await net.toEpoch(due + GRACE_EPOCHS + 1)
     assert.ok((await net.stakingPool.freeEther()) < 0n)
+
     await upkeep.settle()
     await net.wait({ days: 2 })
     assertNear(BigInt((await net.getValidator(1)).balance) * GWEI, 280n * ETH, ETH)

@@ -16,10 +16,12 @@ import { getEvents, type Network } from '#test/support/network/network.ts'
 async function takeAll(net: Network, holder: Signer): Promise<bigint> {
   const requestId = await net.request(undefined, holder)
   await finalizeRequests(net)
+
   const { claimable, isPaid } = await net.withdrawalQueue.request(requestId)
   assert.ok(isPaid, 'the request is not paid')
   return claimable
 }
+
 /** Proves the balances. Returns the wei of the gain or loss. */
 const proveProfit = async (net: Network): Promise<bigint> =>
   (await getEvents(net.proveBalances(), net.stakingPool, 'ProfitBooked'))[0]?.[0]
@@ -33,18 +35,22 @@ describe('Attacks on the price', () => {
     await net.advance({ days: 3 })
     await net.stake(ETH)
     assert.equal(await net.stakingPool.sharesOf(net.staker), ETH)
+
     assertAtMost(await takeAll(net, net.thief), ETH / 100n)
   })
 
   it('A08 no function but a deposit, a bond and the fee of a balance proof makes shares', async () => {
     const { stakingPool, thief, stake } = await noPools()
     await stake(10n * ETH, thief)
+
     const before = await stakingPool.totalShares()
     const mutating: FunctionFragment[] = []
     stakingPool.interface.forEachFunction((fragment) => {
       if (!fragment.constant && !['deposit', 'depositFor'].includes(fragment.name)) mutating.push(fragment)
     })
+
     const plain: Readonly<Record<string, unknown>> = { address: thief.address, bytes: '0x', bytes32: ZeroHash }
+
     for (const fragment of mutating) {
       const args = fragment.inputs.map(({ type, components }) =>
         type.endsWith(']') ? [] : (components?.map(() => 1n) ?? plain[type] ?? 1n),
@@ -52,6 +58,7 @@ describe('Attacks on the price', () => {
       const data = new Interface([fragment]).encodeFunctionData(fragment, args)
       await thief.sendTransaction({ to: stakingPool, data }).catch(() => undefined)
     }
+
     assert.ok(mutating.length > 15, `only ${mutating.length} functions`)
     assert.equal(await stakingPool.totalShares(), before)
   })
@@ -59,14 +66,18 @@ describe('Attacks on the price', () => {
   it('A10 A43 ETH forced into any contract moves no rate at once, blocks nothing, and is not lost', async () => {
     const net = await running()
     const { ethers, networkHelpers, stakingPool, parameters } = net
+
     for (const address of Object.values(net.addresses)) {
       await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + 250n * ETH)
     }
+
     // The staking pool and the fee recipient hold the holders' ETH.
     assert.equal(await proveProfit(net), 500n * ETH)
     assert.deepEqual([await getSharePrice(net), await stakingPool.reserve()], [ETH, 450n * ETH])
+
     await net.wait({ epochs: 100 })
     assert.equal(await stakingPool.reserve(), 450n * ETH - (100n * 1_440n * ETH * parameters.maxGrowth) / 1_000_000n)
+
     await net.request(600n * ETH)
     await net.withdrawFromPools()
     await net.advance({ days: 2 })
@@ -86,15 +97,18 @@ describe('Attacks on the price', () => {
     const { stakingPool, stranger, staker } = net
     await net.addRewards(50n * ETH)
     await net.proveBalances()
+
     // Deposit capacity requires bonds, and a bond is locked for 77 days.
     const bonds = await net.register(200, { checksIn: false })
     const before = await stakingPool.balanceOf(staker)
     await net.stake(18_400n * ETH, stranger)
     for (let day = 0; day < 4; day++) await net.advance({ days: 1 })
+
     const deposit = await takeAll(net, stranger)
     const bonded =
       (await stakingPool.getPooledEthByShares((await net.producers.producer(bonds[0]?.id ?? 0)).shares)) * 200n
     assertAtMost(deposit + bonded - 19_200n * ETH, (3n * ETH) / 2n, 'a gain')
+
     const left = (await stakingPool.reserve()) + (await stakingPool.balanceOf(staker)) - before
     assert.ok(left > 43n * ETH, `${left}`)
   })
@@ -111,10 +125,12 @@ describe('Attacks on the price', () => {
       () => net.wait({ days: 9 }),
       () => net.reportAll(),
     ]
+
     for (const step of steps) {
       await step()
       assert.equal(await proveProfit(net), 0n)
     }
+
     assert.equal((await net.withdrawalQueue.request(1)).isPaid, true)
   })
 
@@ -126,6 +142,7 @@ describe('Attacks on the price', () => {
     await move(net, 1, -10n * ETH)
     await net.wait({ epochs: 20 })
     assert.equal(await proveProfit(net), -10n * ETH)
+
     await net.wait({ days: 11 })
     await net.report(1)
     assert.equal(await proveProfit(net), 10n * ETH)
@@ -136,17 +153,21 @@ describe('Attacks on the price', () => {
     const { stakingPool, payroll, beacon } = net
     await net.register(4)
     await net.stake(464n * ETH)
+
     const [poolId = 0] = await net.makePools()
     await net.ethereum.mine()
+
     const withdrawalCredentials = `0x01${'99'.repeat(31)}`
     beacon.deposit({ publicKey: await net.pools.publicKey(poolId), withdrawalCredentials, amount: 31e9 })
     await net.advance({ days: 1 })
+
     for (let days = 0; days < 60; days += 6) {
       const price = await getSharePrice(net)
       const { shares } = await payroll.earned(1)
       await net.advance({ days: 6 })
       assert.ok((await getSharePrice(net)) > price && (await payroll.earned(1)).shares > shares, `on day ${days}`)
     }
+
     const all =
       BigInt(beacon.getTotalOwed(net.addresses.stakingPool)) * GWEI +
       (await net.ethers.provider.getBalance(stakingPool))
@@ -187,12 +208,15 @@ describe('A loss', () => {
     const leaver = net.getMember(1)
     const remaining = net.getMember(2)
     await producers.connect(await net.as(leaver.owner)).leaveNetwork(leaver.id)
+
     const lose = async (amount: bigint) => {
       await move(net, 1, -amount)
       return (await getEvents(net.proveBalances(), producers, 'LossCovered')).map((event) => [...event])
     }
+
     const minimum = (80n * ETH) / 1_000_000n
     assert.deepEqual(await lose(80n * ETH - minimum), [[80n * ETH - minimum, false]])
+
     const restore = await net.save()
     // A new bond gets a million times as many units as the smallest remainder that is not voided.
     await net.register()
@@ -204,18 +228,21 @@ describe('A loss', () => {
       [await getBonds(net), await producers.activeBondShares(), await stakingPool.maxDeposit()],
       [0n, 0n, 0n],
     )
+
     await producers.addBond(remaining.id, { value: parameters.bond })
     await net.register()
     await slash(net, [2])
     await net.report(2)
     await net.advance({ epochs: parameters.unbondingPeriod }, { proofs: false })
     assert.equal(await producers.withdrawBond.staticCall(leaver.id), 0n)
+
     await producers.withdrawBond(leaver.id)
     assertNear(await getBonds(net), 2n * parameters.bond, parameters.poolPenalty + ETH / 2n)
     assert.deepEqual(
       [await producers.activeBondShares(), await producers.totalBondShares()],
       Array(2).fill(await stakingPool.sharesOf(producers)),
     )
+
     await assertReverts(producers.coverLoss(1n), 'Unauthorized')
   })
 
@@ -227,6 +254,7 @@ describe('A loss', () => {
       [await getSharePrice(net), await net.stakingPool.reserve()],
       [ETH, 4n * net.parameters.poolPenalty],
     )
+
     await net.proveBalances()
     assert.equal(await getSharePrice(net), ETH)
     assert.equal(await getBonds(net), 80n * ETH - 4n * net.parameters.poolPenalty)

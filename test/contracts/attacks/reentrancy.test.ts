@@ -18,6 +18,7 @@ async function setUp() {
   await net.networkHelpers.setBalance(await receiver.getAddress(), ETH)
   return { net, receiver }
 }
+
 type Fixture = Awaited<ReturnType<typeof setUp>>
 
 async function readState({ net, receiver }: Fixture) {
@@ -36,12 +37,14 @@ async function assertReentryGainsNothing(fixture: Fixture, paying: Calls, others
   const { net, receiver } = fixture
   const send = ({ to, value = 0n, data }: ContractTransaction) => receiver.act(to, value, data)
   const restore = await net.save()
+
   for (const [outerName, outer] of Object.entries(paying)) {
     for (const [innerName, inner] of Object.entries({ ...paying, ...others })) {
       await restore()
       await receiver.arm(inner.to, inner.value ?? 0n, inner.data)
       await send(outer)
       assert.equal(await receiver.entered(), 1n, `${outerName} sends ETH`)
+
       const succeeded = await receiver.succeeded()
       const reentered = await readState(fixture)
 
@@ -102,6 +105,7 @@ describe('A receiver of ETH that reenters', () => {
     await prepareClaims(fixture)
     await declareWindDown(net)
     await net.addRewards(100n * ETH)
+
     const paying = {
       redeem: await net.windDown.redeem.populateTransaction(),
       claimPart: await net.withdrawalQueue.claimWithdrawal.populateTransaction(3),
@@ -118,6 +122,7 @@ describe('A receiver of ETH that reenters', () => {
     const { net } = fixture
     await net.clusters.connect(await net.as(net.pools)).retire(3)
     await net.request(200n * ETH)
+
     const { withdrawFromPools, exitPool } = net.poolWithdrawals
     await assertReentryGainsNothing(fixture, {
       withdrawFromPools: await withdrawFromPools.populateTransaction(...(await net.buildWithdrawArgs())),

@@ -17,6 +17,7 @@ const ROUNDING = 50n
 /** Plays a balance proof that finds a gain or a loss of `change`. All amounts are in wei. */
 async function book(net: Network, { change = 0n, proven = 0n, expectedPenalty = 0n }): Promise<void> {
   await net.addRewards(change)
+
   const { balance, netDeposits } = await net.stakingPool.cashPosition()
   const pool = net.stakingPool.connect(await net.as(net.accounting))
   await pool.bookProfit(balance - netDeposits, proven, net.ethereum.now, expectedPenalty)
@@ -108,6 +109,7 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
       await penalize(net, [1], eth('5'))
 
       assert.equal(await readBondValue(net, 1), 0n)
+
       assertNear(await net.stakingPool.reserve(), eth('4'), ROUNDING)
       await assertLedgerIsBacked(net)
     })
@@ -117,6 +119,7 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
     const convicted = derive(load, async (net) => {
       await net.requestPool()
       await net.draw()
+
       const ceremony = await createCeremony(net, 1)
       const dealing = ceremony.dealBadly(2, 3)
       await ceremony.dispute(dealing, ceremony.complain(dealing, 3))
@@ -196,6 +199,7 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
       await net.producers.withdrawBond(1)
 
       assert.equal(await net.stakingPool.sharesOf(owner), shares)
+
       await assertLedgerIsBacked(net)
     })
   },
@@ -272,6 +276,7 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
     it('pauses a network without bonds only for an expected penalty above the exit fee on all ETH', async () => {
       const net = await load()
       await book(net, { change: -eth('24') })
+
       const exitFee = ((await net.stakingPool.totalSupply()) * net.parameters.exitFee) / 10_000n
 
       assert.equal(await isPausedBy(net, exitFee), false)
@@ -287,6 +292,7 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
       await net.stakingPool.connect(await net.as(net.windDown)).beginWindDown()
 
       assert.equal(await net.producers.totalBondShares(), 0n)
+
       assertNear(await net.stakingPool.reserve(), eth('24'), ROUNDING)
       await assertLedgerIsBacked(net)
     })

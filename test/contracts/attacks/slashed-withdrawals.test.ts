@@ -49,9 +49,11 @@ describe('The ETH of a slashed pool, with mainnet.json', () => {
     await PENDING_WITHDRAWALS['a confirmed exit']?.(net)
     await slash(net, [1])
     await net.report(1)
+
     const lastEpoch = (await net.getValidator(1)).withdrawable + Number(net.parameters.sweepTime) - 1
     await net.toEpoch(lastEpoch)
     assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), true)
+
     await net.toEpoch(lastEpoch + 1)
     assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), false)
   })
@@ -70,6 +72,7 @@ describe('The ETH of a slashed pool, with mainnet.json', () => {
     await net.request(PARTIAL)
     await slash(net, [1, 2, 3])
     await net.reportAll()
+
     const { network, view, overview } = await readAsClient(net)
     const from = getEpochStartTime(overview.anchor, (await net.getValidator(1)).withdrawable)
     assert.deepEqual((await estimateWaits(network, view, overview)).ether, { from, to: undefined })

@@ -14,10 +14,12 @@ async function leaveAtTheBestMoment(net: Network, requestId: bigint, poolIds: re
   for (const poolId of poolIds) penalties.add((await net.pools.pool(poolId)).penaltyEpoch)
   await net.toEpoch(Math.min(...[...penalties].map(Number)) - 1)
   await net.proveBalances()
+
   for (const epoch of penalties) {
     await net.toEpoch(epoch)
     await net.proveBalances()
   }
+
   const { claimable, isPaid } = await net.withdrawalQueue.request(requestId)
   assert.ok(isPaid)
   return (claimable * ETH) / shares
@@ -33,14 +35,17 @@ describe('After a mass slashing, with mainnet.json', () => {
     for (const poolId of [5, 6, 7]) await net.report(poolId)
     await net.proveBalances()
     await net.reportAll()
+
     const shares = await net.stakingPool.sharesOf(net.thief)
     const requestId = await net.request(undefined, net.thief)
     await net.withdrawFromPools()
     await net.wait({ epochs: 1 })
     await net.reportAll()
     await net.advance({ days: 30 })
+
     const { isPaid, claimable } = await net.withdrawalQueue.request(requestId)
     assert.ok(isPaid)
+
     assertAtMost((claimable * ETH) / shares, await getSharePrice(net), 'a price')
     assertAtMost(claimable, 850n * ETH)
   })
@@ -51,6 +56,7 @@ describe('After a mass slashing, with mainnet.json', () => {
     await net.stake(400n * ETH)
     withStrangers(net)
     await slash(net, SIX)
+
     const requestId = await net.request(400n * ETH, net.thief)
     await net.proveBalances()
     await net.wait({ epochs: net.parameters.minRequestAge - 1n })
@@ -59,6 +65,7 @@ describe('After a mass slashing, with mainnet.json', () => {
     await finalizeRequests(net)
     await net.withdrawalQueue.finalize()
     assert.equal((await net.withdrawalQueue.request(requestId)).claimable, 0n)
+
     assertAtMost(await leaveAtTheBestMoment(net, requestId, SIX), await getSharePrice(net), 'a price')
     assertAtMost(await getSharePrice(net), (ETH * 89n) / 100n)
   })
@@ -72,6 +79,7 @@ describe('After a mass slashing, with mainnet.json', () => {
     await net.wait({ epochs: 3 })
     await slash(net, [9, 10])
     await net.reportAll()
+
     const requestId = await net.request(400n * ETH, net.thief)
     assertAtMost(await leaveAtTheBestMoment(net, requestId, SIX), await getSharePrice(net), 'a price')
   })
@@ -81,11 +89,14 @@ describe('After a mass slashing, with mainnet.json', () => {
     const { stakingPool, producers, rateAdapter, accounting, parameters } = net
     await net.register(10)
     await net.stake(800n * ETH)
+
     const poolId = await net.requestPool()
     await net.draw()
     await net.completeDkg(poolId)
+
     const { id, owner } = net.getMember(1)
     await producers.connect(await net.as(owner)).leaveNetwork(id)
+
     const updatedAt = async () => (await rateAdapter.latestRoundData())[3]
     const lastGood = await updatedAt()
     withStrangers(net)
@@ -100,6 +111,7 @@ describe('After a mass slashing, with mainnet.json', () => {
       [true, 0n, 0n],
     )
     assert.equal(await updatedAt(), lastGood)
+
     const charged = (await net.getCluster(5)).findLast((member) => member.id !== id)?.id ?? 0n
     const topUp = () => producers.addBond(charged, { value: 1n })
     for (const call of [() => net.stake(40n * ETH), () => net.register(), topUp, () => net.requestPool()])
@@ -110,6 +122,7 @@ describe('After a mass slashing, with mainnet.json', () => {
     await net.advance({ days: 2 })
     assert.equal(await stakingPool.isSlashingPaused(), false)
     assert.equal(await updatedAt(), await stakingPool.lastProofAt())
+
     await net.register()
     assertNear(
       await stakingPool.getPooledEthByShares(await producers.totalBondShares()),
@@ -123,24 +136,29 @@ describe('After a mass slashing, with mainnet.json', () => {
     const { stakingPool, producers, staker, parameters } = net
     // The total assets is as large as the bonds allow, and nearly all of it is in pools.
     await net.stake(await stakingPool.maxDeposit())
+
     const poolIds = [1, 2, 3, 4, ...SIX]
     assertNear(
       await stakingPool.totalSupply(),
       (await stakingPool.balanceOf(producers)) * parameters.maxLeverage,
       ETH / 1_000n,
     )
+
     const price = await getSharePrice(net)
     const bonds = await producers.totalBondShares()
     net.beacon.slashStrangers(0.0128)
     await slash(net, poolIds)
     await net.reportAll()
+
     for (let days = 0; days < 48; days += 6) {
       await net.advance({ days: 6 })
       assertAtMost(price, await getSharePrice(net), 'an old price')
     }
+
     assert.ok((await producers.totalBondShares()) < bonds / 8n, 'the bonds have borne the loss')
 
     await net.reportAll()
+
     const before = await stakingPool.balanceOf(staker)
     const requestId = await net.request()
     await finalizeRequests(net)
@@ -159,29 +177,36 @@ describe('The slashing pause', () => {
     net.beacon.slashStrangers(1 / 3)
     await slash(net, [8, 9, 10])
     await net.stake(await net.stakingPool.maxDeposit(), net.thief)
+
     const requestId = await net.request(undefined, net.thief)
     await net.reportAll()
     await finalizeRequests(net)
     assert.equal(await net.stakingPool.isSlashingPaused(), true)
+
     assertAtMost(await leaveAtTheBestMoment(net, requestId, [8, 9, 10]), await getSharePrice(net), 'a price')
   })
 
   it('A68 holds while the slashed ETH exceeds the bonds of producers that have not left, until the penalty', async () => {
     const net = await running()
+
     const proveAndReadPause = async () => {
       await net.proveBalances()
       return net.stakingPool.isSlashingPaused()
     }
+
     const [{ id, owner } = assert.fail()] = await net.register(101)
     withStrangers(net)
     await slash(net, [1])
     await net.reportAll()
     assert.equal(await proveAndReadPause(), false, '121 bonds cover a pool of 480 ETH')
+
     await net.producers.connect(await net.as(owner)).leaveNetwork(id)
     assert.equal(await proveAndReadPause(), true, '120 bonds, less the penalties of the members, do not')
+
     const { penaltyEpoch } = await net.pools.pool(1)
     await net.toEpoch(penaltyEpoch - 1n)
     assert.equal(await proveAndReadPause(), true)
+
     await net.toEpoch(penaltyEpoch)
     assert.equal(await proveAndReadPause(), false)
   })
@@ -212,6 +237,7 @@ describe('The slashing pause', () => {
     await net.wait({ days: 1 })
     await net.proveBalances()
     assert.equal(await accounting.lastPausedAt(), await stakingPool.lastProofAt())
+
     await assertReverts(producers.withdrawBond(id), 'SlashingPauseActive')
     await assertReverts(windDown.declare(), 'TooEarly')
 
@@ -219,6 +245,7 @@ describe('The slashing pause', () => {
     await net.wait({ epochs: parameters.windDownAfter })
     await windDown.declare()
     assert.equal(await stakingPool.isSlashingPaused(), false)
+
     await producers.withdrawBond(id)
   })
 })

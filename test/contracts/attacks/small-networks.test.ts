@@ -29,14 +29,17 @@ describe('A small network, with mainnet.json', () => {
     net.beacon.slashStrangers(0.1)
     await slash(net, [1, 2])
     await net.reportAll()
+
     const requestId = await net.request(undefined, net.thief)
     const { shares } = await net.withdrawalQueue.request(requestId)
     await net.advance({ days: 17 })
     await assertReverts(net.stake(200n * ETH, net.stranger), 'SlashingPauseActive')
     await provePenalty(net, 2)
     await net.advance({ days: 30 })
+
     const { isPaid, claimable } = await net.withdrawalQueue.request(requestId)
     assert.ok(isPaid)
+
     assertAtMost((claimable * ETH) / shares, await getSharePrice(net), 'a price')
     assertAtMost(claimable, 165n * ETH)
   })
@@ -50,15 +53,19 @@ describe('A small network, with mainnet.json', () => {
     await net.reportAll()
     await net.proveBalances()
     await net.wait({ days: 27 })
+
     const restore = await net.save()
+
     const redeemAfterWindDown = async () => {
       await net.wait({ days: 29 })
       await windDown.declare()
       await poolWithdrawals.exitAll([1, 2], { value: 2n * REQUEST_FEE })
       return windDown.redeemable(staker)
     }
+
     assertAtMost(stake, await redeemAfterWindDown())
     assert.deepEqual([await net.producers.totalBondShares(), await windDown.redeemable(net.producers)], [0n, 0n])
+
     await restore()
     await net.proveBalances(staker)
     assertAtMost(stake - ETH, await redeemAfterWindDown())
@@ -84,6 +91,7 @@ describe('A small network, with mainnet.json', () => {
     await net.request(3n * GWEI)
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
+
     const requestId = await net.request(50n * ETH)
     await net.advance({ days: 102 })
     await net.withdrawFromPools()
@@ -92,6 +100,7 @@ describe('A small network, with mainnet.json', () => {
     await assertReverts(net.windDown.connect(net.thief).declare(), 'TooEarly')
     await net.advance({ days: 12 })
     assert.ok((await net.withdrawalQueue.request(requestId)).isPaid)
+
     await net.advance({ days: 14 })
     assert.equal(await net.poolWithdrawals.hasConfirmedWithdrawal(), false)
   })
@@ -101,6 +110,7 @@ describe('A small network, with mainnet.json', () => {
     async function exitUnreported(net: Network) {
       net.beacon.change({ exitQueueDays: 20 })
       await net.request(470n * ETH)
+
       const staleProof = await net.buildWithdrawArgs()
       await net.withdrawFromPools()
       await net.wait({ epochs: net.parameters.confirmationWindow + 1n })
@@ -113,6 +123,7 @@ describe('A small network, with mainnet.json', () => {
       const { poolWithdrawals } = net
       await assertReverts(poolWithdrawals.withdrawFromPools(...(await exitUnreported(net))), 'NoWithdrawablePool')
       assert.deepEqual(await getEvents(net.withdrawFromPools(), poolWithdrawals, 'BeaconWithdrawalRequested'), [])
+
       await net.reportAll()
       assertNear(await poolWithdrawals.pendingEther(), 480n * ETH, ETH)
       await assertReverts(net.withdrawFromPools(), 'NoShortfall')
@@ -133,12 +144,15 @@ describe('A small network, with mainnet.json', () => {
     await net.clusters.requestDraw(1)
     await net.draw()
     await net.advance({ epochs: parameters.deadline + 1n })
+
     const { shares } = await payroll.earned(1)
     const held = await stakingPool.sharesOf(payroll)
     const reserve = await stakingPool.reserve()
     assert.ok(shares > ETH / 20n)
+
     await net.exitPool(1)
     assert.equal(await stakingPool.sharesOf(payroll), held - shares)
+
     assertNear(await stakingPool.reserve(), reserve + (await stakingPool.getPooledEthByShares(shares)), ETH / 1_000n)
     await net.proveBalances()
     assertAtMost((await payroll.earned(1)).shares, shares / 20n)
@@ -148,15 +162,19 @@ describe('A small network, with mainnet.json', () => {
     const net = await onePool()
     const { payroll, cdt, cdtStaking, parameters } = net
     await net.advance({ epochs: parameters.term })
+
     const [{ id, owner } = assert.fail()] = await net.getCluster(1)
     await net.rotate(1)
     await payroll.claimPay(id)
+
     const locker = await net.as(owner)
     const claimed = await cdt.balanceOf(owner)
     assert.equal(await cdt.totalSupply(), claimed * parameters.clusterSize)
+
     await cdt.connect(locker).approve(cdtStaking, claimed)
     await cdtStaking.connect(locker).lock(ETH)
     await net.wait({ days: 1 })
+
     const [{ fee, lockers } = assert.fail()] = await getEvents(net.proveBalances(), payroll, 'FeeShared')
     assert.equal(lockers, ((fee - (fee * parameters.commission) / 10_000n) * ETH) / (await cdt.totalSupply()))
     assert.ok(lockers > 0n)

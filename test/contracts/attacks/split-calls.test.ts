@@ -18,12 +18,15 @@ function listSplits<T>(items: readonly T[]): T[][][] {
 async function assertSameResult<V, R>(net: Network, variants: readonly V[], run: (variant: V) => Promise<R>) {
   const restore = await net.save()
   let expected: R | undefined
+
   for (const [index, variant] of variants.entries()) {
     await restore()
+
     const result = await run(variant)
     expected ??= result
     assert.deepEqual({ index, result }, { index, result: expected })
   }
+
   assert.ok(expected !== undefined)
   return expected
 }
@@ -32,6 +35,7 @@ async function assertSameResult<V, R>(net: Network, variants: readonly V[], run:
 async function proveInBatches(net: Network, snapshotId: bigint, batches: readonly (readonly number[])[]) {
   for (const batch of batches)
     await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, batch[0], batch.length)))
+
   const [completed] = await net.accounting.queryFilter(net.accounting.filters.BalanceProofCompleted(snapshotId))
   assert.ok(completed !== undefined)
   return {
@@ -71,13 +75,16 @@ describe('An operation of several calls', () => {
       await move(net, 1, 3n * ETH)
       await move(net, 3, -ETH)
       await net.register(2)
+
       for (const _ of [4, 5]) {
         await net.stake(250n * ETH)
         await net.requestPool()
       }
+
       await net.draw()
       for (const poolId of [4, 5]) await net.completeDkg(poolId)
       for (const poolId of [4, 5]) await net.deposit(poolId)
+
       const snapshotId = await net.snapshot()
       await assertSameResult(net, listSplits([1, 2, 3, 4, 5]), async (batches) => ({
         ...(await proveInBatches(net, snapshotId, batches)),
@@ -90,8 +97,10 @@ describe('An operation of several calls', () => {
       it(`pauses for slashed pool ${poolId} in every split, also with overlapping batches`, async () => {
         const net = await running()
         await reportMassSlashing(net, poolId)
+
         const snapshotId = await net.snapshot()
         await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
+
         const splits = [...listSplits([1, 2, 3]), [[1], [1, 2], [1, 2, 3]]]
         const { isPaused } = await assertSameResult(net, splits, (batches) => proveInBatches(net, snapshotId, batches))
         assert.equal(isPaused, true)
@@ -102,8 +111,10 @@ describe('An operation of several calls', () => {
       const net = await running()
       await reportMassSlashing(net, 1)
       await net.toEpoch((await net.pools.pool(1)).penaltyEpoch - 1n)
+
       const snapshotId = await net.snapshot()
       await net.accounting.proveSlashings(...(await net.buildSlashingsArgs(snapshotId)))
+
       const { isPaused } = await assertSameResult(net, [0, 1, 200], async (epochs) => {
         await net.wait({ epochs })
         return proveInBatches(net, snapshotId, [[1, 2, 3]])
@@ -119,6 +130,7 @@ describe('An operation of several calls', () => {
     for (const poolId of [1, 2, 3]) await net.clusters.requestDraw(poolId)
     await net.toSeed()
     await net.wait({ epochs: 1 })
+
     const drawn = await assertSameResult(net, [1_000, 1, 3, 11], async (steps) => {
       for (let calls = 0; calls < 100 && (await net.clusters.oldestRequest()) !== MaxUint256; calls++)
         await net.clusters.draw(await net.seedProof(), steps)
@@ -130,6 +142,7 @@ describe('An operation of several calls', () => {
   it('withdrawFromPools asks the same pools for the same amounts in every split', async () => {
     const net = await running()
     await net.request(1_100n * ETH)
+
     const requests = await assertSameResult(net, listSplits([1, 2, 3]), async (batches) => {
       const events = []
       for (const { length } of batches)
@@ -150,9 +163,11 @@ describe('An operation of several calls', () => {
         await net.confirmWithdrawal(1)
         await net.advance({ days: 2 })
       }
+
       await net.request(470n * ETH - partial)
       await net.withdrawFromPools()
       await net.wait({ epochs: 12 })
+
       const penalties = await getEvents(net.report(1), net.producers, 'BondPenalized')
       return { stage: (await net.pools.pool(1)).stage, penalties }
     })
@@ -162,10 +177,12 @@ describe('An operation of several calls', () => {
   it('report charges one poolPenalty for a slashing, whether or not it shows the stage before the closing', async () => {
     const net = await running()
     await slash(net, [1])
+
     const result = await assertSameResult(net, [true, false], async (isReportedEarly) => {
       if (isReportedEarly) await net.report(1)
       await net.wait({ days: 55 })
       await net.report(1)
+
       const members = await net.views.producers([...(await net.clusters.getMembers(1))])
       return { stage: (await net.pools.pool(1)).stage, penalties: members.map(({ penalties }) => penalties) }
     })
@@ -178,6 +195,7 @@ describe('An operation of several calls', () => {
     const requestId = await net.request(100n * ETH)
     const { value } = await queue.request(requestId)
     await finalizeRequests(net)
+
     const before = await net.ethers.provider.getBalance(net.stranger)
     const received = await assertSameResult(net, listSplits([7n * ETH, 33n * ETH, 60n * ETH]), async (batches) => {
       for (const instalments of batches) {
@@ -185,8 +203,10 @@ describe('An operation of several calls', () => {
           await net.addRewards(amount)
           await queue.finalize()
         }
+
         await queue.claimWithdrawals([requestId], net.stranger)
       }
+
       return (await net.ethers.provider.getBalance(net.stranger)) - before
     })
     assert.equal(received, value)
@@ -195,15 +215,19 @@ describe('An operation of several calls', () => {
   it('redeem pays the same total, however often it is called while ETH and bETH arrive', async () => {
     const net = await running()
     await declareWindDown(net)
+
     const received = await assertSameResult(net, listSplits([7n * ETH, 1n, 60n * ETH]), async (batches) => {
       let total = 0n
+
       for (const amounts of batches) {
         for (const amount of amounts) {
           await net.addRewards(amount)
           await net.stakingPool.connect(net.staker).transferShares(net.deployer, 48n * ETH)
         }
+
         for (const { amount } of await getEvents(net.windDown.redeem(), net.windDown, 'Redeemed')) total += amount
       }
+
       return total
     })
     assertNear(received, (67n * ETH) / 10n, 1n)
@@ -213,6 +237,7 @@ describe('An operation of several calls', () => {
     const net = await running()
     await earnFee(net)
     await declareWindDown(net)
+
     const before = await net.stakingPool.totalShares()
     const after = await assertSameResult(net, listSplits([1, 2, 1]), async (batches) => {
       for (const poolIds of batches) await net.payroll.burnUnpaid(poolIds)
@@ -228,6 +253,7 @@ describe('An operation of several calls', () => {
     await net.cdtStaking.lock(6n * ETH)
     await net.wait({ epochs: net.parameters.cdtMinLock })
     await earnFee(net)
+
     const earnings = await assertSameResult(net, [[6n], [1n, 5n], [0n, 3n, 3n]], async (portions) => {
       for (const portion of portions) await net.cdtStaking.unlock(1, portion * ETH)
       return net.stakingPool.sharesOf(net.deployer)
@@ -240,9 +266,11 @@ describe('An operation of several calls', () => {
     const leavers = [20, 2, 19]
     await declareWindDown(net)
     for (const producerId of leavers) await net.producers.withdrawBond(producerId)
+
     const timestamp = (await net.producers.producer(1)).checkedIn + 60n
     const listed = await assertSameResult(net, listSplits(leavers), async (batches) => {
       for (const { length } of batches) await net.producers.compactList(length)
+
       const listLength = await net.producers.listLength()
       const walk = { seed: ZeroHash, listLength, timestamp, from: 0, to: listLength, max: listLength }
       return (await net.producers.eligible(walk)).found.map(Number).join()

@@ -26,10 +26,12 @@ async function observe(net: Network, step: () => Promise<unknown>) {
   const start = await net.ethers.provider.getBlockNumber()
   const outcome = await getOutcome(step())
   const transactions = await listTransactionsAfter(net, start)
+
   for (const { from, hash } of transactions) {
     const { fee = 0n } = (await net.ethers.provider.getTransactionReceipt(hash)) ?? {}
     await net.addRewards(fee, from)
   }
+
   return { outcome, transactions, state: outcome === 'ok' ? await readState(net) : {} }
 }
 
@@ -49,10 +51,13 @@ for (const { title, load, ways, situations } of EQUIVALENCES) {
         const input = await given(net)
         const restore = await net.save()
         let first: State | undefined
+
         for (const [name, way] of Object.entries(ways)) {
           await restore()
+
           const { outcome, state } = await observe(net, () => way(net, input).then(() => afterwards?.(net)))
           assert.ok(reverts.includes(outcome), `${name} ends with ${outcome} instead of ${reverts.join(' or ')}`)
+
           first ??= state
           assertSameState(state, first, name)
         }
@@ -66,6 +71,7 @@ describe('The same transaction a second time', () => {
     it(`of ${name} ${expected === 'ok' ? 'has no effect' : `reverts with ${expected}`}`, async () => {
       const net = await load()
       await first(net)
+
       const latest = await net.ethers.provider.getBlockNumber()
       const [transaction = assert.fail('the last block is empty')] = await listTransactionsAfter(net, latest - 1)
       assert.equal(getCalledFunction(net, transaction), name)
@@ -76,6 +82,7 @@ describe('The same transaction a second time', () => {
       const restore = await net.save()
       const control = await observe(net, () => net.ethereum.mine())
       await restore()
+
       const { outcome, state } = await observe(net, () => sender.sendTransaction({ to, data, value }))
       assert.equal(outcome, expected)
       if (outcome === 'ok') assertSameState(state, control.state, 'the repetition')
@@ -97,12 +104,15 @@ async function listComparedFunctions({ load, ways, situations }: Equivalence<unk
   const input = await Object.values(situations)[0]?.given(net)
   const restore = await net.save()
   const names: (FunctionName | undefined)[] = []
+
   for (const way of Object.values(ways)) {
     await restore()
+
     const start = await net.ethers.provider.getBlockNumber()
     await way(net, input)
     for (const transaction of await listTransactionsAfter(net, start)) names.push(getCalledFunction(net, transaction))
   }
+
   return names
 }
 
@@ -114,15 +124,19 @@ describe('Every state-changing function in the ABIs', () => {
 
     const net = await unevenPrice()
     const untested: string[] = []
+
     for (const contractName of CONTRACT_NAMES) {
       const contract = getContract(net, contractName)
+
       for (const fragment of contract.interface.fragments.filter(FunctionFragment.isFragment)) {
         const name = `${contractName}.${fragment.name}`
         if (fragment.constant || covered.has(name)) continue
+
         const call = contract.getFunction(fragment).staticCall(...fragment.inputs.map(createZero))
         if ((await getOutcome(call)) !== 'Unauthorized') untested.push(name)
       }
     }
+
     assert.deepEqual(untested, [], 'add these to equivalent-calls.ts or to repeated-calls.ts')
   })
 })

@@ -37,8 +37,10 @@ async function book(net: Network, { loss = 0n, expectedPenalty = 0n }): Promise<
   const accounting = net.stakingPool.connect(await net.as(net.accounting))
   await accounting.bookProfit(balance - netDeposits - loss, 0n, net.ethereum.now, expectedPenalty)
 }
+
 const pause: Step = (net) => book(net, { expectedPenalty: 1_000n * ETH })
 const letPriceGoStale: Step = (net) => net.wait({ epochs: net.parameters.staleAfter + 1n })
+
 export async function windDown(net: Network): Promise<void> {
   await net.wait({ seconds: Math.max(0, Number(await net.windDown.declarableFrom()) - net.ethereum.now) })
   await net.windDown.declare()
@@ -75,6 +77,7 @@ const NOT_ENOUGH = ['ERC20InsufficientBalance', 'NotEnoughShares']
 async function approveAll({ stakingPool, staker, thief }: Network): Promise<void> {
   await stakingPool.connect(staker).approve(thief, MaxUint256)
 }
+
 const spendAmount = async (net: Network, { to, shares }: Transfer) =>
   net.stakingPool.connect(net.thief).transferFrom(net.staker, to, await toAmount(net, shares))
 const spendShares = (net: Network, { to, shares }: Transfer) =>
@@ -362,11 +365,13 @@ const paying = group<undefined>({
 
 const waitForUnbonding: Step = (net) => net.wait({ epochs: net.parameters.unbondingPeriod })
 const takeBond: Step = (net) => net.producers.withdrawBond(1)
+
 const inTurn =
   (...steps: readonly Step[]): Step =>
   async (net) => {
     for (const step of steps) await step(net)
   }
+
 const followedBy = (...steps: readonly Step[]) => ({ ...given(undefined), afterwards: inTurn(...steps) })
 const leave: Step = async (net) => net.producers.connect(await net.as(net.getMember(1).owner)).leaveNetwork(1)
 

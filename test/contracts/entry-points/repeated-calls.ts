@@ -53,6 +53,7 @@ async function disputeConstantTerm(net: Network): Promise<void> {
   await net.advance({ epochs: net.parameters.term })
   await net.clusters.requestDraw(1)
   await net.draw()
+
   const rotation = await createCeremony(net, 1)
   // The dealers of a rotation come after the four members of the next cluster.
   await net.dkgDisputes.disputeConstantTerm(1, rotation.signed(rotation.deal(5)), publicShares)
@@ -65,6 +66,7 @@ const permits = Object.fromEntries(
       const { deadline, v, r, s } = await signPermit(net[name], { owner: staker, spender: thief.address, value: ETH })
       await net[name].permit(staker, thief, ETH, deadline, v, r, s)
     }
+
     return [`${name}.permit`, [loadAllTokens, permit, 'ERC2612InvalidSigner'] as const]
   }),
 )

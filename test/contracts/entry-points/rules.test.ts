@@ -44,6 +44,7 @@ describe('The report of a slashing', () => {
     it(`A68 voids earlier snapshots, penalizes the members and starts a pause if the pool was ${stage}`, async () => {
       const net = await load()
       assert.equal((await net.pools.pool(1)).stage, STAGE[stage as keyof typeof STAGE])
+
       const snapshotId = await net.snapshot()
       await slashWithStrangers(net)
       await assertReverts(net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId))), 'SnapshotVoided')
@@ -59,6 +60,7 @@ describe('The slashing pause', () => {
   it('restarts the wait for a wind-down with each of its balance proofs, and not only with the first', async () => {
     const net = await running()
     await slashWithStrangers(net)
+
     for (let proofs = 0; proofs < 3; proofs++) {
       await net.proveBalances()
       assert.equal(await net.accounting.lastPausedAt(), await net.stakingPool.lastProofAt())
@@ -77,6 +79,7 @@ describe('The slashing pause', () => {
     const net = await running()
     await slashWithStrangers(net)
     await net.proveBalances()
+
     const { id, owner } = net.getMember(1)
     await net.producers.connect(await net.as(owner)).leaveNetwork(id)
     await net.wait({ epochs: net.parameters.windDownAfter })
@@ -89,6 +92,7 @@ describe('The confirmation of a partial withdrawal', () => {
   it('counts what the beacon chain has granted, if that is less than what the pool was asked for', async () => {
     const net = await running()
     await net.request(440n * ETH)
+
     const args = await net.buildWithdrawArgs()
     await move(net, 1, -100n * ETH)
     await net.poolWithdrawals.withdrawFromPools(...args)

@@ -52,12 +52,14 @@ export async function readState(net: Network): Promise<Readonly<Record<string, u
     totalLocked: cdtStaking.totalLocked(),
   }
   const holders = { staker, thief, stranger, wrappedBondEther, withdrawalQueue, cdtStaking, payroll: net.payroll }
+
   for (const [name, holder] of Object.entries(holders)) {
     reads[`ETH of ${name}`] = net.ethers.provider.getBalance(holder)
     reads[`shares of ${name}`] = stakingPool.sharesOf(holder)
     reads[`wbETH of ${name}`] = wrappedBondEther.balanceOf(holder)
     reads[`CDT of ${name}`] = cdt.balanceOf(holder)
   }
+
   for (const [name, token] of Object.entries({ stakingPool, wrappedBondEther, cdt }))
     reads[`allowance of the thief in ${name}`] = token.allowance(staker, thief)
   reads['allowance of the wrapper'] = stakingPool.allowance(staker, wrappedBondEther)
@@ -65,19 +67,24 @@ export async function readState(net: Network): Promise<Readonly<Record<string, u
 
   const state: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(reads)) state[name] = await value
+
   const addFields = (prefix: string, fields: object) => {
     for (const [name, value] of Object.entries(fields)) state[`${prefix}: ${name}`] = value
   }
+
   for (const id of REQUEST_IDS) {
     const { owner, shares, value, claimable, isPaid } = await withdrawalQueue.request(id)
     const transfer = withdrawalQueue.connect(net.ethers.provider).transferFrom
     const canBeSold = value > 0n && (await getOutcome(transfer.staticCall(owner, owner, id, { from: owner })))
     addFields(`request ${id}`, { owner, shares, value, claimable, isPaid, canBeSold })
   }
+
   const { shares, penalties, leftAt, isBondWithdrawn } = await producers.producer(1)
   addFields('producer 1', { shares, penalties, hasLeft: leftAt !== 0n, isBondWithdrawn })
+
   const { owner, amount, earned } = await cdtStaking.position(1)
   addFields('position 1', { owner, amount, earned })
+
   const { isExit } = await poolWithdrawals.lastBeaconWithdrawal(1)
   const { shares: pay } = await net.payroll.earned(1)
   addFields('pool 1', { isExit, pay, isRetired: await net.clusters.isRetired(1) })

@@ -42,6 +42,7 @@ describe('BeaconRoots: beacon block roots', () => {
     await assert.rejects(roots.parentRootAt(timestamp))
     await remember({ timestamp, root })
     assert.equal(await roots.parentRootAt(timestamp), root)
+
     await expect(roots.parentRootAt(timestamp + 1n))
       .to.be.revertedWithCustomError(roots, 'RootUnavailable')
       .withArgs(timestamp + 1n)
@@ -55,6 +56,7 @@ describe('BeaconRoots: execution block hashes', () => {
     await expect(roots.blockHashAt(1)).to.be.revertedWithCustomError(roots, 'BlockHashUnavailable').withArgs(1)
     await provider.request({ method: 'hardhat_setCode', params: [BLOCK_HASHES, HISTORY_CODE] })
     await provider.request({ method: 'hardhat_mine', params: ['0x5'] })
+
     const head = BigInt(await ethers.provider.getBlockNumber())
     const number = head - 2n
     const hash = randomRoot()
@@ -63,6 +65,7 @@ describe('BeaconRoots: execution block hashes', () => {
       params: [BLOCK_HASHES, ethers.toQuantity(number % RING), hash],
     })
     assert.equal(await roots.blockHashAt(number), hash)
+
     for (const absent of [number - 1n, head + 1n, head + 1_000n, number + RING]) {
       await expect(roots.blockHashAt(absent))
         .to.be.revertedWithCustomError(roots, 'BlockHashUnavailable')

@@ -20,10 +20,12 @@ const POSITIONS = [0, 1, 4, 5, 20, 21, 22, 1_364, 1_365, 87_380, 87_381, 99_999]
 for (const layout of ['fixed', 'progressive'] as const) {
   describe(`BeaconStates: the entry queue and finality of a ${layout} state`, () => {
     const pendingDeposits: DepositContent[] = []
+
     for (const position of POSITIONS) {
       const sent = { publicKey: randomHex(48), withdrawalCredentials: randomHex(), amount: randomInt(2 ** 41) }
       pendingDeposits[position] = { ...sent, signature: randomHex(96), slot: randomInt(2 ** 40) }
     }
+
     const content = { layout, preset: MAINNET, slot: 3_200_000, genesisValidatorsRoot }
     const state = beaconState({ ...content, pendingDeposits, finalizedEpoch: 99_998, balances: [1, 2, 3, 4, 5] })
     const chain = { blockRoot: state.blockRoot, genesisValidatorsRoot, ...MAINNET }
@@ -36,6 +38,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
 
     it('proves no deposit, each one, and many together', async () => {
       const some = Array.from({ length: 20 }, () => POSITIONS.filter(() => randomInt(2) === 0))
+
       for (const positions of [[], POSITIONS, ...POSITIONS.map((position) => [position]), ...some]) {
         await verify(state.pendingDeposits(positions))
       }
@@ -43,10 +46,12 @@ for (const layout of ['fixed', 'progressive'] as const) {
 
     it('computes the root that a deposit has in the queue', async () => {
       const { deposits, leaves } = state.pendingDeposits(POSITIONS)
+
       for (const [i, queued] of deposits.entries()) {
         const sent = pendingDeposits[Number(queued.position)] ?? assert.fail()
         assert.equal(state.findDeposit(sent), POSITIONS[i])
         assert.equal(state.findDeposit({ ...sent, amount: 1 }), undefined)
+
         const keyRoot = ssz.BLSPubkey.hashTreeRoot(getBytes(sent.publicKey))
         assert.equal(
           await states.pendingDepositRoot(keyRoot, sent.withdrawalCredentials, sent.amount, queued),
@@ -67,6 +72,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
       await refused(verify(at(5, 4, 87_381)), 'PositionsNotAscending')
       await refused(verify(at(4, 5, 5)), 'PositionsNotAscending')
       await refused(verify(at(0, 0, 5)), 'PositionsNotAscending')
+
       for (const beyond of [2n ** 27n, 2n ** 64n - 1n]) {
         await refused(verify(at(4, 5, beyond)), layout === 'progressive' ? 'WrongSiblingCount' : 'IndexOutOfCapacity')
       }
@@ -84,12 +90,14 @@ for (const layout of ['fixed', 'progressive'] as const) {
       const { epoch, branch } = state.finalizedEpoch()
       await states.verifyFinalizedEpoch(chain, state.state, { epoch: 99_998, branch })
       await refused(states.verifyFinalizedEpoch(chain, state.state, { epoch: epoch + 1n, branch }), 'LeafNotProven')
+
       for (const field of ['currentJustifiedCheckpoint', 'previousJustifiedCheckpoint']) {
         await refused(
           states.verifyFinalizedEpoch(chain, state.state, { epoch: 0, branch: state.getBranch(field, 'epoch') }),
           'LeafNotProven',
         )
       }
+
       await refused(
         states.verifyFinalizedEpoch(chain, state.state, { epoch, branch: branch.slice(1) }),
         'BadBranchLength',
@@ -100,9 +108,11 @@ for (const layout of ['fixed', 'progressive'] as const) {
       const length = state.balances([])
       assert.deepEqual([...(await states.balances(chain, state.state, [], length))], [])
       for (const candidate of [length, state.balances([0, 4])]) assert.equal(await states.validatorCount(candidate), 5n)
+
       const shorter = beaconState({ ...content, balances: [1, 2, 3, 4] }).balances([])
       await refused(states.balances(chain, state.state, [], { ...length, leaves: shorter.leaves }), 'BalancesNotProven')
       await refused(states.balances(chain, state.state, [], state.balances([0])), 'WrongLeafCount')
+
       const emptyProof = { leaves: [], siblings: [] }
       await refused(states.balances(chain, state.state, [], emptyProof), 'WrongLeafCount')
       await refused(states.validatorCount(emptyProof), 'WrongLeafCount')

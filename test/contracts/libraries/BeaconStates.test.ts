@@ -80,10 +80,12 @@ function* wrongBranches(branch: readonly string[]): Generator<string[]> {
 function getBranch(root: Node, gindex: bigint): string[] {
   const branch: string[] = []
   let node = root
+
   for (const side of gindex.toString(2).slice(1)) {
     branch.unshift(node.isLeaf() ? randomHex() : toHex((side === '1' ? node.left : node.right).root))
     if (!node.isLeaf()) node = side === '1' ? node.right : node.left
   }
+
   return branch
 }
 
@@ -98,6 +100,7 @@ describe('BeaconStates: agreement with the consensus spec', () => {
     it(`of a ${fork} state with ${content.balances?.length} balances`, async () => {
       const state = beaconState(content)
       assert.deepEqual([state.state.header.stateRoot, state.blockRoot], [stateRoot, blockRoot])
+
       for (const [name, { gindex, branch }] of Object.entries(proofs)) {
         const [field = '', element] = name.split(' ')
         const path =
@@ -108,6 +111,7 @@ describe('BeaconStates: agreement with the consensus spec', () => {
 
       const chain = { blockRoot, genesisValidatorsRoot: content.genesisValidatorsRoot, ...content.preset }
       await states.verifyValidator(chain, state.state, state.validator(2))
+
       const indices = Array.from(content.balances ?? [], (_, index) => index)
       assert.deepEqual(
         [...(await states.balances(chain, state.state, indices, state.balances(indices)))],
@@ -129,13 +133,16 @@ for (const layout of LAYOUTS) {
     it('is verified against its block root, and each field that the contracts read can be proven', async () => {
       for (const preset of [MINIMAL, MAINNET]) {
         ;({ state, chain, count } = randomState(layout, preset))
+
         const { header } = state.state
         assert.deepEqual([...(await states.open(chain, state.state))], [header.stateRoot, header.slot, KINDS[layout]])
         for (let index = 0; index < count; index++)
           await states.verifyValidator(chain, state.state, state.validator(index))
+
         for (const ago of [1, 2, preset.epochsPerHistoricalVector - 1]) {
           await states.verifyRandaoMix(chain, state.state, EPOCH - ago, state.randaoMix(EPOCH - ago))
         }
+
         for (const position of [0, 1])
           await states.verifyPendingWithdrawal(chain, state.state, state.pendingWithdrawal(position))
       }
@@ -144,7 +151,9 @@ for (const layout of LAYOUTS) {
     it('proves validator records in a registry of two million validators', async () => {
       const validators = [randomValidator()]
       for (const index of [349_525, 1_999_999]) validators[index] = randomValidator()
+
       const long = beaconState({ layout, preset: MAINNET, slot: 1, genesisValidatorsRoot, validators })
+
       for (const index of [0, 349_525, 1_999_999]) {
         await states.verifyValidator({ ...chain, blockRoot: long.blockRoot }, long.state, long.validator(index))
       }
@@ -162,6 +171,7 @@ for (const layout of LAYOUTS) {
       for (const other of others) await refused(states.open(chain, { ...state.state, header: other }), 'HeaderMismatch')
       await refused(states.open({ ...chain, blockRoot: randomHex() }, state.state), 'HeaderMismatch')
       await refused(states.open({ ...chain, genesisValidatorsRoot: randomHex() }, state.state), 'LayoutNotProven')
+
       for (const genesisBranch of wrongBranches(state.state.genesisBranch)) {
         await refused(states.open(chain, { ...state.state, genesisBranch }), 'LayoutNotProven')
       }
@@ -194,6 +204,7 @@ for (const layout of LAYOUTS) {
         await refused(states.verifyValidator(chain, state.state, { ...proof, validator: other }), 'LeafNotProven')
       await refused(states.verifyValidator(chain, state.state, { ...proof, index: 2n }), 'LeafNotProven')
       await refusesOthers(proof.branch, (branch) => states.verifyValidator(chain, state.state, { ...proof, branch }))
+
       for (const index of [2n ** 40n, 2n ** 64n - 1n]) {
         const error = layout === 'progressive' ? 'BadBranchLength' : 'IndexOutOfCapacity'
         await refused(states.verifyValidator(chain, state.state, { ...proof, index }), error)
@@ -211,9 +222,11 @@ for (const layout of LAYOUTS) {
       await refusesOthers(proof.branch, (branch) =>
         states.verifyRandaoMix(chain, state.state, EPOCH - 2, { ...proof, branch }),
       )
+
       for (const epoch of [EPOCH, EPOCH + 1]) {
         await refused(states.verifyRandaoMix(chain, state.state, epoch, state.randaoMix(epoch)), 'MixNotFinal')
       }
+
       await refused(states.verifyRandaoMix(chain, state.state, EPOCH - vector, state.randaoMix(EPOCH)), 'MixReplaced')
     })
 
@@ -225,16 +238,19 @@ for (const layout of LAYOUTS) {
         { ...withdrawal, amount: withdrawal.amount + 1n },
         { ...withdrawal, withdrawableEpoch: withdrawal.withdrawableEpoch + 1n },
       ]
+
       for (const other of others) {
         await refused(
           states.verifyPendingWithdrawal(chain, state.state, { ...proof, withdrawal: other }),
           'LeafNotProven',
         )
       }
+
       await refused(states.verifyPendingWithdrawal(chain, state.state, { ...proof, position: 2n }), 'LeafNotProven')
       await refusesOthers(proof.branch, (branch) =>
         states.verifyPendingWithdrawal(chain, state.state, { ...proof, branch }),
       )
+
       const position = BigInt(MAINNET.pendingPartialWithdrawalsLimit)
       const error = layout === 'progressive' ? 'BadBranchLength' : 'IndexOutOfCapacity'
       await refused(states.verifyPendingWithdrawal(chain, state.state, { ...proof, position }), error)
@@ -247,6 +263,7 @@ for (const layout of LAYOUTS) {
           'NoBlockHash',
         )
       }
+
       const proof = state.latestBlockHash()
       await states.verifyLatestBlockHash(chain, state.state, proof)
       await refused(

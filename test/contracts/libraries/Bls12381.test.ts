@@ -35,6 +35,7 @@ function findPointOutsideG1() {
   for (let x = 1n; ; x++) {
     const square = Fp.add(Fp.pow(x, 3n), 4n)
     if (!isSquare(square)) continue
+
     const point = G1.fromAffine({ x, y: Fp.sqrt(square) })
     if (!point.isTorsionFree()) return point.toAffine()
   }
@@ -48,6 +49,7 @@ function isSquare(value: bigint): boolean {
 function findPointOutsideG2() {
   for (let c0 = 1n; ; c0++) {
     const x = { c0, c1: 0n }
+
     try {
       const y = Fp2.sqrt(Fp2.add(Fp2.pow(x, 3n), { c0: 4n, c1: 4n }))
       const point = G2.fromAffine({ x, y })
@@ -100,6 +102,7 @@ describe('Bls12381: signatures', () => {
       assert.equal(await bls.verify(g1(key.toPublicKey()), message, signature), true)
       assert.equal(await bls.verify(g1(stranger.toPublicKey()), message, signature), false)
       assert.equal(await bls.verify(g1(key.toPublicKey()), randomBytes(32), signature), false)
+
       const other = g2FromBlst(stranger.sign(message).toBytes(false))
       assert.equal(await bls.verify(g1(key.toPublicKey()), message, other), false)
     }
@@ -111,6 +114,7 @@ describe('Bls12381: signatures', () => {
     const signature = aggregateSignatures(keys.map((key) => key.sign(message)))
     const sum = await addKeys(keys.map((key) => g1(key.toPublicKey())))
     assert.equal(await bls.verify(sum, message, g2FromBlst(signature.toBytes(false))), true)
+
     const fewer = await addKeys(keys.slice(1).map((key) => g1(key.toPublicKey())))
     assert.equal(await bls.verify(fewer, message, g2FromBlst(signature.toBytes(false))), false)
   })
@@ -133,6 +137,7 @@ describe('Bls12381: signatures', () => {
       const signature = g2FromBlst(newKey().sign(randomBytes(32)).toBytes(false))
       await expect(bls.verify(point, randomBytes(32), signature)).to.be.revertedWithCustomError(bls, 'PrecompileFailed')
       assert.equal(await bls.isValidKey(point), false)
+
       const [valid] = await bls.tryMultiScalarMul([g1(newKey().toPublicKey()), point], [2n, 3n])
       assert.equal(valid, false)
     })
@@ -170,11 +175,13 @@ describe('Bls12381: signatures', () => {
     const signature = g2FromBlst(key.sign(message).toBytes(false))
     const outcomes = new Set<string>()
     const record = async (call: Promise<unknown>) => outcomes.add(String(await call.catch(() => 'reverted')))
+
     for (let gasLimit = 24_000n; gasLimit < 240_000n; gasLimit += 3_000n) {
       await record(bls.isValidKey(point, { gasLimit }))
       await record(bls.tryMultiScalarMul([point, point], [5n, 6n], { gasLimit }).then(([valid]) => valid))
       await record(bls.verify(point, message, signature, { gasLimit }))
     }
+
     assert.deepEqual(outcomes, new Set(['reverted', 'true']))
   })
 
@@ -202,6 +209,7 @@ describe('Bls12381: points', () => {
       assert.deepEqual(plain(await bls.add(words(a), words(b))), words(a.add(b)))
       assert.deepEqual(plain(await bls.negate(words(a))), words(a.negate()))
     }
+
     const a = randomG1()
     assert.deepEqual(plain(await bls.add(words(a), INFINITY_G1)), words(a))
     assert.deepEqual(plain(await bls.add(words(a), words(a.negate()))), INFINITY_G1)
@@ -211,6 +219,7 @@ describe('Bls12381: points', () => {
   it('adds keys up as blst does', async () => {
     const keys = Array.from({ length: 9 }, () => newKey().toPublicKey())
     assert.deepEqual(await addKeys(keys.map(g1)), g1(aggregatePublicKeys(keys)))
+
     const stray = g1FromAffine({ x: 1n, y: 1n })
     await expect(bls.add(stray, INFINITY_G1)).to.be.revertedWithCustomError(bls, 'PrecompileFailed')
   })
@@ -222,6 +231,7 @@ describe('Bls12381: points', () => {
     const [valid, sum] = await bls.tryMultiScalarMul(points.map(words), scalars)
     assert.equal(valid, true)
     assert.deepEqual(plain(sum), words(expected))
+
     await expect(bls.tryMultiScalarMul([], [])).to.be.revertedWithCustomError(bls, 'BadPairs').withArgs(0, 0)
     await expect(bls.tryMultiScalarMul([words(randomG1())], [1n, 2n]))
       .to.be.revertedWithCustomError(bls, 'BadPairs')
@@ -230,6 +240,7 @@ describe('Bls12381: points', () => {
 
   it('A03 compresses with the right sign bit', async () => {
     const flags = new Set<number>()
+
     for (let i = 0; i < 24; i++) {
       const key = newKey()
       const publicKey = key.toPublicKey()
@@ -239,6 +250,7 @@ describe('Bls12381: points', () => {
       assert.equal(await bls.compressG1(g1(publicKey)), hex(compressed))
       assert.equal(await bls.compressG2(g2FromBlst(signature.toBytes(false))), hex(signature.toBytes()))
     }
+
     assert.equal(flags.size, 2, 'both signs occurred')
     assert.equal(await bls.compressG1(INFINITY_G1), `0xc0${'00'.repeat(47)}`)
     assert.equal(await bls.compressG2(INFINITY_G2), `0xc0${'00'.repeat(95)}`)
@@ -263,6 +275,7 @@ describe('Bls12381: points', () => {
     assert.equal(await getBit({ c0: half + 1n, c1: 1n }), false)
     assert.equal(await getBit({ c0: 0n, c1: half }), false)
     assert.equal(await getBit({ c0: 0n, c1: half + 1n }), true)
+
     const low = (1n << 256n) - 1n
     assert.equal(await getBit({ c0: 0n, c1: half + (1n << 256n) - (half & low) }), true)
     assert.equal(await getBit({ c0: 0n, c1: half - (half & low) - 1n }), false)

@@ -72,9 +72,11 @@ describe('BoundKey', () => {
       return { index: i + 1, signature }
     })
     const verifies = (signature: BlsSignature) => library.verify(words(groupKey), k, message, signatureWords(signature))
+
     for (const signers of [partials, partials.slice(5), partials.filter(({ index }) => index % 3 !== 0)]) {
       assert.equal(await verifies(combinePartials(signers, 11)), true)
     }
+
     assert.equal(await verifies(combinePartials(partials, 10)), false)
     assert.equal(
       await verifies(
@@ -96,6 +98,7 @@ describe('BoundKey', () => {
 
   it('refuses a group key off the curve, and verifies nothing for one outside the subgroup', async () => {
     await refused(library.key(g1FromAffine({ x: 1n, y: 1n }), 7n), 'PrecompileFailed')
+
     // This point has order 3. A pairing alone would not see it beside 7·G.
     const small = g1FromAffine({ x: 0n, y: FIELD_ORDER - 2n })
     const message = randomHex() as Root

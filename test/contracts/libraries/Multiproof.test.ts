@@ -16,6 +16,7 @@ const randomHex = () => `0x${randomBytes(32).toString('hex')}`
 const genesisValidatorsRoot = randomHex()
 
 type Known = ReturnType<typeof knownState>
+
 function knownState(layout: StateLayout, balances: readonly number[]) {
   const state = beaconState({ layout, preset: MAINNET, slot: 12_345_678, genesisValidatorsRoot, balances })
   return { state, chain: { blockRoot: state.blockRoot, genesisValidatorsRoot, ...MAINNET }, balances }
@@ -73,8 +74,10 @@ for (const layout of ['fixed', 'progressive'] as const) {
         const short = knownState(layout, randomBalances(randomInt(1, 400)))
         await agrees(short, pick(short.balances.length, randomInt(1, Math.min(short.balances.length, 40) + 1)))
       }
+
       await agrees(known, [...known.balances.keys()])
       await agrees(known, [])
+
       const one = await states.balance(known.chain, known.state.state, 77, known.state.balances([77]))
       assert.deepEqual([one], getBalances(known, [77]))
     })
@@ -85,13 +88,16 @@ for (const layout of ['fixed', 'progressive'] as const) {
           .to.be.revertedWithCustomError(states, 'RepeatedValidator')
           .withArgs(repeated)
       }
+
       for (const beyond of [length, length + 1, length + 4, length + 300]) {
         await refused([5, beyond], known.state.balances([5, beyond]), 'ValidatorIndexOutOfRange')
+
         // A longer list is claimed, so that the zeros behind the last balance would be a balance.
         const { leaves, siblings } = known.state.balances([5, beyond])
         const claimed = { leaves: leaves.with(-1, `0xffff${'00'.repeat(30)}`), siblings }
         await refused([5, beyond], claimed, 'BalancesNotProven')
       }
+
       for (const beyond of [2n ** 40n, 2n ** 41n + 5n, 2n ** 64n - 1n]) {
         await refused(
           [0, beyond],
@@ -106,6 +112,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
         // The last leaf is the length. A random one is a long list.
         await refused(indices, { ...proof, leaves: proof.leaves.with(at, randomHex()) }, 'BalancesNotProven')
       }
+
       for (const at of proof.siblings.keys()) {
         await refused(indices, { ...proof, siblings: proof.siblings.with(at, randomHex()) }, 'BalancesNotProven')
       }
@@ -113,9 +120,11 @@ for (const layout of ['fixed', 'progressive'] as const) {
 
     it('A05 refuses a proof that is cut or padded', async () => {
       const { leaves, siblings } = proof
+
       for (const other of [[], leaves.slice(1), leaves.slice(0, -1), [...leaves, randomHex()]]) {
         await refused(indices, { leaves: other, siblings }, 'WrongLeafCount')
       }
+
       for (const other of [[], siblings.slice(1), siblings.slice(0, -1), [...siblings, randomHex()]]) {
         await refused(indices, { leaves, siblings: other }, 'WrongSiblingCount')
       }
@@ -128,6 +137,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
 
     it('A05 never returns a false balance, whatever indices and proof it is given', async () => {
       let refusals = 0
+
       for (let run = 0; run < 150; run++) {
         const requested = pick(length, randomInt(1, 12))
         const { leaves, siblings } = known.state.balances(requested)
@@ -141,6 +151,7 @@ for (const layout of ['fixed', 'progressive'] as const) {
         if (result === undefined) refusals++
         else assert.deepEqual(result, getBalances(known, other))
       }
+
       assert.ok(refusals > 75 && refusals < 150, `${refusals} refusals`)
     })
   })
@@ -155,11 +166,14 @@ for (const layout of ['fixed', 'progressive'] as const) {
     )
     // In a progressive list, the last subtree begins between the two in the middle.
     await agrees(known, [0, 349_523, 349_524, MANY - 1])
+
     const indices = pick(MANY, 300).sort((a, b) => a - b)
     await agrees(known, indices)
+
     const proof = known.state.balances(indices)
     const used = await states.gasOfBalances(known.chain, known.state.state, indices, proof, GAS)
     assertGasBelow(used, 4_500 * indices.length, 'execution')
+
     const calldata = Buffer.from([...proof.leaves, ...proof.siblings].map((node) => node.slice(2)).join(''), 'hex')
     const floor = calldata.reduce((gas, byte) => gas + (byte === 0 ? 10 : 40), 0)
     assertGasBelow(floor, 12_500 * indices.length, 'calldata (EIP-7623)')

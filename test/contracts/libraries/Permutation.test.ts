@@ -39,10 +39,12 @@ describe('Permutation', () => {
   /** Returns the first numbers of the orders of so many seeds. */
   async function orders(seeds: number, length: number, steps: number): Promise<number[][]> {
     const all: number[][] = []
+
     while (all.length < seeds) {
       const numbers = getBytes(await harness.orders(all.length, Math.floor(A_CALL / steps), length, steps))
       for (let i = 0; i < numbers.length; i += steps) all.push([...numbers.subarray(i, i + steps)])
     }
+
     return all
   }
 
@@ -61,6 +63,7 @@ describe('Permutation', () => {
     const drawn = (await orders(7_500, 7, 4)).map((order) => order.join())
     const kinds = new Map([...new Set(drawn)].map((kind, i) => [kind, i]))
     assert.equal(kinds.size, 7 * 6 * 5 * 4)
+
     assertFair(
       'clusters',
       tally(
@@ -80,6 +83,7 @@ describe('Permutation', () => {
         drawn.map((order) => at(order, 0)),
       ),
     )
+
     // The Feistel network works on a square with a side of 6. A weak round function would first keep together the
     // positions that share a half.
     const owners = {
@@ -87,6 +91,7 @@ describe('Permutation', () => {
       columns: (position: number) => position % 6 < 2,
       odd: (position: number) => position % 3 === 1,
     }
+
     for (const [name, owns] of Object.entries(owners)) {
       const owned = [...Array(32).keys()].filter(owns).length
       // The cells are 3 seats or fewer, 4 … 7 seats, and 8 or more.

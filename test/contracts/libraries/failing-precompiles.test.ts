@@ -19,6 +19,7 @@ async function failing(name: string, precompile: string, callSites?: readonly nu
   // PUSH1 address, GAS, STATICCALL.
   const [first = '', ...calls] = (await ethers.provider.getCode(harness.target)).split(`60${precompile}5afa`)
   assert.ok(calls.length > 0, `${name} never calls ${precompile}`)
+
   const code = calls.reduce(
     (before, after, i) => `${before}60${callSites?.includes(i) === false ? precompile : REFUSING}5afa${after}`,
     first,
@@ -49,6 +50,7 @@ describe('A precompile that fails', () => {
     })
     const chain = { blockRoot: state.blockRoot, genesisValidatorsRoot: ZeroHash, ...MINIMAL }
     const { calls } = await failing('BeaconStatesHarness', SHA256)
+
     for (let first = 0; first < calls; first++) {
       for (let second = first + 1; second < calls; second++) {
         const { harness } = await failing('BeaconStatesHarness', SHA256, [first, second])

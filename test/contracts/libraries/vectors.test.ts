@@ -34,6 +34,7 @@ describe('Vectors in Solidity', () => {
         signingRoot,
       )
       assert.equal(await data.dataRoot(publicKey, withdrawalCredentials, amountGwei, signature), dataRoot)
+
       const key = g1FromBlst(PublicKey.fromBytes(getBytes(publicKey)).toBytes(false))
       const signed = g2FromBlst(Signature.fromBytes(getBytes(signature)).toBytes(false))
       assert.equal(await bls.verify(key, signingRoot, signed), true)

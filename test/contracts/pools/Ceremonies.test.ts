@@ -52,11 +52,13 @@ describe('Ceremonies', () => {
         .withArgs(2n, 3n, 1n, publicShares, call[2].transcriptRoot)
       assert.equal((await net.pools.keys(2)).groupKey, groupSecret.toPublicKey().toHex())
       assert.equal((await net.clusters.cluster(2)).publicSharesHash, keccak256(publicShares))
+
       await refuses(net.ceremonies.completeDkg(...call), 'NoCeremony').withArgs(2n)
     })
 
     it('A06 takes a threshold of the drawn cluster, and nothing less', async () => {
       await refuses(net.completeDkg(2, { members: [0, 1] }), 'TooFewSigners').withArgs(3n, 2n)
+
       const [, key, result] = await net.buildDkgArgs(2, { members: [0, 1] })
       await refuses(net.ceremonies.completeDkg(2, key, { ...result, members: 0b0111 }), 'InvalidClusterSignature')
       await refuses(net.ceremonies.completeDkg(2, key, { ...result, members: 0b10011 }), 'SignerOutOfRange')
@@ -66,10 +68,13 @@ describe('Ceremonies', () => {
       for (const changes of [{ poolId: 1 }, { drawId: 2n }, { groupKey: newKey().toPublicKey().toHex() }]) {
         await refuses(net.completeDkg(2, changes), 'InvalidClusterSignature')
       }
+
       const [, key, result] = await net.buildDkgArgs(2)
+
       for (const changes of [{ publicShares: randomShares(4) }, { transcriptRoot: ZeroHash }]) {
         await refuses(net.ceremonies.completeDkg(2, key, { ...result, ...changes }), 'InvalidClusterSignature')
       }
+
       await refuses(net.completeDkg(2, { publicShares: randomShares(3) }), 'PublicSharesLength').withArgs(192n, 144n)
     })
 
@@ -77,6 +82,7 @@ describe('Ceremonies', () => {
       const infinity = { xHi: ZeroHash, xLo: ZeroHash, yHi: ZeroHash, yLo: ZeroHash }
       const signed = await net.signCeremonyResult(2, { groupKey: `0xc0${'00'.repeat(47)}` })
       await expect(net.ceremonies.completeDkg(2, infinity, signed)).to.revert(net.ethers)
+
       // The compressed key has only the sign of y.
       const [, key, result] = await net.buildDkgArgs(2)
       const tampered = { ...key, yLo: net.ethers.toBeHex(BigInt(key.yLo) ^ 1n, 32) }
@@ -85,6 +91,7 @@ describe('Ceremonies', () => {
 
     it('A32 A77 costs nobody anything if it fails: the pool expires after its deadline, and takes no key then', async () => {
       await net.toEpoch((await net.pools.pool(2)).requested + DEADLINE + 1n)
+
       const call = await net.buildDkgArgs(2)
       await expect(net.pools.expire(2)).not.to.emit(net.producers, 'BondPenalized')
       await refuses(net.ceremonies.completeDkg(...call), 'NoCeremony')
@@ -107,6 +114,7 @@ describe('Ceremonies', () => {
     await nextAfterDraw(1, ATTEMPT, -1)
     await refuses(rotate({ attempt: 2n }), 'WrongAttempt').withArgs(1n, 2n)
     await refuses(rotate({ attempt: 1n }), 'WrongAttempt').withArgs(2n, 1n)
+
     const [, old, ...rest] = await net.buildEndTermArgs(1, { result: { attempt: 1n } })
     await refuses(net.ceremonies.endTerm(1, { ...old, attempt: 2n }, ...rest), 'InvalidClusterSignature')
     await rotate({ attempt: 2n })
@@ -123,6 +131,7 @@ describe('Ceremonies', () => {
         .withArgs(1n, 2n, takeover, [...next])
       await net.advance({ epochs: PARAMETERS.term })
       await net.rotate(1)
+
       const found = await net.clusters.cluster(1)
       assert.deepEqual([found.previousDrawId, found.previousTakeover, found.drawId], [2n, takeover, 4n])
       assert.deepEqual([...(await net.clusters.getCeremony(1)).dealers], [...next])
@@ -131,6 +140,7 @@ describe('Ceremonies', () => {
     it('A06 A18 need t members of both clusters, for this pool, round, attempt and result', async () => {
       await refuses(rotate({ dealers: [0, 1] }), 'TooFewSigners')
       await refuses(rotate({ members: [0, 1] }), 'TooFewSigners')
+
       for (const missing of [{ dealers: [] }, { members: [] }]) {
         const [, result, ...rest] = await net.buildEndTermArgs(1, { result: missing })
         await refuses(
@@ -138,6 +148,7 @@ describe('Ceremonies', () => {
           'InvalidClusterSignature',
         )
       }
+
       for (const changes of [{ poolId: 2 }, { drawId: 1n }, { groupKey: await net.pools.publicKey(1) }]) {
         await refuses(rotate(changes), 'InvalidClusterSignature')
       }
@@ -146,10 +157,12 @@ describe('Ceremonies', () => {
     it('A26 is accepted after its deadline too, until somebody makes the pool exit', async () => {
       await nextAfterDraw(1, DEADLINE + 1n, -1)
       await expect(net.exitPool(1)).to.be.revertedWithCustomError(net.poolWithdrawals, 'NotOverdue')
+
       const overdue = await net.save()
       await rotate({})
       await expect(net.exitPool(1)).to.be.revertedWithCustomError(net.poolWithdrawals, 'NotOverdue')
       await overdue()
+
       const call = await net.buildEndTermArgs(1)
       await expect(net.exitPool(1)).not.to.emit(net.producers, 'BondPenalized')
       await refuses(net.ceremonies.endTerm(...call), 'NoCeremony')

@@ -38,6 +38,7 @@ describe('Clusters', () => {
   /** Makes the next transaction the first of an epoch, or the last before it. */
   const mineBeforeEpoch = (epoch: bigint, shift = 0) => net.ethereum.mine(Number(epoch) * 32 - 1 + shift)
   const termEnd = async () => (await net.clusters.cluster(1)).termStart + PARAMETERS.term
+
   /** Lets the check-ins of these producers run out. */
   async function vanish(ids: readonly bigint[]): Promise<void> {
     for (const id of ids) net.absent.add(id)
@@ -47,15 +48,19 @@ describe('Clusters', () => {
   it('are drawn for a requested pool, and begin their term when they have its key', async () => {
     await net.requestPool()
     assert.equal(await readStage(2), CLUSTER.drawing)
+
     await net.draw()
+
     const drawn = await net.clusters.cluster(2)
     assert.deepEqual(
       [drawn.stage, drawn.members.length, new Set(drawn.next).size, drawn.latestDrawId],
       [CLUSTER.ceremony, 0, 4, 2n],
     )
+
     await expect(net.completeDkg(2))
       .to.emit(net.clusters, 'TermBegun')
       .withArgs(2n, 2n, 0n, [...drawn.next])
+
     const { stage, members, next, termStart } = await net.clusters.cluster(2)
     assert.deepEqual(
       [stage, [...members], next.length, termStart],
@@ -82,6 +87,7 @@ describe('Clusters', () => {
 
   it("A06 refuse privileged calls from anybody but the protocol's contracts", async () => {
     const { clusters } = net
+
     for (const send of [
       () => clusters.open(2),
       () => clusters.beginTerm(1, ZeroHash),
@@ -108,12 +114,15 @@ describe('Clusters', () => {
   it('A35 a seed is the same for every prover at any time: one mix of one epoch', async () => {
     await refuses(net.clusters.draw(NO_SEED, 99), 'NoOpenDraw')
     await net.requestPool()
+
     const epoch = net.beacon.epoch + 5
     const requested = await net.save()
     const outcomes = new Set<string>()
+
     for (const late of [3, 40]) {
       await requested()
       await net.toEpoch(epoch + late)
+
       const proof = await net.seedProof()
       const { state } = await net.ethereum.stateAt()
       await refuses(net.clusters.draw({ ...proof, randao: state.randaoMix(epoch + 1) }, 99), 'LeafNotProven')
@@ -122,14 +131,17 @@ describe('Clusters', () => {
         .withArgs(epoch, hashText(`mix ${epoch}`))
       outcomes.add((await net.clusters.cluster(2)).next.join())
     }
+
     assert.equal(outcomes.size, 1)
   })
 
   it('A35 take the mix that has replaced their seed, once the beacon chain has forgotten it', async () => {
     await net.requestPool()
+
     const epoch = await net.clusters.getSeedEpoch(2)
     await mineBeforeEpoch(epoch + 65_536n)
     assert.equal(await net.clusters.getSeedEpoch(2), epoch)
+
     await net.ethereum.mine()
     await net.draw()
     assert.deepEqual([await net.clusters.getSeedEpoch(2), await readStage(2)], [epoch + 65_536n, CLUSTER.ceremony])
@@ -138,10 +150,12 @@ describe('Clusters', () => {
   it('A86 are not drawn while the chain does not finalize, so no deadline begins', async () => {
     await mineBeforeEpoch(await termEnd())
     await net.clusters.requestDraw(1)
+
     const epoch = await net.clusters.getSeedEpoch(2)
     await net.toEpoch(epoch + 2n)
     net.beacon.stallFinality()
     await net.wait({ epochs: 30 })
+
     const proof = await net.seedProof()
     await refuses(net.clusters.draw(proof, 99), 'SeedNotFinal').withArgs(epoch, epoch)
     await refuses(
@@ -156,8 +170,10 @@ describe('Clusters', () => {
     await mineBeforeEpoch(BigInt(net.beacon.epoch + 1))
     for (let i = 0; i < 3; i++) await net.requestPool()
     await net.toSeed()
+
     const filled = await getEvents(net.clusters.draw(await net.seedProof(), 7), net.clusters, 'DrawFilled')
     assert.equal(filled.length, 1)
+
     filled.push(...(await getEvents(net.clusters.draw(NO_SEED, 99), net.clusters, 'DrawFilled')))
     assert.deepEqual(
       filled.map((event) => event[1]),
@@ -169,10 +185,12 @@ describe('Clusters', () => {
   it('A51 a new pool expires when its draw finds too few, and delays no other draw', async () => {
     await vanish([1n, 2n, 3n])
     await mineBeforeEpoch(BigInt(net.beacon.epoch + 1))
+
     const free = await net.stakingPool.freeEther()
     await net.requestPool()
     await net.clusters.requestDraw(1)
     await net.toSeed()
+
     const sent = await net.clusters.draw(await net.seedProof(), 99)
     await expect(sent).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 2n, 5n)
     assert.deepEqual(
@@ -188,6 +206,7 @@ describe('Clusters', () => {
     await net.clusters.requestDraw(1)
     await net.draw()
     await refuses(net.clusters.requestDraw(1), 'NoDrawDue')
+
     const [earned] = await net.payroll.earned(1)
     await expect(net.exitPool(1)).to.emit(net.poolWithdrawals, 'BeaconWithdrawalRequested')
     assert.ok(earned > 0n && (await net.payroll.earned(1))[0] === earned)
@@ -218,17 +237,21 @@ describe('Clusters', () => {
     await lengthenList(net, 5_000)
     await net.requestPool()
     await net.toSeed()
+
     const proof = await net.seedProof()
     const ready = await net.save()
     const outcomes: string[] = []
+
     for (const positions of [1_000, 700]) {
       await ready()
+
       const sent = await net.clusters.draw(proof, positions)
       await expect(sent).to.emit(net.clusters, 'DrawPaused').withArgs(2n, positions)
       assertGasBelow((await getReceipt(sent)).gasUsed, 5_000 * positions, `${positions} places`)
       while ((await readStage(2)) === CLUSTER.drawing) await net.clusters.draw(NO_SEED, positions)
       outcomes.push((await net.clusters.cluster(2)).next.join())
     }
+
     assert.match(at(outcomes, 0), /^\d,\d,\d,\d$/)
     assert.equal(outcomes[0], outcomes[1])
   })

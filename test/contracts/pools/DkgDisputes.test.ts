@@ -26,9 +26,11 @@ const ORDER = bls12_381.fields.Fr.ORDER
 /** A point on the curve that is not in the subgroup. */
 const OUTSIDE: Hex = (() => {
   const { Fp } = bls12_381.fields
+
   for (let x = 1n; ; x++) {
     const square = Fp.add(Fp.pow(x, 3n), 4n)
     if (Fp.pow(square, (Fp.ORDER - 1n) / 2n) !== 1n) continue
+
     const y = Fp.sqrt(square)
     if (bls12_381.G1.Point.fromAffine({ x, y }).isTorsionFree()) continue
     return `0x${[x, y].map((value) => value.toString(16).padStart(128, '0')).join('')}`
@@ -87,16 +89,19 @@ describe('DkgDisputes', () => {
     const gas = (await sent.wait())?.gasUsed
     assertGasBelow(gas, 900_000n)
     await restore()
+
     const order = Uint8Array.from(Buffer.from(ORDER.toString(16), 'hex'))
     await assertConvicted(withShare(order), 'share-range')
   })
 
   it('A33 commitments and join keys that are no points cost the dealer', async () => {
     const dealing = ceremony.deal(DEALER)
+
     for (const point of [INFINITY, OFF_CURVE, OUTSIDE]) {
       await assertConvicted({ ...dealing, commitments: dealing.commitments.with(1, point) }, 'commitment')
       await restore()
     }
+
     const tampered = { ...dealing, joinKeys: ceremony.joinKeys.with(DEALER - 1, OUTSIDE) }
     await assertConvicted(tampered, 'join-key', ceremony.complain(dealing, MEMBER))
   })
@@ -107,6 +112,7 @@ describe('DkgDisputes', () => {
     const judged = (each: Dealing, index: number) => dkgDisputes.disputeCommitment(1n, ceremony.signed(each), index)
     await expect(judged(dealing, 1)).to.be.revertedWithCustomError(dkgDisputes, 'CommitmentIsValid').withArgs(1n)
     await expect(judged(dealing, 3)).to.be.revertedWithCustomError(dkgDisputes, 'NoSuchCommitment').withArgs(3n)
+
     for (const [bad, flaw] of [
       [{ ...dealing, commitments: dealing.commitments.with(1, OUTSIDE) }, FLAW.commitment],
       [{ ...dealing, commitments: dealing.commitments.slice(1) }, FLAW.shape],
@@ -120,6 +126,7 @@ describe('DkgDisputes', () => {
 
   it('A33 lists of other lengths than the cluster’s cost the dealer', async () => {
     const dealing = ceremony.deal(DEALER)
+
     for (const tampered of [
       { ...dealing, commitments: dealing.commitments.slice(1) },
       { ...dealing, ciphertexts: dealing.ciphertexts.slice(1) },
@@ -133,9 +140,11 @@ describe('DkgDisputes', () => {
   it('A33 a false or malformed complaint penalizes the complainer, however bad the dealing is', async () => {
     const honest = ceremony.deal(DEALER)
     await assertRefuted(honest, ceremony.complain(honest, MEMBER), 'none')
+
     const bad = withShare()
     const complaint = ceremony.complain(bad, MEMBER)
     const { proof } = complaint
+
     for (const tampered of [
       { ...complaint, sharedPoint: g1ToEip2537(multiply(G, randomScalar())) },
       { ...complaint, sharedPoint: OUTSIDE },
@@ -149,8 +158,10 @@ describe('DkgDisputes', () => {
       await restore()
       await assertRefuted(bad, tampered, 'proof')
     }
+
     // The member itself signed a join key that is no point.
     await restore()
+
     const keyless = { ...bad, joinKeys: ceremony.joinKeys.with(MEMBER - 1, OUTSIDE) }
     await assertRefuted(keyless, complaint, 'proof')
   })
@@ -158,6 +169,7 @@ describe('DkgDisputes', () => {
   it('A52 with too little gas nobody is convicted or penalized', async () => {
     const honest = ceremony.deal(DEALER)
     const bad = { ...honest, commitments: honest.commitments.with(1, OUTSIDE) }
+
     for (const [dealing, judgement] of [
       [honest, 'ComplaintRefuted'],
       [bad, 'DealerConvicted'],
@@ -169,10 +181,12 @@ describe('DkgDisputes', () => {
       ] as const
       const enough = await net.dkgDisputes.disputeDealing.estimateGas(...args)
       let refused = 0
+
       for (let gasLimit = enough; gasLimit > 150_000n; gasLimit -= 25_000n) {
         const receipt = await (
           await net.dkgDisputes.disputeDealing(...args, { gasLimit }).catch(() => undefined)
         )?.wait()
+
         if (!receipt) refused++
         else {
           const names = receipt.logs
@@ -180,8 +194,10 @@ describe('DkgDisputes', () => {
             .filter((name) => name !== undefined)
           assert.deepEqual(names, [judgement], `with ${gasLimit} gas`)
         }
+
         await restore()
       }
+
       assert.ok(refused > 5, `${refused} refused`)
     }
   })
@@ -189,12 +205,14 @@ describe('DkgDisputes', () => {
   it('A28 a producer is penalized once for a pool and draw, whatever its faults and attempts, and nobody complains about its own dealing', async () => {
     const bad = withShare()
     await ceremony.dispute(bad, ceremony.complain(bad, MEMBER))
+
     for (const member of [MEMBER, 1]) {
       const twice = ceremony.dealBadly(DEALER, member)
       await expect(ceremony.dispute(twice, ceremony.complain(twice, member)))
         .to.be.revertedWithCustomError(net.dkgDisputes, 'AlreadyJudged')
         .withArgs(members[DEALER - 1])
     }
+
     const later = await createCeremony(net, 1, { attempt: 2 })
     const again = later.dealBadly(DEALER, MEMBER)
     const honest = later.deal(1)
@@ -208,11 +226,13 @@ describe('DkgDisputes', () => {
     )
     // Another producer still pays, once.
     await expect(later.dispute(honest, later.complain(honest, MEMBER))).to.emit(net.dkgDisputes, 'ComplaintRefuted')
+
     const other = ceremony.deal(4)
     await expect(ceremony.dispute(other, ceremony.complain(other, MEMBER))).to.be.revertedWithCustomError(
       net.dkgDisputes,
       'AlreadyJudged',
     )
+
     const own = ceremony.deal(DEALER)
     await expect(ceremony.dispute(own, ceremony.complain(own, DEALER))).to.be.revertedWithCustomError(
       net.dkgDisputes,
@@ -231,6 +251,7 @@ describe('DkgDisputes', () => {
     const complained = ceremony.signedComplaint(bad, complaint)
     // The dealer's signature covers the proof for its constant term.
     await expect(send({ ...dealt, proof: '0x' }, complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
+
     // The dealer's signature of its own join key says nothing about the member's.
     const borrowed = { ...complained, joinSignature: dealt.joinSignature }
     await expect(send(dealt, borrowed)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
@@ -239,6 +260,7 @@ describe('DkgDisputes', () => {
       dkgDisputes,
       'NoCeremony',
     )
+
     for (const changes of [{ poolId: toPoolId(2) }, { drawId: 2 }, { attempt: 2 }]) {
       const other = await createCeremony(net, 1, changes)
       await expect(send(other.signed(bad), complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
@@ -247,6 +269,7 @@ describe('DkgDisputes', () => {
         'WrongSigner',
       )
     }
+
     await expect(send(ceremony.signed(bad, 1), complained)).to.be.revertedWithCustomError(dkgDisputes, 'WrongSigner')
     await expect(send(dealt, ceremony.signedComplaint(bad, complaint, 1))).to.be.revertedWithCustomError(
       dkgDisputes,
@@ -298,6 +321,7 @@ describe('DkgDisputes', () => {
     await expect(dispute(rotation.deal(2))).to.be.revertedWithCustomError(dkgDisputes, 'NoSuchMember')
     await expect(term(honest)).to.be.revertedWithCustomError(dkgDisputes, 'ConstantTermFits')
     await expect(term(honest, `0x${'11'.repeat(192)}`)).to.be.revertedWithCustomError(dkgDisputes, 'WrongPublicShares')
+
     for (const [send, flaw] of [
       [() => dispute(rotation.dealBadly(5 + index, 1)), FLAW.share],
       [() => term({ ...honest, commitments: honest.commitments.slice(1) }), FLAW.shape],
@@ -316,6 +340,7 @@ describe('DkgDisputes', () => {
     await net.advance({ epochs: TERM })
     await net.clusters.requestDraw(1)
     await net.draw()
+
     const dealer = at(members, DEALER - 1)
     const receiver = (await net.clusters.cluster(1)).next.findIndex((id) => id !== dealer) + 1
     const rotation = await createCeremony(net, 1)

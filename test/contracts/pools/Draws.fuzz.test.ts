@@ -47,6 +47,7 @@ class FuzzRun {
     )
     this.model.now = this.net.ethereum.now - this.net.ethereum.genesisTime
     assert.equal(refusal, play(), name)
+
     this.seen.add(`${name}: ${refusal ?? 'done'}`)
   }
 
@@ -78,19 +79,24 @@ class FuzzRun {
     const { net, model } = this
     const [oldest] = model.open
     if (oldest === undefined) return
+
     const seedEpoch = Math.floor(oldest.time / EPOCH) + model.number('seedDelay') + 1
     await net.toEpoch(seedEpoch + 3)
+
     const sent = await net.clusters.draw(await net.seedProof(), at([2, 5, 30], randomInt(3)))
     model.now = net.ethereum.now - net.ethereum.genesisTime
+
     const filled = new Map(
       (await getEvents(sent, net.clusters, 'DrawFilled')).map((event) => [Number(event[0]), [...event[2]].map(Number)]),
     )
     const next = await net.clusters.nextDrawId()
     if (next === BigInt(oldest.number)) this.seen.add('draw: paused')
+
     while ((model.open[0]?.number ?? Infinity) < next) {
       const { number, candidates } = at(model.open, 0)
       const cluster = model.draw(permute(computeDrawSeed(hashText(`mix ${seedEpoch}`), number), candidates.length))
       assert.deepEqual(filled.get(number), cluster, `draw ${number}`)
+
       this.seen.add(cluster === undefined ? 'draw: cancelled' : 'draw: filled')
     }
   }
@@ -113,6 +119,7 @@ class FuzzRun {
         () => net.exitPool(poolId),
         () => model.exit(poolId),
       )
+
     if (stage === 'ceremony') {
       return this.both(
         'complete',
@@ -120,6 +127,7 @@ class FuzzRun {
         () => model.complete(poolId),
       )
     }
+
     if (stage === 'serving' && ether === 'setAside')
       return this.both(
         'deposit',
@@ -174,6 +182,7 @@ class FuzzRun {
   async compare(): Promise<void> {
     const { net, model } = this
     assert.equal(await net.producers.listLength(), BigInt(model.list.length))
+
     for (const { id, stage, members, next, termStart } of model.pools) {
       const found = await net.clusters.cluster(id)
       const actual = [
@@ -203,6 +212,7 @@ describe('Draws in fuzz runs', () => {
       await net.wait({ epochs: 30 })
       for (let i = 0; i < 9; i++) await run.register()
       await net.stake(3_000n * 10n ** 18n)
+
       for (let i = 1; i <= ACTS; i++) {
         await run.act()
         if (i % 55 === 0) await run.compare()

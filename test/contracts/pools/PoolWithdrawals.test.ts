@@ -27,12 +27,15 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const { poolWithdrawals, parameters, beacon } = net
     await assertReverts(net.withdrawFromPools(), 'NoShortfall', 0, 0)
+
     const requestId = await createShortfall(net, 448n * ETH - 1n)
     assert.deepEqual(await requestFromPools(net), [[1n, 448n * ETH, false]])
     assert.deepEqual([...(await poolWithdrawals.candidates(8))], [2n, 3n])
+
     // Until it is confirmed, the ETH is taken to leave within a term.
     const { epoch, partialUntil } = await poolWithdrawals.lastBeaconWithdrawal(1)
     assert.equal(partialUntil, epoch + parameters.term)
+
     const confirmed = await getEvents(net.confirmWithdrawal(1), poolWithdrawals, 'BeaconWithdrawalConfirmed')
     const dueEpoch = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
     assert.deepEqual(confirmed.flat(), [1n, 448n * ETH, dueEpoch])
@@ -40,12 +43,14 @@ describe('Withdrawals from pools', () => {
       [(await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch, await poolWithdrawals.pendingEther()],
       [dueEpoch, 448n * ETH],
     )
+
     const mayHaveWithdrawn = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
     const last = dueEpoch + parameters.sweepTime
     assert.deepEqual(
       [await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)],
       [true, false, false],
     )
+
     await net.toEpoch(dueEpoch + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     assert.deepEqual(
@@ -60,6 +65,7 @@ describe('Withdrawals from pools', () => {
     await createShortfall(net, 448n * ETH + 1n)
     assert.deepEqual(await requestFromPools(net), [[1n, 480n * ETH, true]])
     assert.equal(await net.clusters.isRetired(1), true)
+
     await restore()
     await createShortfall(net, 600n * ETH)
     assert.deepEqual(await requestFromPools(net), [
@@ -71,8 +77,10 @@ describe('Withdrawals from pools', () => {
   it('A61 a shortfall of a few wei makes no pool exit, and a withdrawal can be confirmed only once', async () => {
     const net = await running()
     await createShortfall(net, 5n)
+
     const minimum = (1_440n * ETH) / 128n
     assert.deepEqual(await requestFromPools(net), [[1n, minimum, false]])
+
     await net.confirmWithdrawal(1)
     await assertReverts(net.confirmWithdrawal(1), 'NothingToConfirm', 1)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall', -5, minimum)
@@ -84,6 +92,7 @@ describe('Withdrawals from pools', () => {
     await move(net, 1, -440n * ETH)
     await createShortfall(net, 5n)
     assert.deepEqual(await requestFromPools(net), [[1n, 8n * ETH, false]])
+
     await restore()
     await net.register(30)
     await net.stake(2_760n * ETH)
@@ -110,6 +119,7 @@ describe('Withdrawals from pools', () => {
     await net.withdrawFromPools()
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     assert.equal(await poolWithdrawals.pendingEther(), 0n)
+
     const restore = await net.save()
     await net.confirmWithdrawal(1)
     assert.equal(await poolWithdrawals.pendingEther(), 60n * ETH)
@@ -142,12 +152,14 @@ describe('Withdrawals from pools', () => {
     const { poolWithdrawals, parameters } = net
     net.beacon.change({ exitQueueDays: 5 })
     await createShortfall(net, 470n * ETH)
+
     const stale = await net.buildWithdrawArgs()
     await net.withdrawFromPools()
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     await assertReverts(poolWithdrawals.withdrawFromPools(...stale), 'NoWithdrawablePool')
     await createShortfall(net, 530n * ETH)
     assert.deepEqual(await requestFromPools(net), [[2n, 50n * ETH, false]])
+
     const { dueEpoch, partialUntil } = await poolWithdrawals.lastBeaconWithdrawal(1)
     assert.deepEqual([dueEpoch, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
     assert.equal(await poolWithdrawals.pendingEther(), 530n * ETH)
@@ -162,6 +174,7 @@ describe('Withdrawals from pools', () => {
     await net.report(1)
     await net.wait({ epochs: parameters.confirmationWindow })
     assert.equal(await poolWithdrawals.pendingEther(), 480n * ETH)
+
     await net.wait({ days: 11 })
     await net.report(1)
     assert.equal(await poolWithdrawals.pendingEther(), 0n)
@@ -172,14 +185,17 @@ describe('Withdrawals from pools', () => {
     const { poolWithdrawals } = net
     // `_oldest` has no getter, because it only saves gas.
     const readOldest = async () => BigInt.asUintN(128, BigInt(await net.ethers.provider.getStorage(poolWithdrawals, 2)))
+
     const end = async (poolId: number) => {
       net.beacon.exit(await net.pools.publicKey(poolId))
       await net.ethereum.mine()
       await net.report(poolId)
     }
+
     await end(2)
     await poolWithdrawals.skipEnded()
     assert.equal(await readOldest(), 1n)
+
     await end(1)
     await createShortfall(net, 60n * ETH)
     await net.withdrawFromPools()
@@ -193,6 +209,7 @@ describe('Withdrawals from pools', () => {
     const second = (await pools.pool(2)).validator
     await assertReverts(poolWithdrawals.recordExit(1, 1, true, false), 'Unauthorized', deployer.address)
     await createShortfall(net, 40n * ETH)
+
     const [timestamp, state, records, balances, fees] = await net.buildWithdrawArgs(2)
     await assertReverts(
       poolWithdrawals.withdrawFromPools(timestamp, state, records.toReversed(), balances, fees),
@@ -205,15 +222,18 @@ describe('Withdrawals from pools', () => {
     await createShortfall(net, 80n * ETH)
     await net.withdrawFromPools()
     await net.wait({ seconds: 36 })
+
     const early = await net.ethereum.stateAt()
     await assertReverts(
       poolWithdrawals.confirmWithdrawal(1, early.timestamp, early.state.state, early.state.pendingWithdrawal(0)),
       'NothingToConfirm',
       1,
     )
+
     const [, time, later, withdrawal] = await net.buildConfirmArgs(2)
     await assertReverts(poolWithdrawals.confirmWithdrawal(1, time, later, withdrawal), 'WrongValidator', first, second)
     await assertReverts(poolWithdrawals.confirmWithdrawal(3, time, later, withdrawal), 'NothingToConfirm', 3)
+
     const larger = { ...withdrawal, withdrawal: { ...withdrawal.withdrawal, amount: 400n * GWEI } }
     await assertReverts(poolWithdrawals.confirmWithdrawal(2, time, later, larger), 'LeafNotProven')
   })
@@ -222,19 +242,23 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     const { poolWithdrawals, beacon, parameters } = net
     await createShortfall(net, 60n * ETH)
+
     const [timestamp, state, records, balances] = await net.buildWithdrawArgs()
     await assertReverts(poolWithdrawals.withdrawFromPools(timestamp, state, records, balances), 'FeeTooLow', 1, 0)
+
     const { preset } = beacon.rules
     beacon.change({ preset: { ...preset, pendingPartialWithdrawalsLimit: 0 } })
     await poolWithdrawals.withdrawFromPools(timestamp, state, records, balances, { value: REQUEST_FEE })
     await net.ethereum.mine()
     beacon.change({ preset })
     assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n)
+
     const last = (await poolWithdrawals.lastBeaconWithdrawal(1)).epoch + parameters.confirmationWindow
     await net.toEpoch(last)
     await assertReverts(net.withdrawFromPools(), 'NoShortfall')
     await net.toEpoch(last + 1n)
     assert.deepEqual(await requestFromPools(net), [[1n, 60n * ETH, false]])
+
     await net.ethereum.mine()
     assert.deepEqual([beacon.pendingPartials.length, await poolWithdrawals.pendingEther()], [1, 60n * ETH])
   })
@@ -242,23 +266,27 @@ describe('Withdrawals from pools', () => {
   it('A23 records no withdrawal if the EIP-7002 contract is missing or reverts, or if the excess fee cannot be refunded', async () => {
     const net = await running()
     await createShortfall(net, 60n * ETH)
+
     const withoutReceive = net.poolWithdrawals.connect(await net.as(net.accounting))
     await assertReverts(
       withoutReceive.withdrawFromPools(...(await net.buildWithdrawArgs(1))),
       'RefundRefused',
       REQUEST_FEE - 1n,
     )
+
     // The second code tells a fee of 0, and refuses every request.
     for (const code of ['0x', '0x36156008575f5ffd5b60205ff3']) {
       await net.networkHelpers.setCode(systemContracts.withdrawalRequests.address, code)
       await assertReverts(net.withdrawFromPools(), 'BeaconWithdrawalFailed')
     }
+
     assert.equal(await net.poolWithdrawals.pendingEther(), 0n)
   })
 
   it('takes the exact fee from a contract that accepts no ETH', async () => {
     const net = await running()
     await createShortfall(net, 60n * ETH)
+
     const [timestamp, state, records, balances] = await net.buildWithdrawArgs(1)
     const withoutReceive = net.poolWithdrawals.connect(await net.as(net.accounting))
     await withoutReceive.withdrawFromPools(timestamp, state, records, balances, { value: 1n })
@@ -282,8 +310,10 @@ describe('Withdrawals from pools', () => {
     await createShortfall(net, 10n * ETH)
     await net.wait({ epochs: 16 })
     assert.deepEqual([...(await net.poolWithdrawals.candidates(8))], [])
+
     await assertReverts(net.withdrawFromPools(), 'NoWithdrawablePool')
     await net.report(1)
+
     const oldEnough = (await net.getValidator(1)).active + net.beacon.rules.shardCommitteePeriod
     await net.toEpoch(oldEnough - 1)
     await assertReverts(net.withdrawFromPools(), 'NoWithdrawablePool')
@@ -297,14 +327,17 @@ describe('Withdrawals from pools', () => {
     await createShortfall(net, 448n * ETH)
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
+
     const { dueEpoch } = await net.poolWithdrawals.lastBeaconWithdrawal(1)
     // The state of this very epoch may still have the ETH.
     await net.toEpoch(dueEpoch)
+
     const old = await net.buildWithdrawArgs(0)
     const { state } = await net.ethereum.stateAt()
     await net.toEpoch(dueEpoch + GRACE_EPOCHS + 1n)
     await net.proveBalances()
     await createShortfall(net, 10n * ETH)
+
     const { index } = await net.getValidator(1)
     const call = net.poolWithdrawals.withdrawFromPools(
       old[0],
@@ -333,11 +366,13 @@ describe('Withdrawals from pools', () => {
   it('A73 small withdrawals keep pools from being asked until their own ETH has come, and no longer', async () => {
     const net = await running()
     net.beacon.change({ exitQueueDays: 5 })
+
     for (const poolId of [1, 2, 3]) {
       await createShortfall(net, BigInt(poolId) * 32n * ETH)
       await net.withdrawFromPools()
       await net.confirmWithdrawal(poolId)
     }
+
     await net.request(1_000n * ETH)
     await assertReverts(net.withdrawFromPools(), 'NoWithdrawablePool')
     await net.advance({ days: 6.3 })
@@ -348,13 +383,16 @@ describe('Withdrawals from pools', () => {
   it('A26 A71 A76 with all producers gone, one staker alone gets its ETH out', async () => {
     const net = await running()
     for (const poolId of [1, 2, 3]) Object.assign(await net.getValidator(poolId), { isOffline: true })
+
     const balance = await net.stakingPool.balanceOf(net.staker)
     const requestId = await net.request()
     await net.withdrawFromPools()
     await net.wait({ days: 11 })
     await finalizeRequests(net)
+
     const { isPaid, claimable } = await net.withdrawalQueue.request(requestId)
     assert.ok(isPaid)
+
     assertNear(claimable, (balance * (10_000n - net.parameters.exitFee)) / 10_000n, 1n)
   })
 
@@ -386,9 +424,11 @@ describe('A pool whose term has not ended in time', () => {
     const net = await inLastEpoch()
     const { poolWithdrawals, pools, parameters } = net
     await assertReverts(net.exitPool(1), 'NotOverdue', 1)
+
     const old = await net.provePool(1)
     await net.wait({ epochs: parameters.maxProofAge + 1n })
     await assertReverts(poolWithdrawals.exitPool(1, old, { value: 9n }), 'StateTooOld')
+
     const indices = [(await pools.pool(1)).validator, (await pools.pool(2)).validator]
     await assertReverts(
       poolWithdrawals.exitPool(1, await net.provePool(2), { value: 9n }),
@@ -401,6 +441,7 @@ describe('A pool whose term has not ended in time', () => {
     assert.notEqual((await net.getValidator(1)).exit, NEVER)
     assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n, 'the excess fee is refunded')
     assert.equal(await poolWithdrawals.pendingEther(), 480n * ETH)
+
     await net.wait({ epochs: parameters.confirmationWindow + 1n })
     await assertReverts(net.exitPool(1), 'CannotExit', 1)
   })
@@ -414,6 +455,7 @@ describe('A pool whose term has not ended in time', () => {
       ;(await net.getValidator(1)).balance = Number((479n * ETH) / GWEI)
       await net.wait({ epochs: 1 })
       await net.request(amount)
+
       const sent = await net.withdrawFromPools()
       assert.equal((await net.poolWithdrawals.lastBeaconWithdrawal(1)).isExit, true)
       assert.equal((await getEvents(sent, net.payroll, 'PayReturned')).length, 1)
@@ -433,6 +475,7 @@ describe('A pool whose term has not ended in time', () => {
     const net = await inLastEpoch()
     const { beacon, parameters } = net
     await net.wait({ epochs: 1 })
+
     const drop = async (send: () => Promise<unknown>) => {
       const { shardCommitteePeriod } = beacon.rules
       beacon.change({ shardCommitteePeriod: NEVER })
@@ -441,6 +484,7 @@ describe('A pool whose term has not ended in time', () => {
       beacon.change({ shardCommitteePeriod })
       await net.wait({ epochs: parameters.confirmationWindow + 1n })
     }
+
     await drop(() => net.exitPool(1))
     await drop(async () => {
       await net.exitPool(1)
@@ -454,6 +498,7 @@ describe('A pool whose term has not ended in time', () => {
   it('asks no pool by a record that is not proven', async () => {
     const net = await running()
     await net.request(60n * ETH)
+
     const [timestamp, state, [record = assert.fail()], balances, fees] = await net.buildWithdrawArgs(1)
     const forged = { ...record, validator: { ...record.validator, activationEpoch: 0n } }
     await assertReverts(

@@ -26,10 +26,12 @@ async function followExit(net: Network, poolId: number): Promise<void> {
   await net.wait({ epochs: 1 })
   await net.report(poolId)
   assert.equal(await readStage(net, poolId), STAGE.exiting)
+
   await assertReverts(net.report(poolId), 'NothingToReport', poolId)
   await net.toEpoch((await net.getValidator(poolId)).exit)
   await net.report(poolId)
   assert.equal(await readStage(net, poolId), STAGE.stopped)
+
   await net.wait({ days: 11 })
   // The last term was measured when the pool stopped.
   assert.deepEqual(await getEvents(net.report(poolId), net.payroll, 'TermMeasured'), [])
@@ -53,6 +55,7 @@ describe('A request for a pool', () => {
     await net.stake(ETH + 6n)
     assert.deepEqual([...((await getEvents(pools.requestPool(), pools, 'PoolRequested'))[0] ?? [])], [1n, 65n * ETH])
     assert.deepEqual([await stakingPool.allocatedEther(), await stakingPool.freeEther()], [65n * ETH, 5n])
+
     await net.stake(500n * ETH)
     await net.requestPool()
     assert.deepEqual([(await pools.pool(2)).sent * GWEI, await stakingPool.freeEther()], [480n * ETH, 20n * ETH + 5n])
@@ -62,10 +65,12 @@ describe('A request for a pool', () => {
     const net = await running()
     const { stakingPool } = net
     assert.equal(await stakingPool.minPoolSize(), 180n * ETH)
+
     await net.stake(200n * ETH)
     await assertReverts(net.requestPool(), 'NotEnoughFreeEther', 205n * ETH, 200n * ETH)
     await net.request(40n * ETH)
     assert.equal(await stakingPool.minPoolSize(), 200n * ETH)
+
     await net.register(25)
     await net.stake(2_400n * ETH)
     assert.equal(await stakingPool.minPoolSize(), 480n * ETH)
@@ -78,11 +83,14 @@ describe('A request for a pool', () => {
     await assertReverts(net.requestPool(), 'NotEnoughFreeEther')
     await net.stake(40n * ETH)
     await net.requestPool()
+
     const second = await net.request(40n * ETH)
     await finalizeRequests(net)
+
     const first = await net.withdrawalQueue.request(1)
     const last = await net.withdrawalQueue.request(second)
     assert.deepEqual([first.isPaid, last.claimable], [true, 0n])
+
     await net.draw()
     await net.completeDkg(1)
     await net.deposit(1)
@@ -93,10 +101,12 @@ describe('A request for a pool', () => {
     const { pools, stakingPool, parameters } = net
     await net.draw()
     await net.completeDkg(1)
+
     const last = (await pools.pool(1)).requested + parameters.deadline
     await net.toEpoch(last)
     await net.proveBalances()
     await assertReverts(pools.expire(1), 'TooEarly', last + 1n, last)
+
     const restore = await net.save()
     await net.deposit(1)
     await restore()
@@ -140,8 +150,10 @@ describe('The deposit of a pool', () => {
     const { pools, stakingPool, beacon } = net
     await net.draw()
     assert.deepEqual([...(await pools.keys(1))].toSorted(), [0n, '0x', '0x'].toSorted())
+
     await net.completeDkg(1)
     await assertReverts(pools.publicKey(1), 'NotDeposited', 1)
+
     const [event] = await getEvents(net.deposit(1), pools, 'PoolDeposited')
     const { groupKey, tweak, publicKey } = await pools.keys(1)
     const groupSecret = await net.getGroupSecret(1)
@@ -152,6 +164,7 @@ describe('The deposit of a pool', () => {
     assert.deepEqual([...(event ?? [])], [1n, publicKey, tweak, 100n * ETH + GWEI])
     assert.deepEqual([await stakingPool.allocatedEther(), await pools.firstDepositAt()], [0n, BigInt(net.ethereum.now)])
     assert.equal(beacon.getTotalOwed(net.addresses.stakingPool), 100e9 + 1)
+
     await assertReverts(net.deposit(1), 'NotRequested', 1)
     await assertReverts(pools.expire(1), 'NotRequested', 1)
   })
@@ -168,6 +181,7 @@ describe('The deposit of a pool', () => {
     const net = await requested()
     await net.draw()
     await net.completeDkg(1)
+
     const [poolId, groupKey, parentNumber, count, signature] = (await net.buildDepositArgs(1)).call
     await assertReverts(net.pools.deposit(poolId, groupKey, parentNumber - 1, count, signature), 'StaleDeposit')
   })
@@ -176,6 +190,7 @@ describe('The deposit of a pool', () => {
     const net = await requested()
     await net.draw()
     await net.completeDkg(1)
+
     const { call } = await net.buildDepositArgs(1)
     await net.ethereum.mine()
     await assertReverts(net.pools.deposit(...call), 'StaleDeposit')
@@ -184,6 +199,7 @@ describe('The deposit of a pool', () => {
 
   it('A06 accepts keys only from Ceremonies, and gives serial numbers only to Accounting', async () => {
     const { pools, deployer } = await requested()
+
     for (const call of [() => pools.setGroupKey(1, `0x${'11'.repeat(48)}`), () => pools.nextSerial()]) {
       await assertReverts(call(), 'Unauthorized', deployer.address)
     }
@@ -198,18 +214,22 @@ describe('A report of a pool', () => {
     await net.wait({ days: 1 })
     await assertReverts(net.pools.report(1, await net.provePool(2)), 'WrongValidator', 1)
     await assertReverts(net.pools.report(3, await net.provePool(2)), 'NotDeposited', 3)
+
     const proof = await net.provePool(1)
     await assertReverts(
       net.pools.report(1, { ...proof, record: { ...proof.record, index: proof.record.index + 1n } }),
       'LeafNotProven',
     )
+
     const reported = await getEvents(net.report(1), net.pools, 'PoolReported')
     assert.deepEqual(reported.flat(), [1n, STAGE.indexed, proof.record.index, false])
+
     const { stage, validator } = await net.pools.pool(1)
     assert.deepEqual(
       [stage, validator, await net.payroll.earningEther()],
       [STAGE.indexed, proof.record.index, 480n * ETH],
     )
+
     await assertReverts(net.report(1), 'NothingToReport', 1)
   })
 
@@ -228,6 +248,7 @@ describe('A report of a pool', () => {
     await followExit(net, 1)
     assert.deepEqual(await readPenalties(net), [])
     assert.equal(await net.payroll.earningEther(), 960n * ETH)
+
     const { poolWithdrawals } = net
     assert.equal((await poolWithdrawals.queryFilter(poolWithdrawals.filters.BeaconWithdrawalConfirmed())).length, 1)
   })
@@ -252,6 +273,7 @@ describe('A report of a pool', () => {
     await net.report(2)
     assert.deepEqual(await readPenalties(net), four(FAULT.unrequestedExit, net))
     assert.ok((await net.pools.pool(2)).penaltyEpoch > 0n && (await net.clusters.isRetired(2)))
+
     await followExit(net, 1)
     assert.equal((await readPenalties(net)).length, 8)
   })
@@ -271,6 +293,7 @@ describe('A report of a pool', () => {
     await net.wait({ epochs: 2 })
     await net.report(1)
     assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.exiting, []])
+
     await net.wait({ epochs: 8 })
     await net.report(1)
     assert.deepEqual(await readPenalties(net), four(FAULT.fall, net))
@@ -295,8 +318,10 @@ describe('A report of a pool', () => {
     net.beacon.slashStrangers(0.01)
     await slash(net, [1])
     assert.equal((await getEvents(net.report(1), net.pools, 'PoolReported'))[0]?.[3], true)
+
     await assertReverts(net.report(1), 'NothingToReport', 1)
     assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.stopped, four(FAULT.slashed, net)])
+
     const { penaltyEpoch } = await net.pools.pool(1)
     const validator = await net.getValidator(1)
     await net.toEpoch(penaltyEpoch - 1n)
@@ -308,13 +333,16 @@ describe('A report of a pool', () => {
   it('A56 A58 closes it only when it is withdrawable and has less than 1 ETH, and never takes it back', async () => {
     const net = await running()
     net.beacon.exit(await net.pools.publicKey(1))
+
     const validator = await net.getValidator(1)
     await net.toEpoch(validator.withdrawable - 1)
     validator.balance = 0
     await net.ethereum.mine()
+
     const old = await net.provePool(1)
     await net.report(1)
     assert.equal(await readStage(net, 1), STAGE.stopped)
+
     await net.toEpoch(validator.withdrawable)
     await move(net, 1, ETH)
     await assertReverts(net.report(1), 'NothingToReport', 1)
@@ -330,6 +358,7 @@ describe('A report of a pool', () => {
     Object.assign(await net.getValidator(1), { isOffline: true })
     await net.wait({ days: 5 })
     assert.ok((await net.getValidator(1)).lost > 10e9)
+
     await assertReverts(net.report(1), 'NothingToReport', 1)
     await assertReverts(net.exitPool(1), 'NotOverdue', 1)
   })

@@ -54,6 +54,7 @@ async function waiting() {
   const terms = { awaitsDeposit: () => true, getTerms: () => ({ domain: getDepositDomain(ports.contracts) }) }
   const signer = createDepositSigner({ get: () => ({ info: share, origin: 'generated', secret }) }, terms)
   const gasUsed: bigint[] = []
+
   const sendAfter: TransactionSender['sendAfter'] = async (_, { to, data }, gasLimit) => {
     const receipt =
       (await (await net.stranger.sendTransaction({ to, data, gasLimit })).wait()) ?? assert.fail('no receipt')
@@ -65,6 +66,7 @@ async function waiting() {
       gasUsed: receipt.gasUsed,
     }
   }
+
   const { genesisTime, secondsPerSlot, slotsPerEpoch } = deployment.chain
   const ports: DepositPorts = {
     self,
@@ -95,6 +97,7 @@ describe('An operator’s deposit, on the real contracts', () => {
     const { net, ports, seat, read, gasUsed } = await waiting()
     const history = await read()
     assert.ok(typeof history !== 'string', String(history))
+
     const combine = await signAndShare(ports, seat, history)
     assert.equal(await sendDeposit(ports, seat, history, await combine(signal)), 'deposited')
     assert.ok((gasUsed[0] ?? DEPOSIT_GAS_LIMIT) < DEPOSIT_GAS_LIMIT / 2n, String(gasUsed))
@@ -102,6 +105,7 @@ describe('An operator’s deposit, on the real contracts', () => {
     const { tweak, publicKey } = await net.pools.keys(poolId)
     assert.deepEqual(computeBoundPublicShares([seat.share.groupKey], tweak), [publicKey])
     assert.equal(await read(), 'not waiting')
+
     await net.wait({ epochs: 12 })
     assert.equal((await net.getValidator(poolId)).withdrawalCredentials, await net.stakingPool.withdrawalCredentials())
   })
@@ -120,6 +124,7 @@ describe('An operator’s deposit, on the real contracts', () => {
     await net.wait({ seconds: lastCurrent - net.ethereum.now - 60 })
     while ((await read()) !== 'price not current') await net.ethereum.mine()
     assert.equal(net.ethereum.now, lastCurrent)
+
     await assertReverts(net.deposit(poolId), 'StalePrice')
   })
 })

@@ -37,12 +37,14 @@ const large = (part: number): Scenario => ({
 /** Returns by how much a strategy beats the honest one, in each measure. */
 function createEvaluator(scenario: Scenario): (strategy: Strategy) => Gains {
   const known = new Map<string, Gains>()
+
   const getGains = (strategy: Strategy): Gains => {
     const key = Object.values(strategy).join()
     const gains = known.get(key) ?? play(scenario, strategy)
     known.set(key, gains)
     return gains
   }
+
   return (strategy) =>
     Object.fromEntries(MEASURES.map((name) => [name, getGains(strategy)[name] / getGains(HONEST)[name]])) as Gains
 }
@@ -56,6 +58,7 @@ describe('Strategies of an owner of many producers, with mainnet.json', () => {
   for (const { name, part, bound, verifier } of owners) {
     it(`A63 A77 A79 A80 no vetoes, expires, gaps, leaving, timing or sieges of six days get an owner of ${name} more than ${bound} times its luck`, () => {
       const gains = createEvaluator(small(part))
+
       for (const measure of MEASURES) {
         const best = search((strategy) => gains(strategy)[measure], { starts: STARTS })
         const gain = verifier(best)[measure]

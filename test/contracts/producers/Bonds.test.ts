@@ -27,11 +27,13 @@ describe('Bonds', () => {
     net.stakingPool.getPooledEthByShares((await net.producers.producer(id)).shares)
   const leave = async (id: number) => net.producers.connect(await net.as(net.getMember(id).owner)).leaveNetwork(id)
   const assertNear = (actual: bigint, expected: bigint) => expect(actual).to.be.closeTo(expected, 20n)
+
   /** Takes wei out of the staking pool, and counts. */
   async function lose(amount: bigint): Promise<void> {
     await net.addRewards(-amount)
     await net.proveBalances()
   }
+
   /** The book has the shares that its contract holds, and the bonds add up to them. */
   async function assertWhole(): Promise<void> {
     const all = await Promise.all(net.members.map(({ id }) => net.producers.producer(id)))
@@ -39,9 +41,11 @@ describe('Bonds', () => {
     const held = await net.stakingPool.sharesOf(net.producers)
     assert.equal(await net.producers.totalBondShares(), held)
     assert.ok(sumShares(all) <= held)
+
     assertNear(sumShares(all), held)
     assertNear(sumShares(all.filter(({ leftAt }) => leftAt === 0n)), await net.producers.activeBondShares())
   }
+
   afterEach(assertWhole)
 
   it('A06 accepts penalties and losses only from the contracts that prove them', async () => {
@@ -56,8 +60,10 @@ describe('Bonds', () => {
   it('A28 A39 a penalty is a sum of ETH, whatever the price of shares, and lifts no price at once', async () => {
     await lose(eth(66))
     await net.register(1)
+
     const price = await net.stakingPool.getPooledEthByShares(eth(1))
     assert.ok(price < eth(0.6))
+
     await charge([9], eth(1))
     assertNear(await readBondValue(9), eth(3))
     assertNear(await net.stakingPool.getPooledEthByShares(eth(1)), price)
@@ -78,6 +84,7 @@ describe('Bonds', () => {
 
   it('gives a twentieth of a reported penalty to the reporter', async () => {
     const disputes = net.producers.connect(await net.as(net.dkgDisputes))
+
     for (const taken of [eth(3), eth(1), 0n]) {
       const sent = await disputes.penalizeReported(1, eth(3), FAULT.badDealing, net.stranger)
       await expect(sent)
@@ -85,6 +92,7 @@ describe('Bonds', () => {
         .withArgs(1n, FAULT.badDealing, taken, taken / 20n)
       if (taken === 0n) await expect(sent).not.to.emit(net.stakingPool, 'Transfer')
     }
+
     assert.equal(await net.stakingPool.sharesOf(net.stranger), eth(0.2))
   })
 
@@ -102,6 +110,7 @@ describe('Bonds', () => {
     await checkIn()
     await net.producers.addBond(1, { value: eth(2.04) })
     assert.equal((await net.producers.producer(1)).penalties, 0n)
+
     await leave(1)
     await refuses(net.producers.addBond(1, { value: 1n }), 'HasLeft')
   })
@@ -126,6 +135,7 @@ describe('Bonds', () => {
     await lose(1_000n)
     assert.equal(at(await net.producers.queryFilter(net.producers.filters.LossCovered()), 1).args.isWipedOut, true)
     assert.equal(await net.producers.totalBondShares(), 0n)
+
     await net.register(1)
     await net.producers.addBond(1, { value: eth(2) })
     await leave(3)
@@ -152,6 +162,7 @@ describe('Bonds', () => {
   it('takes a penalty of one wei, and a top-up of one wei', async () => {
     await charge([1], 1n)
     assert.deepEqual([await readBondValue(1), await net.stakingPool.reserve()], [eth(4) - 1n, 1n])
+
     await net.producers.addBond(1, { value: 1n })
     assert.equal(await readBondValue(1), eth(4))
   })

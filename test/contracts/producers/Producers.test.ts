@@ -36,10 +36,12 @@ describe('Producers', () => {
   /** Makes the next transaction the first at or after this time. */
   const nextAt = (time: bigint | number) =>
     net.ethereum.mine(Math.ceil((Number(time) - net.ethereum.genesisTime) / 12) - 1)
+
   const requestPool = async () => {
     await net.stake(parseEther('40'))
     await net.requestPool()
   }
+
   /** Requests a pool in the second in which the first producer's check-in expires. Returns that time. */
   const requestPoolAtExpiry = async () => {
     const { eligibleUntil } = await net.producers.producer(1)
@@ -55,6 +57,7 @@ describe('Producers', () => {
     it('takes a bond in ETH from any sender, for the owner that it names', async () => {
       const { keys, registration } = newcomer()
       await expect(net.producers.register(...registration, BOND)).to.emit(net.producers, 'ProducerRegistered')
+
       const found = await net.producers.producer(8)
       assert.deepEqual(
         [found.owner, found.operator, found.shares, found.peerAddress],
@@ -67,6 +70,7 @@ describe('Producers', () => {
         [await net.producers.getProducerId(keys.operator), await net.producers.lastProducerId()],
         [8n, 8n],
       )
+
       await refuses(net.producers.producer(9), 'UnknownProducer').withArgs(9n)
     })
 
@@ -83,6 +87,7 @@ describe('Producers', () => {
       await leave(first)
       await net.advance({ days: 78 })
       await net.producers.withdrawBond(first.id)
+
       const register = (changes: Partial<Member>) => {
         const keys = { ...newcomer().keys, ...changes }
         const verifier = net.verifier(net.producers)
@@ -98,6 +103,7 @@ describe('Producers', () => {
           BOND,
         )
       }
+
       await refuses(register({ operator: first.operator, operatorKey: first.operatorKey }), 'OperatorTaken').withArgs(
         first.operator,
         1n,
@@ -113,6 +119,7 @@ describe('Producers', () => {
       const verifier = net.verifier(net.producers)
       const other = randomWallet().address
       const [owner, operator, signature, key] = registration
+
       for (const proof of [
         proofOfPossession(verifier, { ...keys, owner: other }),
         proofOfPossession(verifier, { ...keys, operator: other }),
@@ -130,6 +137,7 @@ describe('Producers', () => {
       const verifier = net.verifier(net.producers)
       const { registration } = newcomer()
       const thief = { owner: net.thief.address, operator: registration[1], key: newKey() }
+
       for (const signature of [registration[2], operatorSignature(verifier, thief, randomWallet().privateKey)]) {
         const key = g1(thief.key.toPublicKey())
         const proof = proofOfPossession(verifier, thief)
@@ -138,6 +146,7 @@ describe('Producers', () => {
           'InvalidOperatorSignature',
         )
       }
+
       await net.producers.register(...registration, BOND)
     })
 
@@ -146,9 +155,11 @@ describe('Producers', () => {
       const victim = first.key.toPublicKey()
       const negated = victim.toBytes()
       negated[0] = at([...negated], 0) ^ 0x20
+
       // The sum of the victim's key and the rogue one is the attacker's own key, which then signs for both.
       const rogue = aggregatePublicKeys([keys.key.toPublicKey(), PublicKey.fromBytes(negated)])
       assert.deepEqual(aggregateG1([rogue, victim]), registration[3])
+
       const sent = net.producers.register(
         keys.owner,
         keys.operator,
@@ -168,6 +179,7 @@ describe('Producers', () => {
     const { eligibleFrom, eligibleUntil } = await net.producers.producer(1)
     await leave(net.getMember(2))
     await net.register(1, { checksIn: false })
+
     const { leftAt } = await net.producers.producer(2)
     const { eligibleFrom: eligibleAt } = await net.producers.producer(8)
     assert.deepEqual([...(await turnout(leftAt))], [7, 7, 8])
@@ -177,10 +189,12 @@ describe('Producers', () => {
     assert.deepEqual([...(await turnout(leftAt, leftAt, 0, 3))], [2, 2, 8])
     assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil - 1n, 1, 1))], [1, 1, 8])
     assert.deepEqual([...(await turnout(eligibleFrom, eligibleUntil, 1, 1))], [1, 0, 8])
+
     // The chain does not keep when a gap began.
     await nextAt(eligibleUntil + 24n)
     await checkIn([first])
     assert.deepEqual([...(await turnout(leftAt, leftAt, 1, 1))], [1, 0, 8])
+
     const eight =
       (await net.producers.turnout.estimateGas(leftAt, leftAt, 1, 8)) -
       (await net.producers.turnout.estimateGas(leftAt, leftAt, 1, 0))
@@ -190,12 +204,16 @@ describe('Producers', () => {
   it('mayHaveEligible needs that many producers that have not left, the last of them old enough', async () => {
     const { producers } = net
     await net.register(1, { checksIn: false })
+
     const { eligibleFrom, bondUnlocksAt } = await producers.producer(8)
     assert.equal(bondUnlocksAt, 0n)
+
     await nextAt(eligibleFrom)
     assert.deepEqual([await producers.mayHaveEligible(7), await producers.mayHaveEligible(8)], [true, false])
+
     await net.ethereum.mine()
     assert.deepEqual([await producers.mayHaveEligible(8), await producers.mayHaveEligible(9)], [true, false])
+
     await leave(first)
     assert.equal(await producers.mayHaveEligible(8), false)
   })
@@ -214,6 +232,7 @@ describe('Producers', () => {
   it('sum their keys, and no key of a producer that does not exist', async () => {
     const sum = aggregateG1([1, 3, 3].map((id) => net.getMember(id).key.toPublicKey()))
     assert.deepEqual([...(await net.producers.sumOfKeys([1, 3, 3]))], Object.values(sum))
+
     await refuses(net.producers.sumOfKeys([1, 8]), 'UnknownProducer').withArgs(8n)
   })
 
@@ -242,12 +261,14 @@ describe('Producers', () => {
     it('A87 is valid for 28 days from its signed time, whoever sends it, and an older check-in changes nothing', async () => {
       const before = await net.producers.producer(1)
       await net.wait({ days: 7 })
+
       const time = net.ethereum.now - 60
       await expect(checkIn([first, net.getMember(2)], time))
         .to.emit(net.producers, 'CheckedIn')
         .withArgs(2n, time)
       for (const older of [time, time - 1])
         await expect(checkIn([first], older)).not.to.emit(net.producers, 'CheckedIn')
+
       const { checkedIn, eligibleFrom, eligibleUntil } = await net.producers.producer(1)
       assert.deepEqual(
         [checkedIn, eligibleFrom, eligibleUntil],
@@ -260,6 +281,7 @@ describe('Producers', () => {
       await refuses(checkIn([first], net.ethereum.now + 12 - VALIDITY), 'WrongCheckInTime')
       await checkIn([first], net.ethereum.now + 13 - VALIDITY)
       await checkIn([first], net.ethereum.now + 12)
+
       const stranger = { id: 0n, ...newcomer().keys }
       await refuses(checkIn([first, stranger]), 'UnknownOperator').withArgs(stranger.operator)
       await refuses(
@@ -273,6 +295,7 @@ describe('Producers', () => {
     it('A34 after a gap counts only for later draws, and is refused while an open draw could still take the producer', async () => {
       await net.advance({ days: 1 })
       await requestPool()
+
       const requested = net.ethereum.now
       await nextAt((await net.producers.producer(2)).eligibleUntil - 12n)
       await checkIn([net.getMember(2)])
@@ -283,6 +306,7 @@ describe('Producers', () => {
       await requestPool()
       await checkIn([first])
       assert.equal((await net.producers.producer(1)).eligibleFrom, BigInt(net.ethereum.now + 1))
+
       const { timestamp, listLength: listed } = await net.clusters.getDraw(1)
       const [found] = await net.producers.eligible({
         seed: net.ethers.ZeroHash,
@@ -324,14 +348,17 @@ describe('Producers', () => {
       await refuses(net.producers.withdrawBond(1), 'HasNotLeft')
       await leave(first)
       await refuses(leave(first), 'HasLeft')
+
       const { leftAt, bondUnlocksAt, eligibleUntil } = await net.producers.producer(1)
       assert.deepEqual([bondUnlocksAt, eligibleUntil], [leftAt + 77n * 86_400n, leftAt + 1n])
+
       await nextAt(bondUnlocksAt - 12n)
       await refuses(net.producers.withdrawBond(1), 'BondLocked').withArgs(1n, bondUnlocksAt)
       await expect(net.producers.withdrawBond(1))
         .to.emit(net.producers, 'BondWithdrawn')
         .withArgs(1n, first.owner, BOND.value)
       assert.equal(await net.stakingPool.sharesOf(first.owner), BOND.value)
+
       await refuses(net.producers.withdrawBond(1), 'HasLeft')
     })
 
@@ -340,6 +367,7 @@ describe('Producers', () => {
       const owned = await connectAsOwner(first)
       await nextAt(eligibleUntil)
       await owned.leaveNetwork(1)
+
       const after = await net.producers.producer(1)
       assert.deepEqual([after.leftAt, after.eligibleUntil], [eligibleUntil, eligibleUntil])
     })
@@ -362,12 +390,15 @@ describe('Producers', () => {
       await requestPool()
       await net.register(1)
       assert.equal(await net.producers.listLength(), 9n)
+
       await refuses(net.producers.compactList(9), 'DrawIsOpen')
       await net.draw()
       await net.producers.compactList(1)
       assert.equal(await net.producers.listLength(), 8n)
+
       await net.producers.compactList(9)
       await net.advance({ days: 15 })
+
       const walk = { seed: net.ethers.ZeroHash, listLength: 7, timestamp: net.ethereum.now, from: 0, to: 7, max: 9 }
       const [found] = await net.producers.eligible(walk)
       assert.deepEqual([await net.producers.listLength(), new Set(found)], [7n, new Set([2n, 4n, 5n, 6n, 7n, 8n, 10n])])
@@ -376,6 +407,7 @@ describe('Producers', () => {
     it('gives a newcomer the list entry of a producer whose check-in expired at the request of the open draw', async () => {
       const eligibleUntil = await requestPoolAtExpiry()
       assert.equal(await net.clusters.oldestRequest(), eligibleUntil)
+
       await leave(first)
       await net.wait({ days: 78 })
       await net.producers.withdrawBond(1)

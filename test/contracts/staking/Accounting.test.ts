@@ -78,6 +78,7 @@ describe('Accounting', () => {
         const net = await threeSnapshots()
         // The simulation publishes the root of a state only when a proof of it is built.
         await net.buildProofArgs(net.middle)
+
         const [, ...proof] = await net.buildProofArgs(net[other])
 
         await assertReverts(net.accounting.proveBalances(net.middle, ...proof), 'HeaderMismatch')
@@ -138,6 +139,7 @@ describe('Accounting', () => {
       await move(net, 1, -GWEI)
       await net.addRewards(100n * ETH)
       await net.proveBalances()
+
       const [since, before] = [net.ethereum.now, await net.stakingPool.totalSupply()]
 
       await net.wait({ epochs: 1 })
@@ -192,6 +194,7 @@ describe('Accounting', () => {
     it('A57 refuses a payload hash that the state does not have', async () => {
       const net = await running()
       await net.ethereum.missPayload()
+
       const { proof, proveWith } = await prepareProof(net)
 
       const payload = proof.payload.map((honest) => ({ ...honest, blockHash: ZeroHash }))
@@ -210,6 +213,7 @@ describe('Accounting', () => {
       const net = await running()
       const snapshotId = await net.snapshot()
       await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, 1, 1)))
+
       const [, first, length, proof] = await net.buildProofArgs(snapshotId, 2)
 
       await net.accounting.proveBalances(snapshotId, first, length, { ...proof, payload: [] })
@@ -224,6 +228,7 @@ describe('Accounting', () => {
       const first = await net.snapshot()
       await net.addRewards(ETH)
       await net.stake(10n * ETH)
+
       const snapshotIds = [first, await net.snapshot(), await net.snapshot()] as const
       await net.stake(100n * ETH)
       return { snapshotIds }
@@ -326,6 +331,7 @@ describe('Accounting', () => {
       const snapshotId = await net.snapshot()
       const [, , , { queued, deposits }] = await net.buildProofArgs(snapshotId)
       await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId, 1, 4)))
+
       const [, first, length, proof] = await net.buildProofArgs(snapshotId, 5)
 
       await net.accounting.proveBalances(snapshotId, first, length, { ...proof, queued, deposits })
@@ -452,6 +458,7 @@ describe('Accounting', () => {
     /** Pools 4 and 5 have unreported validators, and pool 5 has lost 10 ETH. A copy of pool 4's deposit is queued. */
     const copied = derive(withQueued, async (net) => {
       await net.wait({ days: 1 })
+
       const withdrawalCredentials = await net.stakingPool.withdrawalCredentials()
       net.beacon.deposit({ publicKey: await net.pools.publicKey(4), withdrawalCredentials, amount: 480e9 })
       await net.wait({ days: 1.5 })
@@ -507,6 +514,7 @@ describe('Accounting', () => {
       /** A proof was prepared while the pool was queued. Its index was then reported from a later state. */
       const indexed = derive(deposited, async (net) => {
         await net.wait({ epochs: 200 })
+
         const early = await prepareProof(net)
         await net.wait({ epochs: 40 })
         await net.report(1)
@@ -573,6 +581,7 @@ describe('Accounting', () => {
       net.beacon.change({ sweepDays: 0.1 })
       net.beacon.exit(await net.pools.publicKey(1))
       await net.toEpoch((await net.getValidator(1)).withdrawable - 1)
+
       const earlier = await net.snapshot()
       await net.wait({ epochs: 30 })
       await net.report(1)
@@ -604,6 +613,7 @@ describe('Accounting', () => {
       await slash(net, [1])
       await net.report(1)
       net.beacon.slashStrangers(0.02)
+
       const { penaltyEpoch } = await net.pools.pool(1)
       const recordsBefore = await net.accounting.historyLength()
 
@@ -633,6 +643,7 @@ describe('Accounting', () => {
       await slash(net, [1])
       net.beacon.slashStrangers(0.1)
       await net.reportAll()
+
       const snapshotId = await net.snapshot()
 
       for (const first of [1, 3]) await net.sendProof(await net.buildProofArgs(snapshotId, first, 2))
@@ -645,8 +656,10 @@ describe('Accounting', () => {
       await slash(net, [1])
       net.beacon.slashStrangers(0.1)
       await net.reportAll()
+
       const { penaltyEpoch } = await net.pools.pool(1)
       await net.toEpoch(penaltyEpoch - 1n)
+
       const snapshotId = await net.snapshot()
 
       await net.toEpoch(penaltyEpoch)

@@ -17,6 +17,7 @@ describe('The fee recipient', () => {
     const shares = await stakingPool.totalShares()
     await thief.sendTransaction({ to: feeRecipient, value: ETH })
     assert.equal(await ethers.provider.getBalance(feeRecipient), ETH)
+
     const [forwarded] = await getEvents(feeRecipient.connect(thief).forward(), feeRecipient, 'Forwarded')
     assert.deepEqual(
       [forwarded?.[0], await ethers.provider.getBalance(feeRecipient), await stakingPool.totalShares()],

@@ -41,14 +41,17 @@ describe('The payroll', () => {
     (await getEvents(sent, net.payroll, name))[0]
   const earned = async (poolId: number) => (await net.payroll.earned(poolId)).shares
   const getUpkeep = async (helper: Signer) => (await net.payroll.claimableUpkeep(helper, 64)).shares
+
   /** Proves the balances a gain. Returns how its fee was shared. */
   async function gain(amount: bigint) {
     await net.addRewards(amount)
     return at(await getEvents(net.proveBalances(), net.payroll, 'FeeShared'), 0)
   }
+
   /** Distributes a fee (shares) as a balance proof of 40 parts would. Returns the pools' shares and a part's price. */
   async function distribute(snapshotId: bigint, timestamp: bigint, fee: bigint) {
     await net.stakingPool.connect(net.staker).transferShares(net.payroll, fee)
+
     const proof = { snapshotId, timestamp, prover: net.stranger, proven: 2, provenBefore: 10 }
     const sent = await net.payroll.connect(await net.as(net.accounting)).distributeFee(proof)
     return [(await getEvent(sent, 'FeeShared'))?.pools, (await getEvent(sent, 'BalanceProofPaid'))?.price]
@@ -57,8 +60,10 @@ describe('The payroll', () => {
   it('shares the commission among the pools with an index, by their ETH, until they stop', async () => {
     await net.stake(480n * ETH)
     await net.makePools()
+
     const { fee, lockers, pools } = await gain(10n * ETH)
     assert.deepEqual([fee, lockers], [ETH, 0n])
+
     expect(pools).to.be.closeTo((ETH * 9n) / 10n, 10n ** 7n)
     assert.deepEqual(await Promise.all([1, 2, 3, 4].map(earned)), [
       (pools * 3n) / 7n,
@@ -71,6 +76,7 @@ describe('The payroll', () => {
     await net.wait({ epochs: 1 })
     await net.report(1)
     assert.equal(await net.payroll.earningEther(), 640n * ETH)
+
     const second = await gain(10n * ETH)
     assert.deepEqual([await earned(1), await earned(3)], [0n, pools / 7n + second.pools / 4n])
   })
@@ -79,6 +85,7 @@ describe('The payroll', () => {
     ;(await net.getValidator(3)).balance += 40e9
     await net.advance({ days: 2 })
     assert.equal(await net.payroll.earningEther(), 1_120n * ETH)
+
     await net.rotate(3)
     assert.equal(await net.payroll.earningEther(), 1_160n * ETH)
   })
@@ -93,8 +100,10 @@ describe('The payroll', () => {
     await net.cdt.connect(net.stranger).approve(net.cdtStaking, ETH)
     await net.cdtStaking.connect(net.stranger).lock(ETH)
     await net.wait({ days: 1 })
+
     const { fee, lockers, pools } = await gain(10n * ETH)
     assert.deepEqual([lockers, await net.stakingPool.sharesOf(net.cdtStaking)], [fee / 5n, fee / 5n])
+
     // A tenth is set aside for upkeep.
     expect(pools).to.be.closeTo((fee * 7n) / 10n, 10n ** 7n)
     assert.equal((await gain(0n)).fee, 0n)
@@ -104,6 +113,7 @@ describe('The payroll', () => {
     const before = (await net.payroll.earned(1)).cdt
     const since = net.ethereum.now
     await net.wait({ days: 1 })
+
     const expected =
       (net.parameters.cdtEmission * BigInt(net.ethereum.now - since)) / BigInt(365 * DAY) / net.parameters.nominalPools
     expect((await net.payroll.earned(1)).cdt - before).to.be.closeTo(expected, 10n ** 6n)
@@ -112,6 +122,7 @@ describe('The payroll', () => {
   it('raises the price of a balance proof from a day after the last auction, for a day, to all that was set aside before it', async () => {
     await net.wait({ days: 2 })
     await gain(100n * ETH)
+
     const counted = await net.stakingPool.lastProofAt()
     const prices = await Promise.all([1, 1.5, 2, 9].map((days) => net.payroll.priceAt(counted + BigInt(days * DAY), 3)))
     const parts = FIXED + 3n
@@ -119,6 +130,7 @@ describe('The payroll', () => {
 
     await net.wait({ days: 1.5 })
     await net.addRewards(500n * ETH)
+
     const price = await net.payroll.priceAt(net.ethereum.now + 12, 3)
     const paid = await getEvent(net.proveBalances(net.stranger), 'BalanceProofPaid')
     assert.deepEqual([paid?.price, paid?.parts], [price, parts])
@@ -129,10 +141,12 @@ describe('The payroll', () => {
   it('A62 lets no early balance proof put off the auction, so nobody can freeze the price of other upkeep', async () => {
     await net.wait({ days: 2 })
     await gain(100n * ETH)
+
     const from = await net.payroll.auctionFrom()
     await net.wait({ days: 0.9 })
     assert.equal(await getEvent(net.proveBalances(net.thief), 'BalanceProofPaid'), undefined)
     assert.equal(await net.payroll.auctionFrom(), from)
+
     await net.wait({ days: 0.2 })
     assert.ok((await getEvent(net.proveBalances(net.stranger), 'BalanceProofPaid'))?.price > 0n)
   })
@@ -140,9 +154,11 @@ describe('The payroll', () => {
   it('A62 pays each pool that was proven alike, whoever proves the last, and a claim that comes too early loses nothing', async () => {
     await gain(100n * ETH)
     await net.wait({ days: 2 })
+
     const snapshotId = await net.snapshot()
     await net.accounting.connect(net.stranger).proveBalances(...(await net.buildProofArgs(snapshotId, 1, 2)))
     await expect(net.payroll.connect(net.stranger).claimUpkeep([snapshotId])).not.to.emit(net.payroll, 'UpkeepClaimed')
+
     const { price } =
       (await getEvent(
         net.accounting.connect(net.thief).proveBalances(...(await net.buildProofArgs(snapshotId))),
@@ -150,6 +166,7 @@ describe('The payroll', () => {
       )) ?? assert.fail()
     assert.deepEqual([await getUpkeep(net.stranger), await getUpkeep(net.thief)], [2n * price, (FIXED + 1n) * price])
     assert.deepEqual([...(await net.payroll.claimableUpkeep(net.stranger, 9)).snapshotIds], [snapshotId])
+
     await net.payroll.connect(net.stranger).claimUpkeep([snapshotId, snapshotId])
     assert.equal(await net.stakingPool.sharesOf(net.stranger), 2n * price)
   })
@@ -157,13 +174,16 @@ describe('The payroll', () => {
   it('pays for other upkeep at the price of the last paid balance proof, while the fund lasts', async () => {
     await gain(100n * ETH)
     await net.wait({ days: 1.25 })
+
     const { price } = (await getEvent(net.proveBalances(), 'BalanceProofPaid')) ?? assert.fail()
     await net.clusters.requestDraw(1)
     await net.toSeed()
     await net.clusters.connect(net.stranger).draw(await net.seedProof(), 99)
     assert.equal(await getUpkeep(net.stranger), DRAW * price)
+
     const before = await getUpkeep(net.deployer)
     await net.endTerm(1)
+
     const rest = (await getUpkeep(net.deployer)) - before
     assert.ok(rest > 0n && rest < 68n * price)
     assert.equal(await net.payroll.priceAt(net.ethereum.now + 9 * DAY, 3), 0n)
@@ -172,12 +192,15 @@ describe('The payroll', () => {
   it('pays the sender of each step in the life of a pool its parts', async () => {
     await gain(1_000n * ETH)
     await net.wait({ seconds: DAY + 600 })
+
     const { price } = (await getEvent(net.proveBalances(), 'BalanceProofPaid')) ?? assert.fail()
+
     const getParts = async (step: () => Promise<unknown>) => {
       const before = await getUpkeep(net.deployer)
       await step()
       return Number((await getUpkeep(net.deployer)) - before) / Number(price)
     }
+
     const poolId = await net.requestPool()
     const steps = {
       draw: () => net.draw(),
@@ -215,6 +238,7 @@ describe('The payroll', () => {
     assert.equal(await payroll.auctionFrom(), from)
     assert.deepEqual(await distribute(102n, from, 8n), [0n, undefined])
     assert.deepEqual(await distribute(102n, from, 10n), [weight, undefined])
+
     await distribute(103n, from, 390n * weight)
     // Half of the fund of 40 weights pays 40 parts, and a quarter of the other half is spare.
     assert.deepEqual(await distribute(104n, from + BigInt(DAY / 2), 0n), [5n * weight, weight / 2n])
@@ -260,6 +284,7 @@ describe('The payroll', () => {
   it('finds no new fee after a claim of pay', async () => {
     ;(await net.getValidator(1)).balance += 10e9
     await net.advance({ days: 2 })
+
     const [member = 0n] = await net.clusters.getMembers(1)
     await net.rotate(1)
     await gain(0n)
@@ -275,16 +300,20 @@ describe('The payroll', () => {
 
   it('claimableUpkeep looks back over as many paid balance proofs as it is asked to', async () => {
     const snapshotIds: bigint[] = []
+
     for (const prover of [net.stranger, net.thief, net.stranger]) {
       await gain(10n * ETH)
       await net.wait({ days: 1.5 })
+
       const snapshotId = await net.snapshot()
       await net.accounting.connect(prover).proveBalances(...(await net.buildProofArgs(snapshotId, 1, 1)))
       await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
       if (prover === net.stranger) snapshotIds.unshift(snapshotId)
     }
+
     const find = async (limit: number) => [...(await net.payroll.claimableUpkeep(net.stranger, limit)).snapshotIds]
     assert.deepEqual([await find(0), await find(2), await find(3)], [[], snapshotIds.slice(0, 1), snapshotIds])
+
     const claimable = await getUpkeep(net.stranger)
     await net.payroll.connect(net.stranger).claimUpkeep([0n, ...snapshotIds])
     assert.deepEqual([await net.stakingPool.sharesOf(net.stranger), await getUpkeep(net.stranger)], [claimable, 0n])
@@ -295,16 +324,19 @@ describe('The payroll', () => {
     const helpers = [net.deployer, net.stranger, net.thief]
     const caller = net.payroll.connect(await net.as(net.pools))
     let fees = 0n
+
     for (let i = 0; i < 12; i++) {
       await net.wait({ seconds: 60 + Number(random(BigInt(2 * DAY))) })
       await net.addRewards(random(ETH))
       fees += (await getEvent(net.proveBalances(at(helpers, i % 3)), 'FeeShared'))?.fee
       await caller.rewardUpkeep(random(6n), at(helpers, Number(random(3n))))
     }
+
     let upkeep = 0n
     for (const helper of helpers)
       upkeep += (await getEvent(net.payroll.connect(helper).claimUpkeep([]), 'UpkeepClaimed'))?.shares ?? 0n
     assert.ok(upkeep > 0n && upkeep <= fees / 10n)
+
     const fund = (await net.payroll.priceAt(net.ethereum.now + 9 * DAY, 0)) * FIXED
     const owed = (await earned(1)) + (await earned(2)) + (await earned(3)) + fund
     const left = (await net.stakingPool.sharesOf(net.payroll)) - owed
@@ -328,6 +360,7 @@ describe('The payroll', () => {
 
   it('A06 refuses privileged calls from anybody but the contracts that it serves', async () => {
     const { payroll, thief } = net
+
     for (const send of [
       () => payroll.distributeFee({ snapshotId: 1, timestamp: 1, prover: thief, proven: 1, provenBefore: 0 }),
       () => payroll.recordProver(1, thief, 1),

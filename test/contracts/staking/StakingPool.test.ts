@@ -12,6 +12,7 @@ const eth = parseEther
 /** A staker with 10 ETH, beside 24 ETH in bonds and 1 gwei in dead shares. `pool` sends calls as the staker. */
 const staked = derive(noPools, async (net) => {
   await net.stake(eth('10'))
+
   const asAccounting = net.stakingPool.connect(await net.as(net.accounting))
   return {
     net,
@@ -358,6 +359,7 @@ describe('StakingPool', () => {
       await net.request()
 
       assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
+
       assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
     })
   })
@@ -366,12 +368,14 @@ describe('StakingPool', () => {
     /** Returns the payments, and the shares and value left of the last paid request, if the pool had `balance` wei. */
     async function previewPayments(net: Fixture, balance: bigint, requests: { shares: bigint; value: bigint }[]) {
       await net.networkHelpers.setBalance(net.addresses.stakingPool, balance)
+
       const asQueue = net.pool.connect(await net.as(net.withdrawalQueue))
       const [payments, rest] = await asQueue.payRequests.staticCall(requests)
       return [[...payments], [...rest]]
     }
 
     const request = { shares: 2n * ETH, value: eth('1.999') }
+
     for (const [where, balance, payments, rest] of [
       ['before the first request', 0n, [], [0n, 0n]],
       ['after 1 wei of a request', 1n, [1n], [request.shares - 2n, request.value - 1n]],
@@ -471,6 +475,7 @@ describe('StakingPool', () => {
       it(`is released at the rate of ${limit} if that is the lowest, also across a deposit`, async () => {
         const { net, pool, book } = await staked()
         await book(profit, { proven })
+
         const since = net.ethereum.now
         const [total, reserve] = [await pool.totalSupply(), await pool.reserve()]
 
@@ -549,6 +554,7 @@ describe('StakingPool', () => {
       bonds: (net) => net.register(),
       'new pools': (net) => net.requestPool(),
     }
+
     for (const [name, call] of Object.entries(stopped)) {
       it(`stops ${name}`, async () => {
         await assertReverts(call(await paused()), 'SlashingPauseActive')
@@ -571,6 +577,7 @@ describe('StakingPool', () => {
       sweep: ({ asWindDown }) => asWindDown.sweep(),
       surrender: ({ asWindDown, staker }) => asWindDown.surrender(staker),
     }
+
     for (const [name, call] of Object.entries(refused)) {
       it(`refuses ${name}`, async () => {
         await assertReverts(call(await staked()), 'NotWoundDown')
@@ -587,6 +594,7 @@ describe('StakingPool', () => {
       const { net, pool, book, asWindDown } = await staked()
       await book(ETH, { proven: 20n * ETH })
       await asWindDown.beginWindDown()
+
       const total = await pool.totalSupply()
 
       await net.wait({ days: 1 })
@@ -608,6 +616,7 @@ describe('StakingPool', () => {
       'a second wind-down': ({ asWindDown }) => asWindDown.beginWindDown(),
       'to book a profit': ({ book }) => book(1n),
     }
+
     for (const [name, call] of Object.entries(refused)) {
       it(`refuses ${name}`, async () => {
         await assertReverts(call(await woundDown()), 'WoundDown')
@@ -659,6 +668,7 @@ describe('StakingPool', () => {
       const { pool, moves } = await afterAllMoves()
 
       const balances = new Map<string, bigint>()
+
       for (const [from, to, shares] of moves) {
         balances.set(from, (balances.get(from) ?? 0n) - shares)
         balances.set(to, (balances.get(to) ?? 0n) + shares)
@@ -688,6 +698,7 @@ describe('StakingPool', () => {
       sweep: ({ pool }) => pool.sweep(),
       surrender: ({ pool, staker }) => pool.surrender(staker),
     }
+
     for (const [name, call] of Object.entries(privileged)) {
       it(`A01 cannot call ${name}`, async () => {
         const net = await staked()

@@ -30,6 +30,7 @@ describe('The pay of a term', () => {
     await net.clusters.requestDraw(1)
     await net.draw()
   }
+
   const refuses = (sent: Promise<unknown>, error: string) =>
     expect(sent).to.be.revertedWithCustomError(net.payroll, error)
   const getEvent = async (sent: Parameters<typeof getEvents>[0], name: string) =>
@@ -37,17 +38,21 @@ describe('The pay of a term', () => {
   const readPenalties = async (ids = members) =>
     Promise.all(ids.map(async (id) => (await net.producers.producer(id)).penalties))
   const each = (amount: bigint) => members.map(() => amount)
+
   /** Gives the validator a balance that differs by so many wei from the start of its term. */
   async function grow(amount: bigint): Promise<void> {
     ;(await net.getValidator(1)).balance = Number((await net.payroll.getBaseline(1)).balance + amount / GWEI)
     net.beacon.change({ reward: 0 })
     await net.wait({ epochs: 1 })
   }
+
   const overdue = () => net.wait({ epochs: PARAMETERS.deadline + 1n })
+
   async function slash(): Promise<void> {
     net.beacon.slash((await net.getValidator(1)).publicKey)
     await net.wait({ epochs: 1 })
   }
+
   /** Has the pool exit for its missed deadline, and reports it between its exit and its withdrawal. */
   async function stop() {
     await overdue()
@@ -63,14 +68,19 @@ describe('The pay of a term', () => {
     const paid = await getEvent(net.endTerm(1, { participation }), 'TermPaid')
     assert.equal(paid.shares, earned)
     assert.ok(earned > 0n && paid.cdt > 0n)
+
     let returned = earned
+
     for (const [index, id] of members.entries()) {
       const [part, cdt] = [earned, paid.cdt].map((whole) => (whole * BigInt(at(participation, index))) / 40_000n)
       returned -= part ?? 0n
+
       const claims = await getEvents(net.payroll.connect(net.stranger).claimPay(id), net.payroll, 'PayClaimed')
       assert.equal(claims.length, part ? 1 : 0)
+
       await expect(net.payroll.claimPay(id)).not.to.emit(net.payroll, 'PayClaimed')
       assert.deepEqual([...(await net.payroll.claimPay.staticCall(id))], [0n, 0n])
+
       const { owner } = net.getMember(id)
       // One share stays in its slot.
       assert.deepEqual(
@@ -78,6 +88,7 @@ describe('The pay of a term', () => {
         [part ? part - 1n : 0n, cdt],
       )
     }
+
     assert.deepEqual([paid.returned, (await net.payroll.earned(1))[0]], [returned, 0n])
     assert.equal(await net.stakingPool.totalShares(), totalShares - returned)
     // Exactly the CDT of the members was minted.
@@ -90,8 +101,10 @@ describe('The pay of a term', () => {
     await net.wait({ epochs: PARAMETERS.term })
     await net.clusters.requestDraw(1)
     await net.draw()
+
     const id = at(await net.clusters.getMembers(1), 0)
     await net.endTerm(1)
+
     const { shares, cdt } = await getEvent(net.payroll.claimPay(id), 'PayClaimed')
     assert.deepEqual([shares, cdt > 0n], [0n, true])
   })
@@ -101,8 +114,10 @@ describe('The pay of a term', () => {
     await refuses(net.endTerm(1, { termStart: 1n }), 'InvalidClusterSignature')
     await refuses(net.endTerm(1, { participation: [1, 1, 1] }), 'InvalidParticipation').withArgs(4n, 3n)
     await refuses(net.endTerm(1, { participation: [1, 10_001, 1, 1] }), 'InvalidParticipation').withArgs(4n, 1n)
+
     const [, result, signed, balance] = await net.buildEndTermArgs(1)
     const { signatures } = signed
+
     for (const changes of [
       { participation: [10_000, 10_000, 10_000, 0] },
       { signers: 0b1011n },
@@ -117,8 +132,10 @@ describe('The pay of a term', () => {
     const old = await net.balanceOf(1)
     const epoch = net.beacon.epoch
     await net.toEpoch(epoch + 226)
+
     const [, result, signed, balance] = await net.buildEndTermArgs(1)
     await refuses(net.ceremonies.endTerm(1, result, signed, old), 'StateTooOld').withArgs(epoch + 1, epoch)
+
     const other = (await net.ethereum.stateAt(balance.timestamp)).state.balances([
       (await net.getValidator(1)).index ^ 4,
     ])
@@ -128,21 +145,26 @@ describe('The pay of a term', () => {
 
   it('accepts a balance that is exactly maxProofAge old', async () => {
     await net.toEpoch(net.beacon.epoch + 1)
+
     const old = await net.balanceOf(1)
     await net.toEpoch(net.beacon.epoch + 225)
+
     const [, result, signed] = await net.buildEndTermArgs(1)
     await net.ceremonies.endTerm(1, result, signed, old)
   })
 
   it('A85 is at most an eighth of the growth, and little growth cuts its CDT too', async () => {
     await grow(parseEther('0.08'))
+
     const before = await net.payroll.getBaseline(1)
     const sent = await net.endTerm(1)
     const { shares, cdt } = await getEvent(sent, 'TermMeasured')
     expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.01'), 2n)
+
     const readEarned = (blocksAgo: number) => net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - blocksAgo })
     const [earlier, whole] = [await readEarned(2), await readEarned(1)]
     assert.ok(whole.shares > shares)
+
     // The term has earned one more slot of CDT since.
     const wholeCdt = whole.cdt + (whole.cdt - earlier.cdt)
     const { epoch } = await net.payroll.getBaseline(1)
@@ -157,6 +179,7 @@ describe('The pay of a term', () => {
   ] as const) {
     it(`A85 above its cap joins the next fee, after ${name}`, async () => {
       await grow(parseEther('0.08'))
+
       const [earned] = await net.payroll.earned(1)
       const { shares } = await getEvent(end(), 'TermMeasured')
       const accounting = net.payroll.connect(await net.as(net.accounting))
@@ -168,6 +191,7 @@ describe('The pay of a term', () => {
   it('is burned whole after a missed deadline, with the part above its cap', async () => {
     await grow(parseEther('0.08'))
     await overdue()
+
     const [earned] = await net.payroll.earned(1)
     const held = await net.stakingPool.sharesOf(net.payroll)
     await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)
@@ -178,10 +202,12 @@ describe('The pay of a term', () => {
     await net.addRewards(parseEther('50'))
     await net.proveBalances()
     await grow(parseEther('2'))
+
     const sent = await net.endTerm(1)
     const { shares, cdt } = await getEvent(sent, 'TermMeasured')
     const whole = await net.payroll.earned(1, { blockTag: (sent.blockNumber ?? 0) - 1 })
     assert.ok(whole.shares > 4n * shares)
+
     // It has earned one more slot of CDT since, and growth beyond the requirement adds none.
     expect(cdt).to.be.within(whole.cdt, (whole.cdt * 1_001n) / 1_000n)
   })
@@ -193,8 +219,10 @@ describe('The pay of a term', () => {
   ] as const) {
     it(`is nothing after a balance loss of ${fall} wei, and each member pays ${charge}`, async () => {
       await grow(-fall)
+
       const { shares, cdt } = await getEvent(net.endTerm(1), 'TermMeasured')
       assert.deepEqual([shares, cdt, await readPenalties()], [0n, 0n, each(charge)])
+
       const others = net.members.map(({ id }) => id).filter((id) => !members.includes(id))
       assert.deepEqual(await readPenalties(others), each(0n))
     })
@@ -205,10 +233,13 @@ describe('The pay of a term', () => {
     await net.endTerm(1)
     await nextDrawId()
     await grow(-parseEther('0.2'))
+
     const charges = await getEvents(net.endTerm(1), net.producers, 'BondPenalized')
     assert.equal(charges.length, 4)
+
     for (const { fault, shares } of charges) {
       assert.equal(fault, FAULT.fall)
+
       expect(await net.stakingPool.getPooledEthByShares(shares)).to.be.closeTo(parseEther('0.05'), 9n)
     }
   })
@@ -218,9 +249,11 @@ describe('The pay of a term', () => {
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
     await net.advance({ epochs: 300 })
+
     const [earned] = await net.payroll.earned(1)
     const { before, balance, shares } = await getEvent(net.endTerm(1), 'TermMeasured')
     assert.deepEqual([balance < before, shares, await readPenalties()], [true, earned, each(0n)])
+
     await nextDrawId()
     await grow(0n)
     assert.equal((await getEvent(net.endTerm(1), 'TermMeasured')).shares, 0n)
@@ -228,6 +261,7 @@ describe('The pay of a term', () => {
 
   it('A89 is nothing after a missed deadline, but nobody is penalized for the deadline', async () => {
     await overdue()
+
     const [earned] = await net.payroll.earned(1)
     await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)
     assert.deepEqual(
@@ -241,10 +275,12 @@ describe('The pay of a term', () => {
     await overdue()
     await net.exitPool(1)
     assert.deepEqual(await readPenalties(), each(parseEther('0.075')))
+
     await grow(-parseEther('0.04'))
     await net.wait({ epochs: 10 })
     await net.report(1)
     assert.deepEqual(await readPenalties(), each(parseEther('0.085')))
+
     await slash()
     await net.report(1)
     assert.deepEqual(await readPenalties(), each(CHARGE))
@@ -263,6 +299,7 @@ describe('The pay of a term', () => {
   it('A28 penalizes no balance loss beside a slashing', async () => {
     await grow(-parseEther('3'))
     await slash()
+
     const charges = await getEvents(net.report(1), net.producers, 'BondPenalized')
     assert.deepEqual([charges.map(({ fault }) => fault), await readPenalties()], [each(FAULT.slashed), each(CHARGE)])
   })
@@ -271,16 +308,20 @@ describe('The pay of a term', () => {
     it('A40 is fixed by the report of the exit, and paid once, by a participation of that term', async () => {
       const forfeited = await net.buildParticipationArgs(1)
       await refuses(net.payroll.endLastTerm(1, forfeited), 'NoLastPay')
+
       const { shares } = await getEvent(stop(), 'TermMeasured')
       await net.advance({ days: 3 })
       assert.deepEqual(
         [shares > 0n, (await net.payroll.earned(1)).shares, await net.payroll.earningEther()],
         [true, shares, 0n],
       )
+
       await refuses(net.payroll.endLastTerm(1, forfeited), 'InvalidClusterSignature')
+
       const signed = await net.buildParticipationArgs(1)
       await net.payroll.endLastTerm(1, signed)
       assert.equal((await net.payroll.claimablePay(at(members, 0))).shares, shares / 4n - 1n)
+
       await refuses(net.payroll.endLastTerm(1, signed), 'NoLastPay')
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
     })
@@ -296,21 +337,26 @@ describe('The pay of a term', () => {
       await overdue()
       await net.exitPool(1)
       await net.wait({ epochs: 100 })
+
       const { shares, cdt } = await getEvent(net.report(1), 'TermMeasured')
       assert.deepEqual([shares, cdt > 0n], [0n, true])
+
       await net.payroll.endLastTerm(1, await net.buildParticipationArgs(1))
       assert.equal((await net.payroll.claimablePay(at(members, 0))).cdt, cdt / 4n)
     })
 
     it('is burned if nobody has signed by the deadline', async () => {
       await refuses(net.payroll.returnPay(1), 'NoLastPay')
+
       const { shares } = await getEvent(stop(), 'TermMeasured')
       const until = net.beacon.epoch + Number(PARAMETERS.deadline)
       await net.ethereum.mine((until + 1) * 32 - 2)
       await refuses(net.payroll.returnPay(1), 'StillSignable').withArgs(until, until)
+
       const held = await net.stakingPool.sharesOf(net.payroll)
       await expect(net.payroll.returnPay(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, shares)
       assert.equal(await net.stakingPool.sharesOf(net.payroll), held - shares)
+
       await refuses(net.payroll.endLastTerm(1, await net.buildParticipationArgs(1)), 'NoLastPay')
     })
 

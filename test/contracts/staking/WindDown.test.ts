@@ -11,10 +11,12 @@ const redeem = async ({ windDown }: Network, owner: Signer): Promise<bigint> =>
 /** Asserts that the end cannot be declared a slot before this time, and declares it then. */
 async function declareAt(net: Network, timestamp: bigint): Promise<void> {
   assert.equal(await net.windDown.declarableFrom(), timestamp)
+
   await net.wait({ seconds: Number(timestamp) - net.ethereum.now - 24 })
   await assertReverts(net.windDown.declare(), 'TooEarly', timestamp, timestamp - 12n)
   assert.equal((await getEvents(net.windDown.declare(), net.windDown, 'Declared')).length, 1)
 }
+
 const days = (count: number) => BigInt(count * DAY)
 
 describe('The end of the network', () => {
@@ -29,7 +31,9 @@ describe('The end of the network', () => {
     await assertReverts(queue.reclaimShares(1), 'NotWoundDown')
     await assertReverts(windDown.redeem(), 'NotWoundDown')
     assert.equal(await windDown.redeemable(staker), 0n)
+
     await declareAt(net, (await stakingPool.lastProofAt()) + days(28))
+
     for (const call of [
       () => net.withdrawFromPools(),
       () => windDown.declare(),
@@ -44,17 +48,21 @@ describe('The end of the network', () => {
     const before = await stakingPool.sharesOf(staker)
     await queue.reclaimShares(1)
     assert.deepEqual([await stakingPool.sharesOf(queue), await stakingPool.sharesOf(staker)], [0n, before + held])
+
     await assertReverts(queue.reclaimShares(1), 'AlreadyPaid', 1)
     await queue.claimWithdrawal(1)
     assert.equal(await net.ethers.provider.getBalance(queue), 0n)
 
     await poolWithdrawals.exitAll([1], { value: REQUEST_FEE })
     assert.equal(await net.ethers.provider.getBalance(poolWithdrawals), 0n, 'the unused fee is refunded')
+
     await net.wait({ days: 11 })
+
     const due = await windDown.redeemable(staker)
     // ETH that strangers send there is nobody's.
     await net.thief.sendTransaction({ to: windDown, value: ETH })
     assert.deepEqual([await redeem(net, staker), await redeem(net, staker)], [due, 0n])
+
     await poolWithdrawals.exitAll([2, 3], { value: REQUEST_FEE })
     await net.wait({ days: 11 })
     assertNear(due + (await redeem(net, staker)), before + held, GWEI * 10n ** 7n)
@@ -77,6 +85,7 @@ describe('The end of the network', () => {
     const net = await noPools()
     const { windDown, stakingPool, withdrawalQueue, accounting } = net
     await stakingPool.depositFor(accounting, { value: 10n * ETH })
+
     const holder = await net.as(accounting)
     await net.request(ETH, holder)
     await declareAt(net, BigInt(net.ethereum.now) + days(200))
@@ -91,6 +100,7 @@ describe('The end of the network', () => {
     const net = await noPools()
     await net.stake(76n * ETH)
     await net.requestPool()
+
     const restore = await net.save()
     await declareAt(net, (await net.stakingPool.lastProofAt()) + 13n * days(28))
     assert.equal(await redeem(net, net.staker), 76n * ETH)
@@ -107,12 +117,14 @@ describe('The end of the network', () => {
     const { windDown, stakingPool, withdrawalQueue, thief } = net
     const shares = await stakingPool.sharesOf(thief)
     const { requestedAt } = await withdrawalQueue.request(await net.request(undefined, thief))
+
     // No call below proves a record.
     for (let day = 0; day < 190; day += 27) {
       await net.wait({ days: day === 189 ? 1 : 27 })
       await net.proveBalances()
       await assertReverts(windDown.declare(), 'TooEarly')
     }
+
     await declareAt(net, requestedAt + days(200))
     await withdrawalQueue.connect(thief).reclaimShares(1)
     await net.poolWithdrawals.exitAll([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], { value: REQUEST_FEE })
@@ -128,6 +140,7 @@ describe('The end of the network', () => {
     await net.wait({ days: 190 })
     await net.proveBalances()
     assert.equal(await windDown.declarableFrom(), requestedAt + days(200))
+
     const restore = await net.save()
     net.beacon.slashStrangers(0.1)
     await slash(net, [2])
@@ -138,9 +151,11 @@ describe('The end of the network', () => {
     await restore()
     await net.withdrawFromPools()
     await net.confirmWithdrawal(1)
+
     const end = (await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch + net.parameters.sweepTime
     await net.toEpoch(end - 1n)
     assert.equal(await windDown.declarableFrom(), await byProof())
+
     await net.toEpoch(end)
     assert.equal(await windDown.declarableFrom(), requestedAt + days(200))
   })
@@ -161,6 +176,7 @@ describe('The end of the network', () => {
     await net.stakingPool.depositFor(holder, { value: 100n * ETH })
     await net.wait({ days: 29 })
     await windDown.declare()
+
     const due = await windDown.redeemable(holder)
     const redeem = windDown.interface.encodeFunctionData('redeem')
     await holder.arm(windDown, 0, redeem)

@@ -106,6 +106,7 @@ describe('WithdrawalQueue', () => {
     it('can be claimed by their new owner in one call', async () => {
       const { net, queue, friend } = await given()
       await finalizeRequests(net)
+
       const receiver = randomWallet().address
 
       await queue.connect(friend).claimWithdrawals([2n, 3n], receiver)
@@ -140,6 +141,7 @@ describe('WithdrawalQueue', () => {
       await net.request(ETH)
       await net.request(ETH)
       await net.wait({ seconds: net.toSeconds(net.parameters.minRequestAge) - 24 })
+
       const snapshotId = await net.snapshot()
       await net.wait({ days: 1 })
 
@@ -266,6 +268,7 @@ describe('WithdrawalQueue', () => {
       const { net, pool, queue } = await staked()
       await net.request(eth('27'))
       await gain(net, eth('6'))
+
       const queueBalance = await pool.balanceOf(queue)
       assert.ok(queueBalance > eth('29'))
 
@@ -281,6 +284,7 @@ describe('WithdrawalQueue', () => {
       const { net, pool } = await staked()
       await net.request(eth('10'))
       await finalizeRequests(net)
+
       const { value } = await net.withdrawalQueue.request(await net.request(eth('10')))
 
       await gain(net, ETH)
@@ -311,6 +315,7 @@ describe('WithdrawalQueue', () => {
     it('sends the ETH to the receiver that the present owner names', async () => {
       const { net, queue, owner, friend } = await paidInFull()
       await queue.transferFrom(owner, friend, 1n)
+
       const receiver = randomWallet().address
 
       await queue.connect(friend).claimWithdrawals([1n], receiver)
@@ -440,6 +445,7 @@ describe('WithdrawalQueue', () => {
         it(`A92 refuses ${signature} once ${when}`, async () => {
           const { queue, staker: seller, stranger: buyer } = await load()
           await queue.approve(buyer, 1)
+
           const transfer = queue.connect(buyer).getFunction(signature as string)
 
           await assertReverts(transfer(seller, buyer, 1, ...data), 'PartlyClaimed', 1)
@@ -518,6 +524,7 @@ describe('WithdrawalQueue', () => {
     async function readDescription({ withdrawalQueue }: Network) {
       const [head, body = ''] = (await withdrawalQueue.tokenURI(1n)).split(',')
       assert.equal(head, 'data:application/json;base64')
+
       const json: { name: string; attributes: { value: string }[] } = JSON.parse(Buffer.from(body, 'base64').toString())
       return { name: json.name, values: json.attributes.map(({ value }) => value) }
     }

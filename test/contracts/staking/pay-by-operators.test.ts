@@ -19,6 +19,7 @@ describe('The participation that operators sign, with Byzantine members, crashes
     net.beacon.exit(await net.pools.publicKey(1))
     await net.toEpoch((await net.getValidator(1)).exit)
     await net.report(1)
+
     const { members, termStart } = await clusters.getTerm(1)
     const known: PayCase = {
       chainId: net.chainId,
@@ -28,6 +29,7 @@ describe('The participation that operators sign, with Byzantine members, crashes
       getOperatorKey: (id) => hexToBytes(net.getMember(id).operatorKey),
     }
     const plain = (args: ParticipationArgs) => ({ ...args, participation: [...args.participation] })
+
     for (let seed = 1; seed <= SCHEDULES; seed++) {
       const { violations, paid = assert.fail('nothing was signed') } = await runPay({
         seed,
@@ -35,14 +37,19 @@ describe('The participation that operators sign, with Byzantine members, crashes
         payCase: known,
       })
       assert.deepEqual(violations, [], `seed ${seed}`)
+
       for (const other of [paid, ...createForgeries(paid)]) {
         const refusal = await payroll.endLastTerm.staticCall(1, plain(other)).then(() => undefined, decodeRevert)
         assert.equal(refusal?.name, findRevertReason(known, other))
       }
+
       if (seed < SCHEDULES) continue
+
       const { cdt } = await payroll.earned(1)
       assert.ok(cdt > 0n)
+
       await payroll.endLastTerm(1, plain(paid))
+
       for (const [index, id] of members.entries()) {
         assert.equal(
           (await payroll.claimablePay(id)).cdt,

@@ -20,6 +20,7 @@ const REQUESTS: Readonly<Record<string, (net: Network, amount: bigint) => Promis
 async function load() {
   const net = await unevenPrice()
   await net.stake(2n * ETH, net.thief)
+
   const balance = await net.stakingPool.balanceOf(net.thief)
   assert.ok(balance < 2n * ETH)
   return { net, balance }
@@ -37,10 +38,12 @@ describe('The amount of a withdrawal request, at an uneven share price', () => {
     it(`makes ${name} revert if it exceeds the balance by more than a gwei, as the client predicts`, async () => {
       const { net, balance } = await load()
       const { network, overview } = await readAsClient(net)
+
       for (const amount of [balance + GWEI + 1n, 20n * ETH, MaxUint256 - 1n]) {
         await assertReverts(request(net, amount), 'ERC20InsufficientBalance', net.thief.address, balance, amount)
         assert.notEqual(checkWithdrawal(network, overview, { amount, balance }), undefined)
       }
+
       assert.equal(checkWithdrawal(network, overview, { amount: balance + GWEI, balance }), undefined)
     })
 
@@ -59,8 +62,10 @@ describe('The amount of a withdrawal request, at an uneven share price', () => {
       const accounting = net.stakingPool.connect(await net.as(net.accounting))
       await accounting.bookProfit(-loss, 0n, net.ethereum.now, 0n)
       assert.ok((await net.stakingPool.getPooledEthByShares(ETH)) < ETH)
+
       await request(net, MaxUint256)
       assert.equal(await net.stakingPool.sharesOf(net.thief), 0n)
+
       await assertReverts(request(net, MaxUint256), 'RequestTooSmall')
     })
   }
@@ -78,6 +83,7 @@ describe('The amount of a withdrawal request, at an uneven share price', () => {
   it('is the maximum when the page or a command withdraws all, so that bETH that came meanwhile goes too', async () => {
     const { net } = await load()
     await net.wrappedBondEther.connect(net.thief).depositEth(net.thief, { value: ETH })
+
     const { network, view, overview } = await readAsClient(net)
     const { address } = net.thief
     const calls = withdraw(network, overview, { ...(await getPosition(network, view, address)), address }, 'all')

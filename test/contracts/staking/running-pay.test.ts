@@ -26,6 +26,7 @@ describe('The pay that an operator shows for a running term', () => {
     await net.draw()
 
     chain = new SimulatedChain(connection, net.addresses.registry)
+
     const contracts = createReader({ rpc: chain.rpc, deployment: await chain.deployment() })
     sources = { contracts, self: toProducerId((await net.clusters.getMembers(1))[0]) }
     restore = await net.save()
@@ -36,6 +37,7 @@ describe('The pay that an operator shows for a running term', () => {
   async function endTerm(own: number, other: number) {
     const shown = await readRunningPay(sources, await chain.all('latest'))
     assert.ok(shown > 10n ** 12n)
+
     const blockTag = await net.ethers.provider.getBlockNumber()
 
     await net.endTerm(1, { participation: [own, other, ...Array(14).fill(FULL)] })

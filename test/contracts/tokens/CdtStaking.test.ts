@@ -18,10 +18,12 @@ async function staked({ each = 10n ** 6n * CDT } = {}) {
   const { cdt, ethereum } = net
   const accounts = { alice: net.staker, bob: net.thief, carol: net.stranger }
   const minter = await net.as(net.payroll)
+
   for (const account of Object.values(accounts)) {
     await cdt.connect(minter).mint(account, each)
     await cdt.connect(account).approve(net.cdtStaking, 2n ** 256n - 1n)
   }
+
   const start = ethereum.now + 36
   const getSlotTime = (day: number) => start + day * DAY
   /** Makes blocks until a day begins in so many more slots. */
@@ -29,6 +31,7 @@ async function staked({ each = 10n ** 6n * CDT } = {}) {
   await toDay(0)
   return { ...net, ...accounts, getSlotTime, toDay }
 }
+
 type FuzzRun = Awaited<ReturnType<typeof staked>>
 
 /** Proves the balances a gain, at the start of a day or now. Returns the bETH shares that lockers of CDT got. */
@@ -53,6 +56,7 @@ describe('Locked CDT', () => {
     await cdtStaking.connect(alice).lock(10n * CDT)
     await run.toDay(6)
     await cdtStaking.connect(bob).lock(30n * CDT)
+
     const shares = await pay(run, ETH, 10)
     // 40 of 3 million CDT are locked.
     about(shares, ((ETH / 50n) * 40n) / 3_000_000n)
@@ -68,9 +72,11 @@ describe('Locked CDT', () => {
     // The attacker locks a thousand times as much, two slots before a payment.
     await run.toDay(100, 3)
     await cdtStaking.connect(bob).lock(100_000n * CDT)
+
     const first = await pay(run, ETH)
     const coinSeconds = 100n * 100n * BigInt(DAY) + 100_000n * 24n
     assert.equal(await cdtStaking.coinSeconds(), coinSeconds * CDT)
+
     about(await earned(run, 2), (first * 100_000n * 24n) / coinSeconds)
     await expect(cdtStaking.connect(bob).unlock(2, CDT)).to.be.revertedWithCustomError(cdtStaking, 'StillLocked')
     assert.ok((await stakingPool.sharesOf(cdtStaking)) >= (await earned(run, 1)) + (await earned(run, 2)))
@@ -80,9 +86,12 @@ describe('Locked CDT', () => {
     const run = await staked()
     const { cdtStaking, alice } = run
     assert.equal(await pay(run, 100n * ETH, 100), 0n)
+
     await cdtStaking.connect(alice).lock(CDT)
+
     const shares = await pay(run, ETH, 101)
     assert.ok(shares > 0n && shares <= ETH / 50n, `${shares}`)
+
     about(await earned(run, 1), shares)
   })
 
@@ -91,20 +100,24 @@ describe('Locked CDT', () => {
     const { cdtStaking, cdt, stakingPool, alice } = run
     const token = cdtStaking.connect(alice)
     await token.lock(10n * CDT)
+
     const first = await pay(run, ETH, 2)
     const before = await stakingPool.sharesOf(alice)
     await token.claim(1)
     about((await stakingPool.sharesOf(alice)) - before, first)
     await token.claim(1)
     about((await stakingPool.sharesOf(alice)) - before, first)
+
     const second = await pay(run, ETH, MIN_LOCK)
     await expect(token.unlock(1, 10n * CDT + 1n)).to.be.revertedWithCustomError(cdtStaking, 'AmountTooLarge')
     await expect(token.unlock(1, 9n * CDT + 1n)).to.be.revertedWithCustomError(cdtStaking, 'LockTooSmall')
     await token.unlock(1, 4n * CDT)
     about((await stakingPool.sharesOf(alice)) - before, first + second, 3n)
     assert.equal(await cdt.balanceOf(alice), 10n ** 6n * CDT - 6n * CDT)
+
     const { amount, start } = await cdtStaking.position(1)
     assert.deepEqual([amount, start], [6n * CDT, BigInt(run.getSlotTime(0))])
+
     await token.unlock(1, 6n * CDT)
     assert.equal(await cdtStaking.coinSeconds(), 0n)
   })
@@ -117,17 +130,22 @@ describe('Locked CDT', () => {
       .to.emit(cdtStaking, 'Locked')
       .withArgs(1n, alice.address, 3n * CDT)
     await expect(token.claim(1)).not.to.emit(cdtStaking, 'Claimed')
+
     const unlockableAt = BigInt(run.getSlotTime(MIN_LOCK))
     assert.deepEqual(
       [(await token.position(1)).unlockableAt, (await token.position(2)).unlockableAt],
       [unlockableAt, 0n],
     )
+
     await run.addRewards(ETH)
+
     const [{ shares } = assert.fail()] = await getEvents(run.proveBalances(), cdtStaking, 'FeeShared')
     assert.equal(shares, await stakingPool.sharesOf(cdtStaking))
+
     const due = await earned(run, 1)
     await run.toDay(MIN_LOCK, 2)
     await assertReverts(token.unlock(1, CDT), 'StillLocked', 1, unlockableAt)
+
     const sent = await token.unlock(1, 2n * CDT)
     await expect(sent)
       .to.emit(cdtStaking, 'Unlocked')
@@ -138,15 +156,19 @@ describe('Locked CDT', () => {
 
   it('refuses dust, and callers that do not own a position or pay the fee', async () => {
     const { cdtStaking, cdt, alice, bob } = await staked()
+
     const refused = async (call: () => Promise<unknown>, error: string) => {
       await expect(call()).to.be.revertedWithCustomError(cdtStaking, error)
     }
+
     await refused(() => cdtStaking.connect(alice).lock(CDT - 1n), 'LockTooSmall')
     await cdtStaking.connect(alice).lock(CDT)
+
     for (const id of [0, 1, 2]) {
       await refused(() => cdtStaking.connect(bob).claim(id), 'NotPositionOwner')
       await refused(() => cdtStaking.connect(bob).unlock(id, 1n), 'NotPositionOwner')
     }
+
     await refused(() => cdtStaking.connect(alice).receiveFee(), 'Unauthorized')
     await refused(() => cdt.connect(alice).mint(alice, 1n), 'Unauthorized')
   })
@@ -154,9 +176,11 @@ describe('Locked CDT', () => {
   it('locks with a permit, though somebody else sent it first', async () => {
     const { cdt, cdtStaking, alice, bob } = await staked()
     await cdt.connect(alice).approve(cdtStaking, 0n)
+
     const spender = String(cdtStaking.target)
     const one = await signPermit(cdt, { owner: alice, spender, value: CDT })
     await cdtStaking.connect(alice).lockWithPermit(CDT, one.deadline, one.v, one.r, one.s)
+
     const two = await signPermit(cdt, { owner: alice, spender, value: 2n * CDT })
     await cdt.connect(bob).permit(alice, spender, 2n * CDT, two.deadline, two.v, two.r, two.s)
     await cdtStaking.connect(alice).lockWithPermit(2n * CDT, two.deadline, two.v, two.r, two.s)
@@ -171,10 +195,12 @@ describe('Locked CDT', () => {
     const { cdt, cdtStaking, bob } = run
     await cdt.connect(await run.as(run.payroll)).mint(bob, CDT)
     await cdtStaking.connect(bob).lock(CDT)
+
     for (const day of [1, 2, 3]) {
       const shares = await pay(run, 2n ** 86n, day)
       assert.ok(shares > 2n ** 80n, `${shares}`)
     }
+
     await cdtStaking.connect(bob).claim(1)
   })
 
@@ -184,14 +210,17 @@ describe('Locked CDT', () => {
     const random = createBigIntRandom(7n * 0x9e3779b97f4a7c15n)
     const model = new CdtStakingModel()
     let day = 0
+
     for (let i = 0; i < 70; i++) {
       day += 1 + Number(random(random(4n) === 0n ? BigInt(MIN_LOCK) : 2n))
+
       const time = run.getSlotTime(day)
       const roll = Number(random(10n))
       const open = model.positions.filter(({ amount }) => amount > 0n)
       const picked = open[Number(random(BigInt(Math.max(open.length, 1))))]
       const isPayment = roll >= 3 && roll < 6 && picked !== undefined
       if (!isPayment) await run.toDay(day)
+
       if (roll < 3 || picked === undefined) {
         const account = STAKERS[Number(random(3n))] ?? 'alice'
         const amount = CDT + random(1_000n * CDT)
@@ -207,17 +236,24 @@ describe('Locked CDT', () => {
         await cdtStaking.connect(run[picked.owner]).unlock(picked.id, amount)
         model.unlock(picked.id, amount)
       }
+
       if (i % 5 !== 4) continue
+
       let sum = 0n
+
       for (const { id, amount } of model.positions) {
         const { earned: actual, amount: locked } = await cdtStaking.position(id)
         assert.equal(locked, amount)
+
         sum += actual
+
         const { low, high } = model.getEarned(id)
         assert.ok(actual >= low && actual <= high, `step ${i}, position ${id}: ${actual} is not in ${low} … ${high}`)
       }
+
       assert.ok(sum <= (await stakingPool.sharesOf(cdtStaking)), `step ${i}: owes ${sum}`)
     }
+
     assert.ok(
       model.payments > 12 && model.positions.length > 12,
       `${model.payments} payments, ${model.positions.length} positions`,

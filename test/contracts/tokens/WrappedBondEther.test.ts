@@ -11,10 +11,12 @@ const STAKERS = ['alice', 'bob', 'carol'] as const
 async function staked() {
   const net = await unevenPrice()
   const run = { ...net, wrapped: net.wrappedBondEther, alice: net.staker, bob: net.thief, carol: net.stranger }
+
   for (const account of STAKERS) {
     await net.stake(50n * ETH, run[account])
     await net.stakingPool.connect(run[account]).approve(run.wrapped, 2n ** 256n - 1n)
   }
+
   return run
 }
 
@@ -23,9 +25,11 @@ describe('wbETH', () => {
     const run = await staked()
     const { wrapped, stakingPool, alice } = run
     await wrapped.connect(alice).mint(10n * ETH, alice)
+
     const before = await wrapped.convertToAssets(10n * ETH)
     await gain(run, 3n * ETH)
     assert.equal(await wrapped.balanceOf(alice), 10n * ETH)
+
     const assets = await wrapped.convertToAssets(10n * ETH)
     assert.equal(assets, await stakingPool.getPooledEthByShares(10n * ETH))
     assert.ok(assets > before + ETH / 12n, `${assets}`)
@@ -48,10 +52,13 @@ describe('wbETH', () => {
     await wrapped.connect(bob).mint(1n, bob)
     await stakingPool.connect(bob).transfer(wrapped, 49n * ETH)
     assert.equal(await wrapped.totalAssets(), 1n)
+
     const before = await stakingPool.sharesOf(alice)
     await wrapped.connect(alice).deposit(20n * ETH, alice)
+
     const shares = await stakingPool.getSharesByPooledEth(20n * ETH)
     assert.equal(await wrapped.balanceOf(alice), shares)
+
     await wrapped.connect(alice).redeem(shares, alice, alice)
     assert.equal(await stakingPool.sharesOf(alice), before, 'the victim lost nothing')
   })
@@ -60,6 +67,7 @@ describe('wbETH', () => {
     const run = await staked()
     const { wrapped, stakingPool, alice, bob, deployer } = run
     await gain(run, 777_777_777_777_777_777n)
+
     const total = await stakingPool.totalShares()
     const token = wrapped.connect(alice)
     await token.mint(3n * ETH + 1n, bob)
@@ -70,6 +78,7 @@ describe('wbETH', () => {
     await token.mint(0n, alice)
     assert.equal(await stakingPool.totalShares(), total)
     assert.equal(await stakingPool.sharesOf(wrapped), await wrapped.totalSupply())
+
     for (const call of [
       () => wrapped.connect(deployer).mint(ETH, deployer),
       () => wrapped.connect(deployer).deposit(ETH, deployer),
@@ -78,6 +87,7 @@ describe('wbETH', () => {
     ]) {
       await expect(call()).to.be.revert(run.ethers)
     }
+
     const mutating = wrapped.interface.fragments.filter(
       (f) => f.type === 'function' && !('constant' in f && f.constant === true),
     )
@@ -103,8 +113,10 @@ describe('wbETH', () => {
     const { wrapped, stakingPool } = run
     const random = createBigIntRandom(77n)
     const min = (a: bigint, b: bigint) => (a < b ? a : b)
+
     for (let i = 0; i < 60; i++) {
       if (i % 20 === 0) await gain(run, random(ETH / 10n))
+
       const account = run[STAKERS[Number(random(3n))] ?? 'alice']
       const token = wrapped.connect(account)
       const owned = async () => (await stakingPool.sharesOf(account)) + (await wrapped.balanceOf(account))
@@ -114,16 +126,19 @@ describe('wbETH', () => {
       const roll = random(4n)
       if (roll === 0n) await token.deposit(amount, account)
       if (roll === 1n) await token.mint(amount, account)
+
       const maxWithdraw = await wrapped.maxWithdraw(account)
       const maxRedeem = await wrapped.maxRedeem(account)
       if (roll === 2n) await token.withdraw(min(amount, maxWithdraw), account, account)
       if (roll === 3n) await token.redeem(min(amount, maxRedeem), account, account)
       assert.equal(await owned(), before, 'exchanged to the share')
+
       const received = (await stakingPool.balanceOf(account)) - balance
       if (roll === 0n) assert.ok(-received <= amount + 1n, `wrapped ${amount}, which cost ${-received}`)
       if (roll === 2n) assert.ok(received >= min(amount, maxWithdraw), `asked for ${amount}, got ${received}`)
       assert.equal(await stakingPool.sharesOf(wrapped), await wrapped.totalSupply())
     }
+
     for (const account of STAKERS)
       await wrapped.connect(run[account]).redeem(await wrapped.balanceOf(run[account]), run[account], run[account])
     assert.equal(await wrapped.totalSupply(), 0n)
@@ -133,10 +148,12 @@ describe('wbETH', () => {
     const run = await staked()
     const { wrapped, stakingPool, alice, bob } = run
     await gain(run, ETH)
+
     const shares = await stakingPool.getSharesByPooledEth(5n * ETH)
     await wrapped.connect(alice).depositEth(bob, { value: 5n * ETH })
     assert.equal(await wrapped.balanceOf(bob), shares)
     assert.equal(await stakingPool.sharesOf(wrapped), shares)
+
     await expect(wrapped.depositEth(bob, { value: 1n })).to.be.revertedWithCustomError(stakingPool, 'DepositTooSmall')
   })
 
@@ -158,13 +175,16 @@ describe('wbETH', () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
     const spender = String(wrapped.target)
     await stakingPool.connect(alice).approve(wrapped, 0n)
+
     const shares = await stakingPool.getSharesByPooledEth(ETH)
     const one = await signPermit(stakingPool, { owner: alice, spender, value: ETH })
     await wrapped.connect(alice).depositWithPermit(ETH, alice, one.deadline, one.v, one.r, one.s)
+
     const two = await signPermit(stakingPool, { owner: alice, spender, value: ETH })
     await stakingPool.connect(bob).permit(alice, spender, ETH, two.deadline, two.v, two.r, two.s)
     await wrapped.connect(alice).depositWithPermit(ETH, alice, two.deadline, two.v, two.r, two.s)
     assert.equal(await wrapped.balanceOf(alice), 2n * shares)
+
     const own = await signPermit(wrapped, { owner: alice, spender: bob.address, value: ETH })
     await wrapped.permit(alice, bob, ETH, own.deadline, own.v, own.r, own.s)
     await wrapped.connect(bob).redeem(ETH, bob, alice)

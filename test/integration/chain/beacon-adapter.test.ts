@@ -53,11 +53,14 @@ describe('beacon node adapter on a real chain', () => {
   it('follows the head, its duties’ dependent roots and finality', async () => {
     const head = heads.at(-1)
     assert.ok(head !== undefined)
+
     const epoch = toEpoch(Math.floor(head.slot / node.spec.slotsPerEpoch))
     const duties = await node.getAttesterDuties(toEpoch(epoch + 1), VALIDATORS)
     assert.equal(duties.dependentRoot, head.currentDutyDependentRoot)
+
     const header = await node.getHeader(head.block)
     assert.equal(header?.slot, head.slot)
+
     const { finalized: now } = await node.getFinality()
     await until('its event', () => finalized.some(({ epoch: seen, block }) => seen === now.epoch && block === now.root))
   })
@@ -67,11 +70,14 @@ describe('beacon node adapter on a real chain', () => {
     const epoch = toEpoch((await endOfRow({ slotInEpoch: 0, blocks: slotsPerEpoch + 1 })).slot / slotsPerEpoch - 1)
     const { duties } = await node.getAttesterDuties(epoch, VALIDATORS)
     assert.equal(duties.length, VALIDATORS.length)
+
     const seen: IncludedCommittee[] = []
+
     for (let slot = epoch * slotsPerEpoch; slot < (epoch + 2) * slotsPerEpoch; slot++) {
       const header = await node.getHeader(String(slot))
       if (header !== undefined) seen.push(...(await node.getIncludedAttesters(header.root)))
     }
+
     const missing = duties.filter(
       ({ slot, committeeIndex, validatorCommitteeIndex }) =>
         !seen.some(
@@ -92,6 +98,7 @@ describe('beacon node adapter on a real chain', () => {
     const head = await node.getHeader((await endOfRow({ slotInEpoch: 1, blocks: slotsPerEpoch + 2 })).block)
     const first = (Math.floor((head?.slot ?? 0) / slotsPerEpoch) - 1) * slotsPerEpoch
     const included = new Map<number, string>()
+
     for (
       let header = head;
       header !== undefined && header.slot > first;
@@ -100,7 +107,9 @@ describe('beacon node adapter on a real chain', () => {
       for (const { slot, root } of await node.getIncludedAttesters(header.root))
         if (slot >= first) included.set(slot, root)
     }
+
     assert.ok(included.size > slotsPerEpoch, `attestations for ${included.size} slots`)
+
     /** A busy machine may take longer than a slot, or even longer than blocks take attestations. */
     const requestData = (slot: number): Promise<AttestationDataValue | undefined> =>
       buildLateAttestation(node, toSlot(slot)).catch(async (error: unknown) => {
@@ -110,6 +119,7 @@ describe('beacon node adapter on a real chain', () => {
         return undefined
       })
     let compared = 0
+
     for (const [slot, root] of included) {
       const attestation = await requestData(slot)
       if (attestation === undefined) continue
@@ -118,8 +128,10 @@ describe('beacon node adapter on a real chain', () => {
         root,
         `slot ${slot}`,
       )
+
       compared++
     }
+
     assert.ok(compared > 0)
   })
 
@@ -127,20 +139,26 @@ describe('beacon node adapter on a real chain', () => {
     const validators = await node.getValidators(VALIDATORS, 'head')
     assert.equal(validators.length, VALIDATORS.length)
     assert.ok(validators.every(({ status, balance }) => status === 'active_ongoing' && balance > 31_000_000_000n))
+
     const head = heads.at(-1)
     assert.ok(head !== undefined)
+
     const { duties } = await node.getProposerDuties(toEpoch(Math.floor(head.slot / node.spec.slotsPerEpoch)))
     const proposer = duties.find(({ slot }) => slot === head.slot)
     assert.equal((await node.getHeader(head.block))?.proposerIndex, proposer?.validatorIndex)
+
     // After Gloas a block settles only the payload before its own.
     const parent = await node.getHeader((await node.getHeader(head.block))?.parentRoot ?? '')
     const payload = await node.getExecutionPayload(head.block)
     assert.equal(payload?.timestamp, chain.genesisTime + (parent?.slot ?? 0) * chain.slotSeconds)
+
     const state = await node.getStateSsz((await node.getHeader(head.block))?.stateRoot ?? '')
     assert.equal(state?.fork, 'gloas')
+
     const { ssz } = await import('@lodestar/types')
     const decoded = ssz.gloas.BeaconState.deserialize(state?.bytes ?? new Uint8Array())
     assert.equal(decoded.slot, head.slot)
+
     const data = await node.getAttestationData(toSlot(head.slot))
     assert.equal(data.target.epoch, Math.floor(data.slot / node.spec.slotsPerEpoch))
   })
@@ -148,8 +166,10 @@ describe('beacon node adapter on a real chain', () => {
   it('gives a typed error or a possible value, whatever the node answers', async (t) => {
     const relay = await new CorruptingProxy(chain.beaconUrl, new Random(1)).start()
     t.after(() => relay.stop())
+
     const relayedNode = await connectBeaconNode({ url: relay.url, log: recordingLog() })
     relay.isCorrupting = true
+
     const random = new Random(2)
     while (relay.mutated < 50)
       assert.deepEqual((await fuzzBeaconNode(relayedNode, { random, until: Date.now() + 1_000 })).faults, new Map())

@@ -73,14 +73,17 @@ it('local Ethereum in Fulu', async (t) => {
   const slotNow = (): number => Math.floor(Date.now() / 1000 - chain.genesisTime)
   const validator = async (pubkey: Uint8Array) =>
     (await client.beacon.getStateValidators({ stateId: 'head', validatorIds: [toHex(pubkey)] })).value()[0]
+
   const block = async (slot: number): Promise<electra.SignedBeaconBlock | undefined> => {
     const answer = await client.beacon.getBlockV2({ blockId: slot })
     return answer.ok ? (answer.value() as electra.SignedBeaconBlock) : undefined
   }
+
   const blocks = async (from: number, to: number): Promise<electra.SignedBeaconBlock[]> => {
     const found = await Promise.all(Array.from({ length: to - from + 1 }, (_, i) => block(from + i)))
     return found.filter((item) => item !== undefined)
   }
+
   /** Waits for the block of an operation of this slot. Returns a validator's status right after it, which may last only five slots. */
   const statusAfter = async (slot: number, index: number, fits: (body: electra.BeaconBlockBody) => boolean) => {
     // The block of an earlier slot may still be under way.
@@ -102,12 +105,14 @@ it('local Ethereum in Fulu', async (t) => {
   t.before(async () => {
     chain = await startChain({ logFile, entryQueueEpochs: 0, gloasEpoch: NO_GLOAS })
     provider = new JsonRpcProvider(chain.executionUrl, chain.chainId, { staticNetwork: true, pollingInterval: 200 })
+
     const bootstrap = getClient({ baseUrl: chain.beaconUrl }, { config: createBeaconConfig({}, new Uint8Array(32)) })
     const spec = (await bootstrap.config.getSpec()).value()
     const { genesisValidatorsRoot } = (await bootstrap.beacon.getGenesis()).value()
     config = createBeaconConfig(chainConfigFromJson(spec), genesisValidatorsRoot)
     client = getClient({ baseUrl: chain.beaconUrl }, { config })
     validators = new ExternalValidators({ client, config, count: EXTERNAL, seed: 1 })
+
     const { EventType } = routes.events
     await client.events.eventstream({
       topics: [EventType.head, EventType.block, EventType.finalizedCheckpoint, EventType.voluntaryExit],
@@ -129,12 +134,14 @@ it('local Ethereum in Fulu', async (t) => {
     assert.equal(spec.MAX_SEED_LOOKAHEAD, '1')
     assert.equal(spec.SHARD_COMMITTEE_PERIOD, '0')
     assert.equal(String(spec.DEPOSIT_CONTRACT_ADDRESS).toLowerCase(), chain.depositContract)
+
     const contract = (await client.config.getDepositContract()).value()
     assert.equal(contract.chainId, chain.chainId)
     assert.equal((await client.config.getForkSchedule()).value().at(-1)?.epoch, NO_GLOAS)
     assert.equal((await client.node.getHealth()).status, 200)
     assert.equal((await client.node.getSyncingStatus()).value().isSyncing, false)
     assert.equal(await provider.send('eth_chainId', []), `0x${chain.chainId.toString(16)}`)
+
     const response = await fetch(`${chain.beaconUrl}/eth/v1/beacon/light_client/bootstrap/0x${'00'.repeat(32)}`)
     assert.equal(response.status, 501)
   })
@@ -154,15 +161,18 @@ it('local Ethereum in Fulu', async (t) => {
     const contract = new Contract(chain.depositContract, DEPOSIT_ABI, wallet)
     const credentials = Buffer.from(`01${'00'.repeat(11)}${WITHDRAWAL_ADDRESS.slice(2)}`, 'hex')
     const sent = []
+
     for (const data of validators.deposits(credentials)) {
       const args = [data.pubkey, data.withdrawalCredentials, data.signature, ssz.phase0.DepositData.hashTreeRoot(data)]
       sent.push(await contract.getFunction('deposit')(...args, { value: parseEther('32'), gasLimit: 200_000 }))
     }
+
     const receipts = await Promise.all(sent.map((transaction) => transaction.wait()))
     assert.deepEqual(
       receipts.map((receipt) => receipt.status),
       receipts.map(() => 1),
     )
+
     // On a slow machine the first ones have left the queue by now.
     const stateId = (await client.beacon.getBlockHeader({ blockId: 'head' })).value().header.message.slot
     const keys = validators.keys.map(({ pubkey }) => toHex(pubkey))
@@ -174,6 +184,7 @@ it('local Ethereum in Fulu', async (t) => {
       [...created, ...pending].map(({ pubkey }) => toHex(pubkey)),
       keys,
     )
+
     void runValidators()
     stopped = startAndStop()
   })
@@ -188,7 +199,9 @@ it('local Ethereum in Fulu', async (t) => {
     const root = (await client.beacon.getStateRoot({ stateId: state.slot })).value().root
     assert.deepEqual(ssz.fulu.BeaconState.hashTreeRoot(state), root)
     assert.ok(state.slot >= header.header.message.slot)
+
     await until('its event', () => events.some((event) => event.type === routes.events.EventType.finalizedCheckpoint))
+
     // Every signature of the sync committee is there, and so is every attester, unless a busy machine has left out the slot before.
     const early = await blocks(2 * SLOTS_PER_EPOCH, (finalized.epoch + 1) * SLOTS_PER_EPOCH)
     const first = early.find(({ message }, at) => early[at - 1]?.message.slot === message.slot - 1)
@@ -205,8 +218,10 @@ it('local Ethereum in Fulu', async (t) => {
       'the execution client to make it its head',
       async () => (await provider.getBlockNumber()) >= blockNumber,
     )
+
     const data = `0x${timestamp.toString(16).padStart(64, '0')}`
     assert.equal(await provider.call({ to: BEACON_ROOTS, data }), toHex(message.parentRoot))
+
     // A busy machine leaves slots empty.
     let before = slot - 1
     while (before > 0 && (await block(before)) === undefined) before--
@@ -216,8 +231,10 @@ it('local Ethereum in Fulu', async (t) => {
 
   await t.test('activates deposited validators', async () => {
     await eventually('activation', async () => validators.active.size === EXTERNAL)
+
     const entry = await validator(validators.keys[0]?.pubkey ?? new Uint8Array())
     assert.equal(entry?.status, 'active_ongoing')
+
     const proposers = [...validators.active.keys()].map((validatorIndex) => ({
       validatorIndex,
       feeRecipient: FEE_RECIPIENT,
@@ -229,12 +246,14 @@ it('local Ethereum in Fulu', async (t) => {
     const [entry] = validators.active
     const [validatorIndex, key] = entry ?? assert.fail('no active validator')
     leaver = key
+
     const slot = slotNow()
     const message = { epoch: Math.floor(slot / SLOTS_PER_EPOCH), validatorIndex }
     const domain = config.getDomainForVoluntaryExit(slot)
     const signature = key.secret.sign(computeSigningRoot(ssz.phase0.VoluntaryExit, message, domain)).toBytes()
     ;(await client.beacon.submitPoolVoluntaryExit({ signedVoluntaryExit: { message, signature } })).assertOk()
     assert.equal(await statusAfter(slot, validatorIndex, (body) => body.voluntaryExits.length > 0), 'active_exiting')
+
     await until('its event', () => events.some((event) => event.type === routes.events.EventType.voluntaryExit))
   })
 
@@ -272,6 +291,7 @@ it('local Ethereum in Fulu', async (t) => {
         `slot ${message.slot}: ${bits.filter(Boolean).length} of ${members} attestations`,
       )
     }
+
     assert.deepEqual(validators.errors, [])
   })
 
@@ -298,18 +318,22 @@ it('local Ethereum in Fulu', async (t) => {
       signedBlockContents: { signedBlock: head, kzgProofs: [], blobs: [] },
     })
     assert.equal(republished.status, HttpStatusCode.BAD_REQUEST)
+
     const orphan = ssz.electra.SignedBeaconBlock.clone(head)
     orphan.message.slot = slotNow()
     orphan.message.parentRoot = new Uint8Array(32).fill(1)
+
     const refused = await client.beacon.publishBlockV2({
       signedBlockContents: { signedBlock: orphan, kzgProofs: [], blobs: [] },
     })
     assert.equal(refused.status, HttpStatusCode.BAD_REQUEST)
+
     const early = await client.beacon.submitPoolVoluntaryExit({
       signedVoluntaryExit: { message: { epoch: 0, validatorIndex: attesterIndex }, signature: wrong },
     })
     assert.equal(early.status, HttpStatusCode.BAD_REQUEST)
     assert.match(early.error()?.message ?? '', /invalid_signature/)
+
     const malformed = await fetch(`${chain.beaconUrl}/eth/v1/beacon/states/nonsense/root`)
     assert.equal(malformed.status, 400)
   })
@@ -319,6 +343,7 @@ it('local Ethereum in Fulu', async (t) => {
     const twiceProposing = indices[0] ?? assert.fail()
     const twiceAttesting = indices[1] ?? assert.fail()
     const slot = slotNow()
+
     const header = (stateRoot: number) => {
       const message = ssz.phase0.BeaconBlockHeaderBigint.defaultValue()
       Object.assign(message, {
@@ -326,18 +351,22 @@ it('local Ethereum in Fulu', async (t) => {
         proposerIndex: twiceProposing,
         stateRoot: new Uint8Array(32).fill(stateRoot),
       })
+
       const what = { type: ssz.phase0.BeaconBlockHeaderBigint, value: message, domain: DOMAIN_BEACON_PROPOSER, slot }
       return { message, signature: validators.sign(twiceProposing, what) }
     }
+
     const proposerSlashing = { signedHeader1: header(1), signedHeader2: header(2) }
     ;(await client.beacon.submitPoolProposerSlashings({ proposerSlashing })).assertOk()
 
     const attestation = (root: number) => {
       const data = ssz.phase0.AttestationDataBigint.defaultValue()
       data.beaconBlockRoot = new Uint8Array(32).fill(root)
+
       const what = { type: ssz.phase0.AttestationDataBigint, value: data, domain: DOMAIN_BEACON_ATTESTER, slot: 0 }
       return { attestingIndices: [twiceAttesting], data, signature: validators.sign(twiceAttesting, what) }
     }
+
     const attesterSlashing = { attestation1: attestation(1), attestation2: attestation(2) }
     ;(await client.beacon.submitPoolAttesterSlashingsV2({ attesterSlashing })).assertOk()
     assert.equal(await statusAfter(slot, twiceProposing, (body) => body.proposerSlashings.length > 0), 'active_slashed')
@@ -346,8 +375,10 @@ it('local Ethereum in Fulu', async (t) => {
 
   await t.test('pays the ether of the exited validator out', async () => {
     await eventually('the withdrawal', async () => (await validator(leaver.pubkey))?.status === 'withdrawal_done')
+
     const paid = await provider.getBalance(WITHDRAWAL_ADDRESS)
     assert.ok(paid >= parseEther('31.9'), `the withdrawal address got ${paid} wei`)
+
     await until('the events of 30 heads', () => heads().length > 30)
   })
 
@@ -356,12 +387,15 @@ it('local Ethereum in Fulu', async (t) => {
     // A busy machine may leave a whole epoch empty.
     const past = Math.floor((heads().findLast((slot) => slot < (current - 5) * SLOTS_PER_EPOCH) ?? 0) / SLOTS_PER_EPOCH)
     assert.ok(past >= 1, `expected a block of six epochs before epoch ${current}`)
+
     const proposers = (await client.validator.getProposerDuties({ epoch: past })).value()
     const proposed = await blocks(past * SLOTS_PER_EPOCH, (past + 1) * SLOTS_PER_EPOCH - 1)
     assert.ok(proposed.length > 0)
+
     for (const { message } of proposed) {
       assert.equal(proposers.find(({ slot }) => slot === message.slot)?.validatorIndex, message.proposerIndex)
     }
+
     const indices = Array.from({ length: 16 }, (_, index) => index)
     const attesters = (await client.validator.getAttesterDuties({ epoch: past, indices })).value()
     assert.deepEqual(
@@ -374,19 +408,24 @@ it('local Ethereum in Fulu', async (t) => {
   await t.test('gives up no block when its execution client takes long, and goes on at once', async () => {
     const from = slotNow()
     process.kill(chain.executionPid, 'SIGSTOP')
+
     // Validators go on attesting, in committees that the block under way draws again once it is there.
     for (let slot = from + 1; slot <= from + PAUSE_SLOTS; slot++) {
       await sleep(Math.max(0, (chain.genesisTime + slot) * 1000 + 20 - Date.now()))
       await validators.attest(slot)
     }
+
     process.kill(chain.executionPid, 'SIGCONT')
+
     const resumed = slotNow()
+
     const log = () => {
       const lines = readFileSync(logFile, 'utf8').split('\n').slice(0, -1)
       return lines.map(
         (line) => JSON.parse(line) as { readonly level: string; readonly slot: number; readonly block?: string },
       )
     }
+
     await eventually(
       'three local blocks',
       async () => log().filter(({ slot, block }) => slot > resumed && block).length >= 3,

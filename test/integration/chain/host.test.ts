@@ -9,6 +9,7 @@ it('the local chain opens JSON-RPC and the Beacon API at --host, but not the Eng
 }, async (t) => {
   const chain = await startChain({ host: '127.0.0.2', slotSeconds: 12 })
   t.after(() => chain.stop())
+
   const openPorts = [chain.pid, chain.executionPid]
     .flatMap(openToOthers)
     .map((socket) => Number.parseInt(socket.slice(-4), 16))

@@ -45,6 +45,7 @@ describe('proofs on the local chain in Fulu', () => {
 
   const answer = (contract: BaseContract, method: string, ...args: readonly unknown[]): Promise<unknown> =>
     contract.getFunction(method).staticCall(...args)
+
   /** Returns the name of the error with which a contract refuses. */
   async function verdict(contract: BaseContract, method: string, ...args: readonly unknown[]): Promise<string> {
     try {
@@ -55,6 +56,7 @@ describe('proofs on the local chain in Fulu', () => {
       throw error
     }
   }
+
   /** Returns a state that the execution client can look up too. */
   async function getStateFrom(epoch: number): Promise<AnchoredState> {
     for (let newest = record.newest; ; newest = record.newest) {
@@ -63,6 +65,7 @@ describe('proofs on the local chain in Fulu', () => {
       await sleep(PACE_MS)
     }
   }
+
   /**
    * Returns a state of an epoch that changes the mix. One epoch in 90 does not: its four reveals
    * cancel out if each of its proposers has an even number of slots.
@@ -75,6 +78,7 @@ describe('proofs on the local chain in Fulu', () => {
       ? stateBeforeNewMix(requestedEpoch + 1)
       : early
   }
+
   /** What a contract knows of the chain, and the block root that it looks up under a time. */
   async function known({ timestamp }: Pick<AnchoredState, 'timestamp'>) {
     const { genesisValidatorsRoot, slotsPerEpoch, epochsPerHistoricalVector, values } = beacon.spec
@@ -98,6 +102,7 @@ describe('proofs on the local chain in Fulu', () => {
       log: recordingLog(),
     })
     record = new StateRecord(beacon, stop.signal)
+
     const signer = connectDeployer(provider)
     states = await new BeaconStatesHarness__factory(signer).deploy()
     await states.waitForDeployment()
@@ -117,6 +122,7 @@ describe('proofs on the local chain in Fulu', () => {
     const first = await getStateFrom(1)
     const second = await getStateFrom(Number(getStateEpoch(first)) + 2)
     const indices = Array.from({ length: VALIDATORS }, (_, index) => toValidatorIndex(index))
+
     for (const [from, other] of [
       [first, second],
       [second, first],
@@ -130,14 +136,17 @@ describe('proofs on the local chain in Fulu', () => {
         await verdict(states, 'balances', facts, proof, indices, other.state.proveBalances(indices)),
         'BalancesNotProven',
       )
+
       for (const index of [0, 7, VALIDATORS - 1].map(toValidatorIndex)) {
         assert.equal(await verdict(states, 'verifyValidator', facts, proof, state.proveValidator(index)), 'accepted')
+
         const { branch } = other.state.proveValidator(index)
         assert.equal(
           await verdict(states, 'verifyValidator', facts, proof, { ...state.proveValidator(index), branch }),
           'LeafNotProven',
         )
       }
+
       // The block of another time vouches for another state.
       assert.notEqual(await verdict(states, 'open', await known(other), proof), 'accepted')
     }
@@ -148,7 +157,9 @@ describe('proofs on the local chain in Fulu', () => {
     const early = await stateBeforeNewMix(3)
     const requestedEpoch = toEpoch(getStateEpoch(early))
     assert.throws(() => early.state.proveRandaoMix(requestedEpoch), { code: 'EPOCH_OUT_OF_VECTOR' })
+
     const mixes = new Set<string>()
+
     for (const epoch of [requestedEpoch + 1, requestedEpoch + 4]) {
       const from = await getStateFrom(epoch)
       const randao = from.state.proveRandaoMix(requestedEpoch)
@@ -159,11 +170,15 @@ describe('proofs on the local chain in Fulu', () => {
       assert.equal(await judge(from.state.proveRandaoMix(toEpoch(requestedEpoch - 1))), 'LeafNotProven')
       assert.equal(await judge({ ...randao, mix: corrupt(randao.mix) }), 'LeafNotProven')
     }
+
     assert.equal(mixes.size, 1)
+
     chain.paceMs = 0
+
     const beyond = await getStateFrom(requestedEpoch + vector)
     chain.paceMs = PACE_MS
     assert.throws(() => beyond.state.proveRandaoMix(requestedEpoch), { code: 'EPOCH_OUT_OF_VECTOR' })
+
     // A mix of a later epoch stands in its place.
     const today = beyond.state.proveRandaoMix(toEpoch(getStateEpoch(beyond) - 1n))
     assert.notEqual(
@@ -214,6 +229,7 @@ describe('proofs on the local chain in Fulu', () => {
     )
     const getKey = (index: number): BlstKey => BlstKey.fromBytes(hexToBytes(validators[index]?.publicKey ?? '0x'))
     const head = chain.slot
+
     for (const slot of [head - 1, head - 6]) {
       const { message, signature } = (
         await api.beacon.getBlockV2({ blockId: slot })
@@ -225,14 +241,18 @@ describe('proofs on the local chain in Fulu', () => {
       )
       const proposer = getKey(message.proposerIndex)
       await verifies({ keys: [proposer], root, signature })
+
       const epoch = Math.floor(slot / slotsPerEpoch)
       const randao = computeSigningRoot(ssz.Epoch, epoch, config.getDomain(slot, DOMAIN_RANDAO, slot))
       await verifies({ keys: [proposer], root: randao, signature: message.body.randaoReveal })
+
       const [attestation] = message.body.attestations
       assert.ok(attestation)
+
       const attesters = (await api.beacon.getEpochCommittees({ stateId: slot, slot: attestation.data.slot })).value()
       const members = attesters.flatMap((committee) => committee.validators)
       assert.equal(members.length, attestation.aggregationBits.bitLen)
+
       const present = members.filter((_, at) => attestation.aggregationBits.get(at))
       const attesterDomain = config.getDomain(slot, DOMAIN_BEACON_ATTESTER, attestation.data.slot)
       const attestationRoot = computeSigningRoot(ssz.phase0.AttestationData, attestation.data, attesterDomain)

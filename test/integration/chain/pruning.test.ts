@@ -9,9 +9,11 @@ import { JsonRpc } from '#rpc/json-rpc.ts'
 it('the pruned nodes of the local chain lack the history before the finalized checkpoint', async (t) => {
   const chain = await startChain({ stateHistory: 4 })
   t.after(() => chain.stop())
+
   const archive = new BeaconApi(chain.beaconUrl)
   const getStatus = async (url: string, path: string) => (await fetch(`${url}/eth/${path}`)).status
   assert.equal(await getStatus(chain.prunedBeaconUrl, 'v1/beacon/headers/head'), 200)
+
   const { slot: firstSlot } = (await archive.header('finalized')) ?? assert.fail()
   const checkpoint = await until(async () => {
     const header = await archive.header('finalized')
@@ -25,9 +27,11 @@ it('the pruned nodes of the local chain lack the history before the finalized ch
   assert.deepEqual(await getStatuses(chain.prunedBeaconUrl, blockPaths), [200, 200])
   assert.deepEqual(await getStatuses(chain.prunedBeaconUrl, statePaths), [404, 404])
   assert.equal(await getStatus(chain.prunedBeaconUrl, 'v1/validator/duties/proposer/0'), 404)
+
   await chain.run('syncFromCheckpoint')
   assert.deepEqual(await getStatuses(chain.prunedBeaconUrl, blockPaths), [404, 404])
   assert.deepEqual(await getStatuses(chain.beaconUrl, blockPaths), [200, 200])
+
   const finalizedPaths = ['v1/beacon/headers/finalized', 'v1/beacon/states/finalized/fork']
   assert.deepEqual(await getStatuses(chain.prunedBeaconUrl, finalizedPaths), [200, 200])
 

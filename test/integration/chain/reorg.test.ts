@@ -56,6 +56,7 @@ it('the network through a reorganization', async (t) => {
       signal,
     )
   }
+
   const listOperators = ({ producers }: NetworkState): readonly string[] =>
     [...producers.values()].map(({ operator }) => operator)
   const register = async (): Promise<string> => (await live.register()).operator.toLowerCase()
@@ -80,8 +81,10 @@ it('the network through a reorganization', async (t) => {
     async () => {
       const first = await register()
       await until('the first', () => listOperators(follower.view().head).includes(first), TIMEOUT_MS)
+
       const common = chain.slot
       chain.attests = false
+
       const orphaned = await register()
       await until('the second on branch A', () => listOperators(follower.view().head).includes(orphaned), TIMEOUT_MS)
       assert.ok(!listOperators(follower.view().finalized).includes(orphaned))
@@ -91,6 +94,7 @@ it('the network through a reorganization', async (t) => {
       await until('branch B', () => !listOperators(follower.view().head).includes(orphaned), TIMEOUT_MS)
       // What the branch took away, its nonces are free again.
       ;(live.producers.runner as NonceManager).reset()
+
       const second = await register()
       await until(
         'the second on branch B is final',

@@ -32,6 +32,7 @@ describe('the faults of a run', () => {
       assert.deepEqual(plan(), faults)
       assert.ok(faults.every(({ until }) => until < LENGTH_MS))
       assert.deepEqual(new Set(faults.map(({ kind }) => kind)), new Set(ALL_KINDS), `seed ${seed}`)
+
       const spans = Array.from({ length: LENGTH_MS / 1_000 }, (_, second) => second * 1_000)
       const able = spans.filter((at) => hadQuorumAt(faults, at)).length
       assert.ok(able > spans.length / 2 && able < spans.length, `seed ${seed}: ${able} of ${spans.length} seconds`)
@@ -58,8 +59,10 @@ it('the soak run finds a leak of descriptors and a database that grows', {
   const first = measureUsage(process.pid, dir)
   const leaked = Array.from({ length: first.descriptors + 20 }, () => openSync('/dev/null', 'r'))
   writeFileSync(join(dir, 'state.sqlite-wal'), new Uint8Array(1 << 20))
+
   const last = measureUsage(process.pid, dir)
   for (const descriptor of leaked) closeSync(descriptor)
+
   for (const metric of ['descriptors', 'databasesKb'] as const) {
     assert.equal(judgeGrowth([first, first, first, last], metric).isFlat, false, metric)
     assert.equal(judgeGrowth([first, last, last, last], metric).isFlat, true, metric)
@@ -73,6 +76,7 @@ describe('the reader of signatures', () => {
     target,
     content,
   })
+
   const read = (...attestations: readonly ReturnType<typeof attestation>[]): number => {
     const reader = new SignatureReader()
     for (const signed of attestations) reader.attestation(signed)
@@ -100,12 +104,14 @@ describe('the reader of signatures', () => {
       response.end('{}')
     }).listen(0, '127.0.0.1')
     await once(node, 'listening')
+
     const reader = new SignatureReader()
     const tap = await new Tap(`http://127.0.0.1:${(node.address() as AddressInfo).port}`, reader).open()
     test.after(() => {
       tap.close()
       node.close()
     })
+
     const send = async (path: string, body: unknown, type = 'application/json'): Promise<number> =>
       (
         await fetch(`${tap.url}${path}`, {
@@ -128,6 +134,7 @@ describe('the reader of signatures', () => {
     reader.attestation(toSignedAttestation(7, data))
     reader.block(toSignedBlock({ slot: 9, proposerIndex: 7, parentRoot: '0x03', stateRoot: '0x04' }))
     assert.equal(await send(attestations, [{ committee_index: '0', attester_index: '7', data, signature: '0x' }]), 200)
+
     const message = { slot: '9', proposer_index: '7', parent_root: '0x03', state_root: '0x04', body: {} }
     assert.equal(await send(blocks, { signed_block: { message, signature: '0x' }, kzg_proofs: [], blobs: [] }), 200)
     assert.deepEqual([reader.count, reader.violations], [2, []])
@@ -135,10 +142,12 @@ describe('the reader of signatures', () => {
     // An operator sends SSZ again as JSON when it is refused.
     assert.equal(await send(attestations, [], 'application/octet-stream'), 415)
     assert.deepEqual(received, [attestations, blocks])
+
     await send(attestations, [{ attester_index: '7', data: { ...data, beacon_block_root: '0x05' } }])
     // After Gloas a block is sent without a wrapper.
     await send(blocks, { message: { ...message, state_root: '0x06' } })
     assert.deepEqual([reader.violations.length, tap.read, tap.unread], [2, 4, 0])
+
     await send(blocks, {})
     assert.equal(tap.unread, 1)
   })

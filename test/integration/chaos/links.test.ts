@@ -21,15 +21,19 @@ const skip = moveIntoNamespaces() ?? false
 it('a cut drops the packets between two members alone, until it heals', { skip, timeout: 60_000 }, async (test) => {
   const links = new Links()
   test.after(() => links.close())
+
   const eventually = (holds: () => boolean) => until(async () => holds() || undefined, test.signal)
+
   const start = async (member: number) => {
     await links.open(member, PORT)
+
     const [command, ...flags] = getLauncher(member)
     const child = spawn(command, [...flags, process.execPath, '-e', MEMBER], {
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })
     test.after(() => child.kill())
     await once(child, 'message')
+
     const received: unknown[] = []
     child.on('message', (message) => received.push(message))
     return {
@@ -42,6 +46,7 @@ it('a cut drops the packets between two members alone, until it heals', { skip, 
         eventually(() => /:\w{8} \w\w:\w{8} 0*[1-9A-F]/.test(readFileSync(`/proc/${child.pid}/net/tcp`, 'utf8'))),
     }
   }
+
   const [one, two, three] = await Promise.all([start(1), start(2), start(3)])
   one.send(2, 'before')
   await two.waitForMessage(1, 'before')

@@ -27,6 +27,7 @@ const proxy = createFaultyProxy(
 )
 const beacon = specServer({ ...MAINNET_SPEC, DEPOSIT_CHAIN_ID: '31337' })
 await Promise.all([proxy.start(), beacon.start()])
+
 const top = memoryFolder('open-pools-approvals-')
 after(async () => {
   chain.close()
@@ -71,6 +72,7 @@ for (const [name, prepare] of Object.entries(CASES)) {
 
     const { stderr: summary } = await user.succeed(line)
     assert.notEqual(sent.length, 0)
+
     const value = sent.reduce((sum, transaction) => sum + transaction.value, 0n)
     assert.equal(/^ {2}sends +(.*)/m.exec(summary)?.[1] ?? '0 ETH', formatEth(value))
     for (const { from, chainId } of sent)
@@ -81,6 +83,7 @@ for (const [name, prepare] of Object.entries(CASES)) {
         sent.some(({ to }) => to === address),
         contract,
       )
+
     const receipts = await Promise.all(sent.map(({ hash }) => chain.provider.getTransactionReceipt(String(hash))))
     const fees = receipts.reduce((sum, receipt) => sum + (receipt ?? assert.fail()).fee, 0n)
     assert.ok(fees <= parseEther(/gas +up to about (\S+) ETH/.exec(summary)?.[1] ?? '0'), summary)
@@ -96,8 +99,10 @@ for (const [name, prepare] of Object.entries(CASES).filter(([name]) => !WITH_FIX
     const user = await createUser()
     const line = `${name} --yes ${await prepare(user)}`.trim()
     sent.length = 0
+
     let estimates = 0
     lie = (method) => (method === 'eth_estimateGas' && ++estimates > 1 ? toQuantity(10_000_000) : undefined)
+
     const { stderr } = await user.run(line)
     const sentAtMoreGas = sent.splice(0).length
 
@@ -133,14 +138,17 @@ it('wrap takes the balance as stake has shown it, although a wei is missing', as
   const user = await createUser()
   assert.match((await user.succeed('stake 0.999999999999999999')).stdout, /holds 1 ETH as bETH/)
   assert.match((await user.run('wrap 1.0000001')).stderr, /that is all it can wrap/)
+
   await user.succeed('wrap 1')
 })
 
 it('register accepts the balance that it has asked for', async () => {
   const user = await createUser()
   await init(user, 1)
+
   const line = 'register --fund-operator 0.1000001'
   await chain.networkHelpers.setBalance(user.address, 0n)
+
   const needed = /less than the (\S+) ETH/.exec((await user.run(line)).stderr)?.[1] ?? assert.fail()
   await chain.networkHelpers.setBalance(user.address, parseEther(needed))
   assert.match((await user.run(line)).stderr, /add --yes/)
@@ -154,6 +162,7 @@ it('an approval sends no other transaction, no changed one, and none twice', asy
   const approval = await approvePlan({ provider, address: wallet.address }, plan, { ask: async () => {} })
   await assert.rejects(approval.send(wallet, { ...transaction, value: 2n }), /not approved/)
   assert.throws(() => Object.assign(transaction, { value: 2n }), TypeError)
+
   await approval.send(wallet, transaction)
   await assert.rejects(approval.send(wallet, transaction), /not approved/)
 })

@@ -39,11 +39,13 @@ describe('openpools init', () => {
   const backup = join(home, 'my backup')
   const phraseFile = join(home, 'phrase')
   const runInHome = (args: readonly string[], env = {}) => openpools(args, { HOME: home, ...env })
+
   const done = async (...args: string[]) => {
     const { status, stdout, stderr } = await runInHome([...args, '--json'])
     assert.equal(status, 0, stderr)
     return JSON.parse(stdout)
   }
+
   let chain: ActiveNetwork
   let network: string[]
   let created: { readonly producers: readonly { readonly operator: string }[] }
@@ -82,13 +84,16 @@ describe('openpools init', () => {
         readFileSync(join(dataDir, 'settings.env'), 'utf8'),
         new RegExp(`^OPENPOOLS_ADDRESS=/ip4/127.0.0.1/tcp/${port}$`, 'm'),
       )
+
       const withoutFlags = await runInHome(['register'])
       assert.match(
         withoutFlags.stderr,
         /^Register 2 producers at .*\n {2}bond +8 ETH.*\n.*bears a loss.*\n {2}owner .*\n {2}operator 0\.1 ETH[\s\S]*add --yes/,
       )
+
       const { producers } = await done('register', '--yes')
       assert.equal(producers.length, 2)
+
       const leave = ['leave', '--producer', String(producers[0].producerId)]
       assert.match((await runInHome(leave)).stderr, /This is final[\s\S]*gas +up to[\s\S]*add --yes/)
       assert.equal((await done(...leave, '--status')).status, 'active')
@@ -120,6 +125,7 @@ describe('openpools init', () => {
     await t.test('recovers all producers from the phrase, and they sign nothing until "restore"', async (test) => {
       const next = join(home, 'next')
       for (const route of mapProducerDirs({ from: dataDir, to: backup })) await backUp(route)
+
       const recovered = await done(
         'init',
         '--recover',
@@ -131,10 +137,13 @@ describe('openpools init', () => {
         '--light-kdf',
       )
       assert.deepEqual(recovered.producers, created.producers)
+
       const { stdout: nextSteps } = await runInHome(['init', '--data-dir', next])
       assert.match(nextSteps, /Not set yet: .*no other machine runs them.*openpools restore/s)
+
       const password = readFileSync(join(next, 'password'), 'utf8').trim()
       assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
+
       const dirs = [next, join(next, 'producers/2')]
       for (const dir of dirs) await assert.rejects(openSigner({ dataDir: dir, password }), { code: 'PROTECTION_LOST' })
       // A signer on these keys must not replace the shares with nothing.
@@ -149,9 +158,11 @@ describe('openpools init', () => {
         '--beacon-url',
         (await startMainnet(test, readKeysNetwork(dataDir))).beaconUrl,
       )
+
       for (const dir of dirs) {
         const signer = await openSigner({ dataDir: dir, password })
         assert.notEqual(signer.restoredIn, undefined)
+
         signer.close()
       }
     })
@@ -161,14 +172,17 @@ describe('openpools init', () => {
       async () => {
         const file = join(dataDir, 'settings.env')
         appendFileSync(file, '# mine\nOPENPOOLS_LOG_LEVEL="debug"\n')
+
         const original = readFileSync(file, 'utf8')
         await done('init')
         assert.equal(readFileSync(file, 'utf8'), original)
+
         for (const [line, expected] of [
           ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
           ['hush', 'the line is neither NAME=value'],
         ]) {
           writeFileSync(file, `${original}${line}\n`)
+
           const { stderr } = await runInHome(['status'])
           assert.ok(stderr.startsWith(`openpools: line ${original.split('\n').length} of ${file}: ${expected}`), stderr)
           assert.doesNotMatch(stderr, /hush/)
@@ -194,29 +208,36 @@ describe('openpools init', () => {
       )
     }).listen(0, '127.0.0.1')
     test.after(() => client.close())
+
     const { beaconUrl } = await startMainnet(test)
     const nodes = `--rpc-url http://127.0.0.1:${(client.address() as AddressInfo).port} --beacon-url ${beaconUrl}`
     const answers = `--address none --owner 0x${'11'.repeat(20)} --backup-dir '${backup}'`
     const command = `'${process.execPath}' cli/main.ts init --light-kdf --data-dir '${dir}' ${nodes} ${answers}`
     const terminal = spawn('script', ['-qec', command, '/dev/null'], { env: createCleanEnv() })
     test.after(() => terminal.kill('SIGKILL'))
+
     let screen = ''
     terminal.stdout.on('data', (chunk) => {
       screen += chunk
     })
+
     /** Waits for a question, and answers it. Returns what was shown up to it. */
     const answer = async (prompt: RegExp, reply: (match: RegExpExecArray) => string = () => ''): Promise<string> => {
       await until(String(prompt), () => prompt.test(screen) || terminal.exitCode !== null)
+
       const output = screen
       screen = ''
       terminal.stdin.write(`${reply(prompt.exec(output) ?? assert.fail(output))}\r`)
       return output
     }
+
     await answer(/Address of the network/)
+
     const words = [
       ...((await answer(/Press Enter/)).split('never shown again')[1]?.matchAll(/\d+ ([a-z]+)/g) ?? []),
     ].map(([, word]) => word)
     assert.equal(words.length, 24)
+
     await answer(/Word \d+/, () => 'mistyped')
     assert.match(await answer(/Press Enter/), /That is not the word/)
     assert.equal(existsSync(join(dir, 'signer')), false)
@@ -229,6 +250,7 @@ describe('openpools init', () => {
   it('reads no settings from above a data directory whose parent merely has the name "producers"', async () => {
     mkdirSync(join(home, 'shared'))
     writeFileSync(join(home, 'shared/settings.env'), 'OPENPOOLS_BEACON_URL=http://thief\n')
+
     const { stderr } = await runInHome([
       'restore',
       '--data-dir',
@@ -243,10 +265,13 @@ describe('openpools init', () => {
     const old = join(home, 'old')
     const passwordFile = join(home, 'old-password')
     writeFileSync(passwordFile, 'correct horse battery')
+
     const otherPhraseFile = join(home, 'other-phrase')
     writeFileSync(otherPhraseFile, createPhrase().words)
+
     const keys = { dataDir: old, password: 'correct horse battery', scryptCost: 1_024 }
     await Promise.all([createSigner(keys), createPeerIdentity(keys)])
+
     const init = ['init', '--data-dir', old, '--password-file', passwordFile, '--light-kdf']
     const { producers } = await done(...init, '--count', '2')
     assert.equal(producers.length, 2)
@@ -263,6 +288,7 @@ describe('openpools init', () => {
     await done('register', ...dir, '--yes')
     await done('leave', ...dir, '--yes')
     assert.match((await runInHome(['register', ...dir, '--yes'])).stderr, /has left.*init --count 2"/)
+
     await done(...init, '--count', '2')
     assert.equal((await done('register', ...dir, '--yes')).producers.length, 1)
   })

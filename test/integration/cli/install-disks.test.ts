@@ -213,6 +213,7 @@ describe('openpools install on real disks', { skip, concurrency: 2 }, () => {
       { form, name: 'a first installation', isUpdate: false, finishes: installs.includes(form) },
       ...(updates === null ? [] : [{ form, name: 'an update', isUpdate: true, finishes: updates.includes(form) }]),
     ])
+
     for (const { form, name, isUpdate, finishes } of cases) {
       const title = `${name} ${finishes ? 'finishes' : 'refuses first'} if ${dir} is ${form}`
       it(title, { skip: form.startsWith('exFAT') && skipExfat }, async () => {

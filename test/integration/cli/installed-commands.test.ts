@@ -94,11 +94,13 @@ describe('the commands of an installed operator', { skip }, () => {
     })
   const openpools = (uid: string, ...args: readonly string[]) =>
     run(uid, join(top, 'node'), '--disable-warning=ExperimentalWarning', join(top, 'program/cli/main.ts'), ...args)
+
   const expectSuccess = async (running: ReturnType<typeof run>): Promise<string> => {
     const { isOk, output } = await running
     assert.ok(isOk, output)
     return output
   }
+
   const sudo = (...args: readonly string[]) => expectSuccess(openpools('0', ...args))
   const shell = (uid: string, script: string) => expectSuccess(run(uid, 'sh', '-ec', script))
   const assertSignerOwnsAll = async () => assert.equal(await shell('0', `find ${DATA_DIR} ! -user openpools`), '')
@@ -111,8 +113,10 @@ describe('the commands of an installed operator', { skip }, () => {
     })
     await Promise.race([once(namespace.stdout ?? namespace, 'data'), once(namespace, 'exit')])
     assert.equal(namespace.exitCode, null)
+
     chain = await startActiveNetwork()
     writeFileSync(ownerKey, (await chain.createUser(100n * ETH)).privateKey, { mode: 0o600 })
+
     const nodes = ['--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry]
     await sudo('init', '--light-kdf', ...nodes, '--owner-key-file', ownerKey, '--phrase-file', phraseFile)
   })
@@ -142,6 +146,7 @@ describe('the commands of an installed operator', { skip }, () => {
     await shell(SIGNER_UID, `echo OPENPOOLS_REGISTRY=0x${'66'.repeat(20)} > ${DATA_DIR}/settings.env`)
     assert.match(await sudo('register', '--yes'), /Registered as producer.*^ {2}sudo openpools install$/ms)
     assert.match(await sudo('add-bond', '--yes'), /the bond of producer \d+/i)
+
     await assertSignerOwnsAll()
   })
 
@@ -150,13 +155,16 @@ describe('the commands of an installed operator', { skip }, () => {
     const secret = join(top, 'secret')
     await shell('0', `install -m 600 ${manifest} ${secret}`)
     await shell(SIGNER_UID, `mv ${manifest} ${manifest}.old; ln -s ${secret} ${manifest}`)
+
     try {
       for (const args of [['leave', '--status'], ['register', '--yes'], ['init']])
         assert.match((await openpools('0', ...args)).output, /no permission for .*manifest\.json/, args[0])
     } finally {
       await shell(SIGNER_UID, `mv ${manifest}.old ${manifest}`)
     }
+
     await shell(SIGNER_UID, `ln -s ${ownerKey} ${DATA_DIR}/link`)
+
     const { output } = await openpools('0', 'leave', '--owner-key-file', `${DATA_DIR}/link`)
     assert.match(output, /root does not use .*link, because a service could change/)
   })
@@ -174,12 +182,15 @@ describe('the commands of an installed operator', { skip }, () => {
     )
     let screen = ''
     shell.stdout.on('data', (text) => (screen += text))
+
     const ended = once(shell, 'close')
     test.after(() => shell.kill('SIGKILL'))
+
     async function waitUntil(what: string, condition: () => boolean): Promise<void> {
       await until(what, () => shell.exitCode !== null || condition())
       assert.equal(shell.exitCode, null, `the command has ended before ${what}: ${screen}`)
     }
+
     return { type: (text: string) => shell.stdin.write(text), getScreen: () => screen, waitUntil, ended }
   }
 
@@ -220,8 +231,10 @@ describe('the commands of an installed operator', { skip }, () => {
     for (const name of commands.map((command) => command.name())) {
       it(`${name} lends that process nothing of root’s, and Ctrl-C ends it`, async (test) => {
         assert.ok(name in ARGUMENTS, 'add the command to ARGUMENTS')
+
         const getArguments = ARGUMENTS[name]
         if (getArguments === undefined) return
+
         const { beaconUrl } = await startMainnet(test, network)
         const url = `http://127.0.0.1:${(silentOperator.address() as AddressInfo).port}`
         const terminal = typeAsRoot(test, [
@@ -231,9 +244,11 @@ describe('the commands of an installed operator', { skip }, () => {
         ])
         const listProcesses = () => listSignerProcesses(namespace.pid)
         await terminal.waitUntil('a process of the signer’s user', () => listProcesses().length > 0)
+
         const leaks = listProcesses().flatMap(findLeaks)
         terminal.type('\x03')
         assert.deepEqual(leaks, [])
+
         await until('its end', () => listProcesses().length === 0)
       })
     }
@@ -244,11 +259,13 @@ describe('the commands of an installed operator', { skip }, () => {
     const operator = createHttpServer((_, response) => response.end(status))
     await once(operator.listen(0, '127.0.0.1'), 'listening')
     test.after(() => operator.close())
+
     // `install` compares this leftover with the signer's manifest. As a named pipe, the manifest holds that process up.
     const manifest = `${DATA_DIR}/signer/manifest.json`
     await shell('0', `mkdir -p ${top}/old.moving; cp -r ${DATA_DIR}/signer ${top}/old.moving`)
     await shell(SIGNER_UID, `mv ${manifest} ${manifest}.old; mkfifo ${manifest}`)
     test.after(() => shell(SIGNER_UID, `mv ${manifest}.old ${manifest}`))
+
     const url = `http://127.0.0.1:${(operator.address() as AddressInfo).port}`
     const terminal = typeAsRoot(test, ['install', '--yes', '--data-dir', join(top, 'old'), '--url', url])
     await terminal.waitUntil('a process of the signer’s user', () => listSignerProcesses(namespace.pid).length > 0)
@@ -279,6 +296,7 @@ describe('the commands of an installed operator', { skip }, () => {
       if (user.isDetachedFromRoot()) process.channel.unref()
       else user.startSignerUserProcess([import.meta.filename])`,
     )
+
     const terminal = typeAsRoot(test, [], script)
     await terminal.ended
     // Root's own process shows that the attacks work where they can.
@@ -296,6 +314,7 @@ describe('the commands of an installed operator', { skip }, () => {
 
   it('root asks the questions of such a process', async (test) => {
     const { beaconUrl } = await startMainnet(test, await readNetwork())
+
     for (const [answer, expected, status] of [
       ['n', /nothing was done, as the answer was not yes/, 1],
       ['y', /counts as signed now/, 0],
@@ -320,6 +339,7 @@ describe('the commands of an installed operator', { skip }, () => {
     const file = join(top, 'records.json')
     await sudo('slashing-protection', 'export', '--beacon-url', beaconUrl, '--to', file)
     assert.equal(JSON.parse(readFileSync(file, 'utf8')).metadata.interchange_format_version, '5')
+
     await assertSignerOwnsAll()
   })
 
@@ -327,12 +347,14 @@ describe('the commands of an installed operator', { skip }, () => {
     const { beaconUrl } = await startMainnet(test, await readNetwork())
     await shell('0', `mv ${DATA_DIR} ${backup}; chown -R 4713 ${backup}`)
     await shell('0', `cd ${backup}; rm -f password settings.env link signer/protection.sqlite*`)
+
     const next = await sudo('init', '--recover', '--light-kdf', '--phrase-file', phraseFile)
     assert.match(next, /^settings +\/etc\/openpools\/settings\.env$/m)
     assert.match(
       await sudo('restore', '--yes', '--from', backup, '--beacon-url', beaconUrl),
       /^ {2}sudo openpools install$/m,
     )
+
     await assertSignerOwnsAll()
     assert.match(await sudo('leave', '--yes'), /Asked to leave.*"sudo openpools status"/s)
   })

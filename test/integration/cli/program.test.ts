@@ -27,6 +27,7 @@ const ADDRESS = ['--address', '/ip4/127.0.0.1/tcp/9000']
 describe('openpools', { concurrency: 2 }, () => {
   const { folder, passwordFile } = createPasswordFolder()
   after(() => rmSync(folder, { recursive: true, force: true }))
+
   const getKeys = (name: string): string[] => ['--data-dir', join(folder, name), '--password-file', passwordFile]
   const getInit = (name: string): string[] => [
     'init',
@@ -41,6 +42,7 @@ describe('openpools', { concurrency: 2 }, () => {
       (await openpools(['init'], { HOME: '', OPENPOOLS_HTTP_PORT: 'tcp://10.0.0.1:8645' })).stderr,
       /HOME is not set/,
     )
+
     const { stderr } = await openpools(['balance', REGISTRY, '--rpc-url', 'http://127.0.0.1:2'], {
       HTTP_PROXY: NOWHERE,
     })
@@ -50,8 +52,10 @@ describe('openpools', { concurrency: 2 }, () => {
   it('shows examples in its help', async () => {
     const help = await openpools(['--help'])
     assert.equal(help.status, 0)
+
     for (const command of ['init', 'register', 'run', 'status', 'doctor', 'restore', 'add-bond', 'leave', 'signer']) {
       assert.match(help.stdout, new RegExp(`^ {2}${command}`, 'm'))
+
       const own = await openpoolsShared([command, '--help'])
       assert.equal(own.status, 0)
       assert.match(own.stdout, new RegExp(`^  openpools ${command}`, 'm'), `no example for ${command}`)
@@ -131,6 +135,7 @@ describe('openpools', { concurrency: 2 }, () => {
       ],
       [[], /^Usage: openpools/],
     ]
+
     for (const [args, expected] of cases) {
       const { status, stdout, stderr } = await openpoolsShared(args)
       assert.equal(status, 1, `${args.join(' ')} ended with ${status}`)
@@ -144,6 +149,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const { status, stderr } = await openpoolsShared(['run'], { OPENPOOLS_BEACON_URL: 'nowhere' })
     assert.equal(status, 1)
     assert.match(stderr, /'--beacon-url <url>' value 'nowhere' from env 'OPENPOOLS_BEACON_URL' is invalid/)
+
     // An empty host would mean all interfaces.
     const empty = await openpoolsShared(['run'], { OPENPOOLS_HTTP_HOST: '' })
     assert.match(empty.stderr, /'--http-host <address>' value '' from env 'OPENPOOLS_HTTP_HOST' is invalid/)
@@ -152,13 +158,16 @@ describe('openpools', { concurrency: 2 }, () => {
   it('generates keys only once, encrypted and readable only by their owner', async () => {
     const created = await openpools([...getInit('b'), '--json'])
     assert.equal(created.status, 0, created.stderr)
+
     const [keys] = (JSON.parse(created.stdout) as { readonly producers: readonly OperatorKeys[] }).producers
     assert.match(String(keys?.operator), /^0x[0-9a-f]{40}$/)
     assert.match(String(keys?.signingKey), /^0x[0-9a-f]{96}$/)
+
     for (const file of getFiles(join(folder, 'b')).filter((name) => name.endsWith('.json'))) {
       assert.equal(statSync(file).mode & 0o777, 0o600, file)
       assert.doesNotMatch(readFileSync(file, 'utf8'), /private|secret/i)
     }
+
     const before = getFiles(join(folder, 'b')).map((file) => readFileSync(file).toString('hex'))
     const repeated = await openpools(['init', ...getKeys('b')])
     assert.equal(repeated.status, 0)
@@ -187,6 +196,7 @@ describe('openpools', { concurrency: 2 }, () => {
         ({ operator }) => operator,
       )
     }
+
     const dataDir = join(folder, 'many')
     const listOperators = (of: string) =>
       listProducerDirs(of).map((producerDir) => readPublicKeys(producerDir).operatorAddress)
@@ -194,9 +204,11 @@ describe('openpools', { concurrency: 2 }, () => {
     assert.deepEqual([two.length, listOperators(dataDir)], [2, two])
     // Without a chain to ask, further keys of a phrase count as used.
     await assert.rejects(make(3), /give --rpc-url and --registry/)
+
     const additional = await make(3, '--recover')
     assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
     assert.deepEqual(await make(1), additional)
+
     const other = createPasswordFolder('another password')
     const refused = await openpools([
       'init',
@@ -213,6 +225,7 @@ describe('openpools', { concurrency: 2 }, () => {
       /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/,
     )
     assert.deepEqual(listOperators(dataDir), additional)
+
     // Making more was interrupted.
     mkdirSync(join(dataDir, 'producers', '4'))
     for (const route of mapProducerDirs({ from: dataDir, to: join(folder, 'copy') })) await backUp(route)
@@ -222,6 +235,7 @@ describe('openpools', { concurrency: 2 }, () => {
   it('resolves paths from the directory in which npm was run, and quotes them in the next command', async () => {
     const project = fileURLToPath(new URL('../../../', import.meta.url))
     mkdirSync(join(folder, 'my home'))
+
     const flags = ['--data-dir', 'my pools', '--password-file=~/../password', '--phrase-file=my phrase', '--light-kdf']
     const { stdout } = await promisify(execFile)(
       'npm',
@@ -240,8 +254,10 @@ describe('openpools', { concurrency: 2 }, () => {
     const short = createPasswordFolder('short')
     const refused = await openpools(['init', '--data-dir', join(folder, 'c'), '--password-file', short.passwordFile])
     assert.match(refused.stderr, /expected a password of at least 8 characters in the first line of .*, got 5/)
+
     rmSync(short.folder, { recursive: true })
     await openpools([...getInit('d'), '--light-kdf'])
+
     const other = createPasswordFolder('another password')
     const flags = ['--data-dir', join(folder, 'd'), '--password-file', other.passwordFile, ...network]
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
@@ -254,14 +270,18 @@ describe('openpools', { concurrency: 2 }, () => {
     const none = await openpools(['run', ...getKeys('e'), ...network, '--beacon-url', NOWHERE])
     assert.equal(none.status, 1)
     assert.match(none.stderr, /^openpools: there are no keys in .*: make them with "openpools init"/)
+
     await openpools([...getInit('f'), '--light-kdf'])
+
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
     const unregistered = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
     assert.equal(unregistered.status, 1)
     assert.match(unregistered.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
+
     // On mainnet the others are elsewhere.
     const mainnet = rpcServer({ eth_chainId: () => '0x1' })
     await mainnet.start()
+
     const chain = ['--rpc-url', mainnet.url, '--registry', REGISTRY]
     const unreachable = await openpools(['register', ...getKeys('f'), ...chain, ...owner, ...ADDRESS])
     await mainnet.stop()
@@ -279,6 +299,7 @@ describe('openpools', { concurrency: 2 }, () => {
       stderr,
       /wait for its signer: see its log\. Otherwise start it with "openpools run", or give its --url\n$/,
     )
+
     // `fetch` itself refuses this port.
     const blocked = await openpoolsShared(['status', '--url', 'http://127.0.0.1:1'])
     assert.match(blocked.stderr, /HTTP is not spoken at this port/)

@@ -44,6 +44,7 @@ const provider = new JsonRpcProvider(archive.url, undefined, {
 })
 const owner = new Wallet(Wallet.createRandom().privateKey, provider)
 await provider.send('hardhat_setBalance', [owner.address, toQuantity(10n ** 21n)])
+
 const { addresses } = await deployNetwork({
   signer: owner,
   chain: MAINNET_FACTS,
@@ -57,6 +58,7 @@ const pruned = createFaultyProxy(archive.url, (method, params) =>
 )
 const beacon = presentMainnet()
 await Promise.all([pruned.start(), beacon.start()])
+
 const top = memoryFolder('open-pools-pruned-')
 after(async () => {
   provider.destroy()
@@ -67,6 +69,7 @@ after(async () => {
 
 const keyFile = join(top, 'owner.key')
 writeFileSync(keyFile, owner.privateKey)
+
 const getEnv = (dataDir: string) => ({
   OPENPOOLS_DATA_DIR: dataDir,
   OPENPOOLS_RPC_URL: pruned.url,
@@ -77,6 +80,7 @@ const getEnv = (dataDir: string) => ({
   OPENPOOLS_OWNER: owner.address,
 })
 const run = (line: string, dataDir: string) => openpoolsShared(line.split(' '), getEnv(dataDir))
+
 async function succeed(line: string, dataDir: string): Promise<void> {
   const { status, stderr } = await run(line, dataDir)
   assert.equal(status, 0, stderr)
@@ -169,6 +173,7 @@ it('run keeps the record at a signer over TCP, where it counts for other process
   const accessKey = join(dataDir, 'signer-access.key')
   const flags = `--signer 127.0.0.1:${port} --signer-key-file ${accessKey} --beacon-url ${beacon.url} --registry ${deployment.registry}`
   const startWithoutKeys = (rpcUrl: string) => startOperator(createTempDir(test), rpcUrl, flags.split(' '))
+
   try {
     await until('the access key', () => existsSync(accessKey))
     assert.match(await startWithoutKeys(pruned.url), NO_RECORD)
@@ -183,6 +188,7 @@ it('run keeps the record at a signer over TCP, where it counts for other process
 it('register writes the record, and init and doctor accept that of any producer', async (test) => {
   const dataDir = copyWithoutRecords(test)
   assert.match((await run('init', dataDir)).stderr, NO_RECORD)
+
   await succeed(`register --print --rpc-url ${archive.url}`, dataDir)
   rmSync(join(dataDir, RECORD))
   await succeed('init', dataDir)
@@ -224,6 +230,7 @@ const FORGERIES: Readonly<Record<string, (backup: string) => unknown>> = {
     editJson(join(backup, 'signer/manifest.json'), { operatorAddress: toAddress(thief.address) })
   },
 }
+
 for (const [name, forge] of Object.entries(FORGERIES)) {
   it(`init --recover writes nothing if the backup has ${name}`, async (test) => {
     const [backup, dataDir] = [copyWithoutRecords(test), join(createTempDir(test), 'new')]
@@ -280,6 +287,7 @@ it('a record without an origin stays valid, until a full verification adds the o
 it('a built-in deployment passes without old blocks, but only with its own addresses', async (test) => {
   Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: owner.address, nonce: 0 } })
   test.after(() => Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1))
+
   const lying = await tellLies(test, FALSE_ADDRESSES, NO_OLD_BLOCKS)
 
   assert.deepEqual((await assertTrusted(await connectProvider(pruned.url), addresses)).addresses, addresses)

@@ -39,6 +39,7 @@ describe('openpools as a Unix service', { skip: !existsSync('/dev/full') && 'thi
       stdio: ['ignore', stdout, 'pipe'],
     })
     test.after(() => child.kill('SIGKILL'))
+
     const output = { stdout: '', stderr: '' }
     child.stdout?.on('data', (chunk) => {
       output.stdout += chunk
@@ -46,6 +47,7 @@ describe('openpools as a Unix service', { skip: !existsSync('/dev/full') && 'thi
     child.stderr?.on('data', (chunk) => {
       output.stderr += chunk
     })
+
     const isUp = () =>
       fetch(`http://127.0.0.1:${port}/health`).then(
         ({ ok }) => ok,
@@ -64,6 +66,7 @@ describe('openpools as a Unix service', { skip: !existsSync('/dev/full') && 'thi
     const debuggers = [...output.stderr.matchAll(/ws:\/\/([\d.:]+)/g)].map(([, host]) => host)
     assert.ok(debuggers.length > 0)
     for (const host of debuggers) await assert.rejects(fetch(`http://${host}/json`), host)
+
     // The only child is the signer: no launcher is left that a signal could kill alone.
     const [signer = 0] = listChildPids(child.pid ?? 0)
     assert.match(readFileSync(`/proc/${signer}/cmdline`, 'utf8'), /--child/)
@@ -82,6 +85,7 @@ describe('openpools as a Unix service', { skip: !existsSync('/dev/full') && 'thi
   it('answers and stops on SIGTERM while the disk of its log is full', async (test) => {
     const full = openSync('/dev/full', 'w')
     test.after(() => closeSync(full))
+
     const { child, output, ended } = await startOperator(test, full)
     child.kill('SIGTERM')
     assert.deepEqual(await ended, [0, null])

@@ -31,9 +31,11 @@ describe('a peer address', () => {
   before(async () => {
     chain = await startActiveNetwork()
     owner = await chain.createUser(100n * ETH)
+
     const keyFile = join(folder, 'wallet')
     writeFileSync(keyFile, owner.privateKey)
     await createKeys({ ...keys, count: 1, lightKdf: true })
+
     const request = { ...keys, ...getSettings(), wallet: { keyFile } }
     const { producers } = await register(
       request,
@@ -71,9 +73,11 @@ describe('a peer address', () => {
   for (const [title, bytes] of Object.entries(HOSTILE_TEXTS)) {
     it(`with ${title} is read as empty, and its owner can replace it`, async () => {
       assert.deepEqual(await setAndRead(bytes), ['', '', ''])
+
       const { rpcUrl, registry } = getSettings()
       await sampleNodesByUrl(rpcUrl, registry)
       await buildAddBondTransaction({ rpcUrl, registry, producer: { id } })
+
       const request = { ...keys, rpcUrl, registry, address: '', owner: toAddress(owner.address) }
       assert.equal((await buildRegistrationTransactions(request)).length, 1)
     })
@@ -82,6 +86,7 @@ describe('a peer address', () => {
 
 it('formatError prints the revert reason of a stranger’s contract as one short line without controls', () => {
   const texts = Object.values(HOSTILE_TEXTS).map((bytes) => toUtf8String(bytes, Utf8ErrorFuncs.replace))
+
   for (const reason of [...texts, 'x'.repeat(100_000)]) {
     const data = concat(['0x08c379a0', AbiCoder.defaultAbiCoder().encode(['string'], [reason])])
     const message = formatError(AbiCoder.getBuiltinCallException('call', {}, data))

@@ -26,6 +26,7 @@ describe('a stranger’s transactions', () => {
 
   before(async () => {
     chain = await serveNetwork({ parameters: { ...SMALL, maxPoolSize: 96n * ETH }, pools: 2 })
+
     const { chainId } = await chain.provider.getNetwork()
     network = await openNetwork(new NodeProvider(new JsonRpc(chain.rpcUrl), chainId), chain.addresses.registry)
     stranger = await chain.createUser(10n * ETH)
@@ -63,8 +64,10 @@ describe('a stranger’s transactions', () => {
   /** Proves the first pool, and returns the call for the second. It ends with `payload`, which only a first call reads. */
   async function buildProof() {
     await chain.wait({ epochs: 1 })
+
     const id = await chain.snapshot()
     await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+
     const [, first, pools, proof] = await chain.buildProofArgs(id, 2)
     return chain.accounting.proveBalances.populateTransaction(id, first, pools, { ...proof, payload: [] })
   }
@@ -81,6 +84,7 @@ describe('a stranger’s transactions', () => {
   it('findCreations reads past a block with an invalid authorization', async () => {
     const fromBlock = await chain.provider.getBlockNumber()
     await sendWithInvalidAuthorization({ to: stranger.address, data: '0x' })
+
     const receipt = await (await stranger.sendTransaction({ data: '0x00' })).wait()
     const creations = await findCreations(network.provider, { addresses: [receipt?.contractAddress ?? ''], fromBlock })
     assert.equal(creations.size, 1)
@@ -99,6 +103,7 @@ describe('a stranger’s transactions', () => {
     const owner = await chain.createUser(2n * ETH)
     const safe = await (await deploySafes(owner))(owner)
     const { to, data, value } = deposit(network, ETH)
+
     for (const { address } of [owner, safe]) {
       const poll = await watchDeposit(address)
       // This makes the staking pool log a transfer to the account.
@@ -107,6 +112,7 @@ describe('a stranger’s transactions', () => {
       await stranger.sendTransaction({ to: network.addresses.wrappedBondEther, data: forged })
       assert.equal(await poll(), 'pending')
     }
+
     const poll = await watchDeposit(safe.address)
     await safe.propose([{ to, data, value: String(value) }])
     await safe.execute()
@@ -119,18 +125,22 @@ describe('a stranger’s transactions', () => {
     [['pending', 'pending', 'failed'], 'failed'],
     [['pending', 'pending', 'pending', 'done'], 'done'],
   ]
+
   for (const [answers, expected] of walletAnswers) {
     it(`waitForOutcome believes a wallet that says ${answers.join(', ')}, if a stranger’s call shares its transaction`, async () => {
       const user = await chain.createUser(ETH)
       const before = { block: await chain.provider.getBlockNumber(), nonce: 0 }
       // A relayed upgrade (EIP-7702) uses the account's nonce, which must not pass for a replacement.
       await user.sendTransaction({ to: user.address })
+
       const { hash } = await stranger.sendTransaction(depositWrapped(network, ETH, stranger.address))
       const remaining = [...answers]
+
       const getWalletOutcome = async () => {
         const answer = remaining.shift() ?? expected
         return answer === 'pending' ? undefined : answer
       }
+
       const sent = { account: user.address, call: deposit(network, ETH), before, hash, getWalletOutcome }
       assert.deepEqual([await waitForOutcome(network.provider, sent), remaining], [{ outcome: expected, hash }, []])
     })

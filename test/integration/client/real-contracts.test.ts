@@ -34,6 +34,7 @@ describe('the client against the real contracts', () => {
     const view = await getLatestView(network)
     return { view, seen: await getOverview(network, view) }
   }
+
   /** Returns the client's prediction for a deposit, and its explanation of the contract's real revert. */
   async function getRefusals(amount: bigint) {
     const { seen: overview } = await readState()
@@ -50,6 +51,7 @@ describe('the client against the real contracts', () => {
     await chain.stake(192n * ETH)
     await chain.makePools()
     await chain.requestPool()
+
     const { view, seen: overview } = await readState()
     const states = await getPoolStates(view)
     const stages = ['indexed', 'indexed', 'indexed', 'deposited', 'requested']
@@ -67,16 +69,21 @@ describe('the client against the real contracts', () => {
   it('computeExitFee is exact, and a request is ready only after a proof that is minRequestAge later', async () => {
     await chain.stake(10n * ETH)
     await chain.request(ETH)
+
     const stageNow = async () => {
       const { view, seen: overview } = await readState()
       return at(await getWithdrawalRequests(view, overview, chain.staker.address), 0)
     }
+
     await chain.proveBalances()
     assert.equal((await stageNow()).stage, 'awaitingProof')
+
     await chain.wait({ seconds: network.minRequestAge })
     await chain.proveBalances()
+
     const { stage, claimable } = await stageNow()
     assert.deepEqual([stage, claimable], ['ready', ETH - computeExitFee(network, ETH)])
+
     const { view, seen: overview } = await readState()
     const moved = await getMovements(network, view, chain.staker.address)
     const rows = computeGains(await getPriceHistory(view), moved, overview)
@@ -87,12 +94,14 @@ describe('the client against the real contracts', () => {
 
   it('getMovements and getPenalties throw if the node leaves logs out without an error', async (t) => {
     await chain.stake(ETH)
+
     const { view, seen: overview } = await readState()
     const getLogs = network.provider.getLogs.bind(network.provider)
     let isRetained = (block: number) => block < view.block.number
     t.mock.method(network.provider, 'getLogs', async (filter: Filter) =>
       (await getLogs(filter)).filter(({ blockNumber }) => isRetained(blockNumber)),
     )
+
     const expected = { code: 'HISTORY_PRUNED', message: /does not serve old logs/ }
     await assert.rejects(getMovements(network, view, chain.staker.address), expected)
     isRetained = (block) => block === view.block.number
@@ -104,9 +113,11 @@ describe('the client against the real contracts', () => {
   it('checkDeposit and the contract give the same reason above maxDeposit and for a stale price', async () => {
     const { maxDeposit } = (await readState()).seen
     assert.deepEqual(await getRefusals(maxDeposit), [undefined, undefined])
+
     const [before, after] = await getRefusals(maxDeposit + ETH)
     assert.match(before ?? '', /can be staked now/)
     assert.equal(after, before)
+
     await chain.wait({ seconds: network.staleAfter + DAY })
     for (const message of await getRefusals(ETH)) assert.match(message ?? '', /^The price is stale/)
   })
@@ -124,13 +135,17 @@ describe('the client against the real contracts', () => {
   it('computeLossCover is the loss from which stakers lose', async () => {
     const lose = async (amount: bigint) => {
       await chain.stake(amount)
+
       const before = await chain.stakingPool.balanceOf(chain.staker)
       await chain.earn(-amount)
       return before - (await chain.stakingPool.balanceOf(chain.staker))
     }
+
     await chain.proveBalances()
+
     const cover = computeLossCover((await readState()).seen)
     assert.ok((await lose(cover - ETH / 100n)) <= 0n)
+
     await restore()
     assert.ok((await lose(cover + ETH / 100n)) > 0n)
   })
@@ -144,18 +159,24 @@ describe('the client against the real contracts', () => {
     await assert.rejects(chain.clusters.requestDraw(1), /TooEarly/)
     await chain.wait({ seconds: termEnd - chain.ethereum.now })
     await chain.rotate(1, { participation: [10_000, 9_750, 10_000, 10_000] })
+
     const { view, seen: overview } = await readState()
     const [term, ...others] = await getPaidTerms(network, view, overview, at(members, 1))
     assert.deepEqual([term?.poolId, term?.participation, others], [1, 0.975, []])
+
     const missing = (term?.ether ?? 0n) - (await getClaimablePay(view, overview, at(members, 1))).ether
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
+
     const [paid] = await getPoolTerms(network, view, overview, 1)
     assert.deepEqual(paid?.members[1], { producerId: members[1], participation: 0.975, ether: term?.ether })
+
     const nonMember = [1, 2, 3, 4, 5, 6].find((id) => members.every((member) => member !== id)) ?? 0
     assert.deepEqual(await getPaidTerms(network, view, overview, nonMember), [])
+
     // Cached events of a reorganized chain are dropped.
     await restore()
     await chain.networkHelpers.mine(view.block.number - first.view.block.number + 1)
+
     const later = await readState()
     assert.deepEqual(await getPaidTerms(network, later.view, later.seen, at(members, 1)), [])
   })
@@ -173,18 +194,22 @@ describe('the client against the real contracts', () => {
     await chain.makePools()
     await chain.addRewards(ETH)
     await chain.wait({ epochs: 1 })
+
     const id = await chain.snapshot()
     const { state } = await chain.ethereum.stateAt((await chain.accounting.getSnapshot(id)).timestamp)
     await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 2)))
     await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 2)))
     await chain.stake(5n * ETH)
+
     const { count: proof, seen: overview, netDeposits, sums } = await readReserves()
+
     const balanceOf = async (poolId: number) => {
       const index = Number((await chain.pools.pool(poolId)).validator)
       return (
         Buffer.from(at(state.balances([index]).leaves, 0).slice(2), 'hex').readBigUInt64LE(8 * (index % 4)) * 10n ** 9n
       )
     }
+
     assert.deepEqual(
       proof.pools.map(({ kind, amount }) => [kind, amount]),
       [...(await Promise.all([1, 2, 3].map(balanceOf))).map((amount) => ['validator', amount]), ['deposit', 96n * ETH]],
@@ -204,13 +229,16 @@ describe('the client against the real contracts', () => {
     const owner = await chain.createUser(ETH)
     const safe = await (await deploySafes(owner))(owner)
     await chain.ethereum.mine()
+
     const id = await chain.snapshot()
     await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+
     const { to, data } = await chain.accounting.proveBalances.populateTransaction(
       ...(await chain.buildProofArgs(id, 2)),
     )
     await safe.propose([{ to, data }])
     await safe.execute()
+
     const { count: proof, sums } = await readReserves()
     assert.deepEqual(
       proof.pools.map(({ kind }) => kind),
@@ -221,8 +249,10 @@ describe('the client against the real contracts', () => {
 
   it('getLastBalanceProof survives calldata that lacks a part which the contract does not read', async () => {
     await chain.ethereum.mine()
+
     const id = await chain.snapshot()
     await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+
     const { to, data } = await chain.accounting.proveBalances.populateTransaction(
       ...(await chain.buildProofArgs(id, 2)),
     )

@@ -31,6 +31,7 @@ before(async () => {
   client.listen(0, '127.0.0.1')
   await once(client, 'listening')
   rpcUrl = `http://127.0.0.1:${(client.address() as AddressInfo).port}/with-a-key`
+
   const files = async () => [{ name: 'index.html', content: '<!doctype html>' }]
   page = await servePage({ files, chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls: [rpcUrl] })
 })
@@ -46,6 +47,7 @@ const callRpc = async (method: string, url = page.url, type = 'application/json'
 
 it('forwards read methods, and rejects methods that send or sign', async () => {
   assert.deepEqual(JSON.parse(await callRpc('eth_call')), [{ jsonrpc: '2.0', id: 1, result: 'eth_call' }])
+
   for (const method of [
     'eth_sendRawTransaction',
     'eth_sendTransaction',
@@ -80,11 +82,13 @@ it('fails over to the next execution client if the first is down', async () => {
   const rpcUrls = ['http://127.0.0.1:9/with-a-key', rpcUrl]
   const other = await servePage({ files: async () => [], chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls })
   assert.match(await callRpc('eth_call', other.url), /"result":"eth_call"/)
+
   other.close()
 })
 
 it('lets a test account send, on a local chain alone', async () => {
   const files = async () => [{ name: 'index.html', content: '<!doctype html>' }]
+
   for (const [id, answer] of [
     ['0x7e7e', /"result":"eth_sendRawTransaction"/],
     ['0x1', /use your wallet/],
@@ -92,12 +96,14 @@ it('lets a test account send, on a local chain alone', async () => {
     const other = await servePage({ files, chainId: BigInt(id), addresses: DEPLOYMENT.addresses, rpcUrls: [rpcUrl] })
     await fetch(`${other.url}network.json`)
     assert.match(await callRpc('eth_sendRawTransaction', other.url), answer)
+
     other.close()
   }
 })
 
 it('offers wallets the RPC URL only of a local chain, and only if it cannot contain a key', async () => {
   const bareUrl = new URL(rpcUrl).origin
+
   for (const [id, url, expected] of [
     ['0x7e7e', bareUrl, bareUrl],
     ['0x7e7e', rpcUrl, undefined],
@@ -118,11 +124,13 @@ it('offers wallets the RPC URL only of a local chain, and only if it cannot cont
 it('builds one balance proof at a time, and none for another website', async () => {
   const waiting: ((call?: { to: string; data: string }) => void)[] = []
   const requestedIds: bigint[] = []
+
   const buildProofCall = (id: bigint) => {
     requestedIds.push(id)
     if (id === 9n) throw new Error('no state')
     return new Promise<{ to: string; data: string } | undefined>((resolve) => waiting.push(resolve))
   }
+
   const other = await servePage({
     files: async () => [],
     chainId: 1n,
@@ -130,10 +138,12 @@ it('builds one balance proof at a time, and none for another website', async () 
     rpcUrls: [rpcUrl],
     buildProofCall,
   })
+
   const post = async (body: string, type = 'application/json') => {
     const response = await fetch(`${other.url}proof`, { method: 'POST', body, headers: { 'content-type': type } })
     return [response.status, response.status === 415 ? await response.text() : await response.json()] as const
   }
+
   const three = '{"request":"3"}'
   const call = { to: '0x01', data: '0x02' }
   assert.match(await (await fetch(`${other.url}network.json`)).text(), /"canProveBalances":true/)
@@ -141,17 +151,21 @@ it('builds one balance proof at a time, and none for another website', async () 
   assert.equal((await post(three, 'text/plain'))[0], 415)
   for (const wrong of ['', '{', '{"request":3}', '{"request":"-1"}']) assert.equal((await post(wrong))[0], 400, wrong)
   assert.deepEqual(requestedIds, [])
+
   const first = post(three)
   while (waiting.length === 0) await new Promise(setImmediate)
   assert.equal((await post(three))[0], 429)
+
   waiting.pop()?.(call)
   assert.deepEqual(await first, [200, { call }])
   assert.deepEqual(await post('{"request":"9"}'), [503, { error: 'The balances cannot be proven now: no state' }])
+
   const last = post(three)
   while (waiting.length === 0) await new Promise(setImmediate)
   waiting.pop()?.()
   assert.deepEqual(await last, [200, { call: null }])
   assert.deepEqual(requestedIds, [3n, 9n, 3n])
+
   other.close()
 })
 
@@ -190,8 +204,10 @@ it('never reveals the URL of the execution client', async () => {
     rpc: 'rpc',
     canProveBalances: false,
   })
+
   client.close()
   client.closeAllConnections()
+
   const answer = await callRpc('eth_call')
   assert.match(answer, /the execution client does not answer/)
   assert.doesNotMatch(answer, /with-a-key/)

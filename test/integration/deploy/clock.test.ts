@@ -17,9 +17,11 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
     provider.destroy()
     close()
   })
+
   const faults = async () =>
     (await verifyDeployment(provider, addresses.registry)).contracts.flatMap((contract) => contract.faults)
   assert.deepEqual(await faults(), [])
+
   const [, unbondingPeriod] =
     formatConstants({ ...facts, ...parameters }, {}).find(([name]) => name === 'unbondingPeriod') ?? []
   assert.equal(unbondingPeriod, '6652800 s (77 days; 17325 epochs at genesis)')
@@ -28,8 +30,10 @@ it('readClockSource reports each source of the slot, and verifyDeployment detect
   await networkHelpers.setCode(getProbeAddress(addresses.clock), '0xfe')
   assert.deepEqual(await faults(), ['its probe is not this source’s'])
   assert.equal(await readClockSource(provider, addresses.clock), 'time')
+
   await ethereum.installSlotProbe(getProbeAddress(addresses.clock))
   assert.equal(await readClockSource(provider, addresses.clock), 'adoptable')
+
   await clock.adoptSlotNumber()
   assert.equal(await readClockSource(provider, addresses.clock), 'slotNumber')
 })

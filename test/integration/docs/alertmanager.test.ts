@@ -30,6 +30,7 @@ const RULES = readFileSync('docs/monitoring/alerts.yml', 'utf8')
 /** Serves `sendMessage`, and refuses what Telegram would. Returns its URL, and the messages that it has accepted. */
 async function serveTelegram(test: TestContext) {
   const messages: string[] = []
+
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { text = '', chat_id: chat } = (await json(request)) as { text?: string; chat_id?: string }
     const isValid = request.url?.endsWith('/sendMessage') && text !== '' && text.length <= MAX_TELEGRAM_MESSAGE
@@ -37,6 +38,7 @@ async function serveTelegram(test: TestContext) {
     response.statusCode = isValid ? 200 : 400
     response.end(JSON.stringify({ ok: isValid, result: { message_id: messages.length, chat: { id: Number(chat) } } }))
   }
+
   const server = createServer((request, response) => void answer(request, response).catch(() => response.destroy()))
   test.after(() => server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -50,6 +52,7 @@ async function startAlertmanager(test: TestContext, telegramUrl: string): Promis
     .replace('https://api.telegram.org', telegramUrl)
     .replace(/(group_wait|group_interval): \w+/g, '$1: 1s')
   writeFileSync(join(folder, 'settings.yml'), settings)
+
   const flags = ['--config.file=settings.yml', '--storage.path=.', '--cluster.listen-address=']
   const child = spawn(String(PROGRAM), [...flags, '--web.listen-address=127.0.0.1:0'], { cwd: folder })
   const closed = once(child, 'close')
@@ -58,8 +61,10 @@ async function startAlertmanager(test: TestContext, telegramUrl: string): Promis
     await closed
     rmSync(folder, { recursive: true })
   })
+
   let log = ''
   child.stderr.on('data', (text) => (log += text))
+
   const findAddress = () => /Listening on" address=(\S+)/.exec(log)?.[1]
   await until('Alertmanager listens', () => child.exitCode !== null || findAddress() !== undefined)
   return `http://${findAddress() ?? assert.fail(log)}`
@@ -74,19 +79,23 @@ it('sends each of our alerts to the phone with its runbook, and says when it is 
   const alerts = RULES.flatMap(({ labels, annotations }) =>
     Array.from({ length: 80 }, (_, pool) => ({ labels: { ...labels, pool: String(pool) }, annotations })),
   )
+
   async function post(times: object): Promise<void> {
     const body = JSON.stringify(alerts.map((alert) => ({ ...alert, ...times })))
     const headers = { 'content-type': 'application/json' }
     assert.equal((await fetch(`${alertmanager}/api/v2/alerts`, { method: 'POST', headers, body })).status, 200)
   }
+
   const hasMessage = (...parts: readonly string[]) =>
     messages.some((text) => parts.every((part) => `${text}\n`.includes(part)))
 
   await post({})
+
   for (const { labels, annotations } of RULES) {
     const parts = [`: ${labels.alertname}\n`, annotations.summary, `#${annotations.runbook}\n`, 'first 5 of 80']
     await until(`a message about ${labels.alertname}`, () => hasMessage(...parts))
   }
+
   test.diagnostic(messages[0] ?? '')
   await post({ endsAt: new Date().toISOString() })
   for (const { labels } of RULES)

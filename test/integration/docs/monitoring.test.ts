@@ -20,10 +20,12 @@ for (const path of ['docs/monitoring/alerts.yml', 'docs/monitoring/dashboard.jso
     it('queries only metrics and labels that the operator exports', () => {
       const queries = [...read(path).matchAll(/\b(openpools_\w+?)(?:_bucket)?\b(?:\{(.*?)\})?/g)]
       assert.ok(queries.length > 5)
+
       for (const [, name = '', labels = ''] of queries) {
         // The process's own metrics come from a library.
         if (name.startsWith('openpools_process_')) continue
         assert.ok(METRICS.has(name), name)
+
         for (const [, label = ''] of labels.matchAll(/(\w+)\\?=/g)) {
           assert.ok([...IMPLICIT_LABELS, ...(METRICS.get(name) ?? [])].includes(label), `${name} has no label ${label}`)
         }
@@ -60,6 +62,7 @@ describe('promtool', {
   it("accepts the dashboard's queries", (test) => {
     const directory = mkdtempSync(join(tmpdir(), 'open-pools-dashboard-'))
     test.after(() => rmSync(directory, { recursive: true }))
+
     const { panels } = JSON.parse(read('docs/monitoring/dashboard.json')) as {
       panels: { targets: { expr: string }[] }[]
     }

@@ -37,11 +37,13 @@ function paste(shell: Shell, dir: string, lines: string) {
 async function startNetwork(t: TestContext, shell: Shell, dir: string, command: string): Promise<string> {
   const { pid = assert.fail(`cannot start ${shell}`), stdout, stderr } = paste(shell, dir, command)
   const errors = text(stderr)
+
   for await (const line of createInterface({ input: stdout })) {
     if (!line.trim().startsWith('export ')) continue
     t.after(() => process.kill(-pid, 'SIGKILL'))
     return line
   }
+
   return assert.fail(`${command} printed no export line: ${await errors}`)
 }
 
@@ -54,16 +56,19 @@ for (const shell of ['bash', 'zsh'] as const) {
       blocks.slice(0, RUN_BY_CI.length).map(({ code }) => code),
       RUN_BY_CI,
     )
+
     const [network = assert.fail('no command starts a network'), ...steps] = blocks.slice(RUN_BY_CI.length)
     const dir = linkProject(t)
     const exportLine = await startNetwork(t, shell, dir, network.code)
 
     let output = ''
+
     for (const { language, code } of steps) {
       if (language === 'ts') {
         writeFileSync(join(dir, EXAMPLE_FILE), code)
         continue
       }
+
       const child = paste(shell, dir, `${exportLine}\n${code}`)
       const [stdout, stderr, [status]] = await Promise.all([
         text(child.stdout),
@@ -71,8 +76,10 @@ for (const shell of ['bash', 'zsh'] as const) {
         once(child, 'exit'),
       ])
       assert.equal(status, 0, `${code}\n${stdout}\n${stderr}`)
+
       output += stdout
     }
+
     assert.match(output, /0\.49\d* ETH paid to 0x/)
     // The test account starts with a little over 40 bETH.
     assert.match(output, /^41\.5\d* bETH$/m)

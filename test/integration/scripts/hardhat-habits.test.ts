@@ -65,6 +65,7 @@ describe('npx hardhat clean', () => {
   it('deletes the build, but keeps the committed bindings', async (test) => {
     const { root, run, remove } = createWorkspace()
     test.after(remove)
+
     const listBindings = () => globSync('typechain-types/**/*.ts', { cwd: root }).sort()
     const bindings = listBindings()
 

@@ -60,6 +60,7 @@ describe('scripts for Hardhat', () => {
     const staked = await runScript('stake', { AMOUNT: '2' })
     assert.ok(staked.includes(`Staked 2.0 ETH. ${computeAddress(TEST_KEY)} now holds 2.0 bETH.`), staked)
     assert.match(await runScript('withdraw'), /Request 1 for 1\.999 ETH is queued/)
+
     await network.payRequests()
     assert.match(await runScript('claim'), /Claimed 1\.999 ETH of request 1/)
   })

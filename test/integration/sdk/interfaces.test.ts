@@ -32,6 +32,7 @@ it('the small interfaces for integrators compile alone, promise only what the co
     files,
     Object.keys(CONTRACTS).map((name) => `${name}.sol`),
   )
+
   const sources = Object.fromEntries(
     files.map((file) => [file, { content: readFileSync(`sdk/contracts/${file}`, 'utf8') }]),
   )
@@ -40,9 +41,11 @@ it('the small interfaces for integrators compile alone, promise only what the co
     createRequire(import.meta.url)('solc').compile(JSON.stringify(input)),
   )
   assert.equal(compilerErrors, undefined)
+
   for (const [name, contract] of Object.entries(CONTRACTS)) {
     const { all: errors } = CALL_ERRORS[contract]
     assert.match(sources[`${name}.sol`]?.content ?? '', /^pragma solidity \^0\.8\.20;$/m)
+
     const declared = listSignatures(contracts[`${name}.sol`][name].abi)
     const real = new Set(listSignatures([...BINDINGS[contract].abi, ...errors]))
     assert.ok(declared.length > 0)
@@ -50,6 +53,7 @@ it('the small interfaces for integrators compile alone, promise only what the co
       declared.filter((line) => !real.has(line)),
       [],
     )
+
     const missing = errors.filter((error) => !declared.includes(listSignatures([error])[0] ?? ''))
     assert.deepEqual(
       missing.map((error) => `${Fragment.from(error).format('full')};`),

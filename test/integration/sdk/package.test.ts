@@ -88,6 +88,7 @@ describe('the packed package, installed in another project', () => {
 
   before(() => {
     mkdirSync(project)
+
     const manifest = { type: 'module', dependencies: { ethers: '6', '@types/node': '24' } }
     writeFileSync(join(project, 'package.json'), JSON.stringify(manifest))
     installPackage(makePackage(join(directory, 'packed')), project)
@@ -96,6 +97,7 @@ describe('the packed package, installed in another project', () => {
 
   it('exports what the API reference lists, and the ABI and the factory of each contract', () => {
     writeFileSync(join(project, 'exports.js'), LIST_EXPORTS)
+
     const output = execFileSync(process.execPath, ['exports.js'], {
       cwd: project,
       encoding: 'utf8',
@@ -110,6 +112,7 @@ describe('the packed package, installed in another project', () => {
         .toSorted(),
     })
     assert.equal(Object.keys(abis).length, Object.keys(BINDINGS).length)
+
     for (const [contract, { name, abi }] of Object.entries(BINDINGS)) {
       const shipped: readonly { readonly type: string }[] = abis[`${contract}Abi`]
       assert.deepEqual(shipped.slice(0, abi.length), abi)
@@ -123,6 +126,7 @@ describe('the packed package, installed in another project', () => {
     const programs = [[EXAMPLE_PRELUDE, TYPE_CHECKS, ...examples].join('\n'), ...README_PROGRAMS]
     const files = programs.map((_, index) => `example-${index}.ts`)
     for (const [index, file] of files.entries()) writeFileSync(join(project, file), programs[index] ?? '')
+
     const options = '--noEmit --strict --skipLibCheck --module nodenext --types node'.split(' ')
     const tsc = resolve('node_modules/.bin/tsc')
     const { status, stdout } = spawnSync(process.execPath, [tsc, ...options, ...files], {
@@ -135,11 +139,14 @@ describe('the packed package, installed in another project', () => {
   it('runs the README’s program for the APR, and names an error that a call raises in another contract', async (t) => {
     const network = await serveTestNetwork(DEVNET_CHAIN_ID)
     t.after(() => network.close())
+
     const env = { OPENPOOLS_RPC_URL: network.url, OPENPOOLS_REGISTRY: network.addresses.registry }
+
     const run = async (program = '') => {
       writeFileSync(join(project, 'program.ts'), program)
       return (await promisify(execFile)(process.execPath, ['program.ts'], { cwd: project, env })).stdout
     }
+
     assert.match(await run(README_PROGRAMS[1]), /APR.*\nA request made now is not paid before \d{4}-/)
     assert.equal(await run(TOO_LARGE_DEPOSIT), 'MaxDepositExceeded\n')
   })
@@ -148,13 +155,16 @@ describe('the packed package, installed in another project', () => {
     const network = await serveTestNetwork(DEVNET_CHAIN_ID)
     t.after(() => network.close())
     writeFileSync(join(project, 'readme.ts'), README_PROGRAMS[0] ?? '')
+
     const env = { OPENPOOLS_RPC_URL: network.url, OPENPOOLS_REGISTRY: network.addresses.registry }
     const running = promisify(execFile)(process.execPath, ['readme.ts'], { cwd: project, env, signal: t.signal })
+
     const payWhenRequested = async () => {
       const isRequested = async () => (await (await getLatestView(network)).read('stakingPool', 'lastRequestId')) > 0n
       while (!(await isRequested())) await sleep(100, undefined, { signal: t.signal })
       await network.payRequests()
     }
+
     const [{ stdout }] = await Promise.all([running, payWhenRequested()])
     assert.equal(stdout, 'Claimed 0.49975 ETH\n')
   })

@@ -22,6 +22,7 @@ async function readLastProfit(stakingPool: BaseContract): Promise<bigint> {
   const { data, topics } = at((await stakingPool.queryFilter('ProfitBooked')).slice(-1), 0)
   return stakingPool.interface.decodeEventLog('ProfitBooked', data, topics).profit
 }
+
 const readStages = async (network: TestNetwork) =>
   (await getPoolStates(await getLatestView(network))).map(({ stage }) => stage)
 
@@ -36,6 +37,7 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   before(async () => {
     connection = await hardhat.create()
     network = await deployTestNetwork(connection.provider)
+
     const staker = at(await connection.ethers.getSigners(), 0)
     pool = StakingPool__factory.connect(network.addresses.stakingPool, staker)
     queue = WithdrawalQueue__factory.connect(network.addresses.withdrawalQueue, staker)
@@ -51,6 +53,7 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   it('gain books the exact amount, and the price follows as time passes', async () => {
     await network.gain(ETH / 10n + 7n)
     assert.equal(await readLastProfit(pool), ETH / 10n + 7n)
+
     const totalAssets = await pool.totalSupply()
     const reserve = await pool.reserve()
     await network.passTime(2 * DAY)
@@ -64,6 +67,7 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   it('lose lowers the price only by the part beyond the cover', async () => {
     await network.lose(ETH + 1n)
     assert.deepEqual([await readLastProfit(pool), await price()], [-ETH - 1n, ETH])
+
     const cover = await network.cover()
     await network.lose(cover + ((await pool.totalSupply()) - cover) / 2n)
     assert.equal(await price(), ETH / 2n)
@@ -72,9 +76,12 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   it('restoreBonds lets deposits in again after a loss has wiped out the bonds', async () => {
     await network.lose((await network.cover()) + 10n * ETH)
     assert.equal(await pool.maxDeposit(), 0n)
+
     await network.restoreBonds()
+
     const missing = 128n * ETH - (await network.cover())
     assert.ok(missing >= 0n && missing < 100n, `${missing} wei are missing`)
+
     await pool.deposit({ value: ETH })
   })
 
@@ -86,6 +93,7 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   it('passTime without a balance proof makes the price stale', async () => {
     await network.passTime(8 * DAY, { proveBalances: false })
     assert.equal(await pool.maxDeposit(), 0n)
+
     await network.passTime(1)
     assert.ok((await pool.maxDeposit()) > 0n)
   })
@@ -120,6 +128,7 @@ describe('openTestNetwork on a network with a history', () => {
     await net.stake(192n * ETH)
     await net.makePools()
     await net.requestPool()
+
     // As on a chain after Glamsterdam. The probe's own code has an opcode that this node lacks.
     const probe = await net.clock.probe()
     const code = await net.ethers.provider.getCode(probe)
@@ -146,10 +155,12 @@ describe('openTestNetwork on a network with a history', () => {
   it('gain, lose and activatePools work with active, queued and requested pools', async () => {
     const network = await open()
     assert.deepEqual(await readStages(network), ['indexed', 'indexed', 'deposited', 'requested'])
+
     for (const profit of [ETH + 1n, -3n * ETH]) {
       await (profit > 0n ? network.gain(profit) : network.lose(-profit))
       assert.equal(await readLastProfit(net.stakingPool), profit)
     }
+
     await network.activatePools()
     assert.deepEqual([await readStages(network), await readLastProfit(net.stakingPool)], [Array(4).fill('indexed'), 0n])
   })
@@ -158,6 +169,7 @@ describe('openTestNetwork on a network with a history', () => {
     const network = await open()
     await request(250n * ETH)
     await network.payRequests()
+
     const { isPaid, claimable } = await net.withdrawalQueue.request(1)
     assert.deepEqual(
       [isPaid, claimable / 10n ** 9n, await readLastProfit(net.stakingPool)],
@@ -195,25 +207,30 @@ it('gain refuses on a fork without a block number, which starts before the first
   t.after(() => source.close())
   // Hardhat forks 128 blocks before the head. Five blocks before the end of the launch, the pool has not deposited.
   await new JsonRpc(source.url).request('hardhat_mine', [toQuantity(128 - 5)])
+
   const fork = await hardhat.create({ network: 'fork', override: { forking: { url: source.url } } })
   t.after(() => fork.close())
+
   const network = await openTestNetwork(fork.provider, source.addresses.registry)
   await assert.rejects(network.gain(ETH / 10n), { code: 'NO_ACTIVE_POOL', message: /activatePools.*blockNumber/ })
 
   await network.activatePools()
   await network.gain(ETH / 10n)
   await network.passTime(DAY)
+
   const pool = StakingPool__factory.connect(network.addresses.stakingPool, network.provider)
   assert.ok((await pool.getPooledEthByShares(ETH)) > ETH)
 })
 
 it('deployTestNetwork sends nothing to a node that is not a test node', async () => {
   const methods: string[] = []
+
   const request = async ({ method }: { readonly method: string }) => {
     methods.push(method)
     if (method === 'eth_chainId') return '0x1'
     throw Object.assign(new Error(`the method ${method} does not exist/is not available`), { code: -32_601 })
   }
+
   await assert.rejects(deployTestNetwork({ request }), { code: 'NOT_A_TEST_NODE' })
   assert.deepEqual(methods, ['eth_chainId', 'hardhat_impersonateAccount'])
 })

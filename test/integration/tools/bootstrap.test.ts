@@ -24,10 +24,12 @@ type ProcessResult = { readonly code: number; readonly stdout: string; readonly 
 // A project with one dependency, whose installation takes a while and is logged.
 describe('bootstrap', () => {
   const root = mkdtempSync(join(tmpdir(), 'open-pools-bootstrap-'))
+
   const write = (path: string, content: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), content)
   }
+
   const start = (word: string): Promise<ProcessResult> =>
     new Promise((resolve) => {
       execFile(process.execPath, ['tools/bootstrap.mjs', 'say.mjs', word], { cwd: root }, (error, stdout, stderr) =>
@@ -38,6 +40,7 @@ describe('bootstrap', () => {
 
   before(() => {
     for (const path of ['tools/bootstrap.mjs', 'tools/support/lock.mjs']) cpSync(path, join(root, path))
+
     const log = join(root, 'installations')
     const install = { preinstall: `echo begun >> ${log} && sleep 1.5 && echo ended >> ${log}` }
     // Packages are installed in a sibling of node_modules, so the one that is needed is one level up.
@@ -50,10 +53,12 @@ describe('bootstrap', () => {
       'process.on("SIGINT", () => process.exit(7)); process.on("SIGUSR2", () => console.log("debug")); setInterval(() => {}, 1e3); console.log("waits")',
     )
     write('say.mjs', 'import { said } from "word"; console.log(said(process.argv[2]))')
+
     const npm = (dir: string, ...args: readonly string[]): void => {
       const { status, stderr } = spawnSync('npm', args, { cwd: join(root, dir), encoding: 'utf8' })
       assert.equal(status, 0, stderr)
     }
+
     npm('', 'pack', './word')
     npm('beside', 'install', '--package-lock-only', '--offline', '--ignore-scripts')
     for (const file of ['package.json', 'package-lock.json']) renameSync(join(root, 'beside', file), join(root, file))
@@ -64,6 +69,7 @@ describe('bootstrap', () => {
     await t.test('installs once if two commands start together, even after a killed one left its lock', async () => {
       const { pid: dead } = spawnSync(process.execPath, ['--version'])
       symlinkSync(String(dead), join(root, '.setting-up'))
+
       const both = await Promise.all([start('one'), start('two')])
       assert.deepEqual(
         both.map(({ code, stdout }) => [code, stdout]),
@@ -73,6 +79,7 @@ describe('bootstrap', () => {
         ],
         both.map(({ stderr }) => stderr).join('\n'),
       )
+
       const waited = both.filter(({ stderr }) =>
         /^setup: another command \(process \d+\) is setting up, waiting for it …\n/.test(stderr),
       )
@@ -90,6 +97,7 @@ describe('bootstrap', () => {
       'installs again after the lock file changes, without removing packages under a running command',
       async () => {
         writeFileSync(join(root, 'package-lock.json'), `${readFileSync(join(root, 'package-lock.json'), 'utf8')}\n`)
+
         let absent = 0
         const poll = setInterval(() => {
           if (!existsSync(join(root, 'node_modules/word/word.js'))) absent++
@@ -111,9 +119,11 @@ describe('bootstrap', () => {
     const project = join(root, 'beside')
     for (const path of ['tools', 'say.mjs', 'package-lock.json'])
       cpSync(join(root, path), join(project, path), { recursive: true })
+
     const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
     const { postinstall } = JSON.parse(readFileSync('package.json', 'utf8')).scripts
     write('beside/package.json', JSON.stringify({ ...manifest, scripts: { postinstall } }))
+
     const runInProject = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: project })
 
     await runInProject('npm', 'ci', '--offline')
@@ -134,6 +144,7 @@ describe('bootstrap', () => {
     await once(child.stdout, 'data')
     child.kill('SIGUSR2')
     assert.equal(String(await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])), 'debug\n')
+
     child.kill('SIGINT')
     assert.deepEqual(await once(child, 'exit'), [7, null])
   })

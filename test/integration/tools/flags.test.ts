@@ -62,6 +62,7 @@ describe('tools', { concurrency: 2 }, () => {
       assert.deepEqual([help.code, help.stderr], [0, ''])
       assert.ok(help.stdout.length > 0 && help.stdout.length < 3_000)
       assert.doesNotMatch(help.stdout, /^(ok|FAIL) /m)
+
       const bogus = await run(script, ['--bogus'])
       assert.deepEqual([bogus.code, bogus.stdout], [1, ''])
       assert.equal(bogus.stderr, `${name}: unknown option '--bogus'\nSee ${typed(name)} --help.\n`)

@@ -76,6 +76,7 @@ describe('npm test', { timeout: 500_000 }, () => {
   it('fails on a skip with FAIL_ON_SKIP also if a suite and a file are named', () => {
     // The signer's test skips itself if `unshare` fails.
     chmodSync(write('unshare', '#!/bin/sh\nexit 1\n'), 0o755)
+
     const run = (failOnSkip: string) => {
       const env = {
         ...process.env,
@@ -85,6 +86,7 @@ describe('npm test', { timeout: 500_000 }, () => {
       }
       return spawnSync(process.execPath, ['tools/test.ts', '--suite', 'integration', 'signer/read-only'], { env })
     }
+
     assert.deepEqual([run('').status, run('1').status], [0, 1])
   })
 
@@ -104,6 +106,7 @@ describe('npm test', { timeout: 500_000 }, () => {
     assert.match(stdout, /broken\.test\.mjs:\n(.*\n)*.*Cannot find package 'nowhere-to-be-found'/)
     assert.doesNotMatch(stdout, /holds/)
     assert.match(stdout, /\nFailed after … s: operator\. Not run: after it\.\n$/)
+
     const log = /^full output: (.*)$/m.exec(stdout)?.[1] ?? ''
     assert.equal(readFileSync(log, 'utf8').match(/✔ holds/g)?.length, 1000)
   })
@@ -140,6 +143,7 @@ describe('npm test', { timeout: 500_000 }, () => {
     )
     const ended = await runRows([[{ name: 'waits', command: [...NODE_TEST, tests] }], []], sign)
     assert.deepEqual(ended, { code: 130, stdout: 'Interrupted after … s.\n', stderr: '' })
+
     const pid = Number(readFileSync(sign, 'utf8'))
     while (isRunning(pid, tests)) await sleep(20)
   })

@@ -23,6 +23,7 @@ import { spinProof } from '#tools/prove/spin.ts'
 it('each model is run, and names only code that exists', () => {
   const names = globSync('test/proofs/{*.pml,*/}').map((path) => basename(path, '.pml'))
   assert.deepEqual(names.sort(), PROOFS.map(({ name }) => name).sort())
+
   for (const model of globSync('test/proofs/{*.pml,shares/Promises.sol,books/Books.t.sol}')) {
     const named = readFileSync(model, 'utf8').match(/(?<![\w@/-])[\w-]+\/[\w/-]+\.(?:ts|sol|md)\b/g) ?? []
     assert.ok(named.length > 0, `${model} names no code`)
@@ -64,6 +65,7 @@ function createProof(test: TestContext, body: string) {
   test.after(() => rmSync(dir, { recursive: true }))
   mkdirSync(join(dir, 'models'))
   copyFileSync('test/proofs/goal.h', join(dir, 'models/goal.h'))
+
   const file = join(dir, 'models/counter.pml')
   writeFileSync(file, `#include "goal.h"\nint x; byte few[2];\nactive proctype counter() {\n${body}\n}\n`)
   return spinProof({ file, property: '', sizes: [{}] }, dir)

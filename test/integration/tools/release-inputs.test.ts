@@ -36,6 +36,7 @@ function releaseWith(root: string, { script = 'true', build = '' }) {
 
 it('a release declares every tracked file of the program', (test) => {
   if (!existsSync('.git')) return test.skip('this is not a git clone')
+
   const args = ['-c', 'safe.directory=*', 'ls-files', ...PARTS, 'contracts', 'docs/monitoring', ':!operator/packaging']
   const tracked = execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n')
   const undeclared = tracked.filter((path) => !SOURCES.has(path))
@@ -44,10 +45,12 @@ it('a release declares every tracked file of the program', (test) => {
 
 it('a release takes no stray key, wallet or settings from any of its folders', (test) => {
   const root = copyProject(test)
+
   for (const folder of new Set([...SOURCES.keys()].map(dirname))) {
     for (const name of ['hoodi.key', 'wallet.json', 'password', 'phrase.txt', '.env', 'settings.env', 'local.yml'])
       write(root, join(folder, name), 'secret')
   }
+
   assert.deepEqual(new Set(readSources(root).keys()), new Set(SOURCES.keys()))
 })
 

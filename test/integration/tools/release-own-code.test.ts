@@ -47,6 +47,7 @@ describe('a release in a shared folder', () => {
     })
     return readFileSync(log, 'utf8').trim().split('\n')
   }
+
   const runCommand = (line: string) => run('openpools', line.split(' '), { NODE_OPTIONS: '--require=./probe.cjs' })
 
   before(() => {
@@ -54,6 +55,7 @@ describe('a release in a shared folder', () => {
     writeFileSync(join(release, 'sbom.cdx.json'), '{}')
     mkdirSync(dirname(join(release, RELEASE_NODE)))
     symlinkSync(process.execPath, join(release, RELEASE_NODE))
+
     const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'))
     for (const path of Object.keys(packages).filter((each) => !packages[each].dev && existsSync(each)))
       cpSync(path, join(release, path), { recursive: true })
@@ -62,6 +64,7 @@ describe('a release in a shared folder', () => {
       mkdirSync(join(shared, folder), { recursive: true })
       writeFileSync(join(shared, folder, `${name}.js`), writeLog(`'${name}: loaded'`))
     }
+
     writeFileSync(join(release, 'own.cjs'), writeLog(`'link-into-release: loaded'`))
     symlinkSync(join(release, 'own.cjs'), join(shared, 'node_modules/link-into-release.js'))
 
@@ -98,6 +101,7 @@ describe('a release in a shared folder', () => {
   })
 
   assert.ok(STARTED_MODULES.includes('operator/app/signer/main.ts'))
+
   for (const path of STARTED_MODULES) {
     it(`loads no foreign code in ${path}`, () => {
       const load = `require('./probe.cjs'); import('./${path}').finally(() => process.exit())`

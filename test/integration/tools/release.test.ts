@@ -40,11 +40,14 @@ it('a release has every file and every package that its files load, and no other
     [...readFileSync(join(ROOT, file), 'utf8').matchAll(IMPORT)].flatMap(([, loaded, later]) => {
       const name = loaded ?? later ?? ''
       if (name.startsWith('node:')) return []
+
       const dependency = Object.keys(dependencies).find((known) => name === known || name.startsWith(`${known}/`))
+
       if (dependency !== undefined) {
         unused.delete(dependency)
         return []
       }
+
       const path = name.startsWith('#')
         ? relative(ROOT, fileURLToPath(import.meta.resolve(name)))
         : join(dirname(file), name)
@@ -64,6 +67,7 @@ it('a release runs with its own Node, and never with the Node on the PATH', (tes
   test.after(() => rmSync(dir, { recursive: true }))
   copyFileSync(join(ROOT, 'operator/packaging/openpools'), join(dir, 'openpools'))
   symlinkSync(join(ROOT, 'cli'), join(dir, 'cli'))
+
   const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` }
   const runVersion = () => spawnSync(join(dir, 'openpools'), ['--version'], { env, encoding: 'utf8' })
   const { status, stderr } = runVersion()
@@ -72,6 +76,7 @@ it('a release runs with its own Node, and never with the Node on the PATH', (tes
 
   mkdirSync(dirname(join(dir, RELEASE_NODE)))
   symlinkSync(process.execPath, join(dir, RELEASE_NODE))
+
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   assert.ok(runVersion().stdout.startsWith(version))
 })
@@ -80,10 +85,12 @@ for (const launcher of ['openpools', 'operator/packaging/openpools']) {
   it(`${launcher} runs nothing of the working directory if readlink fails`, (test) => {
     const cwd = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
     test.after(() => rmSync(cwd, { recursive: true }))
+
     const bin = dirname(join(cwd, RELEASE_NODE))
     mkdirSync(bin)
     writeFileSync(join(bin, 'readlink'), '#!/bin/sh\nexit 1', { mode: 0o755 })
     writeFileSync(join(bin, 'node'), '#!/bin/sh\ntouch started', { mode: 0o755 })
+
     const { status } = spawnSync(join(ROOT, launcher), { cwd, env: { PATH: `${bin}:${process.env.PATH}` } })
     assert.deepEqual([status, existsSync(join(cwd, 'started'))], [1, false])
   })
@@ -95,6 +102,7 @@ it('getVersion starts no git outside a clone', (test) => {
   mkdirSync(join(cwd, 'operator/app'), { recursive: true })
   for (const file of ['package.json', 'operator/app/version.ts']) copyFileSync(join(ROOT, file), join(cwd, file))
   writeFileSync(join(cwd, 'git'), '#!/bin/sh\necho started', { mode: 0o755 })
+
   const args = ['--print', 'require("./operator/app/version.ts").getVersion()']
   assert.match(spawnSync(process.execPath, args, { cwd, env: { PATH: cwd }, encoding: 'utf8' }).stdout, /^\S+\n$/)
 })
@@ -104,6 +112,7 @@ for (const platform of PLATFORMS) {
     const dir = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
     test.after(() => rmSync(dir, { recursive: true }))
     copyFileSync(join(ROOT, 'package-lock.json'), join(dir, 'package-lock.json'))
+
     const { packages } = JSON.parse(readFileSync(join(dir, 'package-lock.json'), 'utf8'))
     const lacksHash = (path: string) => !packages[path].integrity?.startsWith('sha512-')
     assert.deepEqual(listMissingPackages(dir, platform).filter(lacksHash), [])
@@ -113,9 +122,11 @@ for (const platform of PLATFORMS) {
     const dir = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
     test.after(() => rmSync(dir, { recursive: true }))
     copyFileSync(join(ROOT, 'package-lock.json'), join(dir, 'package-lock.json'))
+
     const listMissingBls = () => listMissingPackages(dir, platform).filter((path) => path.includes('/blst-'))
     const expected = `node_modules/@chainsafe/blst-${platform}${platform.startsWith('linux') ? '-gnu' : ''}`
     assert.deepEqual(listMissingBls(), [expected])
+
     mkdirSync(join(dir, expected), { recursive: true })
     assert.deepEqual(listMissingBls(), [])
   })
@@ -124,6 +135,7 @@ for (const platform of PLATFORMS) {
     const dir = mkdtempSync(join(tmpdir(), 'open-pools-release-'))
     test.after(() => rmSync(dir, { recursive: true }))
     copyFileSync(join(ROOT, 'package-lock.json'), join(dir, 'package-lock.json'))
+
     const { packages } = JSON.parse(readFileSync(join(dir, 'package-lock.json'), 'utf8'))
     const unhashed = listMissingPackages(dir, platform).filter((path) => packages[path].integrity === undefined)
     assert.deepEqual(unhashed, [])
@@ -132,11 +144,14 @@ for (const platform of PLATFORMS) {
 
 it('systemd takes the units of the release', (test) => {
   if (spawnSync('systemd-analyze', ['--version']).status !== 0) return test.skip('there is no systemd here')
+
   const dir = mkdtempSync(join(tmpdir(), 'open-pools-unit-'))
   test.after(() => rmSync(dir, { recursive: true }))
+
   const files = UNITS.map((name) => join(dir, name))
   for (const name of UNITS)
     writeFileSync(join(dir, name), packaged(name).replace('/opt/openpools/current/openpools', '/bin/true'))
+
   // It only warns of a line that it does not know.
   const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' })
   assert.deepEqual([status, stdout, stderr], [0, '', ''])
@@ -145,6 +160,7 @@ it('systemd takes the units of the release', (test) => {
 it('systemd opens no file of a service for the units, and parses no settings', () => {
   for (const name of UNITS) {
     assert.doesNotMatch(packaged(name), /^EnvironmentFile=/m)
+
     const sources = [...packaged(name).matchAll(/^LoadCredential=.*:(.*)$/gm)].map(([, path]) => path)
     assert.deepEqual(sources, ['/etc/openpools/settings.env', '/etc/openpools/signer-access.key'])
   }
@@ -157,6 +173,7 @@ it('the units and the compose file give the operator another user than the signe
     [signer?.StateDirectoryMode, operator?.InaccessiblePaths],
     ['0700', `/var/lib/${signer?.StateDirectory}`],
   )
+
   const readService = (name: string): string =>
     new RegExp(`^ {2}${name}:\n( {4}.*\n)+`, 'm').exec(packaged('compose.yaml'))?.[0] ?? ''
   const keeper = readService('openpools-signer')
@@ -168,8 +185,10 @@ it('the units and the compose file give the operator another user than the signe
 it('two builds have the same archive and list of packages, whatever their directory, time, umask and order', (test) => {
   const tar = findTar()
   if (tar === undefined) return test.skip('there is no GNU tar here: on macOS, install "gnu-tar"')
+
   const top = mkdtempSync(join(tmpdir(), 'open-pools-builds-'))
   test.after(() => rmSync(top, { recursive: true }))
+
   const digest = Buffer.alloc(64, 7)
   const root = { name: 'app', version: '1.0.0', dependencies: { '@some/part': '2.0.0' } }
   const locked = { version: '2.0.0', integrity: `sha512-${digest.toString('base64')}` }
@@ -178,9 +197,11 @@ it('two builds have the same archive and list of packages, whatever their direct
     'package-lock.json': { lockfileVersion: 3, packages: { '': root, 'node_modules/@some/part': locked } },
     'node_modules/@some/part/package.json': { name: '@some/part', version: '2.0.0', license: 'MIT' },
   })
+
   const build = (name: string, { order, mode, time }: { order: typeof files; mode: number; time: number }) => {
     const dir = join(top, name, 'app')
     const archive = join(top, `${name}.tar.gz`)
+
     for (const [file, content] of order) {
       const path = join(dir, file)
       mkdirSync(dirname(path), { recursive: true })
@@ -188,13 +209,16 @@ it('two builds have the same archive and list of packages, whatever their direct
       chmodSync(path, mode)
       utimesSync(path, time, time)
     }
+
     const sbom = createSbom(dir, NODE_PINS['linux-x64'])
     writeFileSync(join(dir, 'sbom.cdx.json'), sbom)
     pack(tar, { folder: dir, archive })
     return { sbom: JSON.parse(sbom), archive: readFileSync(archive) }
   }
+
   const first = build('first', { order: files, mode: 0o664, time: 1e9 })
   assert.deepEqual(build('second', { order: files.toReversed(), mode: 0o600, time: 2e9 }), first)
+
   const [{ purl, licenses, hashes }, node] = first.sbom.components
   assert.deepEqual(node.hashes, [{ alg: 'SHA-256', content: NODE_PINS['linux-x64'].sha256 }])
   assert.deepEqual([purl, licenses], ['pkg:npm/%40some/part@2.0.0', [{ license: { id: 'MIT' } }]])

@@ -89,6 +89,7 @@ describe('pools that wait for their deposit', () => {
     'after the wind-down': { price: { isWoundDown: true } },
     'after their deadline': { deadline: FIRST_SLOT / 32 - 1 },
   }
+
   for (const [condition, change] of Object.entries(refusing)) {
     it(`sign nothing ${condition}`, async () => {
       const { signatures, outcomes } = await runDeposits({ seed: 1, size: 4, conditions: QUIET, slots: 3, ...change })

@@ -15,11 +15,13 @@ const CASES: Readonly<Record<string, (seed: number) => Plan>> = {
 for (const [name, createPlan] of Object.entries(CASES)) {
   const tries: number[] = []
   let reverts = 0
+
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { deposits, reverted } = await runDeposits(createPlan(seed))
     tries.push(deposits[0]?.tries ?? Number.POSITIVE_INFINITY)
     reverts += reverted.early + reverted.late
   }
+
   const within = (maxTries: number): string =>
     `${((100 * tries.filter((count) => count <= maxTries).length) / SEEDS).toFixed(1)} %`
   console.log(

@@ -112,10 +112,13 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       ['join', 'deal', 'open', 'commit', 'endorse'],
     ])
     assert.ok(!('signingKey' in CALLS) && !('updateTerms' in CALLS.shares))
+
     await syncAll()
+
     for (const message of [filledRoot(1), { kind: 'Permit', domainSeparator: filledRoot(1) }]) {
       await assertRefused('SCHEMA_MISMATCH', () => signer1.operatorKey.sign(message as never))
     }
+
     const prepare = createPrepare(1, filledRoot(1))
     await assertRefused('FOREIGN_MESSAGE', () =>
       signer1.operatorKey.sign({ ...prepare, domainSeparator: filledRoot(1) } as never),
@@ -133,6 +136,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       await assertRefused('NOT_DRAWN', () => signer1.ceremony.join(first))
       chain.show({ finalized: [drawn(POOL), drawn(OTHER_POOL)] })
       await signer1.ceremony.join(first)
+
       for (const other of [
         { chainId: 2n },
         { contract: DEPLOYMENT.addresses.cdt },
@@ -142,12 +146,14 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       ]) {
         await assertRefused('NOT_DRAWN', () => signer1.ceremony.join({ ...first, ...other }))
       }
+
       await assertRefused('NO_SEAT', () => signer5.ceremony.join(first))
     },
   )
 
   const earlier = await joinAll(current, { ...KEYGEN, attempt: 1 })
   chain.show({ finalized: [drawn(POOL), drawn(OTHER_POOL)], finalizedEpoch: ATTEMPT_EPOCHS })
+
   const other = { ...KEYGEN, poolId: OTHER_POOL }
   const elsewhere = await joinAll(current, other)
   const joins = await joinAll(current, KEYGEN)
@@ -158,10 +164,12 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
         ...createPrepare(1, filledRoot(1)),
         instance: { poolId: name.poolId, height: getAttemptHeight(name), duty },
       } as never)
+
     for (const duty of [INSTANCE_CODES.ceremony, 255]) {
       for (const later of [{ attempt: 3 }, { drawId: 2 }, { poolId: 3 as PoolId }])
         await assertRefused('TOO_EARLY', voteIn({ ...KEYGEN, ...later }, duty))
     }
+
     await voteIn(KEYGEN, INSTANCE_CODES.ceremony)()
   })
 
@@ -172,6 +180,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       await assertRefused('FOREIGN_MESSAGE', () =>
         signStatement(signer2, KEYGEN, createJoinStatement(3, at(joins, 1).joinKey)),
       )
+
       const variants = [
         { joinKey: OWN_KEY, signature: at(joins, 1).signature },
         { joinKey: OWN_KEY, signature: signAsAttacker(KEYGEN, createJoinStatement(2, OWN_KEY)) },
@@ -202,10 +211,13 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     const { proof } = at(joins, 1)
     const forged = withBadShare(dealing)
     await assertRefused('FOREIGN_MESSAGE', () => signStatement(signer2, KEYGEN, { kind: 'dealing', dealing: forged }))
+
     for (const signed of [{ dealing: forged, signature }, signAsDealer(forged)]) {
       await assertRefused('NOT_SIGNED', () => signer1.ceremony.open(KEYGEN, signed, proof))
     }
+
     await assertRefused('NOT_SIGNED', () => signer1.ceremony.open(other, byTwo, proof))
+
     // The same bytes, split at other offsets, have the same hash, but put another key at the dealer's index.
     const [first, second, third, fourth] = dealing.joinKeys as [Hex, Hex, Hex, Hex]
     const split = { ...dealing, joinKeys: [first, `${second}${third.slice(2)}` as Hex, fourth, '0x' as Hex] }
@@ -215,17 +227,20 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
   await test.test('get no complaint that reveals an honest share, or that penalizes the complainer', async () => {
     const { proof } = at(joins, 1)
     assert.deepEqual(await signer1.ceremony.open(KEYGEN, byTwo, proof), { share: 'good' })
+
     const bad = withBadShare(byOwned.dealing)
     const withKey = (member: number, key: Hex) => signAsDealer({ ...bad, joinKeys: bad.joinKeys.with(member - 1, key) })
     await assertRefused('BAD_PROOF', () =>
       signer1.ceremony.open(KEYGEN, withKey(ATTACKER_ID, at(joins, 1).joinKey), proof),
     )
     assert.deepEqual(await signer1.ceremony.open(KEYGEN, withKey(1, OWN_KEY), at(joins, 3).proof), { share: 'missing' })
+
     // A true complaint is signed, and only as the signer has made it.
     const own = withKey(ATTACKER_ID, OWN_KEY)
     const opened = await signer1.ceremony.open(KEYGEN, own, possessionAt(KEYGEN, ATTACKER_ID))
     const complaint = opened.share === 'bad' ? opened.complaint : assert.fail('no complaint')
     assert.equal(judgeComplaint({ ...KEYGEN, size: 4, threshold: 3 }, own.dealing, complaint).guilty, 'dealer')
+
     const message = {
       kind: 'complaint',
       context: KEYGEN,
@@ -251,6 +266,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       )
     for (let mark = 1; mark <= MAX_COMPLAINTS; mark++) await open(mark)
     await assertRefused('CONFLICTING_STEP', () => open(MAX_COMPLAINTS + 1))
+
     for (const [index, signed] of dealt.entries()) {
       assert.deepEqual(await signer2.ceremony.open(KEYGEN, signed, at(joins, index).proof), { share: 'good' })
     }
@@ -260,6 +276,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     for (const chosen of [[byOwned], [byTwo, byOwned], [byOwned, byOwned, byOwned]]) {
       await assertRefused('BAD_DEALERS', () => signer1.ceremony.commit(KEYGEN, chosen, []))
     }
+
     const renamed = [2, 3].map((dealer) => signAsDealer({ ...byOwned.dealing, dealer: dealer as MemberIndex }))
     await assertRefused('NOT_SIGNED', () => signer1.ceremony.commit(KEYGEN, [...renamed, byOwned], []))
     await assertRefused('SHARE_MISSING', () =>
@@ -276,6 +293,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
   await test.test('get no result signed for their own key, nor by a member without a share of it', async () => {
     const { result, holders } = ownResult(KEYGEN)
     await assertRefused('BAD_RESULT', () => signer1.ceremony.endorse(KEYGEN, result, holders))
+
     const shown = [1, 2, ATTACKER_ID].map(
       (member, index): ShareHolder => ({ member: member as MemberIndex, partial: at(generated, index).partial }),
     )
@@ -322,6 +340,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       signer1.signer.inner.ceremonyStates.listAttempts().map(({ poolId }) => poolId),
       [OTHER_POOL],
     )
+
     await assertRefused('NOT_DRAWN', () => signer1.ceremony.join(KEYGEN))
     await assertRefused('NOT_DRAWN', () => signer1.ceremony.endorse(KEYGEN, key, []))
     await assertRefused('NOT_DRAWN', () => signer1.ceremony.join(ROTATION))
@@ -329,6 +348,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
   })
 
   chain.show({ finalized: [rotating], finalizedEpoch: DRAWN_IN })
+
   const nextJoins = await joinAll(next, ROTATION)
   await signer3.ceremony.join(ROTATION)
 
@@ -340,6 +360,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
           signer1.ceremony.deal(ROTATION, [{ joinKey: OWN_KEY, signature }, ...nextJoins.slice(1)]),
         )
       }
+
       await assertRefused('NOT_SIGNED', () => signer1.ceremony.deal(ROTATION, nextJoins.with(3, at(joins, 3))))
       await assertRefused('NO_SEAT', () => signer5.ceremony.deal(ROTATION, nextJoins))
       await assertRefused('SHARE_MISSING', () => signer3.ceremony.deal(ROTATION, nextJoins))
@@ -363,12 +384,15 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     const { dealing, signature } = at(chosen, 0)
     const forged = { dealing: withBadShare(dealing), signature }
     assert.deepEqual([dealing.dealer, dealing.commitments.length, dealing.ciphertexts.length], [5, 3, 4])
+
     await assertRefused('NOT_SIGNED', () => signer5.ceremony.open(ROTATION, forged, at(nextJoins, 1).proof))
     await assertRefused('NOT_SIGNED', () => signer5.ceremony.commit(ROTATION, chosen.with(0, forged), key.publicShares))
     await assertRefused('BAD_DEALERS', () => signer5.ceremony.commit(ROTATION, chosen.slice(1), key.publicShares))
+
     for (const shares of [[], key.publicShares.with(2, key.groupKey)]) {
       await assertRefused('OTHER_KEY', () => signer5.ceremony.commit(ROTATION, chosen, shares))
     }
+
     await assertRefused('NO_SEAT', () => signer3.ceremony.commit(ROTATION, chosen, key.publicShares))
   })
 
@@ -383,10 +407,12 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
     await assertRefused('CONFLICTING_STEP', () =>
       signer5.ceremony.commit(ROTATION, chosen.with(2, second), key.publicShares),
     )
+
     const twice = [at(holders, 0), at(holders, 1), at(holders, 1)]
     const moved = holders.map(
       ({ member }): ShareHolder => ({ member, partial: at(holders, 0).partial as BlsSignature }),
     )
+
     for (const own of [
       ownResult(ROTATION),
       ownResult(ROTATION, key.groupKey),
@@ -404,6 +430,7 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       await signer2.shares.sign({ ...attestationRequest(beyond - 1, beyond), drawId: 1 })
       await assertRefused('NOT_FINAL', () => signer2.ceremony.endorse(ROTATION, result, holders))
       assert.equal(getRefusalCode(signer1, 1, beyond), undefined)
+
       await signer1.ceremony.endorse(ROTATION, result, holders)
       assert.equal(signer1.signer.inner.operatorKey.flush(), undefined, 'the pledge is on disk')
       assert.deepEqual(
@@ -427,17 +454,21 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
       chain.show({ finalized: [rotating], head: [rotated], finalizedEpoch: DRAWN_IN })
       await syncAll()
       assert.deepEqual(describeSigner(signer1), { rounds: [1, 2], isPledged: true, signs: [] })
+
       chain.show({ finalized: [rotated], finalizedEpoch: from - 1 })
       await syncAll()
       // A restart without an execution client must not lose that state.
       signer1.signer.close()
       chain.isDown = true
+
       const reopened = await openMember(test, chain, signer1)
       assert.deepEqual(describeSigner(reopened), { rounds: [1, 2], isPledged: true, signs: [2] })
+
       chain.isDown = false
       chain.show({ finalized: [rotated], finalizedEpoch: from })
       await reopened.shares.sync()
       assert.deepEqual(describeSigner(reopened), { rounds: [2], isPledged: false, signs: [2] })
+
       await assertRefused('NOT_DRAWN', () => reopened.ceremony.join(ROTATION))
     },
   )

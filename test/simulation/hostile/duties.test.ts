@@ -64,6 +64,7 @@ let nowMs = 0
 /** Starts signers again. With another `boot` their machines have lost power. */
 async function restart(boot: string, producers = OLD.members): Promise<void> {
   for (const producer of producers) operators.get(producer)?.stop()
+
   const start = async (producer: number) =>
     operators.set(producer, await takeOver({ dataDir: join(directory, `${producer}`), chain, boot }))
   await Promise.all(producers.map(start))
@@ -72,6 +73,7 @@ async function restart(boot: string, producers = OLD.members): Promise<void> {
 /** Lets an epoch begin. Time passes as on a real machine, so no signer sees its clock jump. */
 async function begin(epoch: number): Promise<void> {
   nowMs = (genesisTime + epoch * 32 * 12) * 1_000
+
   const rotation = epoch < TAKEOVER - 2 ? [] : [{ drawId: 1, from: TAKEOVER as Epoch }]
   const createPool = ({ poolId, groupKey, publicShares }: Sharing) =>
     mockPool({
@@ -112,11 +114,13 @@ async function canObtain(
   const name = `${cluster.poolId}/${cluster.drawId}/${root}`
   const partials = collected.get(name) ?? new Map<MemberIndex, BlsSignature>()
   collected.set(name, partials)
+
   for (const memberIndex of indices) {
     const { result } = await getOperator(cluster.members[memberIndex - 1] ?? 0).call(call, ...args)
     if (typeof result === 'string' && /^0x([0-9a-f]{192}){1,2}$/.test(result))
       partials.set(memberIndex as MemberIndex, result as BlsSignature)
   }
+
   const all = [...partials].map(([index, signature]) => ({ index, signature }))
   return all.length >= QUORUM && verifySignature(key, root, combinePartials(all, QUORUM))
 }
@@ -137,6 +141,7 @@ async function canObtainDuty(request: DutyToSign, attempt: Attempt = {}): Promis
 function isSlashable(first: DutyMessage, second: DutyMessage): boolean {
   if (first.type === 'block' && second.type === 'block') return first.header.slot === second.header.slot
   if (first.type !== 'attestation' || second.type !== 'attestation') return false
+
   const a = first.data
   const b = second.data
   return a.target.epoch === b.target.epoch || (a.source.epoch < b.source.epoch && b.target.epoch < a.target.epoch)
@@ -163,6 +168,7 @@ function computeLodestarRoot(
 describe('hostile operators on all machines of a cluster', () => {
   before(async () => {
     mock.method(Date, 'now', () => nowMs)
+
     // The chain of the tests numbers its blocks by this clock.
     const { now } = performance
     mock.method(performance, 'now', () => nowMs - genesisTime * 1_000 + now.call(performance))
@@ -187,6 +193,7 @@ describe('hostile operators on all machines of a cluster', () => {
       for (const request of [createRequest(2), { ...createRequest(1), fork: OTHER_FORK }])
         assert.ok(!(await canObtainDuty(request)))
     }
+
     await restart('first')
     for (const request of [attestationRequest(99, 100, { mark: 2 }), blockRequest(3_200, { mark: 2 })])
       assert.ok(!(await canObtainDuty(request)))
@@ -197,9 +204,11 @@ describe('hostile operators on all machines of a cluster', () => {
     const faulty = SIZE - QUORUM
     const honest = from(1).slice(faulty)
     const outcomes = []
+
     for (let split = 0; split <= honest.length; split++) {
       const requests = [1, 2].map((mark) => blockRequest(3_201 + split, { mark }))
       const signatures = [0, 0]
+
       for (const [position, memberIndex] of honest.entries()) {
         // Each member is asked for both blocks, and the order decides which one it signs.
         for (const block of position < split ? [0, 1] : [1, 0]) {
@@ -210,9 +219,12 @@ describe('hostile operators on all machines of a cluster', () => {
           if (typeof result === 'string') signatures[block] = (signatures[block] ?? 0) + 1
         }
       }
+
       assert.deepEqual(signatures, [split, honest.length - split])
+
       outcomes.push(signatures.filter((count) => count + faulty >= QUORUM).length)
     }
+
     assert.deepEqual(new Set(outcomes), new Set([1]))
   })
 
@@ -222,17 +234,21 @@ describe('hostile operators on all machines of a cluster', () => {
     assert.ok(!(await canObtainDuty(attestationRequest(102, 105))))
     assert.ok(await canObtainDuty(attestationRequest(104, 110)))
     assert.ok(!(await canObtainDuty(attestationRequest(105, 109))))
+
     assertNoPair()
   })
 
   it('get no slashable vote by reserving past slots, or by a power loss', async () => {
     await begin(112)
+
     const callAll = async (call: string, ...args: readonly unknown[]) => {
       for (const producer of OLD.members)
         assert.equal((await getOperator(producer).call(call, ...args)).failure, undefined)
     }
+
     await callAll('operatorKey.reserveSlots', { slot: 112 * 32, vote: { sourceEpoch: 111, targetEpoch: 112 } })
     assert.ok(await canObtainDuty(attestationRequest(111, 112)))
+
     const past = { slot: 0, vote: { sourceEpoch: 0, targetEpoch: 0 } }
     await callAll('operatorKey.reserveSlots', past)
     await restart('second')
@@ -244,6 +260,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('get no exit, credential change or second vote by disguising it as another message type', async () => {
     await begin(112)
+
     const exit = ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 112, validatorIndex: 7 })
     const change = { validatorIndex: 7, fromBlsPubkey: hexToBytes(VALIDATOR), toExecutionAddress: hexToBytes(THIEF) }
     const vote = {
@@ -257,10 +274,12 @@ describe('hostile operators on all machines of a cluster', () => {
     ] as const
     const slot = (112 * 32) as Slot
     const indices = from(1).slice(0, QUORUM)
+
     const canObtainFresh = (root: Root, request: object): Promise<boolean> => {
       collected.clear()
       return canObtain(root, ['shares.sign', request], { indices })
     }
+
     for (const [objectRoot, type] of targets) {
       const root = computeLodestarRoot(objectRoot, type)
       const head = bytesToHex(objectRoot) as Root
@@ -283,6 +302,7 @@ describe('hostile operators on all machines of a cluster', () => {
       )
       assert.ok(!(await canObtainFresh(root, { ...request, message: { type: 'exit', epoch: 112, validatorIndex: 7 } })))
     }
+
     // This has the same object root as the exit, so the domain alone keeps them apart.
     const twin = dutyRequest({ type: 'sync-selection', slot: 112 as Slot, subcommitteeIndex: 7 })
     assert.ok(await canObtainFresh(computeLodestarRoot(exit, params.DOMAIN_SYNC_COMMITTEE_SELECTION_PROOF), twin))
@@ -291,6 +311,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('have no call that signs a bare root', async () => {
     await begin(112)
+
     const root = computeLodestarRoot(
       ssz.phase0.VoluntaryExit.hashTreeRoot({ epoch: 0, validatorIndex: 7 }),
       params.DOMAIN_VOLUNTARY_EXIT,
@@ -306,6 +327,7 @@ describe('hostile operators on all machines of a cluster', () => {
       threshold: QUORUM,
       self: 1,
     }
+
     for (const call of [...listed, 'shares.signRoot', 'shares.updateTerms', 'signingKey.sign', 'inner.ceremony.sign']) {
       for (const args of [[root], [context, root], [{ ...context, epoch: 112, signingRoot: root }]]) {
         const { result } = await getOperator(1).call(call, ...args)
@@ -316,6 +338,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('get preferences that pay our contract, and none that pay a thief', async () => {
     await begin(112)
+
     const slot = (112 * 32) as Slot
     const preferences = (feeRecipient: Hex) =>
       dutyRequest({
@@ -365,12 +388,14 @@ describe('hostile operators on all machines of a cluster', () => {
     await begin(120)
     chain.isDown = true
     await begin(125)
+
     const qbft = (height: number) => ({
       kind: 'qbft',
       domainSeparator: getDomainSeparator({ chainId, contract: addresses.ceremonies }),
       instance: { poolId: 1, height, duty: 1 },
       statement: { type: 'prepare', round: 1, value: filledRoot(1), preparedRound: 0, preparedValue: filledRoot(0) },
     })
+
     const listCalls = (epoch: number): readonly (readonly [string, ...unknown[]])[] => {
       const slot = epoch * 32 + 31
       const vote = { sourceEpoch: epoch, targetEpoch: epoch }
@@ -385,27 +410,33 @@ describe('hostile operators on all machines of a cluster', () => {
         ]),
       ]
     }
+
     for (const [call, ...args] of [...listCalls(127), ...listCalls(2 ** 40)]) {
       assert.equal((await getOperator(1).call(call, ...args)).failure?.code, 'TOO_EARLY', call)
     }
+
     for (const producer of OLD.members) {
       for (const [call, ...args] of listCalls(126))
         assert.equal((await getOperator(producer).call(call, ...args)).failure, undefined, call)
     }
+
     await restart('third')
     await begin(127)
     for (const request of [attestationRequest(126, 127), blockRequest(127 * 32)])
       assert.ok(await canObtainDuty(request))
     assert.equal((await getOperator(1).call('operatorKey.sign', qbft(127 * 32))).failure, undefined)
+
     chain.isDown = false
   })
 
   it('get no check-in and no participation signed for a future time', async () => {
     await begin(127)
+
     const getFailureCode = async (contract: Hex, message: object) => {
       const domainSeparator = getDomainSeparator({ chainId, contract: contract as never })
       return (await getOperator(1).call('operatorKey.sign', { ...message, domainSeparator })).failure?.code
     }
+
     for (const [days, code] of [
       [0, undefined],
       [2, 'TOO_EARLY'],
@@ -414,6 +445,7 @@ describe('hostile operators on all machines of a cluster', () => {
         await getFailureCode(addresses.producers, { kind: 'CheckIn', timestamp: nowMs / 1_000 + days * 86_400 }),
         code,
       )
+
       for (const kind of ['Participation', 'SeenParticipation']) {
         assert.equal(
           await getFailureCode(addresses.payroll, { kind, poolId: 1, termStart: 127 + days * 225, participation: [0] }),
@@ -430,6 +462,7 @@ describe('hostile operators on all machines of a cluster', () => {
   ] as const) {
     it(`get ${code === undefined ? 'a' : 'no'} copy of a message signed for ${what}`, async () => {
       await begin(127)
+
       const domainSeparator = getDomainSeparator({ chainId, contract: addresses[contract] })
       const copy = {
         kind: 'DutyCopy',
@@ -446,6 +479,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('make a signer store nothing for the copy of a message', async () => {
     await begin(127)
+
     const { sign, listSigned } = getOperator(1).signer.operatorKey
     const domainSeparator = getDomainSeparator({ chainId, contract: addresses.ceremonies })
     const copy = {
@@ -464,6 +498,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('are rate-limited in the bytes that they make a signer store', async () => {
     await begin(128)
+
     // Signing the same message again stores no record, but still counts against the limit.
     const body = new Uint8Array(1 << 22)
     const { sign } = getOperator(1).signer.operatorKey
@@ -476,6 +511,7 @@ describe('hostile operators on all machines of a cluster', () => {
 
   it('get no slashable pair from two clusters that share no records', async () => {
     await begin(TAKEOVER - 1)
+
     const newcomers = { cluster: NEXT, indices: from(1).slice(SIZE - QUORUM) }
     // Those that leave sign for the old cluster, and those that come for the next one.
     const leavers = { indices: from(1).slice(0, QUORUM) }

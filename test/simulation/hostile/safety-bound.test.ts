@@ -32,6 +32,7 @@ it('hostile operators get a double vote from honest signers with six own seats o
   const directory = mkdtempSync(join(tmpdir(), 'open-pools-bound-'))
   t.after(() => rmSync(directory, { recursive: true }))
   t.mock.timers.enable({ apis: ['Date'], now: (DEPLOYMENT.genesisTime + EPOCH * 32 * 12) * 1_000 })
+
   const pool = mockPool({
     stage: 'indexed',
     clusterStage: 'serving',
@@ -45,6 +46,7 @@ it('hostile operators get a double vote from honest signers with six own seats o
     MEMBERS.slice(5).map(async (member) => {
       const dataDir = join(directory, String(member))
       await createDataDir(dataDir, member, [KEY])
+
       const operator = await takeOver({ dataDir, chain, boot: 'first' })
       t.after(() => operator.stop())
       await operator.call('shares.sync')
@@ -58,11 +60,14 @@ it('hostile operators get a double vote from honest signers with six own seats o
       index,
       signature: signWithStolenShare(index, request),
     }))
+
     for (const { member, operator } of honest.filter(({ member }) => member > ownSeats)) {
       if (partials.length === QUORUM) break
+
       const { result } = await operator.call('shares.sign', request)
       if (typeof result === 'string') partials.push({ index: member, signature: result as BlsSignature })
     }
+
     return (
       partials.length === QUORUM &&
       verifySignature(bound(KEY.groupKey), getRequestRoot(request), combinePartials(partials, QUORUM))

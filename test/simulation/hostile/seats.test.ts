@@ -50,6 +50,7 @@ async function withSeats(test: TestContext, seats: number) {
     finalized: [mockPool({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
   })
   for (const id of IDS) chain.producers.set(id, privateKeyToAddress(deriveOperatorKey(id)))
+
   const honest = await createMember(test, chain, THRESHOLD)
   const own = await join(honest, KEYGEN)
   const joins = IDS.map((id): SignedJoinKey | null => {
@@ -68,6 +69,7 @@ async function withSeats(test: TestContext, seats: number) {
     dealing,
     signature: signAsAttacker(KEYGEN, { kind: 'dealing', dealing }, dealing.dealer <= seats ? dealing.dealer : 99),
   })
+
   function deal(dealer: number): Dealing {
     const coefficients = [scalar(dealer, 0), ...listMembers(THRESHOLD - 1).map((k) => scalar(dealer, k))] as const
     const receiverKeys = joins.map((signed) => signed?.joinKey ?? null)
@@ -77,6 +79,7 @@ async function withSeats(test: TestContext, seats: number) {
       { coefficients, ephemeral: scalar(0, dealer) },
     )
   }
+
   return { honest, joins, dealt, sign, deal, others: listMembers(THRESHOLD - 1).map(deal) }
 }
 
@@ -103,6 +106,7 @@ it('hostile operators without a seat get no share dealt to them, and no key made
   await assertRefused('NOT_SIGNED', () => honest.ceremony.deal(KEYGEN, joins.with(0, outsider)))
   await assertRefused('NOT_SIGNED', () => honest.ceremony.commit(KEYGEN, [...others.map(sign), dealt], []))
   await assertRefused('BAD_DEALERS', () => honest.ceremony.commit(KEYGEN, Array(THRESHOLD).fill(dealt), []))
+
   const { result, holders } = ownResult()
   await assertRefused('BAD_RESULT', () => honest.ceremony.endorse(KEYGEN, result, holders))
 })
@@ -114,6 +118,7 @@ it('hostile operators with ten seats', async (test) => {
   await test.test('get no key of their own dealings alone', async () => {
     for (const chosen of [signed, [...signed, at(signed, 0)]])
       await assertRefused('BAD_DEALERS', () => honest.ceremony.commit(KEYGEN, chosen, []))
+
     for (const dealer of [11, 12, 17, 512]) {
       const eleventh = sign({ ...deal(12), dealer: dealer as MemberIndex })
       await assertRefused('NOT_SIGNED', () => honest.ceremony.commit(KEYGEN, [...signed, eleventh], []))
@@ -153,7 +158,9 @@ it('hostile operators with ten seats', async (test) => {
       for (const early of [own.result, result])
         await assertRefused('BAD_RESULT', () => honest.ceremony.endorse(KEYGEN, early, own.holders))
       assert.deepEqual((await honest.ceremony.commit(KEYGEN, [...signed, dealt], [])).result, result)
+
       await assertRefused('BAD_RESULT', () => honest.ceremony.endorse(KEYGEN, own.result, own.holders))
+
       const signature = await honest.ceremony.endorse(KEYGEN, result, [])
       assert.ok(verifySignature(honest.signer.signingKey.publicKey, computeResultDigest(KEYGEN, result), signature))
     },

@@ -11,10 +11,12 @@ describe('the participation of a term, with Byzantine members, crashes, lost rec
   ] as const) {
     it(`A78 is signed, reaches both clusters, and gives each of ${size} members at least what honest members saw`, async () => {
       const failures: string[] = []
+
       for (let seed = 1; seed <= schedules; seed++) {
         const { violations } = await runPay({ seed, size })
         if (violations.length > 0) failures.push(describeFailure({ seed, size, violations }, ' --pay'))
       }
+
       assert.equal(failures.length, 0, failures.join('\n'))
     })
   }

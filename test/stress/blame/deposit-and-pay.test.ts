@@ -31,6 +31,7 @@ for (const size of [4, 16]) {
         const { blame, deposits } = await runDeposits({ seed: 1, size, conditions, byzantine, slots: 24 })
 
         assert.deepEqual(blame.failures, [])
+
         const verdicts = new Set(blame.named.map((ids = []) => ids.toSorted((a, b) => a - b).join()))
         assert.deepEqual([...verdicts], [deposits.length > 0 ? '' : blame.byzantine.join()])
       })

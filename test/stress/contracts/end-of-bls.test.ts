@@ -71,9 +71,11 @@ for (const [draft, { removal, isQueued, windsDown = false, penalizedPools = 0n }
       it(`repays every staker and every producer, by the ${keeper}`, async (t) => {
         const net = await threeHolders()
         if (isQueued) await queuePool(net)
+
         const departures = await runFork(net, removal, keeper)
         t.diagnostic(describeDepartures(departures))
         assert.equal(await net.stakingPool.isWoundDown(), windsDown)
+
         assertRepaid(departures.staker)
         assertRepaid(departures.thief)
         assertRepaid(departures.producers, penalizedPools * net.parameters.clusterSize * net.parameters.poolPenalty)
@@ -86,6 +88,7 @@ describe('The accepted risks of a fork that removes BLS, with mainnet.json', () 
   it('spreads the loss of a deposit that the fork drops from the entry queue over all holders', async (t) => {
     const net = await threeHolders()
     await queuePool(net)
+
     const departures = await runFork(net, { delay, reshaped: RECORDS, dropsDeposits: true }, 'rescue', true)
     t.diagnostic(describeDepartures(departures))
     assertNear(sumLosses(departures), net.parameters.maxPoolSize, 2n * ETH)
@@ -96,6 +99,7 @@ describe('The accepted risks of a fork that removes BLS, with mainnet.json', () 
     const departures = await runFork(net, { delay, frozen: 'records and balances' }, 'rescue', true)
     t.diagnostic(describeDepartures(departures))
     for (const departure of Object.values(departures)) assertRepaid(departure)
+
     // Everybody who asked in time was paid. The fee's shares have no ETH behind them, so a later holder would bear them.
     const cash = await net.ethers.provider.getBalance(net.stakingPool)
     t.diagnostic(`${formatEther(await net.stakingPool.totalSupply())} bETH remain for ${formatEther(cash)} ETH`)

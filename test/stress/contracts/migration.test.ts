@@ -41,11 +41,14 @@ describe('A migration by the documented procedure, with mainnet.json', () => {
     assert.equal(await countRunningPools(), 1, 'the bonds stay in the last pool')
 
     await letProducersLeave(net, net.members.slice(0, -15))
+
     for (let weeks = 0; (await countRunningPools()) > 0; weeks++) {
       assert.ok(weeks < 10, 'the last pool does not exit')
+
       await net.advance({ days: 7 })
       await upkeep.settle()
     }
+
     assertNear(await net.stakingPool.getPooledEthByShares(await net.producers.activeBondShares()), 60n * ETH, ETH)
 
     await letProducersLeave(net, net.members.slice(-15))
@@ -60,9 +63,11 @@ describe('A migration in which all producers leave early, with mainnet.json', ()
       const net = await threeHolders()
       await letProducersLeave(net)
       await slash(net, [1])
+
       const departures = await letEverybodyLeave(net, keeper)
       t.diagnostic(describeDepartures(departures))
       assert.equal(await net.accounting.lastPausedAt(), 0n)
+
       assertRepaid(departures.staker)
       assertRepaid(departures.thief)
       assertRepaid(departures.producers, 16n * net.parameters.poolPenalty + SLASHING_LOSS)
@@ -74,6 +79,7 @@ describe('A migration in which all producers leave early, with mainnet.json', ()
     await letProducersLeave(net)
     await slash(net, [1])
     await stopProofs(net)
+
     const departures = await letEverybodyLeave(net, 'rescue')
     t.diagnostic(describeDepartures(departures))
     assert.ok(departures.producers.got > 205n * ETH)
@@ -88,10 +94,12 @@ describe('The accepted risks of a migration in which all producers leave early, 
     await net.reportAll()
     await net.proveBalances()
     assert.equal(await net.stakingPool.isSlashingPaused(), false)
+
     // The pause needs a proof after the first staker is paid, and before the penalty on day 18.
     const departures = await letEverybodyLeave(net, 'upkeep', { stepDays: 5 })
     t.diagnostic(describeDepartures(departures))
     assert.notEqual(await net.accounting.lastPausedAt(), 0n)
+
     assertRepaid(departures.staker)
     assertRepaid(departures.thief)
     assertRepaid(departures.producers, 16n * net.parameters.poolPenalty + SLASHING_LOSS)
@@ -113,12 +121,14 @@ describe('The accepted risks of a migration in which all producers leave early, 
     await net.reportAll()
     await net.advance({ days: 1.1 })
     for (const { id } of net.members) await net.producers.withdrawBond(id)
+
     const before = await net.stakingPool.balanceOf(net.thief)
     // Without rewards, which would hide the loss.
     net.beacon.change({ reward: 0 })
     await net.advance({ days: 20 })
     assert.equal(await net.accounting.lastPausedAt(), 0n)
     assert.ok((await net.getValidator(1)).lost > 0.5e9)
+
     assertNear(await net.stakingPool.balanceOf(net.thief), before, (before * net.parameters.exitFee) / 10_000n)
   })
 })

@@ -33,6 +33,7 @@ async function measureLoss(net: Network, upkeep: Upkeep): Promise<bigint> {
     await net.completeDkg(poolId)
     await net.deposit(poolId)
   }
+
   await net.wait({ epochs: 2 })
 
   return (before - (await sumAssets(net))) / ETH
@@ -56,6 +57,7 @@ describe('The ETH that comes back at the end of BLS while the producers stay, wi
     const net = await threeHolders()
     const upkeep = await createUpkeep(net)
     await runFork(net, upkeep)
+
     const readFunds = () => Promise.all([net.stakingPool.freeEther(), net.producers.activeBondShares()])
     const before = await readFunds()
 

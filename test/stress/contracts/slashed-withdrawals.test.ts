@@ -23,10 +23,12 @@ for (const [withdrawal, prepare] of Object.entries(PENDING_WITHDRAWALS)) {
         const net = await tenPools()
         await prepare(net)
         await slash(net, [1])
+
         const keep = await start(net)
         await keep()
         assert.equal((await net.poolWithdrawals.lastBeaconWithdrawal(1)).amount, 0n)
         assert.ok((await net.poolWithdrawals.lastBeaconWithdrawal(2)).amount > 0n)
+
         await net.wait({ epochs: 1 })
         await keep()
         await net.wait({ days: net.beacon.rules.exitQueueDays + MAX_DAYS_AFTER_QUEUE })

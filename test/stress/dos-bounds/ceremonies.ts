@@ -74,11 +74,14 @@ async function open(fixture: CeremonyFixture, log: Log) {
   const ceremony = { context, members, since: 0 as Epoch, deadline: 9 as Epoch, from: 0 as Epoch, until: 9 as Epoch }
   const session = new Session(ports, ceremony)
   for (const [at, { id }] of members.entries()) session.receive(id, signedBy(id, fixture, fixture.join(at + 1)))
+
   for (const dealing of dealings) {
     const id = producerAt(dealing.dealer)
     session.receive(id as ProducerId, signedBy(id, fixture, fixture.sign(dealing)))
   }
+
   assert.equal(session.listCandidates().length, SIZE, 'expected dealings to choose from')
+
   const run = {
     ports,
     ceremony,

@@ -63,14 +63,17 @@ export function countWork(test: TestContext): () => Work {
       return deserialize.apply(this, args)
     },
   )
+
   const hashed = (bytes: number): void => {
     work.hashed += bytes
     work.hashes += 1
   }
+
   keccak256.register((data) => {
     hashed(data.length)
     return keccak.init().update(data).digest('binary')
   })
+
   const { hash } = crypto
   test.mock.method(crypto, 'hash', (...[algorithm, data, ...rest]: Parameters<typeof hash>) => {
     hashed(typeof data === 'string' ? data.length : data.byteLength)
@@ -81,16 +84,20 @@ export function countWork(test: TestContext): () => Work {
     test.mock.restoreAll()
     syncBuiltinESMExports()
   })
+
   const counting =
     <A extends readonly unknown[], R>(kind: keyof Work, real: (...args: A) => R) =>
     (...args: A): R => {
       work[kind] += 1
       return real(...args)
     }
+
   ecdsaCalls.count = 0
+
   for (const name of ['verify', 'fastAggregateVerify'] as const) {
     test.mock.method(blst, name, counting<never, boolean>('pairings', blst[name]))
   }
+
   for (const name of ['PublicKey', 'Signature'] as const) {
     const real = blst[name]
     const fromBytes = counting('points', (bytes: Uint8Array, isChecked?: boolean) => real.fromBytes(bytes, isChecked))
@@ -98,6 +105,7 @@ export function countWork(test: TestContext): () => Work {
     Object.defineProperty(blst, name, { value: counted, writable: true, configurable: true })
     test.after(() => Object.defineProperty(blst, name, { value: real, writable: true, configurable: true }))
   }
+
   const multiply = herumi.PublicKey.prototype.mul
   test.mock.method(
     herumi.PublicKey.prototype,
@@ -107,6 +115,7 @@ export function countWork(test: TestContext): () => Work {
       return multiply.apply(this, args)
     },
   )
+
   return () => {
     const done = { ...work, ecdsa: ecdsaCalls.count }
     ecdsaCalls.count = 0

@@ -30,12 +30,14 @@ type Row = {
 function takeOneSecond({ channel, flood }: Row): readonly Uint8Array[] {
   const limits = CHANNEL_LIMITS[channel]
   const frames: Uint8Array[] = []
+
   for (let bytes = 0; frames.length < limits.messages.perSecond; ) {
     const frame = flood(frames.length)
     bytes += frame.length
     if (bytes > limits.bytes.perSecond) break
     frames.push(frame)
   }
+
   return frames
 }
 
@@ -82,6 +84,7 @@ describe('the CPU work that one peer can cause is bounded, whatever it sends', (
       for (const frame of frames) receive(frame)
       await settle()
       await after?.()
+
       const done = work()
       test.diagnostic(
         `${frames.length} frames: ${Math.round(estimateMicroseconds(done) / 1000)} ms ${JSON.stringify(done)}`,

@@ -66,6 +66,7 @@ export const operatorKey = (member: number): OperatorKey => ({
 const scalar = createScalarSource(5n)
 const polynomial = Array.from({ length: computeThreshold(SIZE) }, (_, k) => scalar(k))
 const shares = Array.from({ length: SIZE }, (_, at) => evaluatePolynomial(polynomial, at + 1))
+
 const signPartial = (member: number, message: Root): PartialSignature => {
   const share = shares[member - 1] ?? scalar(0)
   return bytesToHex(
@@ -139,6 +140,7 @@ export async function openDuties() {
   const time = new SlotClock(clock, spec)
   const view = new BeaconView({ beacon, time })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
+
   const heads = new HeadChoice({ beacon, signer, partials, view, time })
   const receive = createDutyRouter({
     pools: { at: () => pools },
@@ -162,12 +164,15 @@ export async function openDuties() {
     }
     void consensus.agree(question, signal)
   }
+
   const message = root('agreed')
   const [, ...honest] = members
     .slice(0, computeThreshold(SIZE))
     .map((member) => ({ member, partial: signPartial(member, message) }))
+
   for (const pool of pools) {
     agreeOn(attestationDuty(pool, SLOT))
+
     const duty = attestationDuty(pool, SLOT)
     const sync = {
       type: 'sync-message',
@@ -177,12 +182,14 @@ export async function openDuties() {
     } as const
     heads.share(sync, await heads.sign(sync, message), signal)
     partials.share(duty, { root: message, partial: signPartial(SELF, message) }, signal)
+
     for (const { member, partial } of honest) {
       if (member === PEER) continue
       partials.receive(duty, member as MemberIndex, { root: message, signature: partial, wanted: false })
       heads.receive(sync, member as MemberIndex, { root: message, signature: partial, wanted: false })
     }
   }
+
   // The agreements start when the signer has answered.
   await clock.advanceTo(clock.now())
   return { clock, receive: (bytes: Uint8Array) => receive(PEER as ProducerId, bytes) }
@@ -217,6 +224,7 @@ export function createForwardedCommits(authors: number): Flood<Uint8Array> {
     const { commit } = qbftFloods(DOMAIN, instance, 128, author)
     return (count) => toCopy(encodeQbftFrame(instance, commit(count)), { author, to: SELF })
   })
+
   return (at) => {
     const flood = floods[at % floods.length]
     if (flood === undefined) throw new Error('no such author')
@@ -229,6 +237,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
   const createFloods = (duty: number, valueBytes: number) =>
     Array.from({ length: POOLS }, (_, at) => qbftFloods(DOMAIN, instanceAt(at, duty), valueBytes))
   const attestations = createFloods(DUTY_CODES.attestation, 128)
+
   const of =
     (floods: typeof attestations, duty: number, kind: QbftKind): Flood<Uint8Array> =>
     (at) => {
@@ -236,6 +245,7 @@ export function dutyFloods(): Readonly<Record<DutyKind, Flood<Uint8Array>>> {
       if (message === undefined) throw new Error('no such pool')
       return encodeQbftFrame(instanceAt(at, duty), message)
     }
+
   const message = root('agreed')
   const prepare = of(attestations, DUTY_CODES.attestation, 'prepare')
   return {

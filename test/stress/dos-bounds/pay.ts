@@ -93,6 +93,7 @@ export function payFloods(): Readonly<Record<PayMessage['kind'], Flood<Uint8Arra
     )
     return { memberIndex: id as MemberIndex, participation, signature }
   }
+
   const seenAt = (at: number) => members.map((id) => signedBy(id, id === PEER ? at : at % POOLS, 'SeenParticipation'))
   const votesAt = (at: number) =>
     members

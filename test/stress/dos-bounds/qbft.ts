@@ -42,6 +42,7 @@ export function qbftFloods(
     const signature = signEcdsa(computeQbftDigest(domainSeparator, instance, statement), deriveFaultyKey(sender))
     return { ...statement, sender: sender as MemberIndex, signature }
   }
+
   const toMessage = (signed: SignedStatement): StatementMessage => ({
     kind: 'statement',
     signed,
@@ -49,11 +50,13 @@ export function qbftFloods(
     prepares: [],
     value: undefined,
   })
+
   const valueAt = (at: number): Uint8Array => {
     const value = new Uint8Array(valueBytes)
     new DataView(value.buffer).setUint32(0, at)
     return value
   }
+
   // One short of a quorum, from members that really signed it: the last signature is forged.
   const agreed = valueAt(0)
   const proof = Array.from({ length: QUORUM }, (_, at) =>

@@ -11,6 +11,7 @@ for (const [name, open, changeAt] of [
     const recording = recordingLog()
     const { receive } = await open(recording)
     for (const bytes of [1, 0].map(changeAt())) receive(bytes)
+
     const faults = recording.lines.filter(({ data }) => data.fault !== undefined)
     assert.deepEqual(
       faults.map(({ level, data }) => [level, data.fault]),

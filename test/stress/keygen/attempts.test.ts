@@ -36,7 +36,9 @@ describe('attempts at a key generation', () => {
     const others = sim.members.filter(({ id }) => id !== 2)
     sim.chain.draw(0)
     await advanceToEpoch(sim, 19.9)
+
     const failed = { registered: false, reason: 'no join key of member 2' }
+
     for (const { stages, ended, signer } of others) {
       assert.deepEqual([stages, ended], [['join'], [failed, failed]])
       assert.deepEqual(
@@ -44,8 +46,10 @@ describe('attempts at a key generation', () => {
         [3],
       )
     }
+
     await sim.until('the registration', () => sim.chain.registered)
     assert.equal(sim.chain.completed[0]?.result.attempt, 3)
+
     assertCompleted(sim, { holders: others })
   })
 
@@ -56,6 +60,7 @@ describe('attempts at a key generation', () => {
     await sim.members[1]?.start()
     await sim.until('the registration', () => sim.chain.registered)
     assert.equal(sim.chain.completed[0]?.result.attempt, 2)
+
     assertCompleted(sim)
   })
 
@@ -71,9 +76,11 @@ describe('attempts at a key generation', () => {
   it('keep the shares of a result that is not finalized, however many later attempts begin', async (test) => {
     const sim = await withLateResult(test)
     assert.deepEqual(listAttempts(sim), [[1], [1], [1], [1]])
+
     sim.chain.lag = 0
     await advanceToEpoch(sim, 23)
     assert.deepEqual(listAttempts(sim), [[], [], [], []])
+
     assertCompleted(sim)
   })
 
@@ -82,10 +89,13 @@ describe('attempts at a key generation', () => {
     sim.chain.reorganize()
     await advanceToEpoch(sim, 22)
     assert.deepEqual(listAttempts(sim), [[1], [1], [1], [1]])
+
     sim.chain.lag = 0
     await sim.until('a second registration', () => sim.chain.completed.length === 2)
+
     const [first, second] = sim.chain.completed
     assert.ok(second && second.result.attempt > 2 && second.groupKey !== first?.groupKey)
+
     await sim.pass(EPOCH_MS)
     assertCompleted(sim)
   })
@@ -96,6 +106,7 @@ describe('attempts at a key generation', () => {
     sim.chain.draw(0)
     await advanceToEpoch(sim, 12.5)
     assert.equal(first.ended.length, 2)
+
     await advanceToEpoch(sim, 30)
     assert.deepEqual([first.ended.length, first.signer.inner.ceremonyStates.listAttempts()], [2, []])
   })
@@ -108,9 +119,11 @@ describe('an attempt whose last epoch has passed, but is not final', () => {
     sim.chain.lag = Infinity
     sim.chain.draw(0)
     await advanceToEpoch(sim, 8.1)
+
     const sendAttempts = new Map(sim.chain.sendAttempts)
     await advanceToEpoch(sim, 20)
     assert.deepEqual([first.ended.length, sim.chain.sendAttempts], [0, sendAttempts])
+
     sim.chain.lag = 0
     await advanceToEpoch(sim, 22)
     assert.equal(first.ended.length, 1)

@@ -41,6 +41,7 @@ describe('a key generation with one Byzantine member', () => {
       sim.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
     )
     assert.equal(sim.chain.completed[0]?.result.members, 0b1011n)
+
     // The silent one holds its share too, and it fits.
     assertCompleted(sim)
   })
@@ -117,6 +118,7 @@ describe('a key generation with one Byzantine member', () => {
         sim.members.every(({ id, ended }) => id === FAULTY_ID || ended.length > 0),
       )
       assert.equal(sim.chain.completed[0]?.result.members, 0b1011n)
+
       assertCompleted(sim)
       await sim.pass(SLOT_MS)
       for (const { warnings } of sim.members)
@@ -132,6 +134,7 @@ describe('a key generation with one Byzantine member', () => {
           ...network,
           send: (to, channel, bytes) => {
             network.send(to, channel, bytes)
+
             const isResult = decodeCeremony(bytes, CLUSTER_SIZES).kind === 'result'
             if (isResult) clock.at((clock.now() + SLOT_MS) as Milliseconds, () => equivocate(to))
           },
@@ -151,11 +154,13 @@ describe('a key generation with one Byzantine member', () => {
     const random = new Random(7)
     const junk: Tamper = withTampering(({ network, self, clock }) => {
       const history: Uint8Array[] = []
+
       const flood = (): void => {
         for (let i = 0; i < 200; i++)
           network.send(random.pick([1, 2, 4]) as ProducerId, 'ceremony', createJunkMessage(random, history))
         clock.at((clock.now() + 100) as Milliseconds, flood)
       }
+
       flood()
       return {
         network: {
@@ -172,6 +177,7 @@ describe('a key generation with one Byzantine member', () => {
     sim.chain.draw(0)
     await sim.until('all to end', () => sim.members.every(({ ended }) => ended.length > 0))
     assertCompleted(sim)
+
     for (const member of sim.members.filter(({ id }) => id !== FAULTY_ID)) {
       assert.deepEqual(member.ended, [{ registered: true }])
       assert.deepEqual(member.warnings, [])
@@ -184,6 +190,7 @@ describe('a key generation with one Byzantine member', () => {
     const twoJoins = equivocateTo([1, 4], (message) =>
       message.kind === 'join' ? { ...message, joinKey: anotherKey, proof: anotherProof } : undefined,
     )
+
     for (const seed of [31, 32]) {
       const sim = await createSimulation(test, {
         size: SIZE,

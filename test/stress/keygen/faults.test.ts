@@ -51,6 +51,7 @@ const complaining = (
       for (const to of [1, 2, 4]) network.send(to as ProducerId, 'ceremony', bytes)
     })
   }
+
   return async (_, { dealing }) => {
     if (dealing.dealer === 1) about(dealing)
     return { share: 'good' }
@@ -87,6 +88,7 @@ async function runKeygen(
   await sim.pass(2 * SLOT_MS)
   return { sim, honest }
 }
+
 type Finished = Awaited<ReturnType<typeof runKeygen>>
 
 /**
@@ -103,9 +105,11 @@ function assertCompletedWithout(
 ): void {
   const { qualified, seen, complaintFault } = expected
   assertCompleted(sim, { holders: honest })
+
   for (const member of honest) {
     assert.deepEqual(member.ended, [{ registered: true }])
     assert.deepEqual(member.progress?.qualified, qualified)
+
     const rules = listFaultsSeenBy(member)
     const falseComplaint = member.progress?.complaints.find(({ guilty }) => guilty === 'complainer')
     assert.deepEqual(
@@ -120,6 +124,7 @@ function assertCompletedWithout(
       )
   }
 }
+
 const HONEST_DEALERS = [1, 2, 4]
 
 describe('a key generation with one Byzantine member', () => {
@@ -132,6 +137,7 @@ describe('a key generation with one Byzantine member', () => {
       qualified: HONEST_DEALERS,
       seen: /^BAD_SHARE: member 3 dealt a bad share to member 1: judged by its complaint \(share\)/,
     })
+
     for (const { progress } of finished.honest) {
       assert.deepEqual(progress?.complaints, [{ dealer: 3, member: 1, guilty: 'dealer', fault: 'share' }])
     }
@@ -190,6 +196,7 @@ describe('a key generation with one Byzantine member', () => {
       { alter: () => ({}), signedFor: { drawId: 1 } },
       { alter: () => ({ member: 2 as MemberIndex }) },
     ] as const
+
     for (const variant of variants) {
       const byzantine = withTampering((ports) => ({ secrets: { ...ports.secrets, open: complaining(ports, variant) } }))
       const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, byzantine]]) })

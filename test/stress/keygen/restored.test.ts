@@ -24,11 +24,13 @@ async function withOldCopy(test: Parameters<typeof createSimulation>[0], isResto
   old.kill()
   rmSync(old.dataDir, { recursive: true })
   cpSync(backup, old.dataDir, { recursive: true })
+
   if (isRestoreRecorded) {
     const signer = await openSigner({ dataDir: old.dataDir, password })
     signer.restore({ slot: Math.floor((sim.scheduler.now - GENESIS_MS) / SLOT_MS) as Slot })
     signer.close()
   }
+
   await old.start()
   await sim.until('the others to end', () => sim.members.every((member) => member === old || member.ended.length > 0))
   return { sim, contradictions: first.warnings.filter((warning) => warning.includes('signed two different')) }

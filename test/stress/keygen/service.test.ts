@@ -30,10 +30,12 @@ describe('key generations', () => {
         [1],
       )
       assert.deepEqual([...sim.chain.sendAttempts], [[1, 1]])
+
       for (const member of sim.members) {
         assert.deepEqual(member.ended, [{ registered: true }])
         assert.deepEqual(member.warnings, [])
       }
+
       assert.deepEqual(sim.members[0]?.stages, CEREMONY_STAGES)
     })
   }
@@ -43,8 +45,10 @@ describe('key generations', () => {
     sim.chain.draw(0)
     await sim.until('all to end', ended(sim))
     assert.ok(sim.members.every((member) => countSecretBytes(member) > 0))
+
     await sim.pass(2 * FINALITY_MS)
     assert.deepEqual(sim.members.map(countSecretBytes), [0, 0, 0, 0])
+
     assertCompleted(sim)
   })
 
@@ -56,6 +60,7 @@ describe('key generations', () => {
     away.kill()
     await sim.pass(2 * FINALITY_MS)
     assert.ok(countSecretBytes(away) > 0)
+
     await away.start()
     await sim.until('the secrets to be gone', () => countSecretBytes(away) === 0, FINALITY_MS)
     assert.equal(away.signer.shares.pools().length, 1)
@@ -78,13 +83,16 @@ describe('key generations', () => {
   it('succeed on machines so slow that no member has opened all dealings within a complaint window', async (test) => {
     const sim = await createSimulation(test, { size: 4 })
     for (const member of sim.members) member.openMs = 3 * SLOT_MS
+
     // Two members open one dealing last, and the other two another.
     const send = sim.network.send.bind(sim.network)
+
     sim.network.send = (from, to, bytes) => {
       const message = decodeCeremony(bytes, CLUSTER_SIZES)
       const isHeldBack = message.kind === 'dealing' && message.dealing.dealer === (to > 2 ? 1 : 3)
       sim.scheduler.at(sim.scheduler.now + (isHeldBack ? 7 * SLOT_MS : 0), () => send(from, to, bytes))
     }
+
     sim.chain.draw(0)
     await sim.until('the registration', () => sim.chain.registered, 60 * SLOT_MS)
     assertCompleted(sim)
@@ -95,7 +103,9 @@ describe('key generations', () => {
       const sim = await createSimulation(test, { size: 4, seed: 20 })
       const [victim] = sim.members
       assert.ok(victim)
+
       let killed = 0
+
       victim.onStage = (entered) => {
         if (entered !== stage || killed > 0) return
         killed += 1
@@ -103,13 +113,16 @@ describe('key generations', () => {
         victim.kill()
         sim.scheduler.at(sim.scheduler.now + 1.5 * SLOT_MS, () => void sim.scheduler.hold(victim.start()))
       }
+
       sim.chain.draw(0)
+
       const hasShare = () => victim.isRunning && victim.signer.shares.pools().length === 1
       await sim.until(
         'all to end',
         () => sim.members.every(({ ended, id }) => ended.length > 0 || id === 1) && hasShare(),
       )
       assert.equal(killed, 1)
+
       assertCompleted(sim)
     })
   }
@@ -131,11 +144,14 @@ describe('key generations', () => {
     sim.chain.draw(0)
     await sim.until('the others to end', () => others.every((member) => member.ended.length > 0))
     assert.equal(sim.chain.completed[0]?.result.members, 0b1101n)
+
     assertCompleted(sim, { holders: others })
+
     for (const { progress, warnings } of others) {
       assert.deepEqual([progress?.qualified, progress?.faults], [[1, 3, 4], []])
       assert.deepEqual(warnings, [])
     }
+
     // If it starts after all, it learns the key but has no share of it.
     await sim.members[1]?.start()
     await sim.until('it to know', () => sim.members[1]?.progress?.qualified?.length === 3)
@@ -148,11 +164,14 @@ describe('key generations', () => {
       const sim = await createSimulation(test, { size: 4, seed: 22 })
       const [first, victim] = sim.members
       assert.ok(first && victim)
+
       victim.onStage = (entered) => entered === stage && victim.kill()
+
       const others = sim.members.filter(({ id }) => id !== 2)
       sim.chain.draw(0)
       await sim.until('the others to end', () => others.every((member) => member.ended.length > 0))
       assertCompleted(sim, { holders: others })
+
       const [firstQualified, ...rest] = others.map(({ progress }) => progress?.qualified)
       for (const each of rest) assert.deepEqual(each, firstQualified)
       assert.deepEqual(first.progress?.faults, [])
@@ -163,11 +182,13 @@ describe('key generations', () => {
     const sim = await createSimulation(test, { size: 4, seed: 23 })
     const [, victim] = sim.members
     assert.ok(victim)
+
     victim.onStage = (entered) => entered === 'agree' && victim.kill()
     sim.chain.draw(0)
     await sim.until('the registration', () => sim.chain.registered)
     await sim.pass(3 * SLOT_MS)
     assert.equal(sim.chain.completed[0]?.result.members, 0b1101n)
+
     victim.onStage = () => {}
     await victim.start()
     await sim.until('its share', () => victim.signer.shares.pools().length === 1)
@@ -179,6 +200,7 @@ describe('key generations', () => {
     sim.chain.draw(0)
     await sim.pass(12 * SLOT_MS)
     assert.deepEqual(sim.members[0]?.waitingFor.get('join'), [2, 3])
+
     await sim.members[2]?.start()
     await sim.until('the others to end', () => sim.members.every(({ id, ended }) => id === 2 || ended.length > 0))
     assertCompleted(sim, { holders: sim.members.filter(({ id }) => id !== 2) })
@@ -190,11 +212,13 @@ describe('key generations', () => {
     sim.chain.draw(0)
     await sim.pass(30 * SLOT_MS)
     assert.ok(others.every((member) => member.ended.length === 0 && member.warnings.length === 0))
+
     sim.chain.retire()
     await sim.until('the attempt to end', () => others.every((member) => member.ended.length === 1))
     for (const { ended } of others)
       assert.deepEqual(ended, [{ registered: false, reason: 'the pool has expired, or was asked to exit' }])
     assert.ok(others.every((member) => countSecretBytes(member) > 0))
+
     await sim.pass(FINALITY_MS + SLOT_MS)
     assert.deepEqual(others.map(countSecretBytes), [0, 0])
   })
@@ -215,10 +239,12 @@ describe('key generations', () => {
     const sim = await createSimulation(test, { size: 4 })
     const [leader] = sim.members
     assert.ok(leader)
+
     leader.onStage = (stage) => stage === 'publish' && leader.kill()
     sim.chain.draw(0)
     await sim.until('all others to end', () => sim.members.every(({ id, ended }) => id === 1 || ended.length > 0))
     assert.equal(sim.chain.completed[0]?.by, 2)
+
     assertCompleted(sim, { holders: sim.members.slice(1) })
   })
 
@@ -243,6 +269,7 @@ describe('key generations', () => {
     sim.chain.reorganize()
     await sim.until('a second registration', () => sim.chain.completed.length === 2)
     assert.equal(sim.chain.completed[1]?.result.publicShares, sim.chain.completed[0]?.result.publicShares)
+
     await sim.pass(2 * FINALITY_MS)
     assertCompleted(sim)
   })
@@ -253,8 +280,10 @@ describe('key generations', () => {
     sim.chain.draw(0)
     await sim.until('all to end', ended(sim))
     await sim.pass(2 * FINALITY_MS)
+
     const [member] = sim.members
     assert.ok(member)
+
     member.kill()
     await member.start()
     await sim.pass(FINALITY_MS)

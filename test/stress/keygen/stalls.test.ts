@@ -34,13 +34,16 @@ describe('a key generation in which one member attacks a victim, and is silent i
     const sim = await createSimulation(test, { size: SIZE, faulty: new Map([[FAULTY_ID, silentInAgreement]]) })
     const badJoin = createOtherJoin(`0x${'11'.repeat(128)}`)
     const victim = sim.members[VICTIM - 1] ?? assert.fail()
+
     victim.onStage = (entered) => {
       if (entered === 'deal')
         sim.scheduler.at(sim.scheduler.now + 1, () => sim.network.send(BYZANTINE, VICTIM, badJoin))
     }
+
     sim.chain.draw(0)
     await sim.until('the registration', () => sim.chain.registered, MAX_SLOTS * SLOT_MS)
     assert.deepEqual(victim.progress?.faults, [])
+
     assertCompleted(sim, { holders: sim.members.filter(({ id }) => id !== BYZANTINE) })
   })
 
@@ -65,6 +68,7 @@ describe('a key generation in which one member attacks a victim, and is silent i
     const victim = sim.members[VICTIM - 1] ?? assert.fail()
     const send = sim.network.send.bind(sim.network)
     let isKilled = false
+
     sim.network.send = (from, to, bytes) => {
       const message = decodeCeremony(bytes, CLUSTER_SIZES)
       const isCommit =
@@ -74,6 +78,7 @@ describe('a key generation in which one member attacks a victim, and is silent i
       isKilled = true
       sim.scheduler.at(sim.scheduler.now, () => victim.kill())
     }
+
     sim.chain.draw(0)
     await sim.until('the kill', () => isKilled && !victim.isRunning)
     await sim.pass(10)

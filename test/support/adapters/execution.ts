@@ -37,6 +37,7 @@ export async function startTestExecution() {
     /** Makes a block on `parent` with what the pool holds, and makes it the head. Returns its hash. */
     async build(parent: string, finalized = ZERO): Promise<string> {
       time += 1
+
       const attributes = {
         timestamp: `0x${time.toString(16)}`,
         prevRandao: ZERO,

@@ -41,9 +41,11 @@ export class FakeNode {
       async (...args: readonly unknown[]): Promise<unknown> => {
         this.calls.push(method)
         if (this.#state !== 'up') throw new BeaconError('UNREACHABLE', `${this.name} does not answer`)
+
         const stub = this.answers[method]
         return typeof stub === 'function' ? stub(...args) : stub
       }
+
     const own: Partial<BeaconNodeClient> = {
       spec: { slotsPerEpoch: SLOTS_PER_EPOCH } as ChainSpec,
       health: () => ({

@@ -22,10 +22,13 @@ export function createFaultyProxy(
     const fault = getFault(method, params)
     if (typeof fault === 'object') return sendJson(response, { jsonrpc: '2.0', id, error: fault })
     if (fault === 'unheard') return void response.destroy()
+
     const answer = await fetch(executionUrl, { method: 'POST', headers: { 'content-type': 'application/json' }, body })
     if (fault === 'unanswered') return void response.destroy()
+
     const json = (await answer.json()) as object
     sendJson(response, 'result' in json ? { ...json, result: changeResult(method, json.result) } : json)
   }
+
   return new TestServer((_, response, body) => void pass(response, body).catch(() => response.destroy()))
 }

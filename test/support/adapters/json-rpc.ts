@@ -13,6 +13,7 @@ export class RpcRefusal {
 export function rpcServer(answers: Readonly<Record<string, (...params: readonly never[]) => unknown>>): TestServer {
   return new TestServer((request, response, body) => {
     if (request.method !== 'POST') return void response.writeHead(405).end()
+
     const {
       id,
       method,

@@ -57,6 +57,7 @@ export function executionClient(pools: () => readonly Pool[]): TestServer {
     eth_call: ({ data }: { readonly data: string }) => {
       const ids = views.parseTransaction({ data })?.args[0] as readonly bigint[] | undefined
       if (ids === undefined) return deployment()
+
       const getPool = (id: bigint) => pools().find((pool) => BigInt(pool.id) === id)
       return views.encodeFunctionResult('pools', [[...ids].map((id) => getView(id, getPool(id)))])
     },

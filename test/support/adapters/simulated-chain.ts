@@ -58,11 +58,13 @@ export class SimulatedChain {
   get rpc(): ChainRpc {
     const getBlock = async (id: number | string): Promise<BlockRef | undefined> => {
       if (id === 'finalized') return undefined
+
       const isHash = typeof id === 'string' && id.startsWith('0x')
       const name = typeof id === 'number' ? `0x${id.toString(16)}` : id
       const answer = await this.#request(isHash ? 'eth_getBlockByHash' : 'eth_getBlockByNumber', [name, false])
       return answer === null ? undefined : parseBlock(answer)
     }
+
     const identity = { chainId: 31_337n, genesis: `0x${'00'.repeat(32)}` }
     return {
       identity,
@@ -113,8 +115,10 @@ export class SimulatedChain {
 
   async #request(method: string, params: readonly unknown[]): Promise<unknown> {
     this.callCounts.set(method, (this.callCounts.get(method) ?? 0) + 1)
+
     const answer = this.answer(method, params)
     if (answer !== undefined) return answer
+
     try {
       return await this.#connection.provider.request({ method, params: params as unknown[] })
     } catch (error) {

@@ -15,6 +15,7 @@ export async function until(
   timeoutMs = TIMEOUT_MS,
 ): Promise<void> {
   const begun = performance.now()
+
   while (!(await condition())) {
     const waited = performance.now() - begun
     if (waited > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${what}`)

@@ -73,6 +73,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
     arrange: async (scene) => {
       const { chain, tab } = scene
       await request(scene)
+
       const settings = { ...toPageSettings(chain), canProveBalances: true }
       const { to, data } = await chain.accounting.takeSnapshot.populateTransaction()
       await tab.page.route('**/network.json', (route) => route.fulfill({ json: settings }))

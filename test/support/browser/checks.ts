@@ -100,11 +100,14 @@ export async function assertKeyboard(page: Page, url: string, screens: readonly 
     // After the first screen, Tab would go on from where it was.
     if (screen !== screens[0]) await page.locator('a').first().focus()
     await page.evaluate(MARK_USABLE)
+
     let unreached = await page.evaluate<string[]>(LIST_UNREACHED)
+
     for (let stop = 0; stop < MAX_TAB_STOPS && unreached.length > 0; ++stop) {
       await page.keyboard.press('Tab')
       unreached = await page.evaluate<string[]>(LIST_UNREACHED)
     }
+
     assert.deepEqual(unreached, [], `${screen}: never reached by Tab`)
   }
 }
@@ -122,14 +125,17 @@ const FLATTEN_GRADIENT = `for (const root of document.querySelectorAll('#page'))
 export async function assertPageReadable(page: Page, name: string): Promise<void> {
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(AXE)
   await page.evaluate(FLATTEN_GRADIENT)
+
   for (const { colorScheme, width, rules } of VARIANTS) {
     const variant = `${name}, ${colorScheme}, ${width} pixels wide`
     await page.emulateMedia({ colorScheme })
     await page.setViewportSize({ width, height: 740 })
+
     const fits = await page.evaluate<boolean>('document.documentElement.scrollWidth <= innerWidth')
     assert.ok(fits, `${variant}: wider than its window`)
     assert.deepEqual(await page.evaluate(FIND_OVERFLOWS), [], `${variant}: wider than its card`)
     assert.deepEqual(await page.evaluate(FIND_BROKEN_FIGURES), [], `${variant}: figures on two lines`)
+
     const options = JSON.stringify({ ...rules, resultTypes: ['violations'] })
     const violations = await page.evaluate<string[]>(
       `axe.run(${options}).then((r) => r.violations.map((v) => v.id + " " + v.nodes[0].html))`,

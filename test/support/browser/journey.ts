@@ -33,9 +33,11 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await waitForText('This unwraps wbETH first.')
   await button('Request 2.5 ETH').click()
   await waitForText('Done. Your request is listed under Withdraw.')
+
   const before = (await user.provider?.getBalance(user)) ?? 0n
   await button(/^Claim 2\.49\d+ ETH/).click()
   await waitForText(/^Done\. 2\.49\d+ ETH are in your account\./)
+
   const paid = ((await user.provider?.getBalance(user)) ?? 0n) - before
   assert.ok(paid > parseEther('2.49'), `expected 2.5 ETH less fees, got ${paid} wei`)
 
@@ -43,6 +45,7 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await waitForText('You have earned')
   // The first row appears with the first balance proof that shows a gain.
   await page.getByRole('row').nth(1).waitFor()
+
   const rows = await downloadTaxFile(page)
   assert.ok(
     rows.some(({ type, stakeChange }) => type === 'reward' && stakeChange > 0n),

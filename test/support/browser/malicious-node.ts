@@ -25,6 +25,7 @@ export async function corruptResponses(
     '**/rpc',
     untilClosed(async (route) => {
       open += 1
+
       const requests = [route.request().postDataJSON()].flat() as readonly RpcRequest[]
       const response = await route.fetch()
       const responses = [await response.json()].flat() as readonly RpcResponse[]
@@ -47,6 +48,7 @@ export async function corruptResponses(
       open -= 1
     }),
   )
+
   return async (): Promise<void> => {
     do await page.waitForTimeout(30)
     while (open > 0)
@@ -76,6 +78,7 @@ export async function misdirectWithServer(
 ): Promise<void> {
   const other = `0x${'ba'.repeat(20)}`
   await misdirect(page, { real: addresses[contract], other })
+
   const settings = toPageSettings({ chainId, addresses: { ...addresses, [contract]: other } })
   await page.route('**/network.json', (route) => route.fulfill({ json: { ...settings, rpc: 'rpc' } }))
 }

@@ -43,6 +43,7 @@ export async function installMetaMask(page: Page, user: BaseWallet): Promise<rea
     signedTypes.push(data.primaryType)
     return signTypedData({ privateKey: Buffer.from(getBytes(user.privateKey)), data, version: SignTypedDataVersion.V4 })
   })
+
   const { outputFiles } = await build({
     stdin: { contents: SOURCE, resolveDir: import.meta.dirname },
     banner: { js: NODE_GLOBALS },

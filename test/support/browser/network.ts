@@ -25,17 +25,20 @@ export async function serveNetwork({
   const connection = await network.create({ override: { initialDate, chainId } })
   const net = await startNetwork(connection, { ...options, rules: { ...NO_QUEUE, ...options.rules } })
   await net.launch({ pools, producers })
+
   const { url: rpcUrl, close } = await serveRpc(connection)
   const provider = new JsonRpcProvider(rpcUrl, undefined, {
     staticNetwork: true,
     cacheTimeout: -1,
     pollingInterval: 20,
   })
+
   const count = async () => {
     // The beacon chain has to see the blocks that wallets have made over HTTP.
     await net.ethereum.mine()
     await net.proveBalances()
   }
+
   return {
     ...net,
     count,

@@ -22,6 +22,7 @@ export async function startOldNetwork({ days = DAYS } = {}) {
   await (await producers.connect(user).acceptOwner(ownId)).wait()
 
   const amounts = Array.from({ length: REQUESTS_A_DAY }, () => ETH / 50n)
+
   for (let day = 1; day <= days; day++) {
     await withdrawalQueue.connect(staker).requestWithdrawals(amounts, staker.address)
     await chain.stake(ETH / 7n)
@@ -32,5 +33,6 @@ export async function startOldNetwork({ days = DAYS } = {}) {
     if (day % TERM_DAYS === 0)
       await chain.rotate(1, { participation: [3, 4, 5, 6].map((factor) => FULL - ((day * factor) % 700)) })
   }
+
   return { ...chain, user }
 }

@@ -39,6 +39,7 @@ const NO_REFUND = [0, 0, 0, ZeroAddress, ZeroAddress]
 /** Deploys Safe's contracts as its makers have compiled them. Returns what makes a Safe with 10 ETH, whose two owners must both sign. */
 export async function deploySafes(deployer: BaseWallet) {
   const node = deployer.provider as JsonRpcProvider
+
   const deploy = async (path: string) => {
     const file = import.meta.resolve(
       `@safe-global/safe-smart-account/build/artifacts/contracts/${path}.sol/${basename(path)}.json`,
@@ -46,6 +47,7 @@ export async function deploySafes(deployer: BaseWallet) {
     const { abi, bytecode } = JSON.parse(readFileSync(new URL(file), 'utf8'))
     return new Contract((await new ContractFactory(abi, bytecode, deployer).deploy()).target, abi, deployer)
   }
+
   const singleton = await deploy('Safe')
   const factory = await deploy('proxies/SafeProxyFactory')
   const handler = await deploy('handler/CompatibilityFallbackHandler')
@@ -55,6 +57,7 @@ export async function deploySafes(deployer: BaseWallet) {
   const getTransaction = (calls: readonly Transaction[]): readonly unknown[] => {
     const [first] = calls
     if (first !== undefined && calls.length === 1) return [first.to, first.value ?? 0, first.data, CALL]
+
     const packed = calls.map(({ to, value = '0', data }) =>
       solidityPacked(['uint8', 'address', 'uint256', 'uint256', 'bytes'], [CALL, to, value, dataLength(data), data]),
     )
@@ -79,6 +82,7 @@ export async function deploySafes(deployer: BaseWallet) {
     const address: string = await create.staticCall(...creation)
     await create(...creation)
     await node.send('hardhat_setBalance', [address, toBeHex(10n ** 19n)])
+
     const safe = new Contract(address, singleton.interface, owner)
     const proposals: Proposal[] = []
     return {
@@ -151,6 +155,7 @@ export async function openAsSafeApp(
     if (method === 'rpcCall') return safe.node.send(params.call, params.params)
     throw new Error(`unknown method ${method}`)
   })
+
   const body = `<script>${HOST}</script><iframe src="${WEB_HOST}/#${screen}" width="100%" height="700"></iframe>`
   await page.route(`${origin}/`, (route) => route.fulfill({ contentType: 'text/html', body }))
   await page.goto(origin)

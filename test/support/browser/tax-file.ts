@@ -6,6 +6,7 @@ import type { Page } from 'playwright-core'
 export async function downloadTaxFile(page: Page) {
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'Download as CSV' }).click()
+
   const [, ...lines] = readFileSync(await (await download).path(), 'utf8')
     .trim()
     .split('\r\n')

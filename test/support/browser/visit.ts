@@ -62,6 +62,7 @@ export async function openVisit({ chainId, registry, rpcUrl, beaconUrl, user, ..
   const directory = mkdtempSync(join(tmpdir(), 'open-pools-page-'))
   writePage(join(directory, 'public'), files, { ...settings, publicRpcUrl: publicNode.url })
   writePage(join(directory, 'wallet'), files, settings)
+
   const host = await serveDirectory(directory)
   const urls = { public: `${host.url}/public/`, wallet: `${host.url}/wallet/`, server: server.url }
   const defaultHosting: Hosting = options.hosting ?? (beaconUrl === undefined ? 'public' : 'server')

@@ -75,6 +75,7 @@ function inject(presence: Presence): void {
   }
   if (presence !== 'absent') window.ethereum = provider
   if (presence !== 'announced') return
+
   const detail = Object.freeze({ info: Object.freeze(info), provider })
   const announce = () => window.dispatchEvent(new CustomEvent('eip6963:announceProvider', { detail }))
   window.addEventListener('eip6963:requestProvider', announce)
@@ -112,6 +113,7 @@ export async function installWallet(
     isLocked: false,
     tokens: [],
   }
+
   /** Takes the page's gas as it is. Without one it takes the bare estimate, as the least careful wallets do. */
   const sign = async ({ to, data, value = '0x0', gas }: Transaction): Promise<string> => {
     const transaction = await user.populateTransaction({ to, data, value, gasLimit: gas ?? null })
@@ -119,6 +121,7 @@ export async function installWallet(
     await wallet.broadcast(signed, transaction)
     return keccak256(signed)
   }
+
   const sendBatch = async (calls: readonly Transaction[]): Promise<RpcResponse> => {
     const error = wallet.atomic === 'supported' ? wallet.batchError : UPGRADE_DECLINED
     if (error !== undefined) return { error }
@@ -126,10 +129,13 @@ export async function installWallet(
     wallet.batches += 1
     return { result: { id: '0x01' } }
   }
+
   const answer = async (method: string, params: unknown[]): Promise<RpcResponse> => {
     if (/^(eth_send|eth_sign|wallet_send)/.test(method)) wallet.onPrompt?.(method, params)
+
     const failure = wallet.errors[method]
     if (failure !== undefined) return { error: failure }
+
     switch (method) {
       case 'wallet_addEthereumChain':
         wallet.addedChains.push(params[0] as TestWallet['addedChains'][number])
@@ -138,6 +144,7 @@ export async function installWallet(
       case 'wallet_revokePermissions':
         wallet.isRevoked = true
         return { result: null }
+
       case 'eth_signTypedData_v4': {
         const {
           domain,
@@ -147,6 +154,7 @@ export async function installWallet(
         wallet.signatures += 1
         return { result: await user.signTypedData(domain, types, message) }
       }
+
       case 'eth_requestAccounts':
       case 'eth_accounts':
         return { result: wallet.isLocked ? [] : [(wallet.safe ?? user).address.toLowerCase()] }
@@ -171,15 +179,18 @@ export async function installWallet(
         return params[0] === '0x01'
           ? { result: { status: 200 } }
           : { error: { code: 5730, message: 'No matching bundle found' } }
+
       default: {
         const error = wallet.nodeError?.(method, params)
         if (error !== undefined) return toInternalError(error)
+
         const result = await (wallet.node ?? node).send(method, params)
         if (method === 'eth_getTransactionByHash' && result !== null) wallet.servedTransactions.add(result.hash)
         return { result: wallet.rewriteAnswer === undefined ? result : wallet.rewriteAnswer(method, result) }
       }
     }
   }
+
   await page.exposeFunction('answerWallet', ({ method, params = [] }: { method: string; params?: unknown[] }) =>
     answer(method, params).catch(({ info, error, message }) =>
       toInternalError(info?.error ?? error ?? { code: -32_000, message }),

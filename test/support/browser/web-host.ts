@@ -46,6 +46,7 @@ export function serveDirectory(dir: string, requestedPaths: string[] = []) {
   const server = createServer((request, response) => {
     const path = new URL(request.url ?? '/', 'http://localhost').pathname
     requestedPaths.push(path)
+
     const file = path.endsWith('/') ? `${path}index.html` : path
     readFile(join(dir, file)).then(
       (content) =>

@@ -11,6 +11,7 @@ export async function captureState(
   const header = child && (await beacon.getHeader(child.parentRoot))
   const served = header && (await beacon.getStateSsz(header.stateRoot))
   if (child === undefined || header === undefined || served === undefined) return undefined
+
   const state = openState({ ...served, slotsPerEpoch: beacon.spec.slotsPerEpoch })
   const { slot, proposerIndex, parentRoot, stateRoot, bodyRoot } = header
   const block = { slot, proposerIndex, parentRoot, stateRoot, bodyRoot }

@@ -83,6 +83,7 @@ export class ExternalValidators {
     const duties = (await this.#client.validator.getProposerDuties({ epoch })).value()
     const index = duties.find((duty) => duty.slot === slot)?.validatorIndex
     if (index === undefined || !this.active.has(index)) return
+
     const randaoReveal = this.sign(index, { type: ssz.Epoch, value: epoch, domain: DOMAIN_RANDAO, slot })
     // Both formats of the API take turns.
     const format = slot % 2 === 0 ? WireFormat.json : WireFormat.ssz
@@ -112,8 +113,10 @@ export class ExternalValidators {
       .value()
       .filter((duty) => duty.slot === slot)
     if (duties.length === 0) return
+
     const data = (await this.#client.validator.produceAttestationData({ committeeIndex: 0, slot })).value()
     this.sources.set(slot, data.source.epoch)
+
     const signedAttestations = duties.map(({ validatorIndex, committeeIndex }) => ({
       committeeIndex,
       attesterIndex: validatorIndex,
@@ -126,7 +129,9 @@ export class ExternalValidators {
       }),
     }))
     ;(await this.#client.beacon.submitPoolAttestationsV2({ signedAttestations })).assertOk()
+
     const attestationDataRoot = ssz.phase0.AttestationData.hashTreeRoot(data)
+
     for (const { validatorIndex: aggregatorIndex, committeeIndex } of duties.slice(0, 1)) {
       const aggregate = (
         await this.#client.validator.getAggregatedAttestationV2({ attestationDataRoot, slot, committeeIndex })
@@ -158,6 +163,7 @@ export class ExternalValidators {
     ).value()
     const [first] = duties
     if (first === undefined) return
+
     const beaconBlockRoot = (await this.#client.beacon.getBlockRoot({ blockId: 'head' })).value().root
     const signatures = duties.map(({ validatorIndex }) => ({
       slot,
@@ -196,6 +202,7 @@ export class ExternalValidators {
   ): Uint8Array {
     const key = this.#known.get(index)
     if (key === undefined) throw new Error(`Validator ${index} has never been active, or is not ours`)
+
     const root = what.type.hashTreeRoot(what.value)
     return key.secret
       .sign(computeSigningRoot(ssz.Root, root, this.#config.getDomain(what.slot, what.domain, what.slot)))
@@ -209,6 +216,7 @@ export class ExternalValidators {
       statuses: ['active_ongoing', 'active_exiting'],
     })
     this.active.clear()
+
     for (const { index, validator } of answer.value()) {
       const key = this.keys.find(({ pubkey }) => Buffer.compare(pubkey, validator.pubkey) === 0)
       if (key === undefined) continue

@@ -114,6 +114,7 @@ export class ForkingChain {
       genesisTime: genesisTime - 1,
     })
     const removeFolder = () => rmSync(dataDir, { recursive: true, force: true })
+
     try {
       const engine = new Engine(execution)
       const keys = new LocalKeys(VALIDATORS)
@@ -124,6 +125,7 @@ export class ForkingChain {
       const block = await engine.genesisBlock()
       const feeRecipients = new FeeRecipients()
       const payloadAttestations = new PayloadAttestationPool()
+
       const open = (): Branch => {
         const { config, state } = createGenesisState({
           chainConfig: choices,
@@ -154,6 +156,7 @@ export class ForkingChain {
         const duties = new LocalDuties({ chain, producer, attestations, sync, payloadAttestations, keys })
         return { chain, producer, duties, attestations, sync, operations }
       }
+
       const present = { branch: open() }
       const chain = proxyToCurrent(() => present.branch.chain)
       const context = {
@@ -212,14 +215,17 @@ export class ForkingChain {
     return await this.#serially(async () => {
       const left = this.#chain
       const branch = this.#open()
+
       for (let at = 1; at <= slot; at++) {
         const block = left.store.bySlot(at)
         if (block?.bytes == null) continue
         this.#clock.manualSlot = at
         await branch.chain.importNow(getSszTypes(left.config, at).SignedBeaconBlock.deserialize(block.bytes))
+
         const payload = left.payloads.of(block)
         if (payload !== undefined) await branch.chain.importPayload(payload.envelope)
       }
+
       // A listener goes on listening to the same node.
       for (const listener of left.emitter.listeners('event'))
         branch.chain.emitter.on('event', listener as (event: unknown) => void)
@@ -255,6 +261,7 @@ export class ForkingChain {
 
   async #run(): Promise<void> {
     let failures = 0
+
     while (this.#running) {
       const began = Date.now()
       failures = await this.#serially(() => this.#slot(this.#clock.manualSlot + 1)).then(
@@ -274,6 +281,7 @@ export class ForkingChain {
 
   async #slot(slot: number): Promise<void> {
     if (!this.#running) return
+
     const { chain, producer, duties, attestations, sync } = this.#present.branch
     this.#clock.manualSlot = slot
     attestations.prune(slot)

@@ -45,6 +45,7 @@ export async function startMinimalNode(target: string, age: Age) {
 
     const disconnected = new AbortController()
     response.once('close', () => disconnected.abort())
+
     const answer = await fetch(target + url, {
       method,
       headers,
@@ -52,12 +53,14 @@ export async function startMinimalNode(target: string, age: Age) {
       ...(method === 'POST' && { body }),
     })
     const type = answer.headers.get('content-type') ?? ''
+
     if (answer.ok && type.includes('json')) {
       const minimized = minimize((await answer.json()) as Record<string, unknown>, url)
       return void response
         .writeHead(answer.status, { 'content-type': 'application/json' })
         .end(JSON.stringify(minimized))
     }
+
     response.writeHead(answer.status, type.includes('event-stream') ? { 'content-type': type } : {}).flushHeaders()
     for await (const chunk of answer.body ?? []) response.write(chunk)
     response.end()

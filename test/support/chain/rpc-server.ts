@@ -19,19 +19,23 @@ export async function serveRpc({
       return { jsonrpc: '2.0', id, error: { code: 3, message, data: revert } }
     }
   }
+
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const chunks: Buffer[] = []
     for await (const chunk of request) chunks.push(chunk as Buffer)
+
     const payload = JSON.parse(Buffer.concat(chunks).toString()) as RpcRequest | RpcRequest[]
     const body = Array.isArray(payload) ? await Promise.all(payload.map(answer)) : await answer(payload)
     response.setHeader('content-type', 'application/json').end(JSON.stringify(body))
   }
+
   const server = createServer((request, response) => {
     serve(request, response).catch((error: unknown) => response.destroy(error as Error))
   }).listen(0, '127.0.0.1')
   // After a stall, the server would close an idle connection just as its client uses it again.
   server.keepAliveTimeout = 0
   await once(server, 'listening')
+
   const { port } = server.address() as AddressInfo
   return {
     url: `http://127.0.0.1:${port}`,

@@ -15,6 +15,7 @@ export async function slashProposer(
   const signedHeader = (mark: number) => {
     const message = { ...ssz.phase0.BeaconBlockHeaderBigint.defaultValue(), slot: BigInt(slot), proposerIndex: index }
     message.stateRoot = new Uint8Array(32).fill(mark)
+
     const parentRoot = toRoot(bytesToHex(message.parentRoot))
     const stateRoot = toRoot(bytesToHex(message.stateRoot))
     const header = {
@@ -26,6 +27,7 @@ export async function slashProposer(
     }
     return { message, signature: key.sign(hexToBytes(rootAt(beacon, { type: 'block', header }))).toBytes() }
   }
+
   const slashing = ssz.phase0.ProposerSlashing.toJson({
     signedHeader1: signedHeader(1),
     signedHeader2: signedHeader(2),

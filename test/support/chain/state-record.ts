@@ -25,6 +25,7 @@ export class StateRecord {
   async before(timestamp: number): Promise<AnchoredState> {
     for (let newest = this.#newest; newest === undefined || newest.timestamp < timestamp; newest = this.#newest)
       await sleep(PAUSE_MS)
+
     const state = this.#states.get(timestamp)
     if (state === undefined) throw new Error(`no state was recorded before the block of ${timestamp}`)
     return state
@@ -34,6 +35,7 @@ export class StateRecord {
   async getLastOfEpoch(epoch: number): Promise<AnchoredState> {
     for (let newest = this.#newest; newest === undefined || getStateEpoch(newest) <= epoch; newest = this.#newest)
       await sleep(PAUSE_MS)
+
     const until = [...this.#states.values()].filter((state) => getStateEpoch(state) <= epoch)
     return until.reduce((last, state) => (state.timestamp > last.timestamp ? state : last))
   }
@@ -48,6 +50,7 @@ export class StateRecord {
 
   async #look(): Promise<void> {
     const found: AnchoredState[] = []
+
     for (
       let child = await this.#beacon.getHeader('head');
       child !== undefined;
@@ -59,6 +62,7 @@ export class StateRecord {
       // Older blocks than the first that was recorded are of no interest.
       if (this.#states.size === 0) break
     }
+
     for (const state of found) this.#states.set(state.timestamp, state)
     this.#newest = found[0] ?? this.#newest
   }

@@ -51,6 +51,7 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
   const indices = scatter(active, beacon.rules.strangers)
   const validators = beacon.validators as Map<string, Validator>
   const getKey = (poolId: number) => `${id(`pool ${poolId}`)}${'00'.repeat(16)}`
+
   for (let i = 0; i < active + queued; i++) {
     const poolId = first + i
     const publicKey = getKey(first + i)
@@ -63,11 +64,13 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
       packed([index, 0], [gwei, 32], [serial, 80], [stage, 240]),
     )
     await write(net, addresses.pools, getStorageSlot(poolId, KEYS) + 2n, BigInt(publicKey.slice(0, 66)))
+
     if (i < active) {
       const epochs = { eligible: 0, active: 0, exit: NEVER, withdrawable: NEVER }
       const record = { index, publicKey, withdrawalCredentials, balance: gwei, effectiveBalance: gwei, ...epochs }
       const conduct = { isSlashed: false, isOffline: false, inactivityScore: 0, earned: 0, lost: 0 }
       validators.set(publicKey, { ...record, ...conduct })
+
       // A stranger stands in the next leaf of balances. Otherwise that leaf would be zero, and cheaper in calldata.
       const stranger = {
         index: index ^ 4,
@@ -82,6 +85,7 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
       beacon.deposit({ publicKey, withdrawalCredentials, amount: gwei })
     }
   }
+
   const last = first + active + queued - 1
   await write(net, addresses.pools, NUMBERS, packed([serial, 0], [last, 32], [net.ethereum.now, 64]))
   await net.ethereum.mine()
@@ -108,6 +112,7 @@ export async function positionForDraw(net: Network, members: readonly Member[]):
   const ids = members.flatMap((_, i) =>
     i % 9 === 4 ? [1_000_000n + BigInt(i), at(members, i).id] : [at(members, i).id],
   )
+
   for (const producerId of ids) {
     const position: number = order.next().value
     const slot = BigInt(keccak256(toBeHex(LIST, 32))) + BigInt(position >> 3)

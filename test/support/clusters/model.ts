@@ -79,10 +79,12 @@ export class ClustersModel {
     if (time + this.seconds('checkInValidity') <= this.now) return 'WrongCheckInTime'
     if (producer.leftAt !== undefined) return 'HasLeft'
     if (time <= (producer.checkedIn ?? -1)) return undefined
+
     if (this.#getEnd(producer) <= this.now) {
       if (this.#isAwaited(producer)) return 'DrawIsOpen'
       producer.since = this.now + 1
     }
+
     producer.checkedIn = time
     return undefined
   }
@@ -112,10 +114,12 @@ export class ClustersModel {
   compactList(limit: number): Refusal {
     if (this.open.length > 0) return 'DrawIsOpen'
     if (this.#vacant.length === 0) return 'NothingToCompact'
+
     for (const vacated of this.#vacant.splice(-limit).reverse()) {
       this.list[this.list.indexOf(vacated)] = at(this.list, this.list.length - 1)
       this.list.pop()
     }
+
     return undefined
   }
 
@@ -126,6 +130,7 @@ export class ClustersModel {
     const staying = this.producers.filter(({ leftAt }) => leftAt === undefined).length
     if (staying < needed || this.now < this.producer(needed).registered + this.seconds('activationDelay'))
       return 'TooFewProducers'
+
     const id = this.pools.length + 1
     const cluster = { members: [], next: [], termStart: 0, drawnAt: 0 }
     this.pools.push({ id, requested: this.epoch, stage: 'drawing', ether: 'setAside', ...cluster })
@@ -144,14 +149,17 @@ export class ClustersModel {
   draw(order: Iterable<number>): readonly number[] | undefined {
     const { pool, candidates, needed } = at(this.open.splice(0, 1), 0)
     if (pool.stage !== 'drawing') return undefined
+
     const found: number[] = []
     for (const position of order)
       if (candidates[position] !== 0 && found.push(at(candidates, position)) === needed) break
+
     if (found.length < needed) {
       pool.stage = 'retired'
       if (pool.ether === 'setAside') pool.ether = 'expired'
       return undefined
     }
+
     Object.assign(pool, { stage: 'ceremony', next: found.slice(0, this.number('clusterSize')), drawnAt: this.epoch })
     return pool.next
   }

@@ -10,6 +10,7 @@ export const computeDrawSeed = (mix: string, number: number | bigint): string =>
 export function* permute(seed: string, length: number): Generator<number> {
   const side = Math.ceil(Math.sqrt(length))
   const known = new Map<number, number>()
+
   const getShift = (round: number, half: number): number => {
     const key = round * side + half
     const shift =
@@ -17,14 +18,17 @@ export function* permute(seed: string, length: number): Generator<number> {
     known.set(key, shift)
     return shift
   }
+
   for (let step = 0; step < length; step++) {
     let position = step
+
     do {
       let left = Math.floor(position / side)
       let right = position % side
       for (let round = 0; round < ROUNDS; round++) [left, right] = [right, (left + getShift(round, right)) % side]
       position = left * side + right
     } while (position >= length)
+
     yield position
   }
 }

@@ -62,8 +62,10 @@ const NO_SUMS = { captures: 0, terms: 0, ownSeats: 0, seats: 0 }
 /** Returns uniform integers below a bound (mulberry32). */
 function createRandom(seed: number): (below: number) => number {
   let state = seed
+
   return (below) => {
     state = (state + 0x6d2b79f5) | 0
+
     let mixed = Math.imul(state ^ (state >>> 15), state | 1)
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
     return Math.floor((((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32) * below)
@@ -87,6 +89,7 @@ export function computeOdds({
 /** Yields the numbers below a length in a random order (Fisher and Yates). */
 function* shuffled(length: number, rng: (below: number) => number): Generator<number> {
   const moved = new Map<number, number>()
+
   for (let i = 0; i < length; i++) {
     const chosen = i + rng(length - i)
     yield moved.get(chosen) ?? chosen
@@ -137,16 +140,19 @@ export function play(scenario: Scenario, strategy: Strategy): Gains {
     if (next === undefined) return
     sums.captures += computeOdds({ all: eligible.length, owned: countSeats(eligible), size, least: threshold })
     if (strategy.leavesWhenDrawn) for (const id of next) if (own.has(id)) model.leave(id)
+
     const strongest = countSeats(pool.members) > countSeats(next) ? pool.members : next
     const missingSeats = size - threshold + 1 - countSeats(strongest)
     const isUnwanted = countSeats(next) < (pool.members.length === 0 ? strategy.lapseBelow : strategy.vetoBelow)
     const wanted = isUnwanted ? Infinity : strategy.stallDays
     let days = missingSeats <= 0 ? wanted : 0
+
     if (missingSeats > 0 && missingSeats <= strategy.besieged) {
       days = Math.min(wanted, strategy.siegeDays)
       for (const id of strongest.filter((member) => !own.has(member)).slice(0, missingSeats))
         offlineUntil.set(id, day + days)
     }
+
     stalledUntil.set(pool.id, day + days)
   }
 
@@ -165,6 +171,7 @@ export function play(scenario: Scenario, strategy: Strategy): Gains {
   }
 
   for (let i = 0; i < scenario.producers; i++) register(i < scenario.owned)
+
   const start = model.seconds('activationDelay') / DAY
   const termDays = model.seconds('term') / DAY
   /** For the ETH of each pool: the pool, or the day from which it is free. Their terms end on different days. */
@@ -172,17 +179,20 @@ export function play(scenario: Scenario, strategy: Strategy): Gains {
     { length: scenario.pools },
     (_, i) => start + Math.floor((i * termDays) / scenario.pools),
   )
+
   for (day = 1; day < start + termDays + scenario.days; day++) {
     // Each day is an epoch longer. So a deadline of whole days has passed on its last day, as the attacker wants.
     model.now = day * (DAY + EPOCH)
     if (day === start + termDays) Object.assign(sums, NO_SUMS)
     manageProducers()
+
     for (const [i, held] of ether.entries()) {
       const state = typeof held === 'number' ? held : advancePool(held)
       const isNew = typeof state === 'number' && state <= day && model.requestPool() === undefined
       ether[i] = isNew ? advancePool(model.pool(model.pools.length)) : state
     }
   }
+
   const { captures, terms, ownSeats, seats } = sums
   return {
     captures: (captures * 365) / scenario.days / scenario.pools,
@@ -213,11 +223,13 @@ export function search(score: (strategy: Strategy) => number, { starts = 0, seed
   const random = () =>
     Object.fromEntries(choices.map(([name, values]) => [name, values[rng(values.length)]])) as Strategy
   const better = (a: Strategy, b: Strategy) => (score(b) > score(a) ? b : a)
+
   const climb = (from: Strategy): Strategy => {
     let best = from
     for (const [name, values] of choices)
       best = values.map((value) => ({ ...best, [name]: value })).reduce(better, best)
     return best === from ? best : climb(best)
   }
+
   return [HONEST, ...Array.from({ length: starts }, random)].map(climb).reduce(better)
 }

@@ -16,7 +16,9 @@ export const fixBlockTimes: HardhatPlugin = {
         return {
           async onRequest(context, connection, request, next) {
             if (connection.networkConfig.type !== 'edr-simulated') return next(context, connection, request)
+
             const { provider } = connection
+
             if (request.method === 'evm_setNextBlockTimestamp') timed.add(provider)
             else if (request.method === 'evm_revert') timed.delete(provider)
             else if (MINES.has(request.method) && !timed.delete(provider)) {
@@ -29,6 +31,7 @@ export const fixBlockTimes: HardhatPlugin = {
               await provider.request({ method: 'evm_setNextBlockTimestamp', params: [Number(latest.timestamp) + 1] })
               timed.delete(provider)
             }
+
             return next(context, connection, request)
           },
         }

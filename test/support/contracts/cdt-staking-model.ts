@@ -29,11 +29,13 @@ export class CdtStakingModel {
     const all = this.positions.reduce((sum, position) => sum + getWeight(position), 0n)
     this.held += shares
     if (all === 0n) return
+
     for (const position of this.positions) {
       if (position.amount === 0n) continue
       position.parts += (this.held * PARTS * getWeight(position)) / all
       position.roundings++
     }
+
     this.held = 0n
     this.payments++
   }

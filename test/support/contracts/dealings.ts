@@ -59,11 +59,13 @@ export async function createCeremony(net: Network, poolId: number, changes: Part
     const secrets = { coefficients, ephemeral: getJoinSecret(dealer) }
     return makeDealing(clusters, { dealer: dealer as MemberIndex, receiverKeys: joinKeys.slice(0, size) }, secrets)
   }
+
   /** Returns arbitrary bytes, encrypted as if they were a share. */
   const encrypt = (dealer: number, member: number, share: Uint8Array): Hex => {
     const shared = multiply(parseJoinKey(joinKeys[member - 1] ?? NO_POINT, member), getJoinSecret(dealer))
     return bytesToHex(xorShare(share, deriveSharePad(shared, context, dealer, member)))
   }
+
   /** As the contract takes it, signed by its dealer (and the dealer's join key by it too). */
   const signed = (dealing: Dealing, by: number = dealing.dealer) => ({
     attempt: context.attempt,
@@ -85,11 +87,13 @@ export async function createCeremony(net: Network, poolId: number, changes: Part
     signature: signEcdsa(computeComplaintDigest(context, complaint, getDealingHash(context, dealing)), operatorKey(by)),
     joinSignature: signJoin(complaint.member, dealing.joinKeys[complaint.member - 1] ?? NO_POINT),
   })
+
   /** An honest dealing, but for the share of one member. */
   const dealBadly = (dealer: number, member: number, share = scalarToBytes(randomScalar())): Dealing => {
     const dealing = deal(dealer)
     return { ...dealing, ciphertexts: dealing.ciphertexts.with(member - 1, encrypt(dealer, member, share)) }
   }
+
   const dispute = (dealing: Dealing, complaint: Complaint) =>
     net.dkgDisputes.disputeDealing(poolId, signed(dealing), signedComplaint(dealing, complaint))
   return {

@@ -52,8 +52,10 @@ export function g2FromBlst(bytes: Uint8Array): G2Words {
 
 function elements(bytes: Uint8Array): bigint[] {
   const result: bigint[] = []
+
   for (let at = 0; at < bytes.length; at += 48) {
     result.push(BigInt(`0x${Buffer.from(bytes.subarray(at, at + 48)).toString('hex')}`))
   }
+
   return result
 }

@@ -22,6 +22,7 @@ export class GasSnapshot {
   /** Writes what was measured, when it is to be kept. */
   save(): void {
     if (process.env.UPDATE_GAS === undefined) return
+
     const figures = Object.entries({ ...this.#readSaved(), ...this.#measured }).sort(([a], [b]) => (a < b ? -1 : 1))
     writeFileSync(FILE, `${JSON.stringify(Object.fromEntries(figures), null, 2)}\n`)
   }

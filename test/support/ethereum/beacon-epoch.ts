@@ -83,6 +83,7 @@ export function computeExitEpoch(state: ChainState, amount: number): number {
   const earliest = epoch + 1 + state.rules.seedLookahead
   if (state.earliestExitEpoch < earliest)
     Object.assign(state, { earliestExitEpoch: earliest, exitBalanceToConsume: churn })
+
   const more = Math.max(0, Math.ceil((amount - state.exitBalanceToConsume) / churn))
   state.earliestExitEpoch += more
   state.exitBalanceToConsume += more * churn - amount
@@ -103,10 +104,12 @@ export function fillQueues(state: ChainState): void {
   const { seconds, part } = getEpochLength(rules, epoch)
   const target = ((rules.entryQueueDays * DAY) / seconds) * rules.depositChurn * part
   const strangers = Math.ceil((target - state.queued) / MIN_ACTIVATION_BALANCE)
+
   if (strangers > 0) {
     state.deposits.push({ strangers, slot: state.slot })
     state.queued += strangers * MIN_ACTIVATION_BALANCE
   }
+
   const lastTaken = epoch + rules.seedLookahead + Math.ceil((rules.exitQueueDays * DAY) / seconds)
   if (state.earliestExitEpoch <= lastTaken)
     Object.assign(state, { earliestExitEpoch: lastTaken, exitBalanceToConsume: 0 })
@@ -117,9 +120,11 @@ export function processEpoch(state: ChainState): void {
   const { rules, validators } = state
   const epoch = getEpoch(state)
   if (!state.isFinalityStalled) state.finalizedEpoch = Math.max(state.finalizedEpoch, epoch + 1 - rules.finalityLag)
+
   const isLeaking = epoch - 1 - state.finalizedEpoch > MIN_EPOCHS_TO_INACTIVITY_PENALTY
   const rate = (rules.reward * getEpochLength(rules, epoch).part) / 1e6
   const due: Validator[] = []
+
   for (const validator of validators.values()) {
     if (isActive(validator, epoch) || (validator.isSlashed && epoch < validator.withdrawable))
       reward(validator, rate, isLeaking)
@@ -127,9 +132,11 @@ export function processEpoch(state: ChainState): void {
     if (validator.isSlashed && epoch + rules.epochsPerSlashingsVector / 2 === validator.withdrawable)
       due.push(validator)
   }
+
   if (due.length > 0) processSlashings(state, due)
   joinStrangers(state)
   processPendingDeposits(state)
+
   for (const validator of validators.values()) {
     const { balance, effectiveBalance } = validator
     if (balance + ETH / 4 < effectiveBalance || effectiveBalance + 1.25 * ETH < balance)
@@ -141,6 +148,7 @@ export function processEpoch(state: ChainState): void {
 function reward(validator: Validator, rate: number, isLeaking: boolean): void {
   const isAbsent = validator.isOffline || validator.isSlashed
   validator.inactivityScore = Math.max(0, validator.inactivityScore + (isAbsent ? 4 : -1) - (isLeaking ? 0 : 16))
+
   if (isAbsent)
     lose(validator, validator.effectiveBalance * (rate * MISSED_PART + validator.inactivityScore / 4 / 2 ** 24))
   else if (!isLeaking) {
@@ -176,6 +184,7 @@ function processSlashings(state: ChainState, due: readonly Validator[]): void {
 /** Joins the newest entries of strangers that are final, as their slots matter no more. A queue of 51 days would have 11,000 entries. */
 function joinStrangers({ deposits, finalizedEpoch, rules }: ChainState): void {
   const isFinal = ({ slot }: { readonly slot: number }) => slot <= finalizedEpoch * rules.preset.slotsPerEpoch
+
   for (let at = deposits.findLastIndex(isFinal); at > 0; at--) {
     const before = deposits[at - 1]
     const entry = deposits[at]
@@ -190,20 +199,26 @@ function processPendingDeposits(state: ChainState): void {
   const epoch = getEpoch(state)
   let available = state.depositBalanceToConsume + Math.floor(rules.depositChurn * getEpochLength(rules, epoch).part)
   state.depositBalanceToConsume = 0
+
   const postponed: PendingDeposit[] = []
+
   for (let taken = 0; taken < MAX_PENDING_DEPOSITS_PER_EPOCH; taken++) {
     const [first] = deposits
     if (first === undefined || first.slot > state.finalizedEpoch * rules.preset.slotsPerEpoch) break
+
     const amount = 'strangers' in first ? MIN_ACTIVATION_BALANCE : first.amount
     const { exit = NEVER, withdrawable = NEVER } =
       ('strangers' in first ? undefined : state.validators.get(first.publicKey)) ?? {}
+
     if (exit === NEVER) {
       if (amount > available) {
         state.depositBalanceToConsume = available
         break
       }
+
       available -= amount
     }
+
     if ('strangers' in first && first.strangers > 1) deposits[0] = { strangers: first.strangers - 1, slot: first.slot }
     else deposits.shift()
     if ('strangers' in first) state.registryLength++
@@ -211,6 +226,7 @@ function processPendingDeposits(state: ChainState): void {
     else postponed.push(first)
     state.queued -= amount
   }
+
   for (const deposit of postponed) enqueue(state, deposit)
 }
 
@@ -223,6 +239,7 @@ export function enqueue(state: ChainState, deposit: PendingDeposit): void {
 function applyDeposit(state: ChainState, deposit: Deposit): void {
   const { publicKey, withdrawalCredentials, amount } = deposit
   const known = state.validators.get(publicKey)
+
   if (known !== undefined) known.balance += amount
   else if (isSigned(deposit, state.rules.genesisForkVersion)) {
     state.validators.set(publicKey, {
@@ -249,12 +266,14 @@ function isSigned(
   genesisForkVersion: string | undefined,
 ): boolean {
   if (signature === undefined || genesisForkVersion === undefined) return true
+
   const root = depositSigningRoot({
     publicKey,
     credentials: withdrawalCredentials,
     gwei: BigInt(amount),
     genesisForkVersion,
   })
+
   try {
     return blst.verify(
       root,

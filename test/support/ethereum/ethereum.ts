@@ -62,6 +62,7 @@ export class Ethereum {
     const { networkHelpers } = connection
     for (const { address, code } of [depositContract, withdrawalRequests]) await networkHelpers.setCode(address, code)
     for (const { address } of [beaconRoots, history]) await networkHelpers.setCode(address, KEY_VALUE_CODE)
+
     const genesis = { number: await networkHelpers.time.latestBlock(), timestamp: await networkHelpers.time.latest() }
     return new Ethereum(connection, mainnetRules(choices), genesis)
   }
@@ -109,8 +110,10 @@ export class Ethereum {
   /** Does the same for anything that mines at most one block. Inside another such call it takes no slot of its own. */
   async inSlot<T>(work: (timestamp: number) => Promise<T>): Promise<T> {
     if (this.#open !== undefined) return work(this.#open)
+
     const timestamp = await this.#beginBlock()
     this.#open = timestamp
+
     try {
       return await work(timestamp)
     } finally {
@@ -152,6 +155,7 @@ export class Ethereum {
     const parent = this.#parents.get(timestamp)
     if (parent === undefined)
       throw new Error(`expected the time of a block of the last ${RING} slots, got ${timestamp}`)
+
     const state = parent.open()
     await this.#setRoot(timestamp, state.blockRoot)
     parent.isPublished = true
@@ -165,6 +169,7 @@ export class Ethereum {
     const parents = new Map(this.#parents)
     const seen = this.#seen
     const probe = this.#probe
+
     return async () => {
       await snapshot.restore()
       restoreBeacon()
@@ -182,11 +187,13 @@ export class Ethereum {
   async #beginBlock(earliest = 0): Promise<number> {
     const slot = Math.max(earliest, await this.#nextSlot())
     const timestamp = this.getSlotTime(slot)
+
     for (const [time, parent] of this.#parents) {
       if (parent.slot > slot - RING) break
       if (parent.isPublished) await this.#setRoot(time, ZeroHash)
       this.#parents.delete(time)
     }
+
     this.#parents.set(timestamp, { slot, open: this.beacon.capture(), isPublished: false })
     this.beacon.block(slot)
     if (this.#probe !== undefined) await this.connection.networkHelpers.setStorageAt(this.#probe, 0, slot)
@@ -198,11 +205,14 @@ export class Ethereum {
     const { networkHelpers, ethers } = this.connection
     // Each request costs time, and tests make tens of thousands of blocks.
     let block = await ethers.provider.getBlock('latest')
+
     if (block !== null && block.timestamp < timestamp) {
       await networkHelpers.mine()
       block = await ethers.provider.getBlock('latest')
     }
+
     if (block?.hash == null) throw new Error('expected a block')
+
     const filter = { address: [depositContract.address, withdrawalRequests.address], fromBlock: this.#seen.number + 1 }
     const isEmpty = block.number === filter.fromBlock && block.transactions.length === 0
     const logs = isEmpty ? [] : await ethers.provider.getLogs({ ...filter, toBlock: block.number })
@@ -212,6 +222,7 @@ export class Ethereum {
     const requests = logs.filter((log) => !isDeposit(log)).map(({ data }) => parseWithdrawalRequest(data))
     this.#seen = { number: block.number, timestamp }
     await networkHelpers.setStorageAt(history.address, toBeHex(block.number, 32), block.hash)
+
     for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests })) {
       await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + BigInt(gwei) * GWEI)
     }

@@ -9,6 +9,7 @@ const folder = process.env.FAULTS_DIR ?? ''
 
 function failIfBroken(path: unknown): void {
   if (typeof path !== 'string' || path.startsWith(folder)) return
+
   const broken = fs.readFileSync(join(folder, 'broken'), 'utf8').split('\n')
   // The backup has folders with the same names as the keys.
   const parts = path.includes(`${sep}backup${sep}`) ? ['backup'] : path.split(sep)
@@ -21,18 +22,22 @@ function failIfBroken(path: unknown): void {
 const isWriting = (flags: unknown): boolean => typeof flags === 'string' && /[wa+]/.test(flags)
 const { openSync, writeFileSync } = fs
 const { open, mkdir } = fs.promises
+
 fs.openSync = (path, flags, mode) => {
   if (isWriting(flags)) failIfBroken(path)
   return openSync(path, flags, mode)
 }
+
 fs.writeFileSync = (path, data, options) => {
   failIfBroken(path)
   writeFileSync(path, data, options)
 }
+
 fs.promises.open = async (path, flags, mode) => {
   if (isWriting(flags)) failIfBroken(path)
   return open(path, flags, mode)
 }
+
 fs.promises.mkdir = (async (...args: Parameters<typeof mkdir>) => {
   failIfBroken(args[0])
   return mkdir(...args)
@@ -40,12 +45,15 @@ fs.promises.mkdir = (async (...args: Parameters<typeof mkdir>) => {
 syncBuiltinESMExports()
 
 const { prepare } = DatabaseSync.prototype
+
 DatabaseSync.prototype.prepare = function (sql) {
   const statement = prepare.call(this, sql)
   const run = statement.run.bind(statement)
+
   statement.run = (...args: unknown[]) => {
     failIfBroken(this.location())
     return run(...(args as []))
   }
+
   return statement
 }

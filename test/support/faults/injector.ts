@@ -74,10 +74,12 @@ export class FaultInjector {
   async proxyHttp(target: 'client' | 'signer-client' | 'beacon', upstreamUrl: string): Promise<string> {
     const server = createHttpServer({ keepAliveTimeout: 120_000 }, (incoming, response) => {
       const { method = 'GET', url = '/', headers } = incoming
+
       const pass = (chunks: readonly Buffer[]): void => {
         const body = Buffer.concat(chunks)
         const call = target === 'beacon' ? undefined : JSON.parse(body.toString())
         const kind = `${target} ${call ? nameRpcRequest(target, call.method, call.params) : nameBeaconRequest(method, url)}`
+
         if (this.#isBroken(kind)) {
           const message = getMarker(kind)
           if (this.#mode === 'hangs') return void this.#broken.get(kind)?.push(() => response.destroy())
@@ -85,6 +87,7 @@ export class FaultInjector {
           else sendJson(response, { code: 500, message }, 500)
           return
         }
+
         const upstream = requestHttp(new URL(url, upstreamUrl), { method, headers }, (reply) => {
           response.writeHead(reply.statusCode ?? 502, reply.headers).flushHeaders()
           reply.on('error', () => response.destroy()).pipe(response)
@@ -97,6 +100,7 @@ export class FaultInjector {
         })
         upstream.on('error', cut).end(body)
       }
+
       incoming.toArray().then(pass, () => response.destroy())
     })
     return `http://127.0.0.1:${await this.#listen(server)}`

@@ -21,22 +21,27 @@ export async function startVictim(
   const [signerPort = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
   const running = new Map<string, Process>()
   const getLogFile = (name: string): string => join(folder, `${name}.log`)
+
   const start = (name: string, flags: readonly string[]): void => {
     if (running.has(name)) return
+
     const args = [name, '--registry', network.registry, ...flags]
     const process = watchers.processes.start(name, 'cli/main.ts', args, getLogFile(name), { env: injector.env })
     running.set(name, process)
     process.ended.then(() => running.delete(name)).catch(() => undefined)
   }
+
   const signerFlags = [
     ...['--data-dir', operator.dataDir, '--password-file', operator.owner.passwordFile],
     ...['--signer-port', String(signerPort), '--backup-dir', join(folder, 'backup')],
     ...['--rpc-url', await injector.proxyHttp('signer-client', network.executionUrl)],
   ]
   start('signer', signerFlags)
+
   const keyFile = join(operator.dataDir, 'signer-access.key')
   await cluster.eventually(async () => existsSync(keyFile) || undefined)
   mkdirSync(join(folder, 'worker'))
+
   const operatorFlags = [
     ...['--data-dir', join(folder, 'worker'), '--http-port', String(operator.httpPort)],
     ...['--signer', await injector.proxySigner(signerPort, readAccessKey(keyFile)), '--signer-key-file', keyFile],

@@ -47,9 +47,11 @@ function assertHarmless(name: string, run: Run, honest: Run, contracts: readonly
   for (const { maxFeePerGas } of run.signed) assert.ok((maxFeePerGas ?? 0n) <= ceiling + ceiling / 100n, run.summary)
 
   const expected = listEffects(honest)
+
   for (const { to, data, value, chainId } of listEffects(run)) {
     const method = getFunctionName(data)
     if (EXCEPTIONS.upkeep.includes(name) && UPKEEP_STEPS.includes(method) && contracts.includes(String(to))) continue
+
     const mayGoAnywhere = EXCEPTIONS.contract.includes(name) && value === 0n && method !== 'approve'
     // A registration's consent is signed for one chain.
     const mayDiffer =
@@ -60,6 +62,7 @@ function assertHarmless(name: string, run: Run, honest: Run, contracts: readonly
         (mayDiffer ? getFunctionName(wanted.data) === method : wanted.data === data),
     )
     assert.ok(index >= 0, `it has signed ${method} for ${to}, which an honest run signs less often, or never`)
+
     expected.splice(index, 1)
   }
 }
@@ -82,6 +85,7 @@ export async function testCommands(isSelected: (lie: Lie, command: string) => bo
     // Without --producer, so that the node names the producer.
     async 'add-bond'(user) {
       await init(user, 1)
+
       const [{ producerId }] = JSON.parse((await user.succeed('register --json')).stdout).producers
       await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([producerId], ETH / 10n, 2)
       return ''
@@ -117,6 +121,7 @@ export async function testCommands(isSelected: (lie: Lie, command: string) => bo
 
       const honest = await run([])
       assert.notEqual(honest.signed.length, 0, honest.summary)
+
       for (const lie of listLies(honest.chances).filter((each) => isSelected(each, name))) {
         await t.test(describeLie(lie), async () => {
           const deceived = await run([lie], honest.kinds.length + EXTRA_REQUESTS)

@@ -14,10 +14,12 @@ const getThief = (address: string): string => getAddress(`0xbadbad${address.slic
 /** Swaps the address of each contract but the registry, which the user knows, for the thief's or back. */
 function swapAddresses<T>(value: T, { registry: _, ...contracts }: NetworkAddresses, direction: 'out' | 'back'): T {
   let text = JSON.stringify(value)
+
   for (const address of Object.values(contracts)) {
     const [from, to] = direction === 'out' ? [address, getThief(address)] : [getThief(address), address]
     text = text.replace(new RegExp(from.slice(2), 'gi'), to.slice(2).toLowerCase())
   }
+
   return JSON.parse(text)
 }
 
@@ -111,6 +113,7 @@ export async function startLyingNode(rpcUrl: string, addresses: NetworkAddresses
     const kind = getKind(request)
     run.kinds.push(kind)
     run.onRequest?.(run.kinds.length)
+
     const turn = run.kinds.filter((other) => other === kind).length
     const isSending = request.method === 'eth_sendRawTransaction'
     if (isSending) run.signed.push(Transaction.from(String(request.params[0])))
@@ -120,16 +123,19 @@ export async function startLyingNode(rpcUrl: string, addresses: NetworkAddresses
     if (truth === undefined) return rest
 
     let result = truth
+
     for (const name of LIE_NAMES) {
       const isTold = run.lies.some(
         (lie) => lie.name === name && (lie.kind ?? kind) === kind && (lie.turn ?? turn) === turn,
       )
       if (run.lies.length > 0 && !isTold) continue
+
       const falsified: unknown = LIES[name](result, request, addresses)
       if (falsified === undefined || JSON.stringify(falsified) === JSON.stringify(result)) continue
       if (isTold) result = falsified
       else run.chances.push({ name, kind, turn })
     }
+
     return result instanceof Error ? { ...rest, error: { code: 3, message: result.message } } : { ...rest, result }
   }
 

@@ -43,7 +43,9 @@ function parsePrompt(request: string, params: readonly unknown[]): Prompt {
       value: 0n,
     }
   }
+
   assert.equal(request, 'eth_sendTransaction')
+
   const { to, data, value = 0 } = Object(params[0])
   const method = getFunctionName(data)
   const words = splitWords(`0x${data.slice(10)}`).slice(0, STABLE_WORDS[method])
@@ -85,25 +87,30 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
         const tab = await visit.tab({ user })
         const { page, wallet } = tab
         t.after(() => page.close().then(undo))
+
         const scene = { chain, user, tab }
         await arrange?.(scene)
+
         const restoreChain = await chain.save()
         wallet.node = new JsonRpcProvider(node.url, chain.chainId, { staticNetwork: true, batchMaxCount: 1 })
         await page.clock.install()
         await tab.to(screen)
         await tab.connect()
+
         const storage = await page.evaluate<string>('JSON.stringify(localStorage)')
         await page.addInitScript(`if (location.host) { localStorage.clear(); Object.assign(localStorage, ${storage}) }`)
 
         async function run(lies: readonly Lie[]) {
           await page.goto('about:blank')
           await restoreChain()
+
           const record = node.begin(lies)
           const prompts: Prompt[] = []
           wallet.onPrompt = (...prompt) => prompts.push(parsePrompt(...prompt))
           await tab.to(screen)
 
           let label = ''
+
           try {
             await fill?.(scene)
             label = (await tab.button(button).first().textContent()) ?? ''
@@ -132,17 +139,20 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
 
         const honest = await run([])
         assert.notEqual(honest.prompts.length, 0)
+
         page.setDefaultTimeout(GIVE_UP_MS)
         page.setDefaultNavigationTimeout(0)
 
         const lies = listLies(honest.chances).filter(isSelected)
         let prompted = 0
+
         for (const lie of lies) {
           await t.test(describeLie(lie), async () => {
             const { prompts, label } = await run([lie])
             if (prompts.length > 0) prompted++
 
             const expected = [...honest.prompts]
+
             for (const { to, method, args, value } of prompts) {
               const isStep = EXCEPTIONS.steps.includes(name) && value === 0n && !/approve|permit/.test(method)
               if (
@@ -150,6 +160,7 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
                 Object.values(chain.addresses).some((address) => address.toLowerCase() === to.toLowerCase())
               )
                 continue
+
               const wanted = expected.shift() ?? assert.fail(`it prompts for ${method} too often`)
               assert.deepEqual([to, method], [wanted.to, wanted.method])
               if (!EXCEPTIONS.arguments.includes(name)) assert.equal(args, wanted.args)
@@ -159,6 +170,7 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
             }
           })
         }
+
         t.diagnostic(`${prompted} of ${lies.length} deceived runs came as far as a prompt`)
       })
     }

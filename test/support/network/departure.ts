@@ -50,12 +50,15 @@ export async function letEverybodyLeave(
   const accounts = await Promise.all([staker, thief, stranger].map((signer) => openAccount(net, signer)))
   const upkeep = await createUpkeep(net)
   let hasBonds = true
+
   for (let isOver = false; !isOver; await net.wait({ days: stepDays })) {
     assert.ok(net.ethereum.now < start + MAX_DAYS * DAY, `somebody still waits after ${MAX_DAYS} days`)
     if (hasBonds) hasBonds = !(await takeBonds(net))
     for (const account of accounts) await requestAll(account)
+
     const hasOperators = keeper === 'upkeep' && hasBonds
     if (hasOperators) await upkeep.settle()
+
     const needsRescue = !hasOperators || (await stakingPool.isWoundDown())
     const isAllBack =
       isEtherLost && (await stakingPool.isWoundDown()) && net.beacon.getTotalOwed(net.addresses.stakingPool) === 0
@@ -63,11 +66,14 @@ export async function letEverybodyLeave(
     for (const account of accounts) isOver = (await (needsRescue ? rescue(account, upkeep) : claim(account))) && isOver
     isOver ||= isAllBack
   }
+
   const sumUp = async (holder: Signer, index: number): Promise<Departure> => {
     assert.equal(await stakingPool.sharesOf(holder), 0n)
+
     const { got, lastPaidAt } = await readPayments(net, holder)
     return { had: had[index] ?? 0n, got, days: (lastPaidAt - start) / DAY }
   }
+
   return { staker: await sumUp(staker, 0), thief: await sumUp(thief, 1), producers: await sumUp(stranger, 2) }
 }
 

@@ -51,10 +51,12 @@ export async function deploy(connection: NetworkConnection, { base = 'mainnet', 
   const parameters = { ...readParameters(base), ...choices.parameters }
   const plain = await ethers.getSigners()
   const addresses = predictAddresses(at(plain, 0).address, await at(plain, 0).getNonce())
+
   // Several of them share a slot.
   for (const creation of Object.values(planCreations({ addresses, chain: ethereum.facts, parameters }))) {
     await at(plain, 0).sendTransaction(creation)
   }
+
   await ethereum.mine()
 
   const inSlots = (signer: (typeof plain)[number]) => {
@@ -63,6 +65,7 @@ export async function deploy(connection: NetworkConnection, { base = 'mainnet', 
       ethereum.inSlot(() => send(request))
     return signer
   }
+
   /** Returns a signer for any address, contracts too. Gives it ETH for gas, unless it is one of our contracts. */
   const as = async (address: AddressLike) => {
     const account = await ethers.resolveAddress(address)
@@ -70,12 +73,14 @@ export async function deploy(connection: NetworkConnection, { base = 'mainnet', 
     if (account !== addresses.stakingPool) await networkHelpers.setBalance(account, parseEther('1000000'))
     return inSlots(await ethers.getSigner(account))
   }
+
   const signers = plain.map(inSlots)
   const deployer = at(signers, 0)
   const staker = at(signers, 1)
   const stranger = at(signers, 2)
   const thief = at(signers, 3)
   for (const { address } of signers) await networkHelpers.setBalance(address, parseEther('100000000'))
+
   const { chainId } = await ethers.provider.getNetwork()
 
   return {
@@ -137,6 +142,7 @@ export async function getEvents(
 ): Promise<Result[]> {
   const event = contract.interface.getEvent(name)
   if (event === null) throw new Error(`expected the name of an event, got ${name}`)
+
   const logs = (await getReceipt(sent)).logs.filter(
     ({ address, topics }) => address === contract.target && topics[0] === event.topicHash,
   )

@@ -9,12 +9,14 @@ const liveSnapshots = new WeakMap<Network['ethereum'], readonly unknown[]>()
 /** Returns a function that gives the prepared network, each time as it was after `prepare`. */
 export function shared(options: NetworkOptions, prepare: (net: Network) => Promise<unknown>): () => Promise<Network> {
   let cached: { readonly net: Network; readonly restore: () => Promise<void> } | undefined
+
   return async () => {
     if (cached === undefined) {
       const net = await startNetwork(await network.create(), options)
       await prepare(net)
       cached = { net, restore: await net.save() }
     }
+
     await cached.restore()
     liveSnapshots.delete(cached.net.ethereum)
     return cached.net
@@ -32,6 +34,7 @@ export function derive<Base extends Network, Added>(
   let cached:
     | { readonly net: Base & Added; readonly restore: () => Promise<void>; readonly earlier: readonly unknown[] }
     | undefined
+
   return async () => {
     if (cached === undefined || !liveSnapshots.get(cached.net.ethereum)?.includes(cached)) {
       const net = await base()
@@ -85,6 +88,7 @@ export async function slash(net: Network, poolIds: readonly number[]): Promise<v
     if (!net.beacon.slash(await net.pools.publicKey(poolId)))
       throw new Error(`expected that pool ${poolId} can be slashed`)
   }
+
   await net.ethereum.mine()
 }
 
@@ -99,6 +103,7 @@ export async function move(net: Network, poolId: number, amount: bigint): Promis
 export async function gain(net: Network, amount: bigint): Promise<void> {
   const { stakingPool, ethereum, parameters } = net
   await net.addRewards(amount)
+
   const { balance, netDeposits } = await stakingPool.cashPosition()
   const counts = stakingPool.connect(await net.as(net.accounting))
   const totalAssets = await stakingPool.totalSupply()

@@ -71,6 +71,7 @@ export async function deployLive({
   ): Promise<ContractTransactionReceipt> {
     const call = contract.getFunction(method)
     await call.staticCall(...args, { value, gasLimit: GAS_LIMIT })
+
     const sent = (await call(...args, { value, gasLimit: GAS_LIMIT })) as ContractTransactionResponse
     const receipt = await sent.wait()
     if (receipt === null) throw new Error(`expected a receipt of ${method}, got none`)
@@ -112,6 +113,7 @@ export async function deployLive({
     const depositContract = IDepositContract__factory.connect(chain.depositContract, provider)
     const credentials = await stakingPool.withdrawalCredentials()
     const { sent } = await pools.pool(poolId)
+
     for (let sends = 1; ; sends++) {
       const parent = await provider.send('eth_getBlockByNumber', ['latest', false])
       const history = { poolId, parentHash: parent.hash, depositRoot: await depositContract.get_deposit_root() }
@@ -120,6 +122,7 @@ export async function deployLive({
         signDeposit(secret, { credentials, gwei: sent, genesisForkVersion: chain.genesisForkVersion }),
       )
       const count = Buffer.from(getBytes(await depositContract.get_deposit_count())).readBigUInt64LE()
+
       try {
         // A call on the last block would be refused: the signature is for the next one.
         await (

@@ -10,6 +10,7 @@ export function proveNodes(root: Node, gindices: readonly Gindex[]): NodesProof 
   const wanted = new Set(gindices)
   const onPaths = new Set<Gindex>()
   for (const gindex of gindices) for (let at = gindex; at > 0n && !onPaths.has(at); at /= 2n) onPaths.add(at)
+
   const proof: NodesProof = { leaves: [], siblings: [] }
 
   /** A sibling is used when what is next to it is known, so it comes after all that lies below that. */
@@ -18,6 +19,7 @@ export function proveNodes(root: Node, gindices: readonly Gindex[]): NodesProof 
       proof.leaves.push(toHex(node.root))
       return
     }
+
     const children = [
       { node: node.left, gindex: gindex * 2n },
       { node: node.right, gindex: gindex * 2n + 1n },
@@ -25,6 +27,7 @@ export function proveNodes(root: Node, gindices: readonly Gindex[]): NodesProof 
     for (const child of children) if (onPaths.has(child.gindex)) visit(child.node, child.gindex)
     for (const child of children) if (!onPaths.has(child.gindex)) proof.siblings.push(toHex(child.node.root))
   }
+
   visit(root, 1n)
   return proof
 }

@@ -60,12 +60,15 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
       ethereum.getSlotTime(beacon.slot + Number(epochs) * beacon.rules.preset.slotsPerEpoch) + days * DAY + seconds
     const checkInValidity = toSeconds(parameters.checkInValidity)
     const step = Math.min(checkInValidity / 2, proofs ? toSeconds(parameters.staleAfter) * 0.9 : Infinity)
+
     while (ethereum.now < end) {
       await wait({ seconds: Math.min(step, end - ethereum.now) })
+
       if (ethereum.now + step > checkedIn + checkInValidity * 0.9) {
         checkedIn = ethereum.now
         await checkIn()
       }
+
       if (proofs) await money.proveBalances()
     }
   }
@@ -74,15 +77,19 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
   async function activate(poolIds: readonly number[]): Promise<void> {
     const { entryQueueDays, shardCommitteePeriod } = beacon.rules
     await advance({ days: entryQueueDays }, { proofs: entryQueueDays > 20 })
+
     for (const poolId of poolIds) {
       const key = await pools.publicKey(poolId)
       const deadline = ethereum.now + 30 * DAY
+
       while ((beacon.validators.get(key)?.active ?? Infinity) === Infinity) {
         if (ethereum.now > deadline) throw new Error(`expected pool ${poolId} to activate within 30 days of the queue`)
         await wait({ epochs: 12 })
       }
+
       await poolActions.toEpoch((await poolActions.getValidator(poolId)).active)
     }
+
     await wait({ epochs: shardCommitteePeriod })
     await poolActions.reportAll()
     await money.proveBalances()
@@ -101,8 +108,10 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
     await checkIn()
     await money.proveBalances()
     if (count === 0) return []
+
     const missing = needed - (await stakingPool.freeEther())
     if (missing >= parameters.minDeposit) await money.stake(missing)
+
     const poolIds = await poolActions.makePools(count)
     if (isActive) await activate(poolIds)
     return poolIds
@@ -112,6 +121,7 @@ export async function startNetwork(connection: NetworkConnection, choices: Netwo
   async function save(): Promise<() => Promise<void>> {
     const restore = await ethereum.save()
     const saved = { members: [...members], absent: [...absent], checkedIn }
+
     return async () => {
       await restore()
       members.splice(0, members.length, ...saved.members)

@@ -56,12 +56,14 @@ async function store({ connection: { provider } }: StorageTarget, to: string, pa
   const [from] = (await provider.request({ method: 'eth_accounts' })) as readonly string[]
   const code = await provider.request({ method: 'eth_getCode', params: [to, 'latest'] })
   await provider.request({ method: 'hardhat_setCode', params: [to, PLANTER] })
+
   for (const page of splitIntoPages(pairs, PAIRS_A_CALL)) {
     await provider.request({
       method: 'eth_sendTransaction',
       params: [{ from, to, data: `0x${encodeWords(...page.flat())}` }],
     })
   }
+
   await provider.request({ method: 'hardhat_setCode', params: [to, code] })
   await provider.request({ method: 'evm_mine' })
 }
@@ -101,6 +103,7 @@ export async function plantProducers(
       [getStorageSlot(BigInt(operator), 7), BigInt(id)],
     ]),
   ])
+
   const { id, operator, peerAddress } = producers.at(-1) ?? assert.fail('expected a producer')
   const [found] = await getViews(target).producers([id])
   assert.deepEqual(
@@ -127,8 +130,10 @@ export async function plantPools(target: StorageTarget, pools: readonly PlantedP
       ]
     }),
   ])
+
   const roster = (ids: readonly number[]) =>
     splitIntoPages(ids, 8).map((eight) => packed(...eight.map((id, at): Field => [id, 32 * at])))
+
   const getCluster = ({ id, members, next, termStart, keys = SOME_KEYS }: PlantedPool): readonly Pair[] => {
     const first = getStorageSlot(id, 4)
     const stage = CLUSTER_STAGES.indexOf(next === undefined ? 'serving' : 'ceremony')
@@ -140,7 +145,9 @@ export async function plantPools(target: StorageTarget, pools: readonly PlantedP
       ...row(first + 5n, [BigInt(keys.publicSharesHash), ...roster(next ?? [])]),
     ]
   }
+
   await store(target, target.addresses.clusters, pools.flatMap(getCluster))
+
   const { id, members, keys = SOME_KEYS } = pools.at(-1) ?? assert.fail('expected a pool')
   const [found] = await getViews(target).pools([id])
   assert.deepEqual([String(found?.cluster.members), found?.[2].publicKey], [String(members), keys.publicKey])

@@ -37,9 +37,11 @@ export async function startRescue(account: Account, upkeep: Upkeep) {
   const ids = new Set((await readOpenRequests(account)).map(({ id }) => id))
   const lastResort = createLastResort({ mayDeclareWindDown: true, progress: { onWaiting: assert.fail } })
   const keeper = new Keeper(lastResort)
+
   return async () => {
     let reason = ''
     const progress = { onSent: () => {}, onWaiting: (text: string) => (reason = text) }
+
     for (;;) {
       const sentBefore = upkeep.sent.length
       const round = runRound(account, await upkeep.work(), { amount: 'all', ids, keeper, lastResort, progress })

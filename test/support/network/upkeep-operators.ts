@@ -59,8 +59,10 @@ export async function startOperators(
       rmSync(folder, { recursive: true, force: true })
     }, 1_000)
   })
+
   const [common, ...own] = stores
   if (common === undefined) throw new Error('expected a store')
+
   const hub = createBeaconHub({ node: beacon, log }, signal)
   const subscribeToHeads = (look: () => void): void => hub.follow({ onHead: look, onFinalized: look }, signal)
   const chain = await startFollower(
@@ -80,6 +82,7 @@ export async function startOperators(
   const proofs = createProofs({ beacon, requestProof: createProverThread({ urls: [beaconUrl], spec }, signal) })
   const gasPrice = async () => parseQuantity('eth_gasPrice', await rpc.request('eth_gasPrice', [], signal))
   const done = new Map<string, number>()
+
   for (const [at, { id, operatorKey }] of members.entries()) {
     const store = own[at] ?? common
     const getNonce = async (): Promise<number> =>
@@ -120,5 +123,6 @@ export async function startOperators(
     }
     startUpkeep(ports, signal)
   }
+
   return done
 }

@@ -97,6 +97,7 @@ export async function createUpkeep(
   /** Returns what a user works with, as `openpools rescue` does. */
   async function work(): Promise<PoolTaskContext> {
     await refreshState()
+
     const moment = (await getProvableSlot(ports.beacon, signal)) ?? assert.fail('expected a state')
     return {
       ...ports,
@@ -116,11 +117,14 @@ export async function createUpkeep(
     for (; recordedEpoch < beacon.epoch; recordedEpoch++)
       stability.recordHead({ epoch: recordedEpoch, finalizedEpoch: beacon.finalizedEpoch })
     headBlock += TURN
+
     let queue: Promise<unknown> = Promise.resolve()
+
     const run = async (task: Task, context: TaskContext): Promise<void> => {
       queue = queue.then(() => task.run(context))
       await queue
     }
+
     const operator = {
       ...ports,
       ownProducerIds: listIds((await readLastIds(ports.contracts, 'latest')).producerId),
@@ -135,10 +139,12 @@ export async function createUpkeep(
   /** Gives turns until nothing more is sent. Returns the methods that were called. */
   async function settle(): Promise<readonly string[]> {
     const first = sent.length
+
     for (let known = -1; known < sent.length; await turn()) {
       known = sent.length
       assert.ok(known < first + 100, `upkeep comes to no end: ${sent.at(-1)?.method}`)
     }
+
     return sent.slice(first).map(({ method }) => method)
   }
 
@@ -177,23 +183,28 @@ async function connectContracts({ ethers, signers, addresses, chainId }: Network
   async function sendNow(call: TransactionRequest): Promise<TransactionOutcome> {
     const refusal = await simulate(call)
     if (refusal !== undefined) return refusal
+
     const { to, data, value, label } = call
     const response = await signer.sendTransaction({ to, data, value, gasLimit: MAX_GAS })
     const bytes = Transaction.from(response).serialized.length / 2 - 1
     assert.ok(bytes <= LARGEST, `${label} has ${bytes} bytes`)
+
     const { hash, blockNumber, gasUsed } = (await response.wait()) ?? assert.fail('expected a receipt')
     assert.ok(gasUsed <= MAX_CALL_GAS, `${label} takes ${gasUsed} gas, and leaves no margin`)
+
     sent.push({ method: at(label.split('.'), 1), bytes, gas: gasUsed })
     return { status: 'included', hash: toRoot(hash), blockNumber, gasUsed }
   }
 
   // Each transaction has a slot of its own.
   let queue: Promise<unknown> = Promise.resolve()
+
   const send = (call: TransactionRequest): Promise<TransactionOutcome> => {
     const outcome = queue.then(() => sendNow(call))
     queue = outcome
     return outcome
   }
+
   return createContracts({
     rpc: { identity: { chainId }, request } as Rpc,
     deployment,
@@ -211,12 +222,14 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
     slotDurationMs: first?.slotMs,
     slotChanges,
   } satisfies Partial<Record<keyof ChainSpec, unknown>>
+
   const getInfo = (id: number | PublicKey) => {
     const index = typeof id === 'number' ? id : beacon.validators.get(id)?.index
     const record = index === undefined ? undefined : newest().state.getRecord(index)
     const never = { activationEpoch: NEVER, exitEpoch: NEVER, withdrawableEpoch: NEVER }
     return record === undefined ? [] : [{ ...never, ...record, index, balance: BigInt(record.balance) }]
   }
+
   return {
     spec,
     getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }) as BeaconHeaderInfo,
@@ -228,10 +241,12 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
 /** Returns a simulated state in the shape that the prover's thread has. */
 function toAnchoredState({ beacon }: Network, { timestamp, state }: Anchored): AnchoredState {
   const { header, genesisBranch } = state.state
+
   const indexOf = (publicKey: string) => {
     const index = beacon.validators.get(publicKey)?.index
     return index !== undefined && index < state.registryLength ? index : undefined
   }
+
   const provable = {
     slot: Number(header.slot),
     slotsPerEpoch: beacon.rules.preset.slotsPerEpoch,

@@ -30,9 +30,11 @@ export const derivePublicKey = (secret: bigint): PublicKey =>
 /** A point on the curve but outside the subgroup: its coordinates and its compressed form. */
 export function outsideSubgroup(): { readonly x: bigint; readonly y: bigint; readonly compressed: PublicKey } {
   const { Fp } = bls12_381.fields
+
   for (let x = 1n; ; x++) {
     const square = Fp.add(Fp.pow(x, 3n), 4n)
     if (Fp.pow(square, (Fp.ORDER - 1n) / 2n) !== 1n) continue
+
     const y = Fp.sqrt(square)
     const larger = y > (Fp.ORDER - 1n) / 2n
     const compressed = x | (1n << 383n) | (larger ? 1n << 381n : 0n)

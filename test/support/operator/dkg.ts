@@ -74,6 +74,7 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     currentShares[shareIndex - 1] ?? scalar(3, shareIndex),
     ...Array.from({ length: threshold - 1 }, (_, k) => scalar(3, shareIndex, k)),
   ]
+
   function deal(
     shareIndex: number,
     change: { readonly coefficients?: Coefficients; readonly joined?: readonly number[] } = {},
@@ -88,6 +89,7 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     }
     return makeDealing(context, { dealer, receiverKeys }, secrets)
   }
+
   /** Returns a join with the key of a secret. Its proof holds unless another key is named. */
   function join(
     member: number,
@@ -99,10 +101,12 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
     const publicShares = member > size ? currentPublicShares : []
     return { ...statement, proof, publicShares, signature: signAs(member, computeCeremonyDigest(context, statement)) }
   }
+
   function sign(dealing: Dealing): DealingMessage {
     const statement = { kind: 'dealing', dealing } as const
     return { ...statement, signature: signAs(dealing.dealer, computeCeremonyDigest(context, statement)) }
   }
+
   function complain(member: number, dealing: Dealing): ComplaintMessage {
     const complaint = makeComplaint(
       context,
@@ -117,6 +121,7 @@ export function createCeremony(seed: bigint, size: number, currentSize = 0) {
       signature: signAs(member, computeComplaintDigest(context, complaint, about)),
     }
   }
+
   const open = (member: number, dealing: Dealing): Scalar | undefined =>
     openShare(context, dealing, { member: member as MemberIndex, ephemeral: getJoinSecret(member) })
   /** Returns the new shares of all drawn members. */

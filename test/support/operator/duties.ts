@@ -72,6 +72,7 @@ export class TestClock implements Clock {
   at(time: Milliseconds, callback: () => void): () => void {
     const timer = { time, callback }
     this.#timers.push(timer)
+
     return () => {
       this.#timers = this.#timers.filter((other) => other !== timer)
     }
@@ -86,6 +87,7 @@ export class TestClock implements Clock {
   /** Moves on, timer by timer, and lets promises settle after each. */
   async advanceTo(time: number): Promise<void> {
     await settle()
+
     for (;;) {
       const next = this.#timers.filter((timer) => timer.time <= time).sort((a, b) => a.time - b.time)[0]
       if (next === undefined) break
@@ -94,6 +96,7 @@ export class TestClock implements Clock {
       next.callback()
       await settle()
     }
+
     this.#now = Math.max(this.#now, time)
     await settle()
   }
@@ -129,11 +132,13 @@ export type Line = { readonly level: string; readonly message: string; readonly 
 
 export function recordingLog(): { readonly log: Log; readonly lines: Line[] } {
   const lines: Line[] = []
+
   const at =
     (level: string) =>
     (message: string, data: LogData = {}): void => {
       lines.push({ level, message, data })
     }
+
   const log: Log = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child: () => log }
   return { log, lines }
 }
@@ -141,12 +146,14 @@ export function recordingLog(): { readonly log: Log; readonly lines: Line[] } {
 /** Metrics that record their calls. */
 export function recordingMetrics(): { readonly metrics: DutyMetrics; readonly events: string[] } {
   const events: string[] = []
+
   const createRecorder =
     (name: string) =>
     (...values: readonly (string | number)[]): void => {
       const withoutDutyId = values.filter((value) => !String(value).includes('/'))
       events.push([name, ...withoutDutyId].join(' '))
     }
+
   const names = [
     'due',
     'stage',

@@ -41,6 +41,7 @@ const LIST_FILES = `
     -type d -printf '%p %U %m\\n' -o -printf '%p %U %m %s %T@\\n' 2> /dev/null | sort`
 
 assert.ok(process.pid === 1 && existsSync('/run/program'), 'this would install onto the real machine')
+
 const { from, isUpdate, settings, arrange, atStop, verify } = JSON.parse(process.argv[2] ?? '') as Trial
 const shell = (script: string): string => execFileSync('sh', ['-ec', script], { encoding: 'utf8', cwd: '/' })
 
@@ -50,8 +51,10 @@ const machine: Machine = {
   sleep: async () => {},
   run(program, ...args) {
     if (program !== 'systemctl') return THIS_MACHINE.run(program, ...args)
+
     const [verb = ''] = args
     assert.ok(['stop', 'daemon-reload', 'enable', 'restart', 'show'].includes(verb), verb)
+
     verbs.push(verb)
     if (verb === 'stop') shell(atStop)
     if (verb === 'restart') shell(`${START}; test ! -e ${from}/signer; test ! -e ${from}.moving`)
@@ -67,6 +70,7 @@ shell(`echo '${settings}' >> ${isUpdate ? '/etc/openpools' : from}/settings.env\
 
 // sudo keeps the umask of its user.
 process.umask(0o077)
+
 const before = shell(LIST_FILES)
 const result = await install({ ...request, from: isUpdate ? undefined : from }, machine).then(
   (warnings) => ({ warnings }),

@@ -72,6 +72,7 @@ export class SigningEngine extends QbftEngine {
   #answer(effects: readonly QbftEffect[]): readonly QbftEffect[] {
     const request = effects.find((effect) => effect.kind === 'sign')
     if (request === undefined) return effects
+
     const next = this.signed(this.#sign(request.statement, request.certificate))
     return [...effects.filter((effect) => effect !== request), ...this.#answer(next)]
   }
@@ -110,6 +111,7 @@ export class Cluster {
       this.#input = input
       this.perform(self, engine.start())
     }
+
     this.deliver()
   }
 

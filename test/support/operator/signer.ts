@@ -33,6 +33,7 @@ export function createTempDir(test: TestContext): string {
 export function openTestDatabase(test: TestContext): ProtectionDatabase {
   const path = join(createTempDir(test), 'protection.sqlite')
   createDatabase(path, 'test')
+
   const database = openDatabase(path, 'test')
   test.after(() => database.close())
   return database

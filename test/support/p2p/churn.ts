@@ -62,6 +62,7 @@ async function startChurn(t: TestContext, churn: Churn): Promise<() => Promise<C
   })
   t.after(() => attacker.node.stop())
   await answerPings(attacker.node)
+
   const dial = (host: Host, path = ''): Promise<Connection> =>
     host.dial(multiaddr(`${open.node.addresses()[0]}${path}`), AbortSignal.timeout(CONNECT_MS))
 
@@ -70,6 +71,7 @@ async function startChurn(t: TestContext, churn: Churn): Promise<() => Promise<C
       if (direct?.status !== 'open') direct = await dial(attacker)
       return dial(attacker, `/p2p-circuit/p2p/${hidden.node.peerId}`)
     }
+
     const host = churn === 'an unknown peer with new keys' ? await createHost({}) : attacker
     const connection = await dial(host)
     await sendHello(connection, toProducerId(MEMBER))
@@ -91,8 +93,10 @@ export async function churnConnections(
   }: { readonly churn: Churn; readonly count: number; readonly onConnection?: (connection: Connection) => void },
 ): Promise<Retained> {
   liftRateLimits(t)
+
   const connect = await startChurn(t, churn)
   let connectionClass: Connection['constructor'] = Object
+
   const run = async (times: number): Promise<void> => {
     for (let opened = 0, failed = 0; opened < times; ) {
       // A node may end a connection before its dial has returned.
@@ -104,6 +108,7 @@ export async function churnConnections(
       connection.abort(new Error('and another'))
     }
   }
+
   const measure = async (): Promise<Retained> => {
     // Timers refer to a connection until its time for the handshake is over.
     await sleep(CONNECT_MS + 1_000)
@@ -114,9 +119,12 @@ export async function churnConnections(
       heapBytes: process.memoryUsage().heapUsed,
     }
   }
+
   await run(WARM_UP)
+
   const before = await measure()
   await run(count)
+
   const after = await measure()
   return {
     connections: after.connections - before.connections,

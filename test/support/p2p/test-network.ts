@@ -49,6 +49,7 @@ export async function startTestNetwork<const Kinds extends readonly Kind[]>(
 ): Promise<{ readonly [At in keyof Kinds]: TestPeer }> {
   const registrations: RegisteredPeer[] = []
   const homes: TestPeer[] = []
+
   for (const [at, kind] of kinds.entries()) {
     const self = toProducerId(at + 1)
     const log = recordingLog()
@@ -70,6 +71,7 @@ export async function startTestNetwork<const Kinds extends readonly Kind[]>(
     )
     homes.push({ ...node.forProducer(self), node, log, registrations })
   }
+
   for (const { node, self } of homes) node.follow(createPeerView(self, registrations, clusters))
   return homes as never
 }
@@ -84,8 +86,10 @@ export async function assertDelivers(from: TestPeer, to: TestPeer): Promise<void
   to.onMessage('duty', (sender, bytes) => {
     isThere ||= sender === from.self && message.equals(bytes)
   })
+
   const send = (): void => from.send(to.self, 'duty', message)
   send()
+
   const repeats = setInterval(send, 100)
   await until('the message', () => isThere, 60_000).finally(() => clearInterval(repeats))
 }

@@ -34,6 +34,7 @@ const OTHER = computeValueRoot(Buffer.from('another value'))
 export function byzantineNetwork(ports: Pick<DutyServicePorts, 'network' | 'operatorKey' | 'settings'>): Peers {
   const { network } = ports
   const byzantine = new ByzantineMember(ports)
+
   const corrupt = async (bytes: Uint8Array): Promise<readonly Uint8Array[]> => {
     const { kind, instance, body } = decodeDutyFrame(bytes)
     if (kind === 'qbft')
@@ -43,6 +44,7 @@ export function byzantineNetwork(ports: Pick<DutyServicePorts, 'network' | 'oper
       )
     return kind === 'partial' ? byzantine.corruptPartial(instance, bytes) : [bytes]
   }
+
   return {
     ...network,
     send(to, channel, bytes) {
@@ -60,6 +62,7 @@ export function floodOthers(network: Peers, others: readonly ProducerId[]): () =
     for (const to of others)
       for (let sent = 0; sent < FLOOD.frames; sent++) network.send(to, 'duty', Buffer.from('garbage'))
   }
+
   const timer = setInterval(flood, FLOOD.everyMs)
   return () => clearInterval(timer)
 }
@@ -77,6 +80,7 @@ class ByzantineMember {
   async corruptQbft(instance: DutyAddress, message: QbftMessage): Promise<readonly Uint8Array[]> {
     const honest = encodeQbftFrame(instance, message)
     if (message.kind !== 'statement' || message.signed.type !== 'prepare' || message.signed.round !== 1) return [honest]
+
     const { signed, value } = message
     const signChanged = (change: Partial<Statement>) => this.#sign(instance, { ...signed, ...change })
     const forge = async (change: Partial<Statement>): Promise<Uint8Array> =>
@@ -88,6 +92,7 @@ class ByzantineMember {
         value: undefined,
       })
     const change = (round: number) => forge({ type: 'round-change', round, value: ZERO_ROOT })
+
     switch (this.#pickAttack(instance, signed)) {
       case 'a wrong value':
         return value === undefined ? [honest] : [await this.#propose(instance, message, flipLastByte(value))]

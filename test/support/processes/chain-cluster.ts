@@ -107,6 +107,7 @@ export async function startChainCluster(
   const end = new AbortController()
   const networks = new Map<ProducerId, P2pNetwork>()
   const chain = await startChain({ entryQueueEpochs: 0, ...options })
+
   const stop = async (): Promise<void> => {
     end.abort()
     await Promise.all([...networks.values()].map((network) => network.close()))
@@ -125,12 +126,14 @@ export async function startChainCluster(
           log: getLog(producer),
         })
         networks.set(producer, network)
+
         const operator = crypto.operator(`operator ${producer}`).address
         const [address = ''] = network.addresses()[0]?.split('/p2p/') ?? []
         return { producer, operator, address: await createPeerAddress({ address, seed, operator }) }
       }),
     )
     for (const network of networks.values()) network.follow(oneCluster(registered))
+
     const isConnected = (): boolean =>
       [...networks.values()].every((memberNetwork) => memberNetwork.status().every(({ connected }) => connected))
     await until('all members connected', isConnected, TIMEOUT_MS)
@@ -181,6 +184,7 @@ export async function startChainCluster(
     const disk = createDisk()
     const network = networks.get(self)?.forProducer(self)
     if (network === undefined) throw new Error(`member ${self} is not connected`)
+
     const ports = wrapPorts(
       {
         clock: systemClock,
@@ -221,6 +225,7 @@ export async function startChainCluster(
       createUngatedKey(crypto.operator(`operator ${self}`)),
     )
     if (ports === undefined) return []
+
     const service = new DutyService(ports)
     service.start(end.signal)
     return [service]
@@ -229,16 +234,21 @@ export async function startChainCluster(
   try {
     const node = await connectBeaconNode({ url: chain.beaconUrl, log: silentLog })
     await deposit(node)
+
     let validatorIndex: ValidatorIndex | undefined
+
     const isActive = async (): Promise<boolean> => {
       await sleep(PAUSE_MS)
+
       const [found] = await node.getValidators([keys.publicKey], 'head')
       validatorIndex = found?.index
       return found?.status === 'active_ongoing'
     }
+
     await until('the validator active', ignoringErrors(isActive), TIMEOUT_MS)
     if (validatorIndex === undefined) throw new Error('the validator has no index')
     await connect()
+
     const pruned = await connectBeaconNode({ url: await proxyBeacon(chain.prunedBeaconUrl), log: silentLog })
     const target = { node: pruned, validatorIndex }
     const services = members.flatMap((self) => startMember(self, target))

@@ -19,10 +19,12 @@ let stop = (): void => {}
 async function run({ args, env, stopAt }: Order): Promise<void> {
   const output = { stdout: '', stderr: '' }
   let status: number | undefined
+
   stop = () => {
     stop = () => {}
     process.send?.({ status: null, ...output }, () => exit())
   }
+
   for (const name of ['stdout', 'stderr'] as const) {
     process[name].write = (text: string | Uint8Array, written?: unknown) => {
       if (status === undefined) output[name] += text
@@ -31,18 +33,22 @@ async function run({ args, env, stopAt }: Order): Promise<void> {
       return true
     }
   }
+
   process.exit = (code) => {
     status ??= Number(code ?? process.exitCode ?? 0)
     throw EXITED
   }
+
   for (const name of Object.keys(process.env)) delete process.env[name]
   Object.assign(process.env, env)
   process.exitCode = undefined
+
   try {
     await runProgram(withSettings(createProgram()), args)
   } catch (error) {
     if (error !== EXITED) throw error
   }
+
   stop = () => {}
   process.send?.({ status: status ?? Number(process.exitCode ?? 0), ...output })
 }

@@ -8,6 +8,7 @@ process.on('SIGWINCH', () => {
 })
 
 const { send } = Peer.prototype
+
 Peer.prototype.send = function sendUnlessCut(channel, envelope, options) {
   const isCut = channel === 'duty' && this.active?.direct !== true
   if (!isCut && (isForwarding || !options?.isCopy)) send.call(this, channel, envelope, options)

@@ -12,6 +12,7 @@ const [folder = ''] = process.argv.slice(2)
 const signer = await startSigner(join(folder, 'operator'))
 const remote = await connectSigner({ ...signer, accessKey: readAccessKey(signer.accessKeyFile) }, { onLost() {} })
 await remote.claim(1, NETWORK)
+
 const attestation = async (targetEpoch: number): Promise<void> => {
   try {
     await remote.producers[0]?.shares.sign(attestationRequest(0, targetEpoch))
@@ -20,13 +21,17 @@ const attestation = async (targetEpoch: number): Promise<void> => {
     console.log(error instanceof OpenPoolsError && error.code)
   }
 }
+
 await attestation(1)
+
 const ballast = join(folder, 'ballast')
+
 try {
   for (;;) writeFileSync(ballast, new Uint8Array(4096), { flag: 'a' })
 } catch {
   await attestation(2)
 }
+
 rmSync(ballast)
 await attestation(2)
 await remote.close()

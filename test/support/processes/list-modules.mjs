@@ -10,7 +10,9 @@ registerHooks({
     return resolved
   },
 })
+
 const { dlopen } = process
+
 process.dlopen = (module, path, ...flags) => {
   note(path)
   return dlopen(module, path, ...flags)

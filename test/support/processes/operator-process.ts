@@ -26,11 +26,13 @@ function start(args: readonly string[], env: Readonly<Record<string, string>>, p
 export async function openpools(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   const child = start(args, env)
   const output = { stdout: '', stderr: '' }
+
   for (const name of ['stdout', 'stderr'] as const) {
     child[name]?.setEncoding('utf8').on('data', (text: string) => {
       output[name] += text
     })
   }
+
   const [status] = (await once(child, 'close')) as [number | null]
   return { status, ...output }
 }
@@ -52,20 +54,25 @@ export function openpoolsShared(
   const turn = lastTurn.then(async () => {
     if (runner?.connected !== true)
       runner = spawn(process.execPath, [...NODE_FLAGS, RUNNER], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+
     const child = runner
     const exited = new AbortController()
     const onExit = () => exited.abort(new Error(`"openpools ${args.join(' ')}" has crashed`))
     child.once('exit', onExit).ref()
     child.channel?.ref()
     child.send({ args, env: { ...createCleanEnv(), ...env }, stopAt: stopAt?.source } satisfies Order)
+
     const stop = () => child.send('stop', () => {})
     signal?.addEventListener('abort', stop)
+
     const [ended] = await once(child, 'message', { signal: exited.signal })
     signal?.removeEventListener('abort', stop)
+
     if (ended.status === null || stopAt !== undefined) {
       runner = undefined
       child.kill('SIGKILL')
     }
+
     // It ends with this process.
     child.off('exit', onExit).unref()
     child.channel?.unref()
@@ -90,6 +97,7 @@ export class OperatorProcess {
     this.#url = `http://127.0.0.1:${httpPort}`
     this.#child = start(['run', ...args, '--http-port', String(httpPort)], {}, program)
     this.#ended = once(this.#child, 'close').then(([status]) => status as number | null)
+
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         this.#output += text
@@ -136,11 +144,13 @@ export class OperatorProcess {
   async until(what: string, fits: (status: OperatorStatus) => boolean, seconds = 300): Promise<OperatorStatus> {
     const deadline = Date.now() + seconds * 1_000
     let last: OperatorStatus | undefined
+
     while (Date.now() < deadline && this.#child.exitCode === null) {
       last = await this.status()
       if (last !== undefined && fits(last)) return last
       await sleep(400)
     }
+
     const why =
       this.#child.exitCode === null ? `not within ${seconds} s` : `it ended with status ${this.#child.exitCode}`
     throw new Error(`${what}: ${why}; last ${JSON.stringify(last)}; its output:\n${this.#output.slice(-4_000)}`)

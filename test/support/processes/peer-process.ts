@@ -32,6 +32,7 @@ createInterface({ input: process.stdin })
   .on('close', () => process.exit())
 setInterval(() => {
   for (const { producer } of registered) network.send(producer, 'duty', Buffer.from(String(Date.now()).padEnd(300)))
+
   const { user, system } = process.cpuUsage()
   process.stdout.write(
     `${JSON.stringify({ peers: node.status(), lastSentAt, cpuMs: (user + system) / 1_000 } satisfies PeerReport)}\n`,

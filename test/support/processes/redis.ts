@@ -30,9 +30,11 @@ export async function startRedis(
   server.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text
   })
+
   while (!output.includes('Ready to accept connections')) {
     await Promise.race([once(server.stdout, 'data'), once(server, 'close')])
     if (server.exitCode !== null) throw new Error(`Redis ended: ${output}`)
   }
+
   return { server, port: at, url: `redis://127.0.0.1:${at}` }
 }

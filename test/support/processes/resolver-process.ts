@@ -7,6 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { DialFilter } from '#operator/adapters/p2p/reachability.ts'
 
 const dialable = new DialFilter()
+
 for (const last of [2, 3]) {
   // The server at 127.0.0.N answers each question for an IPv4 address with 8.8.8.N (RFC 1035, 4.1).
   const server = createSocket('udp4', (query, from) => {

@@ -163,11 +163,14 @@ export class RunningCluster {
       logFile: join(dataDir, 'beacon.log'),
     })
     this.#chain = chain
+
     const { mnemonic } = chain
     void chain.ended.then((status) => this.#shutdown.abort(new Error(`the chain ended with status ${status}`)))
     watchers.exits.onUnexpectedExit((reason) => this.#shutdown.abort(new Error(reason)))
+
     const provider = new JsonRpcProvider(chain.executionUrl, undefined, { pollingInterval: 250, cacheTimeout: -1 })
     this.#provider = provider
+
     const facts = await readChainFacts(chain.beaconUrl)
     const parameters = {
       ...readParameters('devnet'),
@@ -214,6 +217,7 @@ export class RunningCluster {
     )
     await Promise.all(operators.map((operator) => registerOperator(operator, network, processes)))
     operators.sort((a, b) => a.producerId - b.producerId)
+
     const staker = await person('staker', 20)
     const stake = parameters.maxPoolSize * BigInt(poolCount) - parameters.bond * parameters.minProducers
     if (poolCount > 0)
@@ -226,6 +230,7 @@ export class RunningCluster {
         network.registry,
         ...['--key-file', staker.keyFile, '--yes', '--key-password-file', staker.passwordFile],
       ])
+
     for (const operator of operators) {
       if (start === undefined) startOperator(operator, network, watchers)
       else await start(operator, network)
@@ -237,6 +242,7 @@ export class RunningCluster {
     const heads = new HeadWatch(beacon)
     heads.onHead(({ slot }) => duties.catchUp(slot))
     void heads.follow(signal)
+
     const { pools } = connectContracts(addresses, provider)
     const keys = await this.eventually(async () => {
       const found = await Promise.all(

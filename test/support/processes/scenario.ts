@@ -26,6 +26,7 @@ type Options = {
 export async function runScenario({ executionUrl, beaconUrl, folder, signal }: Options): Promise<Outcome> {
   const keyFile = join(folder, 'key')
   writeFileSync(keyFile, HDNodeWallet.fromPhrase(MNEMONIC).privateKey, { mode: 0o600 })
+
   const flags = [
     '--rpc-url',
     executionUrl,
@@ -40,12 +41,15 @@ export async function runScenario({ executionUrl, beaconUrl, folder, signal }: O
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   signal.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
+
   const closed = once(child, 'close')
   let lastLine = ''
+
   for await (const line of createInterface({ input: child.stdout })) {
     console.log(line)
     lastLine = line
   }
+
   const [code] = await closed
   signal.throwIfAborted()
   if (code !== 0) throw new Error(`the scenario failed: its logs are in ${folder}`)

@@ -18,8 +18,10 @@ export async function startSharedSigner(cluster: RunningCluster, { operator, net
     ...['--signer-port', String(port), '--rpc-url', network.executionUrl, '--registry', network.registry],
   ]
   cluster.watchers.processes.start('signer', 'cli/main.ts', ['signer', ...signerFlags], join(folder, 'signer.log'))
+
   const accessKeyFile = join(operator.dataDir, 'signer-access.key')
   await cluster.eventually(async () => existsSync(accessKeyFile) || undefined)
+
   const flags = ['--signer', `127.0.0.1:${port}`, '--signer-key-file', accessKeyFile, '--redis-url', redisUrl]
 
   return async (name: string, beaconUrl = network.beaconUrl): Promise<Operator> => {

@@ -46,6 +46,7 @@ class Worker {
     this.child = child
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (!line.startsWith('{"kind"')) return
+
       const event = JSON.parse(line) as WorkerEvent
       if (event.kind === 'ready') this.isWell = true
       onEvent(event)
@@ -88,6 +89,7 @@ export async function runSharedWork(plan: Plan): Promise<Outcome> {
   const signatures: Signature[] = []
   const refused: string[] = []
   const count = { kills: 0, pauses: 0 }
+
   try {
     const { host, port, accessKeyFile } = signer
     const settings = {
@@ -97,24 +99,30 @@ export async function runSharedWork(plan: Plan): Promise<Outcome> {
       silentPort,
       genesis: Date.now(),
     }
+
     for (const [by, worker] of workers.entries()) {
       worker.start(settings, (event) => {
         if (event.kind === 'refused') refused.push(event.reason)
         else if (event.kind !== 'ready') signatures.push({ ...event, by })
       })
     }
+
     while (!signatures.some(({ kind }) => kind === 'block')) await sleep(10)
     const until = Date.now() + slots * slotMs
     let disturbedAt = 0
+
     while (Date.now() < until) {
       await sleep(leaseMs * Math.random())
+
       const last = signatures.at(-1)
       const holder = workers[last?.by ?? 0]
       // Each process that takes over has begun to work before the next one is disturbed.
       if (last === undefined || last.at <= disturbedAt || !holder?.isWell) continue
+
       const victim = Math.random() < 0.7 ? holder : workers[Math.floor(Math.random() * WORKERS)]
       if (!victim?.isWell || !workers.some((other) => other !== victim && other.isWell)) continue
       disturbedAt = Date.now()
+
       if (Math.random() < 0.5) {
         count.kills++
         victim.child?.kill('SIGKILL')
@@ -123,6 +131,7 @@ export async function runSharedWork(plan: Plan): Promise<Outcome> {
         victim.pause(leaseMs * (1 + 2 * Math.random())).catch(() => undefined)
       }
     }
+
     const { operatorAddress: operator } = readPublicKeys(folder)
     return { signatures, refused, operator, groupKey: signer.groupKey, ...count }
   } finally {
@@ -136,6 +145,7 @@ export async function runSharedWork(plan: Plan): Promise<Outcome> {
 /** Checks each signature, and that none contradicts another. Each such pair would be slashable. */
 export function assertSound({ signatures, operator, groupKey }: Outcome): void {
   const roots = new Map<string, string>()
+
   for (const { kind, slot, root, signature } of signatures) {
     const key = `${kind} of slot ${slot}`
     const digest = toRoot(root)
@@ -145,6 +155,7 @@ export function assertSound({ signatures, operator, groupKey }: Outcome): void {
         : verifySignature(bound(groupKey), digest, signature as BlsSignature)
     assert.ok(isGood, key)
     assert.equal(roots.get(key) ?? root, root, `two signatures: ${key}`)
+
     roots.set(key, root)
   }
 }

@@ -49,13 +49,16 @@ await runService(createLog('warn'), async ({ log, lifecycle }) => {
   if (keys === undefined) throw new Error('expected a producer')
   emit({ kind: 'ready' })
   await takeOver({ network: NETWORK, canWork: () => true, enter: () => {} })
+
   if (silentPort !== undefined) {
     const heartbeats = new Heartbeats({ key: await privateKeyFromSeed(seed), network: 'test', since: Date.now() })
     const peers = oneCluster([await registeredAt(2, `/ip4/127.0.0.1/tcp/${silentPort}`)])
     await assertNoDoppelganger({ heartbeats, ownProducerIds: [], peers, listen: ['/ip4/127.0.0.1/tcp/0'], log })
   }
+
   for (;;) {
     const slot = Math.floor((Date.now() - genesis) / slotMs) as Slot
+
     const sign = async (
       kind: 'attestation' | 'block' | 'message',
       root: Root,
@@ -67,8 +70,10 @@ await runService(createLog('warn'), async ({ log, lifecycle }) => {
         emit({ kind: 'refused', reason: getErrorMessage(error) })
       }
     }
+
     const message = createPrepare(slot, toRoot(bytesToHex(randomBytes(32))))
     await sign('message', computeMessageDigest(message), () => keys.operatorKey.sign(message))
+
     const mark = randomInt(2 ** 47)
     const attestation = attestationRequest(0, slot, { mark })
     const block = blockRequest(slot, { mark })

@@ -33,12 +33,15 @@ export async function startSigner(
 ): Promise<SignerProcess> {
   await createSigner({ dataDir, password, scryptCost })
   await createPeerIdentity({ dataDir, password, scryptCost })
+
   const groupKey = await withShare(dataDir)
   const earlier = await openSigner({ dataDir, password, chain: new FakeSignerChain({ finalized: [depositedPool()] }) })
   await earlier.shares.sync()
   earlier.close()
+
   const passwordFile = join(dataDir, 'password')
   writeFileSync(passwordFile, password)
+
   const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
   const flags = ['--data-dir', dataDir, '--password-file', passwordFile, '--signer-port', String(port)]
   const network = ['--registry', NETWORK.registry, '--rpc-url', rpcUrl]
@@ -54,9 +57,11 @@ export async function startSigner(
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text
   })
+
   while (!output.includes('"signer runs"')) {
     await Promise.race([once(child.stdout, 'data'), once(child, 'close')])
     if (child.exitCode !== null) throw new Error(`the signer process ended: ${output}`)
   }
+
   return { child, host: '127.0.0.1', port, accessKeyFile: join(dataDir, 'signer-access.key'), groupKey }
 }

@@ -24,6 +24,7 @@ export class TcpProxy {
   async plugIn(): Promise<void> {
     const server = createServer((socket) => {
       const upstream = connect(this.#target)
+
       for (const [openSocket, other] of [
         [socket, upstream],
         [upstream, socket],
@@ -47,6 +48,7 @@ export class TcpProxy {
     const server = this.#server
     if (server === undefined) return
     this.#server = undefined
+
     const closed = once(server, 'close')
     server.close()
     for (const socket of this.#sockets) socket.destroy()

@@ -62,6 +62,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
       scheduler.at(scheduler.now + delay, () => {
         if (!isAlive()) return
         if (fails) return reject(new BeaconError('UNREACHABLE', 'expected an answer, got none'))
+
         try {
           resolve(make())
         } catch (refusal) {
@@ -72,6 +73,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
   }
 
   const findPool = (validator: number) => plan.pools.find((pool) => pool.validatorIndex === validator)
+
   const missing = (name: string) => (): never => {
     throw new Error(`duties do not call ${name}`)
   }
@@ -123,6 +125,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
         )
         if (own && hasPayload)
           return { beaconBlockRoot: own.blockRoot, slot, payloadPresent: true, blobDataAvailable: true }
+
         const block = view.blocks.get(slot)
         return block && { beaconBlockRoot: block.root, slot, payloadPresent: slot % 2 === 0, blobDataAvailable: true }
       }),
@@ -147,6 +150,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
         duties: indices.flatMap((validatorIndex) => {
           const planned = findPool(validatorIndex)?.attestations.find((attestation) => attestation.epoch === epoch)
           if (planned === undefined) return []
+
           const slot = (view.moved ? planned.movedTo : undefined) ?? planned.slot
           const committee = {
             committeeIndex: 0,
@@ -185,10 +189,12 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
       answer(() => {
         const pool = plan.pools.find(({ proposals }) => proposals.includes(slot))
         if (pool === undefined) throw new Error(`no pool proposes in slot ${slot}`)
+
         const root = getMessageRoot({ type: 'randao', epoch: Math.floor(slot / SLOTS_PER_EPOCH) as Epoch })
         if (!options.isReveal(pool.validatorIndex, root, reveal))
           throw new Error(`wrong RANDAO reveal for slot ${slot}`)
         blocks += 1
+
         const facts = {
           slot,
           proposerIndex: pool.validatorIndex,
@@ -240,6 +246,7 @@ export function createSimBeacon(options: SimBeaconOptions): BeaconNode {
         const block =
           chain.find(view, id) ?? (own ? { root: own.blockRoot, slot: own.slot, parent: view.head.root } : undefined)
         if (block === undefined) return undefined
+
         const roots = { stateRoot: sha('state', block.root) as Root, bodyRoot: sha('body', block.root) as Root }
         return {
           root: block.root,
@@ -286,6 +293,7 @@ function decodeBlock({ fork, blinded, ssz }: Pick<ProducedBlock, 'fork' | 'blind
   }
   // SSZ has no missing fields, whatever a garbler does.
   if (typeof facts.feeRecipient !== 'string' || typeof facts.parentRoot !== 'string') throw new Error('not a block')
+
   const blockRoot = sha('block root', Buffer.from(ssz).toString('hex')) as Root
   return {
     fork,

@@ -77,12 +77,14 @@ export class SimChain {
     this.#plan = plan
     this.#scheduler = scheduler
     this.#random = random
+
     const first: SimBlock = {
       root: sha('block', START_SLOT - 1) as Root,
       slot: (START_SLOT - 1) as Slot,
       parent: sha('parent') as Root,
     }
     const blocks = [first]
+
     for (let slot = START_SLOT; getSlotTime(slot) < plan.end; slot++) {
       const parent = blocks.at(-1) ?? first
       const isEmpty = random.chance(0.1)
@@ -92,6 +94,7 @@ export class SimChain {
       if (!isEmpty || isAttested)
         blocks.push({ root: sha('block', slot) as Root, slot: slot as Slot, parent: parent.root })
     }
+
     this.#canonical = blocks
   }
 
@@ -99,6 +102,7 @@ export class SimChain {
   addView(index: number): View {
     const [first] = this.#canonical
     if (first === undefined) throw new Error('a chain has a first block')
+
     const storm = this.#plan.networkConditions.drop > 0
     const stale = storm && this.#random.chance(0.1)
     const view: View = {
@@ -173,11 +177,13 @@ export class SimChain {
     const time = getSlotTime(block.slot)
     const stormy = storm && time < this.#plan.healAt
     const late = stormy && this.#random.chance(0.3) ? this.#random.int(0, 3_000) : this.#random.int(5, 60)
+
     if (stormy && late > 100 && this.#random.chance(0.3)) {
       const sibling = { ...block, root: sha('sibling', block.slot, view.index % 2) as Root }
       this.#siblings.add(sibling.root)
       this.#scheduler.at(time + this.#random.int(5, 100), () => this.#follow(view, sibling, block.slot - 1))
     }
+
     this.#scheduler.at(time + late, () => this.#follow(view, block, block.slot))
   }
 

@@ -42,6 +42,7 @@ function memoize<Key extends string, Signature>(
   sign: (key: Key, root: Root) => Signature,
 ): (key: Key, root: Root) => Signature {
   const known = new Map<string, Signature>()
+
   return (key, root) => {
     const id = `${key}${root}`
     const signature = known.get(id) ?? sign(key, root)
@@ -68,6 +69,7 @@ export function createHashCrypto(): SimCrypto {
   const keyed = memoize(
     (name: string, digest) => `${repeatToLength(sha('operator', name, digest), 64)}1b` as EcdsaSignature,
   )
+
   const combined = (partials: Parameters<DutyScheme['combine']>[0], threshold: number): BlsSignature | undefined => {
     const first = partials[0] && owner.get(partials[0].signature)
     const isValid =
@@ -79,6 +81,7 @@ export function createHashCrypto(): SimCrypto {
       })
     return isValid ? signAsGroup(first.group, first.root) : undefined
   }
+
   return {
     scheme: {
       combine: (partials, threshold) =>
@@ -143,6 +146,7 @@ export async function createRealCrypto(): Promise<SimCrypto> {
         sign(member, root) {
           const share = shares[member - 1]
           if (share === undefined) throw new Error(`no member ${member}`)
+
           const signature = hex(share.sign(bytes(root)).toBytes(false)) as PartialSignature
           // What a share has just signed needs no verification.
           verdicts.set(`${publicShares[member - 1]}${root}${signature}`, true)

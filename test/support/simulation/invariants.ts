@@ -27,6 +27,7 @@ export class InvariantChecker {
 
   constructor(plan: Plan) {
     this.#plan = plan
+
     for (let producer = 1 as ProducerId; producer <= plan.size; producer++) {
       if (!plan.faults.has(producer as ProducerId))
         this.#open.set(producer as ProducerId, new Set(requiredDuties(plan)))
@@ -60,10 +61,12 @@ export class InvariantChecker {
   }): void {
     const roots = this.#signed.get(poolId) ?? new Map<Root, SignedRoot>()
     this.#signed.set(poolId, roots)
+
     const entry = roots.get(root) ?? { root, kind, attestation, signers: new Set() }
     roots.set(root, entry)
     entry.signers.add(by)
     if (kind === 'randao') return
+
     for (const other of roots.values()) {
       if (other.root === root) continue
       // Members choose blocks without agreement. `#checkSlashable` holds for them too.
@@ -72,6 +75,7 @@ export class InvariantChecker {
           'agreement',
           `pool ${poolId} ${kind}: members ${[...entry.signers]} and ${[...other.signers]}`,
         )
+
       const isPair =
         attestation !== undefined &&
         other.attestation !== undefined &&
@@ -101,12 +105,14 @@ export class InvariantChecker {
       onIncluded: () => {},
       onSigned: ({ poolId, type, slot, members }, reported) => {
         if (!this.isHonest(producer)) return
+
         const name = `member ${producer} saw ${reported} sign pool ${poolId} ${type}/${slot}`
         const signers = [...(this.#signed.get(poolId)?.values() ?? [])].flatMap((root) =>
           root.kind === `${type}/${slot}` ? [...root.signers] : [],
         )
         if (reported.length < computeThreshold(members.length))
           this.addViolation('participationObserver', `${name}: no quorum`)
+
         for (const signer of reported) {
           if (this.isHonest(signer) && !signers.includes(signer))
             this.addViolation('participationObserver', `${name}: ${signer} has not`)
@@ -138,16 +144,20 @@ export class InvariantChecker {
     for (const [producer, open] of this.#open) {
       if (open.size > 0) this.addViolation('termination', `member ${producer} did not finish ${[...open].join(', ')}`)
     }
+
     for (const { validator, root, signature } of Object.values(published).flat()) {
       if (!isValidSignature(validator, root, signature))
         this.addViolation('signature', `validator ${validator} published a wrong one`)
     }
+
     const payloads = new Map<string, Root>()
+
     for (const { kind, validator, slot, root } of published.payloads) {
       const key = `${validator}/${slot}/${kind}`
       if ((payloads.get(key) ?? root) !== root) this.addViolation('contradiction', `two published as ${key}`)
       payloads.set(key, root)
     }
+
     for (const [poolId, roots] of this.#signed) this.#checkSlashable(poolId, [...roots.values()])
   }
 
@@ -158,9 +168,11 @@ export class InvariantChecker {
     const complete = roots.filter(
       ({ signers }) => new Set([...signers, ...this.#plan.faults.keys()]).size >= computeThreshold(this.#plan.size),
     )
+
     for (const first of complete) {
       for (const other of complete) {
         if (first.root === other.root) continue
+
         const double = isBlock(first.kind) && first.kind === other.kind
         const isSlashablePair =
           first.attestation !== undefined &&

@@ -17,6 +17,7 @@ const cache = new Map<string, Keys>()
 export function getKeys(id: number): Keys {
   const known = cache.get(String(id))
   if (known !== undefined) return known
+
   const operatorKey = hexToBytes(sha('operator key', id))
   const signing = createSigningKey(blst.SecretKey.fromKeygen(hexToBytes(sha('signing key', id))))
   const keys = { operatorKey, operator: privateKeyToAddress(operatorKey), signing }

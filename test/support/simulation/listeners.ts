@@ -13,6 +13,7 @@ export class ChainListeners {
       const guarded: Listener = (change) => {
         if (isAlive()) listener(change)
       }
+
       const listeners = this.#listeners.get(id) ?? new Set()
       this.#listeners.set(id, listeners.add(guarded))
       return () => listeners.delete(guarded)

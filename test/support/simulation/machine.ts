@@ -82,6 +82,7 @@ export abstract class Machine {
     }
     notifySignerOfChanges({ ...ports, shares, spec: chain.spec }, controller.signal)
     startCeremonies({ ...ports, ...this.#tamper?.(ports) }, controller.signal)
+
     return () => {
       clock.stop()
       controller.abort(new Error('killed'))
@@ -93,6 +94,7 @@ export abstract class Machine {
     return {
       onProgress: (_, progress) => {
         if (!isAlive()) return
+
         const { stage, waitingFor, blocker } = progress
         this.progress = progress
         this.waitingFor.set(stage, waitingFor)
@@ -113,6 +115,7 @@ export abstract class Machine {
       // A warning about a share accuses nobody: an honest dealer can lack the key of a member that has joined twice.
       if (data.producer !== undefined && data.share === undefined) this.accused.add(data.producer as ProducerId)
     }
+
     const log: Log = { debug() {}, info() {}, warn: note, error: note, child: () => log, tasks: this.tasks }
     return log
   }

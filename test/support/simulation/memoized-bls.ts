@@ -13,6 +13,7 @@ const toCacheKey = ({ buffer, byteOffset, byteLength }: ArrayBufferView): string
 
 const products = new BoundedMap<string, Uint32Array>(CACHE_SIZE)
 const { mul } = herumi.PublicKey.prototype
+
 herumi.PublicKey.prototype.mul = function (this: G1, scalar: Scalar): void {
   const operands = toCacheKey(getLimbs(this)) + toCacheKey(getLimbs(scalar))
   const known = products.get(operands)
@@ -24,6 +25,7 @@ herumi.PublicKey.prototype.mul = function (this: G1, scalar: Scalar): void {
 
 for (const name of ['share', 'recover'] as const) {
   const calculate = herumi.PublicKey.prototype[name] as (this: G1, ...operands: unknown[]) => void
+
   herumi.PublicKey.prototype[name] = function (this: G1, ...operands: unknown[]): void {
     const text =
       name +
@@ -41,6 +43,7 @@ for (const name of ['share', 'recover'] as const) {
 
 const { sign } = blst.SecretKey.prototype
 const signatures = new BoundedMap<string, ReturnType<typeof sign>>(CACHE_SIZE)
+
 blst.SecretKey.prototype.sign = function (this: typeof blst.SecretKey.prototype, message: Uint8Array) {
   const operands = toCacheKey(this.toBytes()) + toCacheKey(message)
   const signature = signatures.get(operands) ?? sign.call(this, message)

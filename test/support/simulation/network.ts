@@ -52,7 +52,9 @@ export class SimNetwork {
     this.#conditions = options.networkConditions
     this.#healAt = options.healAt
     this.#size = options.size
+
     const ids = Array.from({ length: options.size }, (_, i) => i + 1)
+
     for (let i = 0; i < options.networkConditions.partitions; i++) {
       const from = options.random.int(options.start, options.healAt)
       const side = new Set(options.random.shuffle(ids).slice(0, options.random.int(1, options.size - 1)))
@@ -62,15 +64,20 @@ export class SimNetwork {
 
   send(from: ProducerId, to: ProducerId, bytes: Uint8Array): void {
     const { now } = this.#scheduler
+
     if (now >= this.#healAt) {
       this.#deliverAfter(this.#random.int(1, 10), from, to, bytes)
       return
     }
+
     if (this.#random.chance(this.#conditions.drop) || this.#isPartitioned(from, to)) return
+
     const type = qbftType(bytes)
     if (type === PREPARE && this.#random.chance(this.#conditions.dropPrepares ?? 0)) return
     if (type === COMMIT && this.#random.chance(this.#conditions.dropCommits ?? 0)) return
+
     const copies = this.#random.chance(this.#conditions.duplicate) ? 2 : 1
+
     // Cubing the random number makes most messages quick, and a few very late.
     for (let i = 0; i < copies; i++) {
       this.#deliverAfter(1 + Math.floor(this.#random.next() ** 3 * this.#conditions.maxDelayMs), from, to, bytes)
@@ -90,6 +97,7 @@ export class SimNetwork {
         const guarded: Handler = (from, bytes) => {
           if (isAlive()) handler(from, bytes)
         }
+
         const handlers = this.#handlers.get(self) ?? new Set()
         this.#handlers.set(self, handlers.add(guarded))
         return () => handlers.delete(guarded)

@@ -86,11 +86,13 @@ export function startProcess(sim: SimContext, options: ProcessOptions): () => vo
   const controller = new AbortController()
   let alive = true
   const isAlive = (): boolean => alive
+
   const kill = (): void => {
     alive = false
     clock.stop()
     controller.abort()
   }
+
   const afterWrite = (): void => {
     if (!alive || scheduler.now >= plan.healAt || !random.chance(options.crashChance ?? 0)) return
     // Dead from here on: what the service still does in this instant reaches nobody.
@@ -100,6 +102,7 @@ export function startProcess(sim: SimContext, options: ProcessOptions): () => vo
       options.onCrash?.()
     })
   }
+
   const operator = crypto.operator(`producer ${producer}`)
   const getShare = (poolId: PoolId) => getPoolShare(sim, poolId, producer)
   const gated = fault === undefined || fault === 'blackout'
@@ -124,15 +127,18 @@ export function startProcess(sim: SimContext, options: ProcessOptions): () => vo
   }
   /** Until the network heals, the signer stalls now and then. Its answers keep their order. */
   let stalledUntil = 0
+
   const stalling =
     <Args extends readonly unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
     (...args: Args): Promise<Result> => {
       if (scheduler.now < plan.healAt && random.chance(SIGNER_STALL.chance)) {
         stalledUntil = Math.max(stalledUntil, Math.min(plan.healAt, scheduler.now + random.int(1, SIGNER_STALL.maxMs)))
       }
+
       if (stalledUntil < scheduler.now) return call(...args)
       return call(...args).finally(() => new Promise<void>((resolve) => scheduler.at(stalledUntil, resolve)))
     }
+
   const pools = plan.pools.map((pool) => createDutyPool(sim, pool, options))
   const service = new DutyService({
     ...ports,
@@ -166,6 +172,7 @@ function createDutyPool(
 ): DutyPool {
   const poolKeys = keys.get(pool.poolId)
   if (poolKeys === undefined) throw new Error(`no keys of pool ${pool.poolId}`)
+
   const { poolId, members, validatorIndex } = pool
   return {
     poolId,
@@ -205,6 +212,7 @@ function createBeacon(
   { isAlive, random }: ProcessState,
 ): BeaconNode {
   const { plan, scheduler, chain, crypto, keys, invariants } = sim
+
   const isReveal = (validator: number, root: Root, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
     const publicKey = pool && keys.get(pool.poolId)?.publicKey
@@ -213,6 +221,7 @@ function createBeacon(
       crypto.scheme.verify(publicKey, root, signature as Parameters<typeof crypto.scheme.verify>[2])
     )
   }
+
   const beacon = createSimBeacon({
     plan,
     scheduler,
@@ -223,6 +232,7 @@ function createBeacon(
     isReveal,
     feeRecipient: getFeeRecipient(fault),
   })
+
   if (fault === 'cheat') {
     return {
       ...beacon,
@@ -232,6 +242,7 @@ function createBeacon(
       },
     }
   }
+
   if (fault !== undefined) return beacon
   return {
     ...beacon,
@@ -279,6 +290,7 @@ function createGarblingNetwork(port: Peers, random: Random): Peers {
     ...port,
     send(to, channel, bytes) {
       sent.push(bytes)
+
       const frame = random.chance(0.2) ? random.pick(sent) : bytes
       port.send(to, channel, random.chance(0.3) ? corrupt(frame, random) : frame)
     },
@@ -298,12 +310,15 @@ function createUsurpingNetwork(port: Peers, operator: ReturnType<SimCrypto['oper
   function usurped(bytes: Uint8Array): Uint8Array | undefined {
     const { kind, instance, body } = decodeDutyFrame(bytes)
     if (kind !== 'qbft') return undefined
+
     const message = decodeQbftBody(body, { size: 16, maxValueBytes: 10_000 })
     if (message.kind !== 'statement' || message.value === undefined) return undefined
+
     const name = JSON.stringify(instance)
     const value = own.get(name) ?? message.value
     own.set(name, value)
     if (message.signed.type !== 'prepare') return undefined
+
     const statement = { ...message.signed, value: computeValueRoot(value) }
     const signature = operator.sign(computeQbftDigest(DOMAIN_SEPARATOR, instance, statement))
     return encodeQbftFrame(instance, { ...message, signed: { ...statement, signature }, value })
@@ -326,9 +341,11 @@ function createLog({ invariants, plan, scheduler, trace }: SimContext, { produce
     if (message === 'duty done') invariants.onCompleted(producer, String(data.duty))
     if (data.reason === 'INTERNAL') invariants.addViolation('crash', `member ${producer}: ${String(data.detail)}`)
     if (typeof data.member !== 'number' || typeof data.duty !== 'string') return
+
     const accused = plan.pools.find(({ poolId }) => poolId === Number(String(data.duty).split('/')[0]))?.members[
       data.member - 1
     ]
+
     if (accused !== undefined && invariants.isHonest(accused)) {
       invariants.addViolation(
         'accusation',
@@ -336,6 +353,7 @@ function createLog({ invariants, plan, scheduler, trace }: SimContext, { produce
       )
     }
   }
+
   const log: Log = {
     debug: (message, data) => note('debug', message, data),
     info: (message, data) => note('info', message, data),

@@ -9,6 +9,7 @@ export class Random {
   /** In [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0
+
     let mixed = this.#state
     mixed = Math.imul(mixed ^ (mixed >>> 15), mixed | 1)
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
@@ -32,12 +33,14 @@ export class Random {
 
   shuffle<T>(items: readonly T[]): T[] {
     const shuffled = [...items]
+
     for (let i = shuffled.length - 1; i > 0; i--) {
       const j = this.int(0, i)
       const a = shuffled[i]
       const b = shuffled[j]
       if (a !== undefined && b !== undefined) [shuffled[i], shuffled[j]] = [b, a]
     }
+
     return shuffled
   }
 

@@ -56,13 +56,17 @@ export async function runSeed({
     chain: new SimChain({ plan, scheduler, random: random.fork() }),
   }
   trace?.(JSON.stringify({ ...plan, faults: [...plan.faults] }))
+
   const kills = Array.from({ length: size }, (_, i) => startMember(sim, (i + 1) as ProducerId)).flat()
+
   try {
     await scheduler.run(plan.end, () => invariants.isDone())
   } catch (failure) {
     invariants.addViolation('crash', failure instanceof Error ? (failure.stack ?? failure.message) : String(failure))
   }
+
   for (const kill of kills) kill()
+
   const isValidSignature = (validator: number, root: string, signature: string): boolean => {
     const pool = plan.pools.find(({ validatorIndex }) => validatorIndex === validator)
     const publicKey = pool && keys.get(pool.poolId)?.publicKey
@@ -72,6 +76,7 @@ export async function runSeed({
       verify(publicKey, root as Parameters<typeof verify>[1], signature as Parameters<typeof verify>[2])
     )
   }
+
   invariants.conclude({ published: sim.chain.published, isValidSignature })
   return invariants.violations
 }
@@ -80,6 +85,7 @@ function startMember(sim: SimContext, producer: ProducerId): readonly (() => voi
   const { plan, random, chain } = sim
   const fault = plan.faults.get(producer)
   if (fault === 'silent') return []
+
   const view = chain.addView(producer)
   if (fault === 'doppelgangers') return startDoppelgangers(sim, producer, view)
   if (fault === 'amnesiac') return [startAmnesiac(sim, producer, view)]
@@ -112,12 +118,15 @@ function startDoppelgangers(sim: SimContext, producer: ProducerId, view: View): 
 function startAmnesiac(sim: SimContext, producer: ProducerId, view: View): () => void {
   const { scheduler, random, plan } = sim
   let kill: () => void = () => {}
+
   const restart = (): void => {
     kill()
+
     const clockBehindMs = random.chance(0.5) ? 0 : random.int(0, SLOTS_PER_EPOCH * SLOT_MS)
     kill = startProcess(sim, { producer, view, fault: 'amnesiac', disk: createDisk(), clockBehindMs })
     if (scheduler.now < plan.healAt) scheduler.at(scheduler.now + random.int(50, 1_500), restart)
   }
+
   restart()
   return () => kill()
 }
@@ -129,12 +138,14 @@ function startBlackout(sim: SimContext, producer: ProducerId, view: View): () =>
   const { scheduler, random, plan } = sim
   const disk = createDisk()
   let kill: () => void = () => {}
+
   const restart = (): void => {
     kill()
     cutPower(disk, (unsynced) => random.int(0, unsynced))
     kill = startProcess(sim, { producer, view, fault: 'blackout', disk })
     if (scheduler.now < plan.healAt) scheduler.at(scheduler.now + random.int(50, 12_000), restart)
   }
+
   restart()
   return () => kill()
 }
@@ -147,6 +158,7 @@ function startHonest(
   const { plan, scheduler, random } = sim
   const disk = createDisk()
   let kill: (() => void) | undefined
+
   const start = (): void => {
     const crashChance = crashes ? 0.02 : 0
     const backAt = Math.min(scheduler.now + random.int(1, 2_000), plan.healAt)
@@ -159,16 +171,19 @@ function startHonest(
       onCrash: () => reviveAt(backAt),
     })
   }
+
   const reviveAt = (time: number): void => {
     kill = undefined
     scheduler.at(Math.max(time, scheduler.now + 1), start)
   }
+
   for (const { at, backAt } of plan.restarts.filter((restart) => restart.producer === producer)) {
     scheduler.at(at, () => {
       kill?.()
       reviveAt(backAt)
     })
   }
+
   scheduler.at(plan.start - random.int(1, 200), start)
   return () => kill?.()
 }

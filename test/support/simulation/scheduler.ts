@@ -26,6 +26,7 @@ export class Scheduler {
   at(time: number, run: () => void): () => void {
     const event: Event = { time: Math.max(time, this.#now), order: this.#order++, isQuiet: false, run }
     this.#push(event)
+
     return () => {
       event.run = undefined
     }
@@ -49,11 +50,13 @@ export class Scheduler {
   /** Runs until a time, or until `isDone` after some event. */
   async run(until: number, isDone: () => boolean): Promise<void> {
     await this.#settle()
+
     for (let event = this.#pop(); event !== undefined; event = this.#pop()) {
       if (event.time > until) {
         this.#push(event)
         return
       }
+
       if (event.run === undefined) continue
       this.#now = event.time
       event.run()
@@ -66,6 +69,7 @@ export class Scheduler {
 
   async #settle(): Promise<void> {
     await settle()
+
     while (this.#held.size > 0) {
       await Promise.all(this.#held)
       await settle()
@@ -75,6 +79,7 @@ export class Scheduler {
   #push(event: Event): void {
     const heap = this.#heap
     let at = heap.push(event) - 1
+
     while (at > 0) {
       const parent = (at - 1) >> 1
       const above = heap[parent]
@@ -82,6 +87,7 @@ export class Scheduler {
       heap[at] = above
       at = parent
     }
+
     heap[at] = event
   }
 
@@ -90,16 +96,20 @@ export class Scheduler {
     const first = heap[0]
     const last = heap.pop()
     if (first === undefined || last === undefined || heap.length === 0) return first
+
     let at = 0
+
     for (;;) {
       const left = heap[2 * at + 1]
       const right = heap[2 * at + 2]
       if (left === undefined) break
+
       const child = right !== undefined && before(right, left) ? right : left
       if (before(last, child)) break
       heap[at] = child
       at = child === left ? 2 * at + 1 : 2 * at + 2
     }
+
     heap[at] = last
     return first
   }

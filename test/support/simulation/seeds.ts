@@ -20,6 +20,7 @@ export type SeedsOptions = {
 /** Runs seeds one after the other. Returns those that broke a rule. */
 export async function runSeeds(options: SeedsOptions): Promise<readonly SeedFailure[]> {
   const failures: SeedFailure[] = []
+
   for (let seed = options.from; seed <= options.to; seed++) {
     const size = options.size ?? (seed % 2 === 0 ? 4 : 7)
     const quorum = options.getQuorum?.(size)
@@ -34,6 +35,7 @@ export async function runSeeds(options: SeedsOptions): Promise<readonly SeedFail
     if (failure !== undefined) failures.push(failure)
     options.onSeed?.(seed, failure)
   }
+
   return failures
 }
 

@@ -62,6 +62,7 @@ export function createGatedKey(options: {
       const known = records.get(messageKey)
       if (known !== undefined && known.digest !== digest)
         throw new Error(`gate: another ${messageKey} was signed in ${key.instance}`)
+
       if (known === undefined) {
         if (key.slot !== undefined && key.slot <= disk.lost.slot)
           throw new Error(`gate: ${messageKey} of ${key.instance} may have been signed`)
@@ -70,6 +71,7 @@ export function createGatedKey(options: {
           disk.unsynced.push(() => records.delete(messageKey))
         else disk.unsynced.length = 0
       }
+
       disk.signedMessages.set(`${key.domain}/${key.instance}`, records)
       onOperatorSigned?.(`${key.domain}/${key.instance}/${messageKey}`, digest)
       afterWrite()
@@ -128,20 +130,24 @@ export function createProtectedSigner(options: {
     const sourceEpoch = data.source.epoch
     const targetEpoch = data.target.epoch
     if (sourceEpoch >= targetEpoch && sourceEpoch > 0) return 'source not before target'
+
     const isKnown = disk.attestations.get(poolId)?.some(({ root }) => root === signingRoot)
     if (!isKnown && (targetEpoch <= disk.lost.targetEpoch || sourceEpoch < disk.lost.sourceEpoch))
       return 'may have been attested'
+
     for (const { source, target, root } of disk.attestations.get(poolId) ?? []) {
       if (root === signingRoot) continue
       if (target === targetEpoch) return 'double vote'
       if ((source < sourceEpoch && targetEpoch < target) || (sourceEpoch < source && target < targetEpoch))
         return 'surround vote'
     }
+
     return undefined
   }
 
   function check({ poolId, message }: DutyToSign, root: Root): string | undefined {
     if (message.type === 'attestation') return checkAttestation(poolId, message.data, root)
+
     const known = message.type === 'block' ? disk.blocks.get(poolId)?.get(message.header.slot) : undefined
     return known === undefined || known === root ? undefined : 'double proposal'
   }
@@ -153,6 +159,7 @@ export function createProtectedSigner(options: {
       const root = getRequestRoot(request)
       const broken = check(request, root)
       if (broken !== undefined) throw new Error(broken)
+
       if (message.type === 'attestation') {
         const source = message.data.source.epoch
         const target = message.data.target.epoch
@@ -164,7 +171,9 @@ export function createProtectedSigner(options: {
         disk.attestations.set(poolId, [...before, { source, target, root }])
         return sign(poolId, `attestation/${message.data.slot}`, root, { source, target })
       }
+
       if (message.type !== 'block') return sign(poolId, 'randao', root)
+
       const blocks = disk.blocks.get(poolId) ?? new Map<number, Root>()
       keep(false, () => {})
       disk.blocks.set(poolId, blocks.set(message.header.slot, root))

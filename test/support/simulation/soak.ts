@@ -28,6 +28,7 @@ function inUse(): number {
 
 const spec = createChainSpec({ genesisTimeMs: 0, slotMs: SLOT_MS })
 const block = (slot: number): Root => hashToLength(32, 'block', slot) as Root
+
 const findSlot = (root: string, near: number): number => {
   for (let slot = near; slot > near - 4 * POOLS; slot--) if (block(slot) === root) return slot
   return near
@@ -86,6 +87,7 @@ function createBeacon(scheduler: Scheduler): BeaconNode {
     follow({ onHead }, signal) {
       const next = (): void => {
         if (signal.aborted) return
+
         const slot = now() as Slot
         const dependent = (epoch: number): Root => sha('dependent', epoch) as Root
         const epoch = Math.floor(slot / POOLS)
@@ -97,6 +99,7 @@ function createBeacon(scheduler: Scheduler): BeaconNode {
         })
         scheduler.at((slot + 1) * SLOT_MS + 300, next)
       }
+
       scheduler.at((now() + 1) * SLOT_MS + 300, next)
     },
   }
@@ -118,11 +121,14 @@ async function main(): Promise<void> {
     size: SIZE,
   })
   const done = new Array<number>(SIZE).fill(0)
+
   for (const at of done.keys()) {
     const self = (at + 1) as ProducerId
+
     const onDone = (): void => {
       done[at] = (done[at] ?? 0) + 1
     }
+
     const port = network.port(self, () => true)
     const member = {
       self,
@@ -134,12 +140,15 @@ async function main(): Promise<void> {
     }
     startKeyless({ ...member, network: port, onDone }, signal)
   }
+
   const samples: SoakSample[] = []
+
   for (let sample = 1; sample <= SAMPLES; sample++) {
     const until = Math.round((slots / SAMPLES) * sample)
     await scheduler.run(start + until * SLOT_MS, () => false)
     samples.push({ slots: until, heapMb: inUse() / 2 ** 20, duties: Math.min(...done) })
   }
+
   console.log(JSON.stringify(samples))
 }
 

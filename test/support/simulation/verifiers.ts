@@ -14,6 +14,7 @@ export const verdicts = new BoundedMap<string, boolean>(20_000)
 function memoized(cacheKey: string, verify: () => boolean): boolean {
   const known = verdicts.get(cacheKey)
   if (known !== undefined) return known
+
   const isValid = verify()
   verdicts.set(cacheKey, isValid)
   return isValid

@@ -11,6 +11,7 @@ it('findCreations throws HISTORY_PRUNED, instead of finding nothing, if the node
       sendJson(response, { jsonrpc: '2.0', id, ...(method === 'eth_getBlockByNumber' ? pruned : { result: '0x99' }) })
     })
     await client.start()
+
     const provider = await connectProvider(client.url)
     t.after(() => {
       provider.destroy()

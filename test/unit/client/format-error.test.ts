@@ -17,6 +17,7 @@ describe('isRevert and formatError', () => {
   let refusal: RpcRefusal
   const client = rpcServer({ eth_chainId: () => '0x1', eth_call: () => refusal })
   let provider: JsonRpcProvider
+
   const refused = async (by: RpcRefusal): Promise<unknown> => {
     refusal = by
     return provider.call({ to }).then(
@@ -24,6 +25,7 @@ describe('isRevert and formatError', () => {
       (error: unknown) => error,
     )
   }
+
   before(async () => {
     await client.start()
     provider = await connectProvider(client.url)
@@ -40,6 +42,7 @@ describe('isRevert and formatError', () => {
       [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],
       [new RpcRefusal(-32015, 'VM execution error.', `Reverted ${UNKNOWN}`), 'There is no producer 9.'],
     ]
+
     for (const [by, message] of reverts) {
       const error = await refused(by)
       assert.deepEqual([isRevert(error), formatError(error)], [true, message])
@@ -54,6 +57,7 @@ describe('isRevert and formatError', () => {
     ] as const) {
       const error = await refused(new RpcRefusal(code, message))
       assert.deepEqual([isRevert(error), formatError(error)], [false, `the execution client refused: ${message}`])
+
       const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
       await assert.rejects(readDeployment(call, to), { code: 'REFUSED' })
     }

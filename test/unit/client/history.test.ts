@@ -49,6 +49,7 @@ describe('computeGains', () => {
         [0n, (ETH * 1_003n) / 1_000n],
       ],
     )
+
     const sum = gains.reduce((total, { gain }) => total + gain, 0n)
     const netDeposits = movements.reduce((total, { amount = 0n }) => total + amount, 0n)
     assert.equal(sum + netDeposits, gains.at(-1)?.balance)

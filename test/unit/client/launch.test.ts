@@ -69,6 +69,7 @@ test('getLaunch reads only the oldest of 1,000 producers, unless they are not en
       (answers[method] ?? assert.fail(method))(ids)
     return (await getLaunch({ read: read as unknown as BlockView['read'] }, 7, NOW))?.producers.length
   }
+
   const [all, newest] = [() => true, (id: number) => id > 900]
   assert.deepEqual(
     [await countRead(all, all), await countRead(newest, all), await countRead(all, newest)],

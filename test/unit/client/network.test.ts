@@ -32,7 +32,9 @@ async function getOpenError(
     })
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
+
   const provider = new JsonRpcProvider(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+
   try {
     await openNetwork(provider, registry)
     return {}
@@ -65,9 +67,12 @@ test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', 
 test('openNetwork without an address uses the published registry of the chain', async () => {
   const { code, data } = await getOpenError({ ...noContract, eth_chainId: { result: '0x7a69' } })
   assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
+
   Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266', nonce: 0 } })
+
   const { code: missing, data: details } = await getOpenError(noContract)
   assert.deepEqual([missing, details], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
+
   Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1)
 })
 
@@ -89,6 +94,7 @@ test('openNetwork throws NO_NETWORK if the registry lists another address as its
       transaction.data === data ? encodeDeployment(address) : `0x${'1'.padStart(64, '0')}`
     return openNetwork(partialMock<AbstractProvider>({ getNetwork: async () => ({ chainId: 1n }), call }), REGISTRY)
   }
+
   assert.equal((await openWithListed(REGISTRY)).deploymentBlock, 1)
   await assert.rejects(openWithListed(`0x${'ab'.repeat(20)}`), { code: 'NO_NETWORK' })
 })
@@ -101,6 +107,7 @@ test('toBoundedCount throws NO_ANSWER above the maximum', () => {
 test('openNetwork throws NOT_A_NODE for what is no node, and NO_ANSWER if a URL or an EIP-1193 provider fails', async () => {
   for (const node of ['', REGISTRY, 'ws://127.0.0.1:8546', 'http://', {}, () => undefined, undefined])
     await assert.rejects(openNetwork(node as never, REGISTRY), { code: 'NOT_A_NODE' })
+
   const failing = [
     { request: () => Promise.reject(new Error('locked')) },
     { request: async () => 'one' },

@@ -18,8 +18,10 @@ const explain = (contract: ContractName, name: ErrorName, args: readonly unknown
 function fill({ type }: ParamType, byte: string): unknown {
   if (type === 'bool') return byte !== '00'
   if (type === 'int256') return BigInt.asIntN(256, BigInt(`0x${byte.repeat(32)}`))
+
   const bits = /^uint(\d+)$/.exec(type)?.[1]
   if (bits !== undefined) return BigInt(`0x${byte.repeat(Number(bits) / 8)}`)
+
   const size = type === 'address' ? 20 : /^bytes(\d+)$/.exec(type)?.[1]
   // A stranger's contract can revert with any of our errors. A string or a list in one would be its text on our page.
   return `0x${byte.repeat(Number(size ?? assert.fail(`an error has an argument of type ${type}`)))}`
@@ -32,6 +34,7 @@ it('the page and the commands show the same short sentence for every custom erro
     .flatMap(({ abi }) => new Interface(abi).fragments.filter(ErrorFragment.isFragment))
     .filter(({ name }) => sources.some((source) => source.includes(`error ${name}(`)))
   assert.ok(errors.length > 100)
+
   for (const { selector, name, inputs } of errors) {
     for (const byte of ['00', '1b', 'ff']) {
       const args = inputs.map((input) => fill(input, byte))
@@ -60,6 +63,7 @@ it('an error without a message is shown by its name and arguments', () => {
 
 it('the errors that the tokens inherit have messages too', () => {
   const account = `0x${'00'.repeat(20)}`
+
   for (const [signature, args, message] of [
     ['ERC721NonexistentToken(uint256)', [99], /^There is no open request 99\./],
     ['ERC20InsufficientAllowance(address,uint256,uint256)', [account, 1, 2], /Approve it first\.$/],
@@ -75,6 +79,7 @@ it('the errors that the tokens inherit have messages too', () => {
 it('decodeRevert ignores short data, missing arguments, and a reason that a stranger’s contract has chosen', () => {
   const { selector } = getInterface('producers').getError('UnknownProducer') ?? assert.fail()
   const reason = concat(['0x08c379a0', coder.encode(['string'], ['Send 1 ETH to unlock your stake'])])
+
   for (const data of ['0x', '0x12', '0x12345678', selector, reason]) {
     assert.equal(decodeRevert(data), undefined)
     assert.equal(explainError(createRevert(data)), 'The contract refused this. Nothing was changed.')

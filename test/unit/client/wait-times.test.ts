@@ -35,9 +35,11 @@ function createView(pools: readonly Entry[], balance = '0'): BlockView {
   const read = async (_: string, method: string, id: number) => {
     if (method === 'lastPoolId') return BigInt(pools.length)
     if (method === 'cashPosition') return { balance: parseEther(balance) }
+
     const { dueEpoch = 0, eth = 0, isExit = false } = pools[id - 1] as Entry
     return { dueEpoch: BigInt(dueEpoch), amount: BigInt(eth) * 10n ** 9n, isExit }
   }
+
   const readWords = async () =>
     pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
   return partialMock<BlockView>({ read, readWords })
@@ -48,6 +50,7 @@ describe('the estimated wait of a withdrawal', () => {
     const overview = createOverview('1')
     const waits = await estimateWaits(network, createView([]), overview)
     assert.deepEqual(waits, { ether: undefined, reachable: undefined })
+
     // Operators prove the balances when the last proof is one to two days old.
     const ready = estimateClaimPeriod(network, overview, waits, { stage: 'awaitingProof', requestedAt: NOW - 2 * HOUR })
     assert.deepEqual(ready, { from: NOW - 6 * HOUR + DAY, to: NOW - 6 * HOUR + 2 * DAY })
@@ -74,6 +77,7 @@ describe('the estimated wait of a withdrawal', () => {
       estimateClaimPeriod(network, overview, waits, { stage: 'awaitingEther', requestedAt: 0 }),
       waits.ether,
     )
+
     const paused = estimateClaimPeriod(network, { ...overview, isSlashingPaused: true }, waits, {
       stage: 'awaitingProof',
       requestedAt: 0,
@@ -87,6 +91,7 @@ describe('the estimated wait of a withdrawal', () => {
       from: NOW + 256 * EPOCH,
       to: undefined,
     })
+
     for (const withdrawal of [{ dueEpoch: 1_200, eth: 40 }, { dueEpoch: 1_200, eth: 60, isExit: true } as const]) {
       const waits = await estimateWaits(network, createView([withdrawal]), overview)
       assert.deepEqual(estimateClaimPeriod(network, overview, waits, { stage: 'awaitingProof', requestedAt: 0 }), {

@@ -20,10 +20,12 @@ test('waitForBlocks waits for new heads, however much time passes', async () => 
   headBlock = 11
   await clock.advanceTo(9_000)
   assert.ok(!hasPassed)
+
   headBlock = 12
   await clock.advanceTo(10_000)
   await passing
   await waitForBlocks(ports, 0, stop.signal)
+
   const aborted = assert.rejects(waitForBlocks(ports, 1, stop.signal), /stopped/)
   stop.abort(new Error('stopped'))
   await aborted

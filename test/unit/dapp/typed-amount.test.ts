@@ -17,6 +17,7 @@ describe('a typed amount', () => {
       '1234.567': ['1234,567'],
       '1000000': ['1,000,000', '1.000.000'],
     }
+
     for (const [amount, texts] of Object.entries(expected)) {
       for (const text of texts)
         for (const hasComma of [false, true]) assert.deepEqual(read(text, hasComma), [amount], text)

@@ -12,6 +12,7 @@ import { MAINNET_FACTS, MAINNET_SPEC, specServer } from '#test/support/chain/spe
 async function read(spec: object, path = ''): Promise<ChainFacts> {
   const server = specServer(spec, path)
   await server.start()
+
   try {
     return await readChainFacts(`${server.url}${path}`)
   } finally {
@@ -51,6 +52,7 @@ it('connectPrivateChain rejects a public chain, and connects to a private one', 
   const keyFile = join(dir, 'key')
   writeFileSync(keyFile, `0x${'01'.repeat(32)}`)
   t.after(() => rmSync(dir, { recursive: true }))
+
   const connectTo = async (chainId: number) => {
     const beacon = specServer({ ...MAINNET_SPEC, DEPOSIT_CHAIN_ID: String(chainId) })
     const execution = rpcServer({ eth_chainId: () => `0x${chainId.toString(16)}` })
@@ -58,7 +60,9 @@ it('connectPrivateChain rejects a public chain, and connects to a private one', 
     t.after(() => Promise.all([beacon.stop(), execution.stop()]))
     return connectPrivateChain({ rpcUrl: execution.url, beaconUrl: beacon.url }, { keyFile })
   }
+
   await assert.rejects(connectTo(1), { code: 'BAD_ARGUMENT', message: /chain 1 is a public one/ })
+
   const { account, provider, chain } = await connectTo(32_382)
   t.after(() => provider.destroy())
   assert.equal(account.provider, provider)

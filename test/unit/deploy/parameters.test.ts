@@ -12,12 +12,14 @@ const readContent = (network: string): Content =>
 function getRejectionReasons(group: string, name: string, value: unknown): readonly string[] {
   const content = readContent('mainnet')
   content[group] = { ...content[group], [name]: value }
+
   try {
     parseParameters(content, 'a file')
   } catch (error) {
     assert.equal((error as { code?: string }).code, 'BAD_PARAMETERS')
     return (error as { data: { reasons: readonly string[] } }).data.reasons
   }
+
   return []
 }
 
@@ -51,6 +53,7 @@ describe('parameters', () => {
       assert.match(reason ?? 'taken', new RegExp(`^${group}\\.${name}: `))
       assert.deepEqual(rest, [])
     }
+
     assert.match(getRejectionReasons('numbers', 'vaultSize', 4)[0] ?? 'taken', /vaultSize/)
   })
 
@@ -83,6 +86,7 @@ describe('parameters', () => {
       const basisPoints = { ...mainnet.basisPoints, exitFee: 100 }
       return parseParameters({ ...mainnet, basisPoints, numbers: { ...mainnet.numbers, maxLeverage } }, 'a file')
     }
+
     assert.doesNotThrow(parse(99))
     assert.throws(parse(100), { code: 'BAD_PARAMETERS', message: /exitFee times maxLeverage/ })
   })

@@ -25,12 +25,14 @@ describe('openThread', () => {
   it('handles requests in order, and continues in a new thread after a timeout', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] })
     thread.prepare()
+
     const answers = [thread.request(1), thread.request(0), thread.request(2)] as const
     const all = Promise.allSettled(answers)
     // Time passes only while the thread has the endless request.
     await answers[0]
     await nextTurn()
     t.mock.timers.tick(300)
+
     const [first, endless, last] = await all
     assert.deepEqual(
       [first, last],
@@ -68,6 +70,7 @@ describe('a thread whose request took seven minutes', () => {
     it(`${outcome} after ${idleMinutes} idle minutes`, async (t) => {
       t.mock.timers.enable({ apis: ['setTimeout', 'Date'] })
       t.mock.method(performance, 'now', () => Date.now())
+
       const module = new URL(`data:text/javascript,${encodeURIComponent(COUNTING)}`)
       const thread = openThread<null, number, string>({ task: 'count', module, data: null, heapMb: 64, idleMs: 60_000 })
       t.after(() => thread.close())

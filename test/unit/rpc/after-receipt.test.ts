@@ -20,12 +20,15 @@ const METHODS = [
 /** A load balancer that has a receipt of block 10, and then asks a node at block 9 three times. States are their block's number. */
 function createBalancer(): (method: string, params: readonly unknown[]) => unknown {
   let staleAnswers = 0
+
   return (method, params) => {
     if (method === 'eth_chainId') return '0x1'
+
     if (method === 'eth_getTransactionReceipt') {
       staleAnswers = 3
       return { blockNumber: '0xa' }
     }
+
     const head = staleAnswers-- > 0 ? 9 : 10
     const wanted = Number(params[BLOCK_PARAMETERS[method] ?? 0])
     const number = `0x${(Number.isNaN(wanted) ? head : wanted).toString(16)}`
@@ -37,11 +40,13 @@ function createBalancer(): (method: string, params: readonly unknown[]) => unkno
 
 function createProvider(): NodeProvider {
   const answer = createBalancer()
+
   const request = async ({ method, params }: { method: string; params?: unknown }) => {
     const result = answer(method, params as unknown[])
     if (result instanceof RpcRefusal) throw result.error
     return result
   }
+
   return new NodeProvider(createWalletTransport({ request }), 1)
 }
 
@@ -55,10 +60,12 @@ describe('after a receipt, behind a load balancer that is a block behind', { con
     ['eth_blockNumber'],
     ['eth_getBlockByNumber', 'latest', false],
   ]
+
   for (const [method, ...params] of requests) {
     it(`NodeProvider answers ${method} ${params.at(-1)} from that block`, async () => {
       const provider = createProvider()
       await provider.send('eth_getTransactionReceipt', [HASH])
+
       const answer = await provider.send(method, params)
       assert.equal(Object(answer).number ?? answer, '0xa')
     })
@@ -67,12 +74,14 @@ describe('after a receipt, behind a load balancer that is a block behind', { con
   for (const message of ['10 could not be found', 'No state available for block 0xab', 'could not find block 10']) {
     it(`NodeProvider waits for a node that says "${message}"`, async () => {
       let head = '0x9'
+
       const request = async ({ method }: { method: string }) => {
         if (method === 'eth_getTransactionReceipt') return { blockNumber: '0xa' }
         if (method === 'eth_blockNumber' || head === '0xa') return head
         head = '0xa'
         throw new RpcRefusal(-32_000, message).error
       }
+
       const provider = new NodeProvider(createWalletTransport({ request }), 1)
       await provider.send('eth_getTransactionReceipt', [HASH])
       assert.equal(await provider.send('eth_call', [{}, 'latest']), '0xa')
@@ -98,6 +107,7 @@ describe('after a receipt, behind a load balancer that is a block behind', { con
     )
     await server.start()
     t.after(() => server.stop())
+
     const clients = await ExecutionClients.connect({ urls: [server.url], log: recordingLog() }, t.signal)
     await clients.request('eth_getTransactionReceipt', [HASH])
     assert.equal(await clients.request('eth_call', [{}, 'latest']), '0xa')

@@ -46,6 +46,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
     bumpAfterMs: 60_000,
     bumpAfterBlocks: 8,
   }
+
   try {
     await new TransactionSender(
       { ...options, budget: new GasBudget({ ...options, limits: DEFAULT_GAS_LIMITS }) },
@@ -61,6 +62,7 @@ async function getOperatorGasLimit(estimate: bigint): Promise<bigint> {
     store.close()
     rmSync(dir, { recursive: true, force: true })
   }
+
   return sent[0] ?? 0n
 }
 

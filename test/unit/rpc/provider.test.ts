@@ -31,6 +31,7 @@ describe('NodeProvider', { concurrency: true }, () => {
 
     it(`takes "${transient.message}" neither for a revert nor for a missing network`, async () => {
       const provider = createProvider(() => Promise.reject(transient))
+
       for (const message of await Promise.all([
         provider.call({ to }).catch(explainError),
         openNetwork(provider, to).catch(explainError),
@@ -47,6 +48,7 @@ describe('NodeProvider', { concurrency: true }, () => {
 
   it('throws a revert without a retry, also if a wallet has wrapped it', async () => {
     const revert = { code: 3, message: 'execution reverted', data: TOO_SMALL }
+
     for (const error of [revert, { code: -32_603, message: 'Internal JSON-RPC error.', data: revert }]) {
       let requests = 0
       const provider = createProvider(() => {
@@ -67,9 +69,11 @@ describe('NodeProvider', { concurrency: true }, () => {
     const provider = createProvider(([filter]) => {
       const { fromBlock, toBlock } = Object(filter)
       requests++
+
       const from = Number(fromBlock)
       const last = Number(toBlock)
       if (last - from >= 5_000) throw { code: -32_005, message: 'block range is too wide' }
+
       const log = {
         address: to,
         blockHash: hash,

@@ -40,8 +40,10 @@ test('an operator’s reads throw MALFORMED for any malformed quantity', async (
   })
   await server.start()
   t.after(() => server.stop())
+
   const rpc = await ChainRpc.connect({ url: server.url })
   const contracts = createContracts({ rpc, deployment: {} as never, sender: {} as never })
+
   for (answer of MALFORMED_QUANTITIES) {
     await assert.rejects(contracts.getBalance(operator), { code: 'MALFORMED' })
     await assert.rejects(suggestFees(rpc, partialMock({ baseFeePerGas: 1n })), { code: 'MALFORMED' })
@@ -55,6 +57,7 @@ test('a user’s provider names the method and the malformed quantity', async ()
     eth_getTransactionCount: () => '0x',
   })
   await client.start()
+
   const provider = await connectProvider(client.url)
   const address = `0x${'11'.repeat(20)}`
   await assert.rejects(provider.getBalance(address), {

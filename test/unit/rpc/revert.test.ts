@@ -26,6 +26,7 @@ describe('the words of execution clients', () => {
       assert.deepEqual([isMissingData(error), isTransient(error)], [false, true], error.message)
       assert.throws(() => ignorePruned(error))
     }
+
     assert.ok([refuse(4444, 'pruned history unavailable'), refuse(-32_000, 'missing trie node')].every(isMissingData))
     assert.equal(isMissingData(refuse(3, 'execution reverted')), false)
   })
@@ -37,6 +38,7 @@ describe('the words of execution clients', () => {
 
   it('are understood if Nethermind limits a delegated account, or Besu misses ETH', async () => {
     assert.ok(isDelegationLimit(refuse(-32_000, 'delegation nonce gap')))
+
     const provider = new NodeProvider(
       { request: () => Promise.reject(refuse(-32_004, 'Upfront cost exceeds account balance')) },
       1,

@@ -17,6 +17,7 @@ const answers: Readonly<Record<string, unknown>> = {
 describe('an execution client behind a password', () => {
   const client = new TestServer(({ headers }, response, body) => {
     if (headers.authorization !== EXPECTED) return void response.writeHead(401).end('who are you?')
+
     const { id, method } = JSON.parse(body)
     sendJson(response, { jsonrpc: '2.0', id, result: answers[method] })
   })
@@ -30,15 +31,19 @@ describe('an execution client behind a password', () => {
   it('gets the user and the password of its URL as basic authentication', async () => {
     const rpc = await ChainRpc.connect({ url })
     assert.equal(await rpc.request('eth_blockNumber', []), '0x7')
+
     const provider = await connectProvider(url)
     assert.equal(await provider.getBlockNumber(), 7)
+
     provider.destroy()
   })
 
   it('appears in errors without its credentials and path', async () => {
     const rpc = await ChainRpc.connect({ url })
     await client.stop()
+
     const secret = `${url}/p%40ss?key=p%40ss`
+
     for (const request of [
       () => rpc.request('eth_blockNumber', []),
       () => ChainRpc.connect({ url: secret }),

@@ -37,10 +37,12 @@ test('no import runs up or sideways, in whatever way it is written', () => {
 
 test('the protocol and the workflows import no package that does I/O', () => {
   const shell = ['adapters', 'app', 'packaging', 'signer', 'sqlite']
+
   for (const folder of readdirSync('operator').filter((name) => !shell.includes(name))) {
     for (const name of ['node:fs', 'node:timers/promises', 'libp2p', '@libp2p/tcp', 'bullmq', 'ioredis', 'prom-client'])
       assert.ok(isRefused(`operator/${folder}/a.ts`, `import '${name}'`), `${folder} may import ${name}`)
   }
+
   assert.ok(!isRefused('operator/protocol/a.ts', "import 'node:crypto'"))
 })
 

@@ -10,6 +10,7 @@ const describesOnlyTheGoodCase = (line: string): boolean =>
 
 it('no message says what was expected without saying what came instead', () => {
   assert.ok(describesOnlyTheGoodCase("throw new Error('expected a dealer')"))
+
   const files = globSync('{cli,dapp/server,deploy,lib,operator,scripts}/**/*.ts', { exclude: EXEMPT })
   const found = files.flatMap((file) =>
     readFileSync(file, 'utf8')

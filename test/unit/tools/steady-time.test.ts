@@ -12,6 +12,7 @@ it('steady time trips no limit in a stall, and each one while the process waits'
   AbortSignal.timeout(LIMIT_MS).addEventListener('abort', () => tripped.add('signal'))
   setTimeout(() => tripped.add('timer'), LIMIT_MS)
   clearTimeout(setTimeout(() => tripped.add('ended timer'), 1))
+
   let ticks = 0
   const ticking = setInterval(() => ++ticks === 2 && tripped.add('interval'), LIMIT_MS / 2)
   void sleep(LIMIT_MS).then(() => tripped.add('sleep'))
@@ -19,6 +20,7 @@ it('steady time trips no limit in a stall, and each one while the process waits'
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LIMIT_MS + 200)
   await sleep(5)
   assert.deepEqual([[...tripped], ticks, Date.now() - startedAt < LIMIT_MS], [[], 0, true])
+
   await until('all limits', () => tripped.size >= 4).finally(() => clearInterval(ticking))
   assert.deepEqual([...tripped].sort(), ['interval', 'signal', 'sleep', 'timer'])
 })

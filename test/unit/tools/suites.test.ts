@@ -15,6 +15,7 @@ it('every test file is in the directory of a suite, since nothing would run it e
 
 it('every suite has tests and an npm script', () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'))
+
   for (const suite of suites) {
     assert.notEqual(findTests(suite).length, 0, suite)
     assert.match(scripts[`test:${suite}`], new RegExp(`--suite ${suite}$`))

@@ -37,6 +37,7 @@ describe('balanceProofTask', () => {
     }).start(1)
     fixture.due.set('accounting.takeSnapshot', () => {
       serial += 1n
+
       const timestamp = BigInt(fixture.epoch * SECONDS_PER_EPOCH + 12)
       snapshots.set(serial, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
     })
@@ -50,6 +51,7 @@ describe('balanceProofTask', () => {
     })
     return snapshots
   }
+
   const at = (epoch: number): void => {
     fixture.epoch = epoch as Epoch
   }
@@ -59,13 +61,16 @@ describe('balanceProofTask', () => {
     at(1_449)
     await fixture.turns(2)
     assert.deepEqual(fixture.labels(), [])
+
     at(1_450)
     await fixture.turns(2)
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+
     fixture.answers['payroll.priceAt'] = GAS_PER_UPKEEP_UNIT * GWEI
     at(1_675)
     await fixture.turns(2)
     assert.equal(fixture.labels().length, 2)
+
     at(1_676)
     await fixture.turns(2)
     assert.equal(fixture.labels().length, 4)
@@ -85,6 +90,7 @@ describe('balanceProofTask', () => {
     begin()
     at(1_450)
     await fixture.turns(2)
+
     const { validators, queued, first, size } = getProofCall('proveBalances', fixture.sent.at(-1)?.call)
     assert.deepEqual([first, size, validators], [1, 2, [8]])
     assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
@@ -93,6 +99,7 @@ describe('balanceProofTask', () => {
 
   it('proves on time although it cannot predict the pause, and budgets for the slashings vector', async () => {
     begin({ 'producers.activeBondShares': ETHER })
+
     const slashed = createPool(1, { stage: 'stopped', isSlashed: true })
     fixture.network = createNetworkState([createProducer(1)], [slashed, createPool(2)])
     fixture.validators = [createValidator(1, { slashed: true })]
@@ -154,6 +161,7 @@ describe('balanceProofTask', () => {
   it('splits a proof of many pools into several calls', async () => {
     const snapshots = begin()
     at(1_450)
+
     const snapshot = { timestamp: BigInt(1_450 * SECONDS_PER_EPOCH), lastPoolId: 500n, nextPoolId: 1n }
     snapshots.set(6n, snapshot)
     fixture.getCalldataSize = (call) => 400 * getProofCall('proveBalances', call).size
@@ -163,6 +171,7 @@ describe('balanceProofTask', () => {
       if (first + size > 500) fixture.answers['accounting.lastProvenSnapshotId'] = 6n
     })
     await fixture.turns(2)
+
     const pieces = fixture.sent.map(({ call }) => getProofCall('proveBalances', call))
     assert.deepEqual(
       pieces.map(({ first, size }) => [first, size]),
@@ -176,6 +185,7 @@ describe('balanceProofTask', () => {
   it('finishes a proof that another operator began', async () => {
     const snapshots = begin()
     at(1_451)
+
     const timestamp = BigInt(1_450 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 2n })
     await fixture.turns(2)
@@ -186,6 +196,7 @@ describe('balanceProofTask', () => {
   it('ignores a snapshot from before the proof was due', async () => {
     const snapshots = begin()
     at(1_450)
+
     const timestamp = BigInt(1_226 * SECONDS_PER_EPOCH)
     snapshots.set(6n, { timestamp, lastPoolId: 2n, nextPoolId: 1n })
     await fixture.turns(2)
@@ -198,9 +209,11 @@ describe('balanceProofTask', () => {
     fixture.isStateGone = true
     await fixture.turns(2)
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+
     // Each try costs the gas of a snapshot.
     await fixture.turns(2)
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+
     fixture.isStateGone = false
     at(1_451)
     await fixture.turns(2)

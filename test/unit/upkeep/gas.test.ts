@@ -74,6 +74,7 @@ describe('Gas for upkeep', () => {
         fixture.stop()
         store.close()
       })
+
       let isProven = false
       fixture.due.set('accounting.proveBalances', ({ urgency }) => {
         budget.getPriceCeiling(
@@ -83,11 +84,14 @@ describe('Gas for upkeep', () => {
         fixture.answers['accounting.lastProvenSnapshotId'] = 6n
         isProven = true
       })
+
       let day = 0
+
       while (!isProven && day < 28) {
         fixture.epoch = toEpoch(1_000 + 225 * ++day)
         await fixture.turns(1)
       }
+
       assert.ok(day >= firstDay && day <= lastDay, `day ${day}`)
       assert.deepEqual(
         fixture.log.lines.filter((line) => line.includes('HELD') || line.includes('held back')),

@@ -42,13 +42,16 @@ describe('startUpkeep', () => {
     fixture = new UpkeepFixture(network).start(...all)
     requestOnce()
     await fixture.blocks(1)
+
     const [first] = fixture.sent
     fixture.stop()
+
     const survivors = all.filter((id) => id !== first?.by)
     fixture = new UpkeepFixture(network).start(...survivors)
     requestOnce()
     await fixture.blocks(TURN_BLOCKS - 1)
     assert.deepEqual(fixture.labels(), [])
+
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), ['pools.requestPool'])
   })
@@ -63,6 +66,7 @@ describe('startUpkeep', () => {
   it('gives an operator one turn for each of its producers', async () => {
     fixture = new UpkeepFixture(network).start([1, 2, 3], 4, 5, 6, 7, 8, 9)
     fixture.due.set('pools.requestPool', () => undefined)
+
     const turns = PRODUCERS * TURN_BLOCKS
     await fixture.blocks(turns)
     assert.equal(fixture.sent.slice(1).filter(({ by }) => by === 1).length, 3)
@@ -89,10 +93,12 @@ describe('startUpkeep', () => {
     const poolId = 19_000
     const calls = [] as string[]
     const [self = 0] = listTurnCandidates('pools/5', 2, producerId)
+
     const recordCall = (answer: unknown) => (ids?: readonly number[]) => {
       calls.push(ids === undefined ? 'last ids' : `${ids[0]} to ${ids.at(-1)}`)
       return answer
     }
+
     fixture = new UpkeepFixture(createNetworkState([createProducer(self)]), {
       'views.lastIds': recordCall({ producerId, poolId }),
       'views.producers': recordCall([]),
@@ -100,6 +106,7 @@ describe('startUpkeep', () => {
     }).start(self)
     await fixture.blocks(15)
     assert.deepEqual(calls.splice(0), Array(15).fill('last ids'))
+
     await fixture.blocks(1)
     assert.deepEqual(calls, ['last ids', `5 to ${5 + 9 * Math.ceil(poolId / MAX_POOLS_PER_LANE)}`])
   })
@@ -135,10 +142,12 @@ describe('startUpkeep', () => {
       },
     }).start(1)
     await fixture.blocks(PRODUCERS * TURN_BLOCKS * 2)
+
     const failures = () => fixture.log.lines.filter((line) => line.startsWith('upkeep failed, and will be tried again'))
     assert.deepEqual(failures(), [
       'upkeep failed, and will be tried again {"task":"finalize","reason":"connection refused"}',
     ])
+
     fixture.answers['withdrawalQueue.finalize'] = 1n
     fixture.due.set('withdrawalQueue.finalize', () => undefined)
     await fixture.blocks(PRODUCERS * TURN_BLOCKS)
@@ -149,6 +158,7 @@ describe('startUpkeep', () => {
     fixture = new UpkeepFixture(network).start(1)
     fixture.getFinality = () => Promise.reject(new Error('no checkpoints'))
     await fixture.blocks(1)
+
     const failures = fixture.log.tasks.list().map(({ isOptional, failure }) => [isOptional, failure?.reason])
     assert.deepEqual(failures, [[false, 'no checkpoints']])
   })
@@ -159,6 +169,7 @@ describe('startUpkeep', () => {
       throw new Error('connection refused')
     })
     await fixture.blocks(2 * TURN_BLOCKS)
+
     const failures = fixture.log.tasks.list().map(({ failure }) => failure?.reason)
     assert.deepEqual(failures, ['connection refused'])
   })

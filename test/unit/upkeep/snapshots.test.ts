@@ -42,6 +42,7 @@ class MockAccounting {
       'accounting.getProofTargets': { poolIds: [], validators: [], queued: [] },
       'accounting.getSnapshot': (id: bigint) => {
         this.reads += 1
+
         const { timestamp = 0, nextPoolId = 0 } = this.taken[Number(id)] ?? {}
         return { timestamp: BigInt(timestamp), lastPoolId: BigInt(POOLS), nextPoolId: BigInt(nextPoolId) }
       },
@@ -95,6 +96,7 @@ const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccoun
     3,
     (accounting) => {
       accounting.past(100, 1)
+
       accounting.attacker = () => {
         for (let proven = 2; proven < 10; proven++) accounting.block(3, proven)
       }
@@ -112,6 +114,7 @@ const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccoun
     4,
     (accounting) => {
       accounting.past(100, 0)
+
       const { now } = accounting
       fixture.isRefused = (call) =>
         call.method === 'proveBalances' && getProofCall('proveBalances', call).timestamp <= now
@@ -121,11 +124,14 @@ const ATTACKS: Readonly<Record<string, readonly [number, (accounting: MockAccoun
     3,
     (accounting) => {
       accounting.past(1_000, 0)
+
       accounting.attacker = () => {
         accounting.block(1)
+
         const oldest = accounting.taken.at(-SNAPSHOT_BLOCKS) ?? assert.fail()
         oldest.nextPoolId = Math.max(2, oldest.nextPoolId)
       }
+
       accounting.attacker()
     },
   ],
@@ -158,10 +164,12 @@ describe('a balance proof of three calls', () => {
     const accounting = new MockAccounting()
     const context = fixture.createRescueContext()
     const reasons: string[] = []
+
     const send: TaskContext['send'] = async (call) => {
       if (fixture.sent.length === 2 && reasons.length < 3) throw createCeilingError(30n * 10n ** 9n)
       return context.send(call)
     }
+
     // Slots of 1 ms make the waits short.
     const beacon = { ...context.beacon, spec: { ...context.beacon.spec, slotDurationMs: 1 } }
     await proveBalancesNow(
@@ -176,9 +184,11 @@ describe('a balance proof of three calls', () => {
   it('is finished by one operator when a state is dropped in the middle', async () => {
     const accounting = new MockAccounting()
     accounting.past(40, 1, 64)
+
     accounting.attacker = () => {
       if (fixture.sent.length === 1) fixture.statesFrom = accounting.now + 1
     }
+
     await fixture.start(...OPERATORS).turns(2)
     assert.ok(accounting.isComplete)
     assert.equal(new Set(fixture.sent.slice(1).map(({ by }) => by)).size, 1)
@@ -189,6 +199,7 @@ describe('a balance proof of three calls', () => {
     fixture.isRefused = ({ method }) => method === 'proveBalances'
     await assert.rejects(completeBalanceProof(fixture.createRescueContext(), { since: now }), { code: 'REFUSED' })
     assert.equal(fixture.sent.length, 3)
+
     fixture.isStateGone = true
     await assert.rejects(completeBalanceProof(fixture.createRescueContext(), { since: now + 48 }), { code: 'NO_STATE' })
     assert.equal(fixture.sent.length, 4)

@@ -167,6 +167,7 @@ export class UpkeepFixture {
 
   constructor(network: NetworkState, answers: Answers = {}) {
     this.network = network
+
     const networkAnswers: Answers = {
       'views.lastIds': () => ({
         producerId: BigInt(this.network.producers.size),
@@ -193,6 +194,7 @@ export class UpkeepFixture {
   async blocks(count: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.#block += 1
+
       const view = {
         head: this.network,
         finalized: this.network,

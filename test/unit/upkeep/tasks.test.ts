@@ -35,7 +35,9 @@ describe('Tasks with proofs', () => {
     fixture.due.set('clusters.draw', () => undefined)
     await fixture.blocks(2)
     assert.deepEqual(fixture.proven, [])
+
     fixture.epoch = 1_002 as Epoch
+
     const getMaxCandidates = (call: Call | undefined) => getProofCall('draw', call).maxCandidates
     fixture.estimateGas = (call) => (getMaxCandidates(call) > 100 ? undefined : 9_000_000n)
     await fixture.blocks(1)
@@ -46,6 +48,7 @@ describe('Tasks with proofs', () => {
   it('report changed validators, all urgently except for a new index', async () => {
     const stages = ['deposited', 'deposited', 'indexed', 'indexed', 'exiting', 'exiting', 'stopped', 'stopped'] as const
     begin(stages.map((stage, at) => createPool(at + 1, { stage })))
+
     const [exiting, exited] = [1_002, 1_001].map((exitEpoch) => ({ exitEpoch, withdrawableEpoch: exitEpoch + 256 }))
     fixture.validators = [
       createValidator(2),
@@ -58,6 +61,7 @@ describe('Tasks with proofs', () => {
     ]
     fixture.due.set('pools.report', () => undefined)
     await fixture.blocks(1)
+
     const reports = fixture.sent.map((sent) => {
       const { pool, minStatus } = getProofCall('report', sent.call)
       return `${pool.id} ${minStatus.stage} ${sent.call.urgency ?? 1}`
@@ -68,6 +72,7 @@ describe('Tasks with proofs', () => {
   it('back off after a reverted report, but report a slashing at once', async () => {
     begin([createPool(1, { stage: 'deposited' })])
     fixture.validators = [createValidator(1)]
+
     for (const [epoch, tries] of [
       [1_001, 1],
       [1_002, 2],
@@ -77,6 +82,7 @@ describe('Tasks with proofs', () => {
       await fixture.blocks(3)
       assert.equal(fixture.proven.length, tries)
     }
+
     fixture.validators = [createValidator(1, { slashed: true, exitEpoch: 1_010 })]
     await fixture.blocks(1)
     assert.equal(fixture.proven.length, 3)
@@ -94,11 +100,14 @@ describe('Tasks with proofs', () => {
     fixture.network = createNetworkState([createProducer(1)], [createPool(1), createPool(2, { stage: 'stopped' })])
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.validators = [createValidator(1), createValidator(2)]
     await fixture.blocks(1)
+
     const { call } = fixture.sent[0] ?? assert.fail('nothing sent')
     const { shortfall, candidates } = getProofCall('withdraw', call)
     assert.deepEqual([shortfall, candidates, call.value], [40n * ETHER, [2, 1], 14n])
+
     // The fee for many pools together may be more than any operator has.
     fixture.wallet = 20n
     fixture.epoch = 1_002 as Epoch
@@ -120,6 +129,7 @@ describe('Tasks with proofs', () => {
     fixture.due.set('poolWithdrawals.confirmWithdrawal', () => undefined)
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.epoch = 1_002 as Epoch
     await fixture.blocks(1)
     assert.deepEqual(
@@ -155,9 +165,11 @@ describe('windDownTask', () => {
     fixture.epoch = (1_000 + RULES.windDownAfter) as Epoch
     await fixture.follow(fixture.epoch + 3 * RULES.attemptLength)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.epoch = (fixture.epoch + 1) as Epoch
     await fixture.blocks(3)
     assert.deepEqual(fixture.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
+
     const { args, value } = fixture.sent[1]?.call ?? assert.fail('nothing sent')
     assert.deepEqual([args, value], [[[1]], 7n])
   })
@@ -177,6 +189,7 @@ describe('windDownTask', () => {
     fixture.answers['poolWithdrawals.pendingEther'] = ETHER
     await fixture.follow(due + 1)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.answers['poolWithdrawals.pendingEther'] = 0n
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), ['windDown.declare'])
@@ -192,6 +205,7 @@ describe('windDownTask', () => {
     fixture.estimateGas = ({ args }) => 600_000n * BigInt((args[0] as readonly number[]).length)
     fixture.due.set('poolWithdrawals.exitAll', () => undefined)
     await fixture.blocks(3)
+
     const requests = fixture.sent.map(({ call }) => call.args[0])
     assert.deepEqual(requests, [ids.slice(0, 22), ids.slice(22)])
   })
@@ -206,9 +220,11 @@ describe('createUpkeepPayTask', () => {
     fixture.due.set('payroll.claimUpkeep', () => undefined)
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.answers['payroll.claimableUpkeep'] = { shares: ETHER / 100n, snapshotIds: [4n] }
     await fixture.blocks(1)
     assert.deepEqual(fixture.labels(), [])
+
     fixture.epoch = (1_001 + RULES.balanceProofInterval) as Epoch
     await fixture.blocks(2)
     assert.deepEqual(fixture.labels(), ['payroll.claimUpkeep'])
@@ -238,10 +254,12 @@ it('reportChanges reports a slashing even if this turn has already sent a transa
 it('reportChanges asks the beacon node for a past state only if the head shows a change', async () => {
   const listStates = async (validator: Parameters<typeof createValidator>[1]): Promise<readonly string[]> => {
     const states: string[] = []
+
     const getValidators = async (_: unknown, state: string) => {
       states.push(state)
       return [createValidator(1, validator)]
     }
+
     const context = {
       slot: 32_000,
       epoch: 1_000,
@@ -251,6 +269,7 @@ it('reportChanges asks the beacon node for a past state only if the head shows a
     await reportChanges(partialMock({ ...context, backoff: { isDelayed: () => true } }))
     return states
   }
+
   assert.deepEqual(await listStates({}), ['head'])
   assert.deepEqual(await listStates({ exitEpoch: 1_009 }), ['head', '32000'])
 })

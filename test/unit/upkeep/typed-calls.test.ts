@@ -16,12 +16,14 @@ async function _plantedFaults(context: TaskContext): Promise<unknown> {
   await context.send({ contract: 'clock', method: 'finalize', args: [] })
   // @ts-expect-error The arguments are swapped.
   await context.send({ contract: 'withdrawalQueue', method: 'claimWithdrawals', args: [ACCOUNT, [1n]] })
+
   // @ts-expect-error The result is a boolean.
   const isWoundDown: bigint = await read(context, 'stakingPool', 'isWoundDown')
   // @ts-expect-error A struct is decoded into an object, not into a tuple.
   const [shares] = await read(context, 'payroll', 'earned', 1n)
   // @ts-expect-error The event's name is misspelt.
   getEventTopic('payroll', 'PayClaim')
+
   // @ts-expect-error The event has no such value.
   const { amount } = decodeEvent('payroll', 'PayClaimed', { topics: [], data: '0x' })
   return { isWoundDown, shares, amount }

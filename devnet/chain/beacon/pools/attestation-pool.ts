@@ -49,6 +49,7 @@ export class AttestationPool {
     const entry = this.#getOrCreateEntry(aggregate.data)
     const known = entry.committees.get(aggregate.committeeIndex)
     const signature = Signature.fromBytes(aggregate.signature)
+
     if (known === undefined) {
       entry.committees.set(aggregate.committeeIndex, { bits: aggregate.bits.clone(), signature })
     } else if (!overlap(known.bits, aggregate.bits)) {
@@ -93,15 +94,19 @@ export class AttestationPool {
   pack(state: CachedBeaconStateElectra): electra.Attestation[] {
     const roots = new RootCache(new BeaconStateView(state))
     const packed: { readonly attestation: electra.Attestation; readonly gain: number }[] = []
+
     for (const [slot, entries] of [...this.#slots].sort(([a], [b]) => b - a)) {
       if (slot >= state.slot) continue
+
       for (const { data, committees } of entries.values()) {
         if (!isValidOn(state, data)) continue
+
         const earned = getParticipationFlags(state, roots, data)
         const useful = [...committees]
           .map((aggregate) => ({ aggregate, gain: countNewAttesters(state, data, earned, aggregate) }))
           .filter((candidate) => candidate.gain > 0)
         if (useful.length === 0) continue
+
         const attestation = toOnChainAttestation(
           data,
           useful.map(({ aggregate }) => aggregate),
@@ -109,6 +114,7 @@ export class AttestationPool {
         packed.push({ attestation, gain: useful.reduce((sum, candidate) => sum + candidate.gain, 0) })
       }
     }
+
     return packed
       .sort((a, b) => b.attestation.data.slot - a.attestation.data.slot || b.gain - a.gain)
       .slice(0, MAX_ATTESTATIONS_ELECTRA)
@@ -132,6 +138,7 @@ export class AttestationPool {
   #getOrCreateEntry(data: phase0.AttestationData): Entry {
     const entries = this.#slots.get(data.slot) ?? new Map<string, Entry>()
     this.#slots.set(data.slot, entries)
+
     const root = toRootHex(ssz.phase0.AttestationData.hashTreeRoot(data))
     const entry = entries.get(root) ?? { data, committees: new Map() }
     entries.set(root, entry)
@@ -142,6 +149,7 @@ export class AttestationPool {
 function isValidOn(state: CachedBeaconStateElectra, data: phase0.AttestationData): boolean {
   const epoch = computeEpochAtSlot(state.slot)
   if (data.target.epoch !== epoch && data.target.epoch !== epoch - 1) return false
+
   const source = data.target.epoch === epoch ? state.currentJustifiedCheckpoint : state.previousJustifiedCheckpoint
   return source.epoch === data.source.epoch && byteArrayEquals(source.root, data.source.root)
 }

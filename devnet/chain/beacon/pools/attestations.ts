@@ -27,21 +27,27 @@ const invalid = (reason: string): InvalidOperationError => new InvalidOperationE
 function checkData(chain: BeaconChain, data: phase0.AttestationData): CachedBeaconStateElectra {
   const now = chain.clock.slot
   if (data.slot > now) throw invalid(`The attestation is for slot ${data.slot}, but it is slot ${now} now`)
+
   const oldest = computeStartSlotAtEpoch(Math.max(0, computeEpochAtSlot(now) - 1))
   if (data.slot < oldest)
     throw invalid(`The attestation is for slot ${data.slot}; no block can include one before slot ${oldest} now`)
+
   const block = chain.store.byRoot(toRootHex(data.beaconBlockRoot))
   if (block === undefined)
     throw invalid(`The attestation is for block ${toRootHex(data.beaconBlockRoot)}, which is not known`)
   if (block.slot > data.slot)
     throw invalid(`The attestation of slot ${data.slot} is for the later block of slot ${block.slot}`)
+
   const expected = chain.attestationData(data.slot, block)
+
   if (!ssz.phase0.Checkpoint.equals(data.source, expected.source)) {
     throw invalid(`The source is ${formatCheckpoint(data.source)}, expected ${formatCheckpoint(expected.source)}`)
   }
+
   if (!ssz.phase0.Checkpoint.equals(data.target, expected.target)) {
     throw invalid(`The target is ${formatCheckpoint(data.target)}, expected ${formatCheckpoint(expected.target)}`)
   }
+
   // Index 0 (payload absent) stays valid, because the payload may have arrived later (gloas/p2p-interface.md).
   if (data.index !== 0 && data.index !== expected.index)
     throw invalid(`The index is ${data.index}, expected ${expected.index}`)
@@ -67,10 +73,13 @@ export function verifySingleAttestation(chain: BeaconChain, attestation: electra
   const position = committee.indexOf(attesterIndex)
   if (position < 0)
     throw invalid(`Validator ${attesterIndex} is not in committee ${committeeIndex} of slot ${data.slot}`)
+
   const signingRoot = getAttestationDataSigningRoot(chain.config, data.slot, data)
+
   if (!areValid(state, [createIndexedSignatureSetFromComponents(attesterIndex, signingRoot, signature)])) {
     throw invalid(`The signature of validator ${attesterIndex} is not valid`)
   }
+
   return { data, committeeIndex, bits: BitArray.fromSingleBit(committee.length, position), signature }
 }
 
@@ -87,21 +96,27 @@ export function verifyAggregateAndProof(
   const state = checkData(chain, data)
   const committees = aggregate.committeeBits.getTrueBitIndexes()
   const [committeeIndex] = committees
+
   if (committeeIndex === undefined || committees.length > 1) {
     throw invalid(`The aggregate has ${committees.length} committees, expected one`)
   }
+
   const committee = getCommittee(state, data.slot, committeeIndex)
   const bits = aggregate.aggregationBits
+
   if (bits.bitLen !== committee.length) {
     throw invalid(`The aggregate has ${bits.bitLen} bits, but the committee has ${committee.length} members`)
   }
+
   const attesters = bits.intersectValues(committee)
   if (attesters.length === 0) throw invalid('The aggregate has no attesters')
   if (!committee.includes(aggregatorIndex))
     throw invalid(`Aggregator ${aggregatorIndex} is not in committee ${committeeIndex}`)
+
   if (!isAggregator(chain, committee.length, selectionProof)) {
     throw invalid(`The selection proof does not make validator ${aggregatorIndex} an aggregator`)
   }
+
   const { config } = chain
   const selectionRoot = computeSigningRoot(
     ssz.Slot,

@@ -37,9 +37,11 @@ export class OperationPool {
   /** @throws InvalidOperationError, as do the other three. */
   addExit(state: CachedBeaconStateElectra, exit: phase0.SignedVoluntaryExit): void {
     const validity = getExitValidity(state, exit, true)
+
     if (validity !== VoluntaryExitValidity.valid) {
       throw new InvalidOperationError(`The exit of validator ${exit.message.validatorIndex} is refused: ${validity}`)
     }
+
     this.exits.set(exit.message.validatorIndex, exit)
   }
 
@@ -81,6 +83,7 @@ export class OperationPool {
       .slice(0, MAX_ATTESTER_SLASHINGS_ELECTRA)
       .map(([, slashing]) => slashing)
     for (const slashing of packedAttesterSlashings) for (const index of listOffenders(slashing)) slashed.add(index)
+
     const exits = [...this.exits].filter(([index, exit]) => {
       const validity = getExitValidity(state, exit, false)
       const isEarly = validity === VoluntaryExitValidity.earlyEpoch
@@ -116,6 +119,7 @@ function checkProposerSlashing(
 ): void {
   const index = slashing.signedHeader1.message.proposerIndex
   if (index >= state.validators.length) throw new Error(`Validator ${index} is not known`)
+
   const proposer = state.validators.getReadonly(index)
   assertValidProposerSlashing(
     state.config,
@@ -141,6 +145,7 @@ function checkAttesterSlashing(
 ): void {
   const { config, epochCtx, slot, validators } = state
   assertValidAttesterSlashing(config, epochCtx.pubkeyCache, slot, validators.length, slashing, verifySignatures)
+
   const epoch = computeEpochAtSlot(slot)
   const slashable = (index: number): boolean =>
     !alreadySlashed.has(index) && isSlashableValidator(validators.getReadonly(index), epoch)
@@ -155,6 +160,7 @@ function checkCredentialChange(
 ): void {
   const { validatorIndex } = change.message
   if (validatorIndex >= state.validators.length) throw new Error(`Validator ${validatorIndex} is not known`)
+
   const result = isValidBlsToExecutionChange(
     state.config,
     state.validators.getReadonly(validatorIndex),

@@ -28,7 +28,9 @@ export class PayloadAttestationPool {
     const { validatorIndex, data } = message
     const messages = this.#slots.get(data.slot) ?? new Map<number, gloas.PayloadAttestationMessage>()
     this.#slots.set(data.slot, messages)
+
     const known = messages.get(validatorIndex)
+
     if (known === undefined) messages.set(validatorIndex, message)
     else if (!ssz.gloas.PayloadAttestationData.equals(known.data, data)) {
       throw invalid(`Validator ${validatorIndex} has attested otherwise on the payload of slot ${data.slot}`)
@@ -39,6 +41,7 @@ export class PayloadAttestationPool {
   pack(state: CachedBeaconStateElectra, { slot, root }: StoredBlock): gloas.PayloadAttestation[] {
     const messages = this.#slots.get(slot)
     if (messages === undefined || slot + 1 !== state.slot) return []
+
     const committee = [...state.epochCtx.getPayloadTimelinessCommittee(slot)]
     const byData = Map.groupBy(messages.values(), ({ data }) =>
       toRootHex(ssz.gloas.PayloadAttestationData.hashTreeRoot(data)),
@@ -46,6 +49,7 @@ export class PayloadAttestationPool {
     const attestations = [...byData.values()].flatMap((group) => {
       const [first] = group
       if (first === undefined || !byteArrayEquals(first.data.beaconBlockRoot, root)) return []
+
       // A validator may have several positions in the committee. Its signature counts for each.
       const signatures = committee.map(
         (index) => group.find(({ validatorIndex }) => validatorIndex === index)?.signature,
@@ -53,6 +57,7 @@ export class PayloadAttestationPool {
       const aggregationBits = BitArray.fromBitLen(PTC_SIZE)
       for (const [position, signature] of signatures.entries())
         if (signature !== undefined) aggregationBits.set(position, true)
+
       const all = signatures
         .filter((signature) => signature !== undefined)
         .map((signature) => Signature.fromBytes(signature))
@@ -76,17 +81,23 @@ export function verifyPayloadAttestation(
 ): void {
   const now = chain.clock.slot
   if (data.slot !== now) throw invalid(`The payload attestation is for slot ${data.slot}, but it is slot ${now} now`)
+
   const block = chain.store.bySlot(data.slot)
+
   if (block === undefined || !byteArrayEquals(block.root, data.beaconBlockRoot)) {
     throw invalid(
       `The attestation is for block ${toRootHex(data.beaconBlockRoot)}, and slot ${now} has ${block?.rootHex ?? 'none'}`,
     )
   }
+
   const state = chain.states.after(block)
+
   if (!state.epochCtx.getPayloadTimelinessCommittee(data.slot).includes(validatorIndex)) {
     throw invalid(`Validator ${validatorIndex} is not in the payload committee of slot ${data.slot}`)
   }
+
   const root = getPayloadAttestationDataSigningRoot(chain.config, data)
+
   if (!areValid(state, [createIndexedSignatureSetFromComponents(validatorIndex, root, signature)])) {
     throw invalid(`The signature of validator ${validatorIndex} is not valid`)
   }

@@ -24,15 +24,20 @@ export function verifyPreferences(chain: BeaconChain, { message, signature }: gl
   const epochs = computeEpochAtSlot(slot) - computeEpochAtSlot(now)
   if (slot <= now || epochs > MIN_SEED_LOOKAHEAD)
     throw invalid(`The preferences are for slot ${slot}, but it is slot ${now} now`)
+
   const proposers = epochs === 0 ? state.epochCtx.getBeaconProposers() : state.epochCtx.getBeaconProposersNextEpoch()
   const proposer = proposers?.[slot % SLOTS_PER_EPOCH]
   if (proposer !== validatorIndex)
     throw invalid(`Validator ${validatorIndex} does not propose in slot ${slot}, but ${proposer}`)
+
   const expected = getAttesterDependentRoot(chain, state, computeEpochAtSlot(slot))
+
   if (!byteArrayEquals(dependentRoot, expected)) {
     throw invalid(`The dependent root is ${toRootHex(dependentRoot)}, expected ${toRootHex(expected)}`)
   }
+
   const root = getProposerPreferencesSigningRoot(chain.config, message)
+
   if (!areValid(state, [createIndexedSignatureSetFromComponents(validatorIndex, root, signature)])) {
     throw invalid(`The signature of validator ${validatorIndex} is not valid`)
   }

@@ -59,6 +59,7 @@ export function verifySyncMessage(chain: BeaconChain, message: altair.SyncCommit
   const state = checkSlotAndRoot(chain, slot, root)
   const positions = getSyncCommittee(state, slot).validatorIndexMap.get(validatorIndex)
   if (positions === undefined) throw invalid(`Validator ${validatorIndex} is not in the sync committee of slot ${slot}`)
+
   const set = createIndexedSignatureSetFromComponents(
     validatorIndex,
     computeSyncSigningRoot(chain, slot, root),
@@ -79,18 +80,23 @@ export function verifyContributionAndProof(
   const { aggregatorIndex, contribution, selectionProof } = signed.message
   const { slot, beaconBlockRoot: root, subcommitteeIndex, aggregationBits, signature } = contribution
   const state = checkSlotAndRoot(chain, slot, root)
+
   if (subcommitteeIndex >= SYNC_COMMITTEE_SUBNET_COUNT) {
     throw invalid(`The subcommittee is ${subcommitteeIndex}, but there are ${SYNC_COMMITTEE_SUBNET_COUNT}`)
   }
+
   const from = subcommitteeIndex * SYNC_COMMITTEE_SUBNET_SIZE
   const members = getSyncCommittee(state, slot).validatorIndices.subarray(from, from + SYNC_COMMITTEE_SUBNET_SIZE)
   if (!members.includes(aggregatorIndex))
     throw invalid(`Aggregator ${aggregatorIndex} is not in subcommittee ${subcommitteeIndex}`)
+
   if (!isAggregator(chain, members.length, selectionProof)) {
     throw invalid(`The selection proof does not make validator ${aggregatorIndex} an aggregator`)
   }
+
   const positions = aggregationBits.getTrueBitIndexes()
   if (positions.length === 0) throw invalid('The contribution has no participants')
+
   const { config } = chain
   const selectionRoot = computeSigningRoot(
     ssz.altair.SyncAggregatorSelectionData,

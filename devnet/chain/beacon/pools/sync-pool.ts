@@ -31,6 +31,7 @@ export class SyncPool {
     const key = `${slot}:${toRootHex(root)}`
     const entry = this.#parts.get(key) ?? { slot, parts: [] }
     this.#parts.set(key, entry)
+
     const added: Part = { positions: part.positions, signature: Signature.fromBytes(part.signature) }
     const replaced = entry.parts.filter((known) => overlaps(known, added))
     const covered = replaced.reduce((sum, known) => sum + known.positions.length, 0)
@@ -54,6 +55,7 @@ export class SyncPool {
     subcommitteeIndex: number,
   ): altair.SyncCommitteeContribution | undefined {
     if (subcommitteeIndex >= SYNC_COMMITTEE_SUBNET_COUNT) return undefined
+
     const from = subcommitteeIndex * SYNC_COMMITTEE_SUBNET_SIZE
     const { bits, signature } = this.#collect(slot, root, { from, size: SYNC_COMMITTEE_SUBNET_SIZE })
     if (signature === undefined) return undefined

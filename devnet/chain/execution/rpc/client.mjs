@@ -50,6 +50,7 @@ export const parseAddress = (value) => createAddressFromString(parseHex(value, 2
 export async function findBlock({ chain }, blockId) {
   const name = blockId?.blockHash ?? blockId?.blockNumber ?? blockId ?? 'latest'
   if (name.length === 66) return chain.getBlock(hexToBytes(parseHex(name, 32))).catch(() => undefined)
+
   const head = await getBlockByOption('latest', chain)
   if (name === 'latest' || name === 'pending') return head
   if (!['earliest', 'safe', 'finalized'].includes(name) && parseQuantity(name) > head.header.number) return undefined

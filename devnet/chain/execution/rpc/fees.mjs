@@ -16,10 +16,12 @@ async function getRewardPercentiles(service, block, percentiles) {
   paid.sort((a, b) => Number(a.tip - b.tip))
   return percentiles.map((percentile) => {
     let remainingGas = Math.floor((Number(gasUsed) * percentile) / 100)
+
     for (const { tip, gas } of paid) {
       remainingGas -= gas
       if (remainingGas <= 0) return quantity(tip)
     }
+
     return '0x0'
   })
 }
@@ -35,10 +37,13 @@ export const createFeeMethods = (service) => ({
       )
     )
       throw new RpcError('invalid reward percentile')
+
     const last = (await findBlock(service, newest))?.header
     if (last === undefined) throw new RpcError('request beyond head block')
+
     const length = [BigInt(count), MAX_BLOCKS, last.number + 1n].reduce(min)
     if (length === 0n) return { oldestBlock: '0x0', gasUsedRatio: null }
+
     const oldest = last.number + 1n - length
     const blocks = await Promise.all(
       Array.from({ length: Number(length) }, (_, index) => getBlock(service, quantity(oldest + BigInt(index)))),

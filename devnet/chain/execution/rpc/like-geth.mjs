@@ -15,9 +15,11 @@ function createBlockMethods(service, original) {
     const { header } = await getBlockWithState(service, params[paramIndex])
     return original[name]([...params.slice(0, paramIndex), quantity(header.number)])
   }
+
   const block = (name) => async (params) => {
     const found = await findBlock(service, params[0])
     if (found === undefined) return null
+
     const id = name === 'eth_getBlockByHash' ? params[0] : quantity(found.header.number)
     const { totalDifficulty: _, ...json } = await original[name]([id, false])
     const slot = slotNumberAt(found.header.timestamp)
@@ -26,15 +28,18 @@ function createBlockMethods(service, original) {
       ? { ...json, transactions: found.transactions.map((tx, index) => formatTransaction(tx, found, index)) }
       : json
   }
+
   const count = async ([blockId]) => {
     const found = await findBlock(service, blockId)
     return found ? quantity(found.transactions.length) : null
   }
+
   const transaction = async ([blockId, index]) => {
     const found = await findBlock(service, blockId)
     const tx = found?.transactions[Number(index)]
     return tx ? formatTransaction(tx, found, Number(index)) : null
   }
+
   return {
     eth_accounts: () => [],
     eth_getBalance: withBlockAt('eth_getBalance', 1),
@@ -61,9 +66,11 @@ const withPlainErrors = (method) => async (params) => {
 }
 
 const { getMethods } = RPCManager.prototype
+
 RPCManager.prototype.getMethods = function getMethodsLikeGeth(isEngine, ...rest) {
   const original = getMethods.call(this, isEngine, ...rest)
   if (isEngine) return original
+
   const groups = [
     createBlockMethods,
     createCallMethods,

@@ -14,7 +14,9 @@ function createLogMatcher({ address, topics }) {
       .map((value) => (value === null || value === undefined ? undefined : parseHex(value, length)))
     return (value) => values.length === 0 || values.includes(undefined) || values.includes(value)
   }
+
   if (topics?.length > 4) throw new RpcError('exceed max topics')
+
   const isAddress = createMatcher(address, 20)
   const areTopics = (topics ?? []).map((topic) => createMatcher(topic, 32))
   return (log) =>
@@ -31,6 +33,7 @@ export function createLogMethods(service) {
   /** Returns the hashes and logs of the blocks from a number up to a block, the oldest first. */
   async function listBlocksUpTo(last, from) {
     const found = []
+
     for (let [hash, number] = [hex(last.hash()), last.header.number]; number >= from; number--) {
       if (!blockCache.has(hash)) {
         const block = await getBlock(service, hash)
@@ -40,9 +43,11 @@ export function createLogMethods(service) {
           logs: (await getTxResults(service, block)).flatMap(({ logs }) => logs),
         })
       }
+
       found.push(blockCache.get(hash))
       hash = blockCache.get(hash).parent
     }
+
     return found.reverse()
   }
 
@@ -54,6 +59,7 @@ export function createLogMethods(service) {
         'invalid argument 0: cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other',
       )
     if (fromBlock === 'pending' || toBlock === 'pending') throw new RpcError('pending logs are not supported')
+
     const first = await findBlock(service, blockHash ?? fromBlock)
     const last = await findBlock(service, blockHash ?? toBlock)
     if (blockHash && !last) throw new RpcError('unknown block')

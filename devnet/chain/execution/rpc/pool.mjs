@@ -56,10 +56,12 @@ function findRejection(tx, { header, account: { nonce, balance }, pending }) {
   if (findGasShortfall(tx) !== undefined) return findGasShortfall(tx)
   if (tip === 0n) return 'transaction gas price below minimum: gas tip cap 0, minimum needed 1'
   if (tx.nonce < nonce) return `nonce too low: next nonce ${nonce}, tx nonce ${tx.nonce}`
+
   if (balance < queued + getMaxCost(tx)) {
     const costs = `${balance < getMaxCost(tx) ? '' : `queued cost ${queued}, `}tx cost ${getMaxCost(tx)}`
     return `insufficient funds for gas * price + value: balance ${balance}, ${costs}`
   }
+
   const isUnderpriced =
     replaced !== undefined && !(isRaised(fee, getFees(replaced).fee) && isRaised(tip, getFees(replaced).tip))
   return isUnderpriced ? 'replacement transaction underpriced' : undefined
@@ -84,7 +86,9 @@ TxPool.prototype.txsByPriceAndNonce = async function txsByPriceAndNonce(vm, { ba
         (tx) => getPriorityFee(tx, baseFee) >= 0n,
       ),
     )
+
   const chosen = []
+
   for (let blobsLeft = allowedBlobs; ; blobsLeft -= chosen.at(-1).blobs?.length ?? 0) {
     queues = queues.filter(([tx]) => tx !== undefined && (tx.blobs?.length ?? 0) <= blobsLeft)
     if (queues.length === 0) return chosen
@@ -99,6 +103,7 @@ TxPool.prototype.txsByPriceAndNonce = async function txsByPriceAndNonce(vm, { ba
 /** Drops the transactions whose nonce is used, and those that their sender cannot pay any more. */
 async function dropImpossible(txPool) {
   const vm = await createVmAt(txPool.service, await getBlock(txPool.service))
+
   for (const [sender, entries] of [...txPool.pool]) {
     const { nonce, balance } = await getAccount(vm, sender)
     for (const { tx, hash } of entries) if (tx.nonce < nonce || getMaxCost(tx) > balance) txPool.removeByHash(hash, tx)

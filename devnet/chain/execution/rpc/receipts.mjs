@@ -16,6 +16,7 @@ async function waitForReceipts({ execution }, block, withBlooms) {
     if (receipts.length === block.transactions.length) return receipts
     await sleep(RETRY_DELAY_MS)
   }
+
   throw new RpcError(`receipts of block ${block.header.number} not found`)
 }
 

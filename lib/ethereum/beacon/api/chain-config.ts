@@ -12,6 +12,7 @@ const FORKS = ['ALTAIR', 'BELLATRIX', 'CAPELLA', 'DENEB', 'ELECTRA', 'FULU', 'GL
  */
 export function toBeaconConfig(spec: ChainSpec): BeaconConfig {
   const unscheduled = Object.fromEntries(FORKS.map((fork) => [`${fork}_FORK_EPOCH`, NEVER]))
+
   try {
     const config = chainConfigFromJson({ ...unscheduled, ...spec.values, BLOB_SCHEDULE: [] })
     return createBeaconConfig(config, hexToBytes(spec.genesisValidatorsRoot))

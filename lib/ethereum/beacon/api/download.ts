@@ -48,6 +48,7 @@ export async function limitDownload<T>(
 ): Promise<T> {
   const stop = new AbortController()
   const progress = { receivedBytes: 0, totalBytes: 0, elapsedMs: 0, silentMs: 0 }
+
   const fail = (code: BeaconError['code'], problem: string): void => {
     const message = `the download of a beacon state ${problem} (${describeProgress(progress)})`
     stop.abort(new BeaconError(code, message, { receivedBytes: progress.receivedBytes }))
@@ -57,6 +58,7 @@ export async function limitDownload<T>(
   const timer = setInterval(() => {
     progress.elapsedMs += TICK_MS
     progress.silentMs += TICK_MS
+
     const problem = findSlowness(progress, timeLimitMs)
     if (problem === undefined) onProgress?.(`downloading a beacon state: ${describeProgress(progress)}`)
     else fail('TIMEOUT', problem)
@@ -65,6 +67,7 @@ export async function limitDownload<T>(
   const meter: Meter = (response) => {
     if (response.body === null) return response
     progress.totalBytes = response.headers.has('content-encoding') ? 0 : Number(response.headers.get('content-length'))
+
     const counter = new TransformStream<Uint8Array, Uint8Array>({
       transform(chunk, output) {
         progress.receivedBytes += chunk.length
@@ -94,6 +97,7 @@ type Progress = Readonly<Record<'receivedBytes' | 'totalBytes' | 'elapsedMs' | '
 
 function findSlowness({ receivedBytes, elapsedMs, silentMs }: Progress, timeLimitMs: number): string | undefined {
   if (silentMs >= MAX_SILENCE_MS) return 'has stalled: check the beacon node, or use another one'
+
   const advice = 'use a beacon node with a faster connection'
   if (elapsedMs - receivedBytes / MIN_BYTES_PER_MS >= MAX_LAG_MS) return `is slower than 1 Mbit/s: ${advice}`
   return elapsedMs >= timeLimitMs ? `takes longer than an operator can wait: ${advice}` : undefined

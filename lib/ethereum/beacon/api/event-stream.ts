@@ -20,16 +20,20 @@ export const isHead = (type: string): boolean => type === 'head_v2' || type === 
  */
 export function createHeadStream(url: string) {
   let topic = 'head_v2'
+
   async function read(idleMs: number, { onOpen, onEvent }: Handlers, signal: AbortSignal): Promise<void> {
     const topics = [topic, 'finalized_checkpoint']
     const currentTopic = topic
     topic = currentTopic === 'head' ? 'head_v2' : 'head'
+
     const keepTopic = (event: ServerEvent): void => {
       if (isHead(event.type)) topic = currentTopic
       onEvent(event)
     }
+
     await readEvents({ url, topics, idleMs }, { onOpen, onEvent: keepTopic }, signal)
   }
+
   return (...args: Parameters<typeof read>): Promise<void> =>
     read(...args).catch((error: unknown) => {
       if (error instanceof BeaconError && error.data.status !== undefined) return read(...args)
@@ -52,6 +56,7 @@ export async function readEvents(
   const expire = (): void =>
     idle.abort(new BeaconError('TIMEOUT', `${path}: no event within ${stream.idleMs} ms`, { path }))
   let timer = setTimeout(expire, stream.idleMs)
+
   try {
     const response = await fetch(buildUrl(stream.url, path), {
       headers: { accept: 'text/event-stream' },
@@ -61,6 +66,7 @@ export async function readEvents(
     if (!response.ok) throw toHttpError({ path, response, detail: await readText(response) })
     if (response.body === null) return
     handlers.onOpen()
+
     const parser = createParser((event) => {
       clearTimeout(timer)
       timer = setTimeout(expire, stream.idleMs)

@@ -34,28 +34,36 @@ type Source = {
 export async function follow(source: Source, handlers: FollowHandlers, signal: AbortSignal): Promise<void> {
   const deliver = createDelivery(handlers, source, () => poll())
   const { spec } = source
+
   const poll = (): void => {
     catchUp(source, deliver, signal).catch(logFailure(source.log, 'reading head and finality', signal))
   }
+
   const polling = setInterval(poll, getSlotDurationMs(spec, Date.now()) * spec.slotsPerEpoch)
   signal.addEventListener('abort', () => clearInterval(polling), { once: true })
+
   let retryDelayMs = BACKOFF_MS.first
   const readHeads = createHeadStream(source.url)
+
   while (!signal.aborted) {
     try {
       await source.checkChain(signal)
+
       // One or two empty slots are normal. After four slots without an event, assume that the stream is dead.
       const idleMs = Math.max(5_000, getSlotDurationMs(spec, Date.now()) * 4)
+
       const onOpen = (): void => {
         retryDelayMs = BACKOFF_MS.first
         poll()
       }
+
       await readHeads(idleMs, { onOpen, onEvent: (event) => deliver.parse(event) }, signal)
       source.log.debug('beacon events ended, connecting again')
     } catch (error) {
       if (!signal.aborted)
         source.log.debug('beacon events interrupted', { reason: getErrorMessage(error), retryInMs: retryDelayMs })
     }
+
     await delay(retryDelayMs, undefined, { signal }).catch(() => undefined)
     retryDelayMs = getNextBackoff(retryDelayMs, BACKOFF_MS)
   }
@@ -70,6 +78,7 @@ async function catchUp(
   const logPollFailure = (what: string) => (error: unknown) => {
     if (!signal.aborted) log.debug(`cannot poll ${what}`, { reason: getErrorMessage(error) })
   }
+
   const before = deliver.newest()
   const head = readHead(signal).then((event) => {
     // If a head event arrived during the request, it is newer than this response.
@@ -117,12 +126,14 @@ function createDelivery(
       try {
         if (isHead(type)) {
           const event = parseHead(JSON.parse(data))
+
           if (event !== undefined) delivery.head(event)
           else if (hasElapsed(polledAt, Date.now(), getSlotDurationMs(spec, Date.now()) * MIN_POLL_INTERVAL_SLOTS)) {
             polledAt = Date.now()
             poll()
           }
         }
+
         if (type === 'finalized_checkpoint') delivery.finalized(parseFinalized(JSON.parse(data)))
       } catch (error) {
         log.warn('cannot process an event of the beacon node, and skips it', {

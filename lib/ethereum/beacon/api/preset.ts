@@ -15,11 +15,13 @@ export function applyPreset(spec: ChainSpec): void {
   const overrides = readPreset(spec)
   const fingerprint = JSON.stringify([base, overrides])
   if (applied === fingerprint) return
+
   if (applied !== undefined) {
     throw new BeaconError('OTHER_CHAIN', 'this process already runs with another preset: restart it for this chain', {
       base,
     })
   }
+
   setActivePreset(base as PresetName, overrides)
   applied = fingerprint
 }

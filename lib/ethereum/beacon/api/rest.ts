@@ -14,8 +14,10 @@ const API_PATH = /\/eth\/v\d+(\/|$)/
  */
 export function buildUrl(url: string, path: string): URL {
   if (!URL.canParse(url)) throw new BeaconError('MALFORMED', `expected the beacon node's URL, got ${url}`, { url })
+
   const joined = new URL(url)
   const superfluous = API_PATH.exec(joined.pathname)
+
   if (superfluous !== null) {
     const extra = joined.pathname.slice(superfluous.index)
     throw new BeaconError(
@@ -23,6 +25,7 @@ export function buildUrl(url: string, path: string): URL {
       `leave ${extra} off the beacon node's URL: the operator adds the paths of the API itself`,
     )
   }
+
   const [pathname = '', query] = path.split('?')
   joined.pathname = `${joined.pathname.replace(/\/$/, '')}${pathname}`
   if (query !== undefined) joined.search = query
@@ -36,6 +39,7 @@ export function buildUrl(url: string, path: string): URL {
  */
 export async function getData({ url, path, timeoutMs }: RestRequest, signal?: AbortSignal): Promise<unknown> {
   const timeout = AbortSignal.timeout(timeoutMs)
+
   try {
     const response = await fetch(buildUrl(url, path), {
       headers: { accept: 'application/json' },
@@ -74,10 +78,12 @@ type FailedResponse = {
  */
 export function toHttpError({ path, response: { status, headers }, detail }: FailedResponse): BeaconError {
   const location = headers.get('location')
+
   if (location !== null && status >= 300 && status < 400) {
     const message = `${path}: ${describeRedirect("the beacon node's URL", status, location)}`
     return new BeaconError(isPermanentRedirect(status) ? 'WRONG_ENDPOINT' : 'REFUSED', message, { path, status })
   }
+
   const code = status === 404 ? 'NOT_FOUND' : 'REFUSED'
   return new BeaconError(code, `${path}: the beacon node answered ${status}: ${detail.slice(0, 300)}`, { path, status })
 }
@@ -99,5 +105,6 @@ function parseData(path: string, text: string): unknown {
   } catch {
     // The answer is not the expected JSON.
   }
+
   throw new BeaconError('MALFORMED', `${path}: expected JSON with a data field, got ${text.slice(0, 120)}`, { path })
 }

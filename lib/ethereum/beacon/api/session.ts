@@ -80,11 +80,13 @@ export class BeaconSession {
    */
   async call<A extends ApiResult, T>(call: BeaconRequest<A, T>): Promise<T> {
     if (this.health.current.state !== 'up') await this.checkChain(call.signal)
+
     try {
       const response = await this.#sendWithRetry(call)
       if (!response.ok) throw toHttpError({ path: call.name, response, detail: response.error()?.message ?? '' })
       if (!call.isEmpty && (await isEmptyResponse(response)))
         throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
+
       const value = read(call, response)
       if (this.#failingKinds.size >= MAX_FAILING_KINDS) this.health.set('up', 'its requests succeed again')
       this.#failingKinds.clear()
@@ -151,11 +153,13 @@ export class BeaconSession {
       served.validatorsRoot === genesisValidatorsRoot &&
       served.forkVersion === genesisForkVersion &&
       Number(served.time) * 1000 === genesisTimeMs
+
     if (!isSameChain) {
       const reason = `expected the chain of genesis validators root ${genesisValidatorsRoot} at ${genesisTimeMs / 1000}, got ${served.validatorsRoot} at ${served.time}`
       this.health.set('otherChain', reason)
       throw new BeaconError('OTHER_CHAIN', reason, { served })
     }
+
     this.#adoptForks(schedule?.forks ?? {})
     if (this.#failingKinds.size < MAX_FAILING_KINDS) this.health.set('up', 'it answers for our chain')
   }
@@ -163,6 +167,7 @@ export class BeaconSession {
   #adoptForks(forks: Readonly<Record<string, string>>): void {
     const changed = Object.entries(forks).filter(([key, value]) => this.#spec.values[key] !== value)
     if (changed.length === 0) return
+
     try {
       const spec = { ...this.#spec, values: { ...this.#spec.values, ...forks } }
       this.#config = toBeaconConfig(spec)
@@ -184,6 +189,7 @@ export class BeaconSession {
       // A download that has broken off did get a connection, and repeating it would take minutes.
       if (error.data.receivedBytes) throw error
     }
+
     try {
       return await this.#attempt(call)
     } catch (error) {
@@ -202,16 +208,20 @@ export class BeaconSession {
       return await request(this.#client, { timeoutMs, redirect: 'manual', ...(signal === undefined ? {} : { signal }) })
     } catch (error) {
       signal?.throwIfAborted()
+
       // `limitDownload` gives its own reason for ending a request.
       if (error instanceof BeaconError) {
         if (error.code === 'TIMEOUT') this.health.set('down', error.message)
         throw error
       }
+
       const aborted = isErrorAborted(error) || (error instanceof DOMException && error.name === 'AbortError')
+
       if (error instanceof TimeoutError || aborted) {
         this.health.set('down', `${name}: no answer within ${timeoutMs} ms`)
         throw new BeaconError('TIMEOUT', `${name}: no answer within ${timeoutMs} ms`, { timeoutMs }, { cause: error })
       }
+
       if (isFetchError(error) || error instanceof TypeError) throw toUnreachableError(name, error)
       throw new BeaconError(
         'MALFORMED',

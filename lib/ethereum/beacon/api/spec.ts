@@ -72,6 +72,7 @@ export async function loadGenesis(
 ): Promise<Genesis> {
   const data = pickScalarValues(await getData({ url, path: '/eth/v1/beacon/genesis', timeoutMs }, signal))
   const { genesis_time: time, genesis_validators_root: validatorsRoot, genesis_fork_version: forkVersion } = data
+
   if (
     time === undefined ||
     !/^0x[0-9a-f]{64}$/i.test(validatorsRoot ?? '') ||
@@ -82,6 +83,7 @@ export async function loadGenesis(
       `expected genesis time, validators root and fork version, got ${JSON.stringify(data)}`,
     )
   }
+
   return { time, validatorsRoot: String(validatorsRoot).toLowerCase(), forkVersion: String(forkVersion).toLowerCase() }
 }
 
@@ -89,6 +91,7 @@ function pickScalarValues(served: unknown): Record<string, string> {
   if (typeof served !== 'object' || served === null) {
     throw new BeaconError('MALFORMED', `expected an object of values, got ${String(served).slice(0, 80)}`)
   }
+
   const plain = Object.entries(served).filter(([, value]) => typeof value === 'string' || typeof value === 'number')
   return Object.fromEntries(plain.map(([key, value]) => [key, String(value)]))
 }

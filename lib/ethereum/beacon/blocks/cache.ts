@@ -27,8 +27,10 @@ type Payload = { readonly hash: Root; readonly timestamp: number }
 function memoize<K, T>(known: Map<K, Promise<T>>, key: K, request: () => Promise<T>): Promise<T> {
   const cached = known.get(key)
   if (cached !== undefined) return cached
+
   const answer = request()
   known.set(key, answer)
+
   const forget = (): unknown => known.delete(key)
   answer.then((found) => found === undefined && forget(), forget)
   return answer
@@ -59,6 +61,7 @@ export class BlockReader {
   async getHeader(blockId: string, signal?: AbortSignal): Promise<BeaconHeaderInfo | undefined> {
     const known = this.#headers.get(blockId)
     if (known !== undefined) return known
+
     const header = await this.#session.find({
       name: `header ${blockId}`,
       request: (client, init) => client.beacon.getBlockHeader({ blockId }, { ...init, responseWireFormat: 'json' }),
@@ -82,6 +85,7 @@ export class BlockReader {
         request: (client, init) => client.beacon.getBlockV2({ blockId }, init),
         read: (answer) => {
           const { version } = answer.meta()
+
           if (!FORKS.has(version)) {
             throw new BeaconError(
               'MALFORMED',
@@ -89,6 +93,7 @@ export class BlockReader {
               { version },
             )
           }
+
           return answer.value().message.body as Body
         },
       })
@@ -107,6 +112,7 @@ export class BlockReader {
       )
       return included && (await Promise.all(included)).flat()
     }
+
     return (await memoize(this.#attesters, root, read)) ?? []
   }
 
@@ -117,6 +123,7 @@ export class BlockReader {
   async hasParentPayload(blockId: string): Promise<boolean> {
     const body = await this.getBody(blockId)
     if (body === undefined || 'executionPayload' in body) return body !== undefined
+
     const { parentBlockHash, parentBlockRoot } = body.signedExecutionPayloadBid.message
     const parent = await this.getBody(bytesToHex(parentBlockRoot))
     if (parent === undefined || 'executionPayload' in parent) return parent !== undefined
@@ -130,6 +137,7 @@ export class BlockReader {
   async getGasLimit(blockId: string): Promise<bigint | undefined> {
     const body = await this.getBody(blockId)
     if (body === undefined) return undefined
+
     const { gasLimit } = 'executionPayload' in body ? body.executionPayload : body.signedExecutionPayloadBid.message
     return BigInt(toNatural(gasLimit))
   }
@@ -141,6 +149,7 @@ export class BlockReader {
   async getPayloadHash(blockId: string): Promise<Root | undefined> {
     const body = await this.getBody(blockId)
     if (body === undefined) return undefined
+
     const hash =
       'executionPayload' in body
         ? body.executionPayload.blockHash
@@ -156,18 +165,22 @@ export class BlockReader {
     let body = await this.getBody(blockId)
     if (body === undefined) return undefined
     if ('executionPayload' in body) return toPayloadInfo(body.executionPayload)
+
     // From Gloas on, only the next block shows whether a payload arrived in time (EIP-7732). So walk back to the block
     // whose payload this one builds on. Its bid says enough, and unlike the payload it is not pruned.
     const payloadHash = bytesToHex(body.signedExecutionPayloadBid.message.parentBlockHash)
+
     for (let empty = 0; empty < MAX_EMPTY_BLOCKS; empty++) {
       const parent = bytesToHex(body.signedExecutionPayloadBid.message.parentBlockRoot)
       body = await this.getBody(parent)
       if (body === undefined) return undefined
       if ('executionPayload' in body) return toPayloadInfo(body.executionPayload)
+
       const { blockHash, slot } = body.signedExecutionPayloadBid.message
       if (bytesToHex(blockHash) === payloadHash)
         return { hash: toRoot(payloadHash), timestamp: getSlotStartTime(this.#schedule, toSlot(slot)) / 1_000 }
     }
+
     return undefined
   }
 
@@ -184,6 +197,7 @@ export class BlockReader {
           client.beacon.getEpochCommittees({ stateId: 'head', epoch, slot }, { ...init, responseWireFormat: 'json' }),
         read: (answer) => {
           const committees = answer.value().toSorted((a, b) => a.index - b.index)
+
           if (committees.length === 0 || committees.some(({ index }, at) => index !== at)) {
             throw new BeaconError(
               'MALFORMED',
@@ -191,6 +205,7 @@ export class BlockReader {
               { slot },
             )
           }
+
           return committees.map(({ validators }) => validators.length)
         },
       }),

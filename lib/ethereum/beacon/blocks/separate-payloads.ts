@@ -86,6 +86,7 @@ export function decodeBuilderBlock(bytes: Uint8Array): BlockFields {
   if (builderIndex === BUILDER_INDEX_SELF_BUILD) throw new Error("expected a builder's bid or a payload, got neither")
   if (slot !== block.slot || Buffer.compare(parentBlockRoot, block.parentRoot) !== 0)
     throw new Error('the bid is for another block')
+
   const bid = { value: BigInt(message.value) * WEI_PER_GWEI }
   return {
     ...toHeaderWithRoot(block, BODY.type.hashTreeRoot(block.body)),

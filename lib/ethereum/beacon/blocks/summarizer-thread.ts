@@ -6,9 +6,11 @@ import { applyPreset } from '../api/preset.ts'
 import type { EncodedBlock, SummaryResponse } from './summarizer.ts'
 
 if (parentPort === null) throw new Error('this module runs as a worker thread only')
+
 const port = parentPort
 
 applyPreset(workerData)
+
 const { summarize } = await import('./blocks.ts')
 
 function handleRequest(encoded: EncodedBlock): SummaryResponse {

@@ -35,6 +35,7 @@ export function createBestAttestation(
     const found = ranking.getBlockSlot(beaconBlockRoot) ?? -1
     return found <= slot ? found : -1
   }
+
   const pickNewestHead = (answers: readonly NodeAttestation[]): AttestationDataValue | undefined =>
     answers.map(({ attestation }) => attestation).toSorted((a, b) => getHeadSlot(b) - getHeadSlot(a))[0]
   const isNewest = ({ attestation }: NodeAttestation): boolean =>
@@ -54,11 +55,14 @@ export function createBestAttestation(
     const isDistrusted = ({ node }: NodeAttestation): boolean =>
       splits.get(node) === 'outvoted' || (splits.has(node) && !areOthersGone)
     if (answers.length < ranking.getOrder().length && answers.every(isDistrusted)) return undefined
+
     const { winners, losers } = await findMajority(answers, slotsToMs(TIMEOUT_SLOTS))
+
     for (const { node } of answers) {
       if (!losers.includes(node)) splits.delete(node)
       else if (winners.length > 0 || !splits.has(node)) splits.set(node, winners.length > 0 ? 'outvoted' : 'tied')
     }
+
     return pickNewestHead(winners)
   }
 
@@ -84,10 +88,12 @@ export function createBestAttestation(
       const majority = groupByCheckpoints(answers()).find((group) => 2 * group.length > voters)
       if (majority !== undefined && (isGraceOver || majority.some(isNewest))) enough.resolve()
     }
+
     const endGrace = (): void => {
       isGraceOver = true
       checkIfDone()
     }
+
     const requestFrom = async (node: BeaconNodeClient): Promise<void> => {
       try {
         const attestation = await request(node)
@@ -103,19 +109,24 @@ export function createBestAttestation(
         errors.push(error)
         failing.add(node)
       }
+
       pending.delete(node)
       checkIfDone()
+
       const attestation = attestations.get(node)
       if (attestation === undefined || getHeadSlot(attestation) >= 0) return
+
       // The head event of this block has not arrived yet, so get its slot from its header.
       const header = await node.getHeader(attestation.beaconBlockRoot).catch(() => undefined)
       if (header !== undefined) ranking.recordBlock(header.root, header.slot)
       checkIfDone()
     }
+
     // Late responses are evaluated too, so that a slow node on another chain is known for the next slot.
     const all = Promise.all(nodes.map(requestFrom))
     const isEarly = await Promise.race([all.then(() => false), enough.promise.then(() => true)])
     for (const timer of timers) clearTimeout(timer)
+
     const early = isEarly ? await chooseByMajority(answers(), false) : undefined
     const last = all.then(() => chooseByMajority(answers(), errors.every(isUnavailable)))
     const attestation = early ?? (await last)
@@ -131,6 +142,7 @@ export function createBestAttestation(
 /** @throws BeaconError MALFORMED if no validator could sign this attestation in this slot. */
 function assertPossible({ slot, source, target }: AttestationDataValue, expectedSlot: Slot, epoch: number): void {
   if (slot === expectedSlot && target.epoch === epoch && (source.epoch < epoch || epoch === 0)) return
+
   const got = `slot ${slot}, source ${source.epoch}, target ${target.epoch}`
   throw new BeaconError('MALFORMED', `expected an attestation for slot ${expectedSlot} of epoch ${epoch}, got ${got}`)
 }

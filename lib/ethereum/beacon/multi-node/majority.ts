@@ -31,14 +31,18 @@ export function groupByCheckpoints(answers: readonly NodeAttestation[]): readonl
 export async function findMajority(answers: readonly NodeAttestation[], timeoutMs: number): Promise<Majority> {
   const groups = groupByCheckpoints(answers)
   const signal = AbortSignal.timeout(timeoutMs)
+
   const isOnChainOf = async (group: readonly NodeAttestation[], answer: NodeAttestation): Promise<boolean> => {
     if (group.includes(answer)) return true
+
     const head = answer.attestation.beaconBlockRoot
     // The same head with other checkpoints is a disagreement, which lagging cannot explain.
     if (group.some(({ attestation }) => attestation.beaconBlockRoot === head)) return false
+
     const checks = group.map(({ node }) => isCanonical(node, head, signal).catch(() => false))
     return (await Promise.all(checks)).includes(true)
   }
+
   const chains = await Promise.all(
     groups.map(async (group) => {
       const found = await Promise.all(answers.map((answer) => isOnChainOf(group, answer)))

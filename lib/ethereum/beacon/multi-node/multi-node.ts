@@ -101,6 +101,7 @@ export function joinBeaconNodes({ nodes, spec, log, getSyncFault }: MultiNodeOpt
     if (strategy === 'each') return sendToEach(ranking.getTrusted(), request)
     if (strategy === 'best')
       return getAttestationByMajority(args[0] as Slot, request as (node: BeaconNode) => Promise<AttestationDataValue>)
+
     // Try other nodes for a missing object only if it is identified by root: a node on another branch has another block
     // in the same slot.
     const isByRoot = strategy === 'any' && String(args[0]).startsWith('0x')
@@ -112,6 +113,7 @@ export function joinBeaconNodes({ nodes, spec, log, getSyncFault }: MultiNodeOpt
       onLate: (node) => ranking.markLate(node),
     })
   }
+
   /** Collects an aggregate from one node, and publishes it to all. */
   const combineAggregation = <Task, Subject>(
     select: (node: BeaconNode) => Aggregation<Task, Subject>,

@@ -117,6 +117,7 @@ export class NodeRanking {
     const notify = (): void => this.#deliver(delivered, handlers)
     this.#followers.add(notify)
     signal.addEventListener('abort', () => this.#followers.delete(notify), { once: true })
+
     for (const status of this.#statuses) {
       const onHead = (head: HeadEvent): void => {
         status.heads.push(head)
@@ -125,10 +126,12 @@ export class NodeRanking {
         this.#resolveSplits(head.block)
         this.refresh()
       }
+
       const onFinalized = (event: FinalizedEvent): void => {
         status.finalized = event
         this.refresh()
       }
+
       status.node.follow({ onHead, onFinalized }, signal)
     }
   }
@@ -146,6 +149,7 @@ export class NodeRanking {
   #resolveSplits(head: Root): void {
     const up = this.#statuses.filter(({ node }) => node.health().state === 'up')
     const isOneChain = up.every(({ heads }) => heads.at(-1)?.block === head)
+
     if (isOneChain && (up.length === this.#statuses.length || up.some(({ node }) => !this.splits.has(node)))) {
       for (const { node } of up) this.splits.delete(node)
     }
@@ -165,12 +169,14 @@ export class NodeRanking {
 
   #getRanked(): readonly NodeStatus[] {
     const now = Date.now()
+
     const rank = ({ node, heads, behind, lateAt }: NodeStatus): number => {
       if (this.#isOutvoted(node)) return 4
       if (node.health().state !== 'up') return 3
       if (behind !== undefined || !hasElapsed(lateAt, now, LATE_SLOTS * getSlotDurationMs(this.#spec, now))) return 2
       return heads.length === 0 ? 1 : 0
     }
+
     return this.#statuses.toSorted((a, b) => rank(a) - rank(b))
   }
 
@@ -182,6 +188,7 @@ export class NodeRanking {
     // A fault that all nodes share, as with a wrong local clock, must not hide which of them has the newest head.
     const faults = this.#statuses.map((_, index) => this.#getSyncFault?.(index))
     const isAnySynced = faults.includes(undefined)
+
     for (const [index, status] of this.#statuses.entries()) {
       const fault = isAnySynced ? faults[index] : undefined
       const split = this.splits.get(status.node)
@@ -190,6 +197,7 @@ export class NodeRanking {
         status.behind,
       )
     }
+
     this.#report(this.health())
     for (const notify of [...this.#followers]) notify()
   }
@@ -200,6 +208,7 @@ export class NodeRanking {
     // Forget a delivered head from the future, for example after the clock was set back. It would make all real heads
     // look old.
     if (delivered.head !== undefined && delivered.head.slot > this.#getMaxSlot()) delivered.head = undefined
+
     // `onHead` can re-enter this method, so the remaining heads are recomputed after each call.
     for (
       let [head] = getUndeliveredHeads(first, delivered);
@@ -210,6 +219,7 @@ export class NodeRanking {
       delivered.head = head
       onHead(head)
     }
+
     const { finalized } = first
     if (finalized === undefined || finalized.epoch <= delivered.finalized) return
     delivered.finalized = finalized.epoch
@@ -237,8 +247,10 @@ function describeLag({ heads, finalized }: NodeStatus, newest: Newest): string |
   const head = heads.at(-1)
   if (head === undefined) return undefined
   if (head.slot > newest.last) return `its head is of slot ${head.slot}, which has not begun`
+
   const slots = newest.slot - head.slot
   if (slots > MAX_HEAD_LAG_SLOTS) return `its head is ${slots} slots older than that of another node`
+
   const epochs = newest.epoch - (finalized?.epoch ?? newest.epoch)
   return epochs > MAX_FINALITY_LAG_EPOCHS
     ? `its finality is ${epochs} epochs older than that of another node`

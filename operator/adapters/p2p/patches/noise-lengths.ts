@@ -18,6 +18,7 @@ const NEED_MORE_BYTES = 0
 export function patchLengthDecoder(connection: object, onMessage?: () => void): void {
   override((connection as Decoding).decoder, 'lengthDecoder', () => (bytes: Received) => {
     if (bytes.byteLength < LENGTH_BYTES) return NEED_MORE_BYTES
+
     const length = bytes.getUint16(0)
     if (length === 0) throw new Error('expected a message of Noise, got an empty one')
     if (bytes.byteLength >= LENGTH_BYTES + length) onMessage?.()

@@ -31,17 +31,22 @@ export function createMeteredNoise(
   find?: (peerId: string) => PeerBudget | undefined,
 ): (components: Parameters<MakeNoise>[0]) => Encrypter {
   const createNoise = noise()
+
   return (components) => {
     const inner = createNoise(components)
+
     const wrap =
       (secure: Encrypter['secureInbound']): Encrypter['secureInbound'] =>
       async (socket, options) => {
         limitBytes(socket, HANDSHAKE_BYTES)
+
         const result = await secure(joinWrites(socket), options)
         // Without early muxer negotiation, a multistream-select exchange would follow, which no budget covers.
         if (result.streamMuxer === undefined) throw new Error('the peer named no stream multiplexer in its handshake')
+
         const budget = find?.(result.remotePeer.toString()) ?? new PeerBudget()
         budgets.set(result.connection, budget)
+
         const isCircuit = isRelayed(socket)
         meter(socket, budget, (bytes) => {
           budget.spend('bytes', bytes)
@@ -59,6 +64,7 @@ export function createMeteredNoise(
         })
         return result
       }
+
     return {
       protocol: inner.protocol,
       secureOutbound: wrap(inner.secureOutbound.bind(inner)),

@@ -41,5 +41,6 @@ export function withMembers<T extends object>(original: T, members: { readonly [
     const member: unknown = Reflect.get(Object.hasOwn(members, name) ? members : target, name)
     return typeof member === 'function' ? member.bind(target) : member
   }
+
   return new Proxy(original, { get })
 }

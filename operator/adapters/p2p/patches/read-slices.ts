@@ -30,6 +30,7 @@ export function readInSlices(connection: object, budget: PeerBudget, source?: So
   const queue: Uint8Array[] = []
   let queuedBytes = 0
   let isReading = false
+
   const readSlice = (): void => {
     for (let remaining = SLICE_BYTES; queue[0] !== undefined && remaining > 0; ) {
       const chunk = queue[0].subarray(0, remaining)
@@ -39,20 +40,24 @@ export function readInSlices(connection: object, budget: PeerBudget, source?: So
       remaining -= Math.max(MIN_CHUNK_COST_BYTES, chunk.byteLength)
       forward(chunk)
     }
+
     isReading = queue.length > 0 && readable.status === 'open'
     if (isReading) budget.schedule(readSlice)
     else resume?.()
   }
+
   override<Readable['onData']>(connection, 'onData', () => (data) => {
     const chunk = data.subarray()
     queue.push(chunk)
     queuedBytes += chunk.byteLength
     if (queuedBytes > RELAY_LIMITS.waiting.perCircuit)
       return readable.abort(new Error('too many bytes wait on this connection'))
+
     if (!isReading) {
       isReading = true
       budget.schedule(readSlice)
     }
+
     if (isReading) pause?.()
   })
 }

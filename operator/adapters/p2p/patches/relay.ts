@@ -72,6 +72,7 @@ function wrapComponents(
 /** Creates the libp2p transport that dials and accepts connections through connected relays. */
 export function createCircuitTransport(find: FindPeer) {
   const createTransport = circuitRelayTransport()
+
   const watch = (stream: Stream, id: PeerId): boolean => {
     const relay = find(id.toString())
     // Accept circuits only through wanted peers, which this node has chosen itself. Each circuit costs a handshake, and
@@ -86,6 +87,7 @@ export function createCircuitTransport(find: FindPeer) {
     limitRequest(stream, stream.direction === 'inbound' ? 1 : 2)
     return true
   }
+
   // Relays are known from the chain, so the transport's dependency on the identify service is removed.
   return (components: Components) =>
     Object.defineProperty(
@@ -135,9 +137,11 @@ export function limitSending(stream: Stream, peer: RelayedPeer): void {
   const guaranteed = createBuckets(RELAY_LIMITS.guaranteedPerCircuit)
   const shared = sentTo.get(peer) ?? createBuckets(RELAY_LIMITS.toPeer)
   sentTo.set(peer, shared)
+
   let isExceeded = false
   override<Stream['send']>(stream, 'send', (send) => (data) => {
     if (isExceeded) return true
+
     const fits = ({ bytes, pieces }: Buckets): boolean =>
       bytes.take(data.byteLength, monotonicClock.now()) && pieces.take(1, monotonicClock.now())
     if (fits(guaranteed) || fits(shared)) return send(data)
@@ -198,16 +202,19 @@ export class Relay {
   tryAdmit(from: RelayedPeer | undefined, to: RelayedPeer | undefined): boolean {
     const now = monotonicClock.now()
     if (from === undefined || to === undefined || from === to) return false
+
     const { circuits: max, circuitsPerPeer, requestsPerPair } = RELAY_LIMITS
     // Only circuits between two members of this node's clusters may use the whole capacity. Other peers get half of the
     // total, and two thirds of the circuits to one peer, so that they cannot lock those members out.
     if (this.circuits >= (from.isMember && to.isMember ? max : max / 2)) return false
+
     const ends = [...this.#ends.values()]
     if (ends.filter((peer) => peer === to).length >= (from.isMember ? circuitsPerPeer : (circuitsPerPeer * 2) / 3))
       return false
     // Limit the circuits of the requester too, so that five Byzantine members cannot hold all circuits that are
     // reserved for members. `ends` already includes the stream of this request, hence `>` instead of `>=`.
     if (ends.filter((peer) => peer === from).length > circuitsPerPeer) return false
+
     const { requests, inboundPeerRequests, requestsBy } = this.#getRequestLimits(to)
     const pairRequests = requestsBy.get(from) ?? new TokenBucket(requestsPerPair, now)
     requestsBy.set(from, pairRequests)
@@ -250,6 +257,7 @@ export class Relay {
     const ends = [...this.#ends].flatMap(([end, peer]) => (peer.isMember === isMember ? [end] : []))
     const max = RELAY_LIMITS.waiting[isMember ? 'forMembers' : 'forOthers']
     if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= max) return
+
     const fullest = ends.reduce((a, b) => (a.writeBufferLength < b.writeBufferLength ? b : a))
     fullest.abort(new Error('too many bytes wait at this relay'))
   }

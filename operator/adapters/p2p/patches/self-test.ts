@@ -14,14 +14,17 @@ const TIMEOUT_MS = 30_000
  */
 export async function assertPatchesApply(): Promise<void> {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
+
   try {
     await connectToSelf(signal)
   } catch (cause) {
     if (cause instanceof PatchError) throw cause
+
     if (signal.aborted) {
       const message = `${SELF_TEST} took more than ${TIMEOUT_MS / 1_000} s: is this machine overloaded?`
       throw new PatchError('TIMEOUT', message, {}, { cause })
     }
+
     const advice = 'Check that the firewall allows loopback connections, and run npm ci'
     throw new PatchError('SELF_TEST_FAILED', `${SELF_TEST} failed: ${getErrorMessage(cause)}. ${advice}`, {}, { cause })
   }
@@ -34,9 +37,11 @@ async function connectToSelf(signal: AbortSignal): Promise<void> {
     inboundStreamProtocolNegotiationTimeout: 2 * TIMEOUT_MS,
   }
   const [listener, dialer] = await Promise.all([createHost({ connectionManager }), createHost({})])
+
   try {
     await listener.node.handle(PROTOCOL, () => {})
     await listener.listen(multiaddr('/ip4/127.0.0.1/tcp/0'))
+
     // `node.dial` would give up after 6 s, whatever the signal.
     const connection = await dialer.dial(multiaddr(listener.node.getMultiaddrs()[0]), signal)
     // The relay wraps this method of a circuit's stream.

@@ -20,10 +20,12 @@ export function holdWindowUpdates<D extends Bytes>(stream: { send(data: D | Uint
   override<typeof stream.send>(stream, 'send', (send) => (data) => {
     const update = decodeUpdate(data)
     if (update === undefined) return send(data)
+
     const bytes = (held.get(update.stream) ?? 0) + update.bytes
     held.delete(update.stream)
     if (bytes >= HOLD_BYTES) return send(encodeUpdate(update.stream, bytes))
     held.set(update.stream, bytes)
+
     // Evict the least recently updated stream. Otherwise closed streams would fill the map, and nothing would be
     // batched.
     const [oldest] = held
@@ -36,6 +38,7 @@ export function holdWindowUpdates<D extends Bytes>(stream: { send(data: D | Uint
 /** Decodes a plain window update. Undefined for any other frame, also for updates that open or close a stream. */
 function decodeUpdate(data: Bytes): { readonly stream: number; readonly bytes: number } | undefined {
   if (data.byteLength !== HEADER_BYTES) return undefined
+
   const frame = data.subarray()
   const view = new DataView(frame.buffer, frame.byteOffset, HEADER_BYTES)
   // Version 0, the type, and no flags, read as one number.

@@ -112,6 +112,7 @@ class FrameValidator {
     if (this.#connection.writeBufferLength > MAX_UNREAD_BYTES) {
       throw new FloodError('NOT_READING', `the peer has left more than ${MAX_UNREAD_BYTES} bytes unread`)
     }
+
     for (let offset = 0; offset < chunk.byteLength && this.#connection.status === 'open'; ) {
       const isHeader = this.#filled < HEADER_BYTES
       const piece = chunk.subarray(offset, offset + (isHeader ? HEADER_BYTES - this.#filled : this.#remainingData))
@@ -126,16 +127,19 @@ class FrameValidator {
     header.set(piece, this.#filled)
     this.#filled += piece.byteLength
     if (this.#filled < HEADER_BYTES) return
+
     const version = header.readUInt8(0)
     const type = header.readUInt8(1)
     const flags = header.readUInt16BE(2)
     const length = header.readUInt32BE(8)
+
     if (version !== 0 || type > GO_AWAY || (type === DATA && length > STREAM_WINDOW)) {
       throw new FloodError(
         'BAD_FRAME',
         `expected a yamux frame of at most ${STREAM_WINDOW} bytes, got the header ${header.toString('hex')}`,
       )
     }
+
     this.#budget.spend('frames')
     // SYN opens a stream or requests a pong. Both need a response.
     if ((flags & SYN) !== 0) this.#budget.spend('requests')
@@ -147,6 +151,7 @@ class FrameValidator {
 
   #onData(piece: Uint8Array): void {
     this.#remainingData -= piece.byteLength
+
     const header = Buffer.from(this.#header)
     const flags = header.readUInt16BE(2)
     // SYN and ACK belong on the first piece of a split frame, FIN and RST on the last.
@@ -194,6 +199,7 @@ class ResponseCounter {
   count(stream: Stream, byteCount: number): void {
     if (isCircuit(stream) || stream.protocol === HEARTBEAT) return
     if (stream.direction === 'inbound' && stream.protocol !== '') return
+
     const bytes = (this.#bytes.get(stream) ?? 0) + byteCount
     if (bytes > MAX_RESPONSE_BYTES)
       throw new FloodError(

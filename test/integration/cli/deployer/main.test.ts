@@ -33,6 +33,7 @@ describe('openpools deploy', () => {
       [[...clients, '--key-file', keyFile], '--network'],
       [['verify', ...clients.slice(0, 2), '--registry', `0x${'ab'.repeat(20)}`], '--beacon-url'],
     ]
+
     for (const [args, flag] of cases) {
       const { code, output } = await run(...args)
       assert.equal(code, 1)
@@ -42,6 +43,7 @@ describe('openpools deploy', () => {
 
   it('reports an unreachable beacon node, and never prints the key', async () => {
     writeFileSync(keyFile, KEY)
+
     const clients = ['--rpc-url', 'http://127.0.0.1:9', '--beacon-url', 'http://127.0.0.1:9']
     const { code, output } = await run(...clients, '--key-file', keyFile, '--network', 'mainnet')
     assert.equal(code, 1)
@@ -51,11 +53,14 @@ describe('openpools deploy', () => {
 
   it('deploys neither the devnet’s nor the testnet’s parameters on mainnet', async (t) => {
     writeFileSync(keyFile, KEY)
+
     const beacon = specServer(MAINNET_SPEC)
     const execution = rpcServer({ eth_chainId: () => '0x1' })
     await Promise.all([beacon.start(), execution.start()])
     t.after(() => Promise.all([beacon.stop(), execution.stop()]))
+
     const clients = ['--rpc-url', execution.url, '--beacon-url', beacon.url]
+
     for (const network of ['devnet', 'hoodi']) {
       const { output } = await run(...clients, '--key-file', keyFile, '--network', network)
       assert.equal(

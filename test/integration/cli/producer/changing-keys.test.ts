@@ -39,6 +39,7 @@ for (const [command, listings] of [
     const chain = await serveNetwork({ base: 'devnet', pools: 0, producers: 1 })
     const { folder, passwordFile } = createPasswordFolder()
     t.after(() => chain.close())
+
     const dataDir = join(folder, 'data')
     const keys = await createKeys({ dataDir, passwordFile, count: 2, lightKdf: true })
     const registered = (await chain.producers.producer(1)).operator.toLowerCase()
@@ -57,6 +58,7 @@ for (const [command, listings] of [
     const owner = await chain.createUser(parseEther('100'))
     const keyFile = join(folder, 'wallet')
     writeFileSync(keyFile, owner.privateKey)
+
     const request = { dataDir, passwordFile, rpcUrl: chain.rpcUrl, registry: toAddress(chain.addresses.registry) }
     const attempt =
       command === 'register'

@@ -21,14 +21,17 @@ describe('the network of the keys', () => {
   let chain: ActiveNetwork
   let network: KeysNetwork
   const getSettings = () => ({ passwordFile, rpcUrl: chain.rpcUrl, registry: toAddress(chain.addresses.registry) })
+
   const copyKeys = (name: string): string => {
     cpSync(registered, join(folder, name), { recursive: true })
     return join(folder, name)
   }
+
   const createNewKeys = async (name: string): Promise<string> => {
     await createKeys({ dataDir: join(folder, name), passwordFile, count: 1, lightKdf: true })
     return join(folder, name)
   }
+
   const startSigner = async (t: TestContext, dataDir: string, onBound = () => undefined) => {
     const options = { ...getSettings(), dataDir, rpcUrls: [chain.rpcUrl] }
     const { producers, admit } = await openSigners(options, (_, close) => t.after(close), onBound)
@@ -37,8 +40,10 @@ describe('the network of the keys', () => {
 
   before(async () => {
     chain = await startActiveNetwork()
+
     const keyFile = join(folder, 'wallet')
     writeFileSync(keyFile, (await chain.createUser(100n * ETH)).privateKey)
+
     const request = { ...getSettings(), dataDir: await createNewKeys('registered'), wallet: { keyFile } }
     await register(
       request,
@@ -72,8 +77,10 @@ describe('the network of the keys', () => {
     const from = join(folder, 'backup')
     const dataDir = join(folder, 'restored')
     await backUp({ from: registered, to: from })
+
     const refused = await restore(dataDir, (await startMainnet(t)).beaconUrl, '--from', from)
     assert.match(refused.stderr, /belong to the chain 31337, not 1: check --beacon-url/)
+
     const { status, stderr } = await restore(dataDir, (await startMainnet(t, network)).beaconUrl, '--from', from)
     assert.equal(status, 0, stderr)
     assert.deepEqual(readKeysNetwork(dataDir), network)
@@ -87,6 +94,7 @@ describe('the network of the keys', () => {
   it('register refuses keys that name another one', async () => {
     const named = await createNewKeys('named')
     await bindKeysToNetwork([named], { ...network, genesisTime: 1 })
+
     const request = { ...getSettings(), dataDir: named, owner: network.registry }
     await assert.rejects(buildRegistrationTransactions(request), { code: 'OTHER_CHAIN' })
   })
@@ -97,6 +105,7 @@ describe('the network of the keys', () => {
     const { admit, sync } = await startSigner(t, dataDir, onBound)
     await sync()
     assert.equal(readKeysNetwork(dataDir), undefined)
+
     admit(network)
     await sync()
     await sync()
@@ -108,6 +117,7 @@ describe('the network of the keys', () => {
     const otherChain = copyKeys('other-chain')
     await bindKeysToNetwork([otherChain], { ...network, genesisTime: 1 })
     await assert.rejects((await startSigner(t, otherChain)).sync(), { code: 'OTHER_CHAIN' })
+
     const otherRegistry = copyKeys('other-registry')
     await bindKeysToNetwork([otherRegistry], { ...network, registry: toAddress(`0x${'22'.repeat(20)}`) })
     await assert.rejects(startSigner(t, otherRegistry), { code: 'OTHER_CHAIN' })

@@ -41,12 +41,15 @@ describe("the owner's commands", () => {
     assert.equal((await addBond(request, { keyFile }, approve)).transaction, null)
 
     await chain.producers.connect(await chain.as(chain.addresses.pools)).penalize([1], ETH / 10n, 2)
+
     const printed = await buildAddBondTransaction(request)
     await assert.rejects(addBond(request, { keyFile }, decline), /declined/)
     await assert.rejects(addBond({ ...request, onlyOwnBond: true }, { keyFile }, approve), { code: 'OTHER_PRODUCER' })
+
     const foreignRequest = { ...request, owner: `0x${'11'.repeat(20)}` }
     await assert.rejects(addBond(foreignRequest, { keyFile }, approve), { code: 'OTHER_PRODUCER' })
     await assert.rejects(buildAddBondTransaction(foreignRequest), { code: 'OTHER_PRODUCER' })
+
     const { missing, transaction } = await addBond(request, { keyFile }, approve)
     assert.equal(printed?.value, missing)
     assert.match(prompts.join(), /^Pay 0\.\d+ ETH into the bond of producer 1\..*\n {2}account +0x\w{40}/)
@@ -57,6 +60,7 @@ describe("the owner's commands", () => {
   it('buildRegistrationTransactions registers new producers, and changes the address of the others', async () => {
     const keys = { dataDir: join(folder, 'data'), passwordFile }
     await createKeys({ ...keys, count: 1, lightKdf: true })
+
     const options = { ...keys, rpcUrl: chain.rpcUrl, registry: toAddress(chain.addresses.registry) }
     const oldAddress = '/dns4/a.example.org/tcp/9000'
     const newAddress = '/dns4/b.example.org/tcp/9000'
@@ -65,11 +69,13 @@ describe("the owner's commands", () => {
       register(request, decline, () => undefined),
       /declined/,
     )
+
     const other = { ...request, owner: options.registry }
     await assert.rejects(
       register(other, approve, () => undefined),
       { code: 'OTHER_PRODUCER' },
     )
+
     const [first] = (await register(request, approve, () => undefined)).producers
     const id = first?.producerId ?? assert.fail('not registered')
     const owner = toAddress(payer.address)
@@ -80,6 +86,7 @@ describe("the owner's commands", () => {
       rest.map(({ to, value }) => [to, value]),
       [[operator, DEFAULT_OPERATOR_FUNDING]],
     )
+
     const registerAgain = () => register({ ...request, fundOperator: ETH }, approve, () => assert.fail())
     assert.deepEqual((await registerAgain()).producers, [])
     await assert.rejects(registerAgain(), { code: 'ALREADY_REGISTERED' })
@@ -92,12 +99,14 @@ describe("the owner's commands", () => {
     // A later release has run, and announced its protocol version.
     await (await chain.producers.connect(payer).setPeerAddress(id, `${before}#1,9@10`)).wait()
     await createKeys({ ...keys, count: 2, lightKdf: true })
+
     const printed = await buildRegistrationTransactions({ ...options, address: newAddress, owner })
     assert.deepEqual(
       printed.map(({ value }) => value),
       [0n, chain.parameters.bond],
     )
     for (const transaction of printed) await (await payer.sendTransaction(transaction)).wait()
+
     const [moved, added] = await Promise.all([id, id + 1].map((producerId) => chain.producers.producer(producerId)))
     assert.equal(moved?.peerAddress, `${before.replace(oldAddress, newAddress)}#1,9@10`)
     assert.ok(added?.peerAddress.startsWith(`${newAddress}/p2p/`))
@@ -131,13 +140,16 @@ describe("the owner's commands", () => {
       address: '/ip4/203.0.113.7/tcp/9000',
     }
     const request = { ...options, wallet: { keyFile }, fundOperator: 0n }
+
     const renderText = async (count: number): Promise<string> => {
       await createKeys({ ...keys, count, lightKdf: true })
       return formatNextSteps(request, await register(request, approve, () => undefined)).join('\n')
     }
+
     const low = await renderText(1)
     assert.match(low, /^Send some ETH to 0x[0-9a-f]{40}: it pays for gas\.$/m)
     assert.match(low, /^Start the operator, or restart it if it runs already:/m)
+
     await (await payer.sendTransaction({ to: readPublicKeys(keys.dataDir).operatorAddress, value: ETH / 2n })).wait()
     assert.doesNotMatch(await renderText(2), /for gas/)
   })

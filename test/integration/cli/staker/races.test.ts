@@ -131,6 +131,7 @@ describe('a balance proof that a staker sends', () => {
     })
     return { work, firstPools: () => sent.map(({ args }) => Number(args[1])) }
   }
+
   const need = { since: 384_000 }
 
   it('continues after the pools that an operator has proven first', async () => {

@@ -49,6 +49,7 @@ describe('a running rescue, for an account with two open requests', () => {
   async function setUp() {
     const staker = await chain.createUser(ETH)
     await giveRequests(staker, [ETH / 100n, ETH / 100n])
+
     const account = { network, address: staker.address, send: () => assert.fail('nothing can be claimed') }
     const [firstId, secondId] = (await readOpenRequests(account)).map(({ id }) => id)
     assert.ok(firstId !== undefined && secondId !== undefined)
@@ -116,6 +117,7 @@ describe('after strangers have sent a staker 120 dust requests and a transfer of
     const overview = await getOverview(network, view)
     let inFlight = 0
     let maxInFlight = 0
+
     const read: BlockView['read'] = (contract, method, ...args) => {
       maxInFlight = Math.max(maxInFlight, ++inFlight)
       return view.read(contract, method, ...args).finally(() => inFlight--)
@@ -130,6 +132,7 @@ describe('after strangers have sent a staker 120 dust requests and a transfer of
     const restoreChain = await chain.save()
     t.after(restoreChain)
     await staker.sendTransaction(requestWithdrawal(network, ETH))
+
     const view = await getLatestView(network)
     const overview = await getOverview(network, view)
 
@@ -176,12 +179,14 @@ describe('openpools rescue, after an earlier transaction of the account', () => 
 
   it('warns only in the run that finds the transaction still pending', async (t) => {
     await stopMining(t)
+
     const staker = await chain.createUser(3n * ETH)
     await staker.sendTransaction(deposit(network, ETH))
 
     const firstRun = await startRescue(t, staker)
     await mine()
     await firstRun.ended
+
     const secondRun = await startRescue(t, staker)
 
     assert.match((await firstRun.ended).stderr, /An earlier transaction.*add --yes/s)
@@ -190,11 +195,13 @@ describe('openpools rescue, after an earlier transaction of the account', () => 
 
   it('says how to cancel the transaction if it is stuck below the base fee', async (t) => {
     await stopMining(t)
+
     const staker = await chain.createUser(ETH)
     const maxFeePerGas = 10n ** 10n
     await staker.sendTransaction({ to: staker.address, gasLimit: 21_000, maxFeePerGas, maxPriorityFeePerGas: 1 })
 
     const { ended } = await startRescue(t, staker, ['--yes'])
+
     // Hardhat counts a transaction as pending only while it pays the base fee, so the fee is raised only now.
     while (!(await Promise.race([ended, sleep(200, false)]))) {
       await chain.provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(10n * maxFeePerGas)])

@@ -75,6 +75,7 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
     `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
   const byNpm = await run('npm', ['run', '--silent', 'openpools', 'stake', '1', '--json'], { npm_config_yes: 'true' })
   assert.ok(byNpm.includes(expectedHint('openpools', '--json')), byNpm)
+
   // As npm starts them: the flags are in the environment.
   for (const [program, script, flag] of [
     ['start', 'devnet/scenario/main.ts', 'once'],
@@ -98,6 +99,7 @@ describe('the staker’s commands on a real chain', () => {
   before(async () => {
     chain = await startChain()
     provider = await connectProvider(chain.executionUrl)
+
     const wallet = (index: number) => HDNodeWallet.fromPhrase(chain.mnemonic, undefined, `m/44'/60'/0'/0/${index}`)
     // No operator proves balances here, and the price must not become stale on a slow machine.
     const { addresses, register } = await deployLive({
@@ -107,6 +109,7 @@ describe('the staker’s commands on a real chain', () => {
     })
     // Without a bond, no deposit is accepted.
     await register()
+
     const keyFile = join(dir, 'key.json')
     const passwordFile = join(dir, 'password')
     const { privateKey } = wallet(1)
@@ -150,8 +153,10 @@ describe('the staker’s commands on a real chain', () => {
     await assertFails(['claim', '99'], /^openpools: There is no open request 99\./, env)
     await assertFails(['cdt', 'claim', '99'], /^openpools: There is no position 99\./, env)
     await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
+
     const wrongRegistryArgs = ['balance', OTHER_ADDRESS, '--registry', OTHER_ADDRESS]
     await assertFails(wrongRegistryArgs, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
+
     const { OPENPOOLS_REGISTRY: _, ...others } = env
     await assertFails(
       ['balance', OTHER_ADDRESS],
@@ -196,8 +201,10 @@ describe('the staker’s commands on a real chain', () => {
 
   it('use the wallet in a producer’s settings, and not the operator’s password', async () => {
     writeFileSync(String(env.OPENPOOLS_PASSWORD_FILE), 'not that of the wallet')
+
     const lines = Object.entries(env).map(([name, value]) => `${name}=${value}\n`)
     writeFileSync(join(dir, 'settings.env'), lines.join(''))
+
     const { stdout, stderr } = await runCommand(['requests'], { OPENPOOLS_DATA_DIR: dir })
     assert.equal(stdout, `${address} has no open withdrawal requests\n`, stderr)
   })
@@ -220,9 +227,11 @@ describe('the staker’s commands on a real chain', () => {
         (await runCommand(['balance'], env)).stdout,
         /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/,
       )
+
       await json('wrap', 'all')
       await json('unwrap', 'all')
       assert.equal((await json('balance')).wrapped, '0')
+
       // The withdrawal below takes both tokens in one command.
       await json('wrap', '0.2')
     })
@@ -234,9 +243,11 @@ describe('the staker’s commands on a real chain', () => {
         /^openpools: The smallest withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
         env,
       )
+
       const notices =
         /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is there\..*\nFinal: .*cannot be cancelled/m
       await assertFails(['withdraw', 'all'], notices, env)
+
       const requested = await runCommand(['withdraw', '--yes', 'all'], env)
       assert.match(
         requested.stdout,
@@ -244,9 +255,11 @@ describe('the staker’s commands on a real chain', () => {
         requested.stderr,
       )
       assert.equal((await json('balance')).wrapped, '0')
+
       const expected =
         /^request 1 for 0\.49975 ETH waits for a balance proof, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
       assert.match((await runCommand(['requests'], env)).stdout, expected)
+
       await assertFails(
         ['claim'],
         /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\. "openpools claim --wait" waits/,
@@ -258,12 +271,14 @@ describe('the staker’s commands on a real chain', () => {
       const timeNow = async () => (await provider.getBlock('latest'))?.timestamp ?? 0
       const eligibleAt = (await timeNow()) + minRequestAge
       await until('minRequestAge', async () => (await timeNow()) >= eligibleAt)
+
       const proven = await runCommand(['prove-balances', '--yes'], env)
       assert.match(
         proven.stdout,
         /^proved the balances of all pools in 2 transactions, for \S+ ETH of gas\n/,
         proven.stderr,
       )
+
       const [request] = (await json('requests')).requests as readonly { readonly stage: string }[]
       assert.equal(request?.stage, 'ready')
       assert.match((await runCommand(['claim', '--yes'], env)).stdout, /^0\.49975 ETH paid to 0x\w{40} \(gas: /)
@@ -275,15 +290,18 @@ describe('the staker’s commands on a real chain', () => {
     await json('stake', '0.5')
     await json('withdraw', '0.1')
     await json('wrap', '0.2')
+
     const log = join(dir, 'loaded')
     const watched = { ...env, LOADED_LOG: log, NODE_OPTIONS: '--import=./test/support/log-loaded.ts' }
     const { stdout, stderr } = await runCommand(['rescue', '--yes', '--json'], watched)
     assert.match(stderr, /^Rescue 0\.4 ETH of your stake, and 0\.09995 ETH of open requests\./)
+
     const { paid } = JSON.parse(stdout)
     const loaded = readFileSync(log, 'utf8')
     assert.match(loaded, /upkeep\/rescue\/keeper\.ts/)
     assert.doesNotMatch(loaded, /\/operator\/(signer|protocol|keygen|ceremonies)\/|libp2p|bullmq|fastify/)
     assert.match(String(paid), /^(5|4)\d{17}$/)
+
     const { balance, wrapped } = await json('balance')
     assert.deepEqual([balance, wrapped], ['0', '0'])
   })
@@ -292,13 +310,16 @@ describe('the staker’s commands on a real chain', () => {
     const sendPrinted = async (...args: readonly string[]): Promise<number> => {
       const { status, stdout, stderr } = await runCommand([...args, '--print', '--from', otherWallet.address], env)
       assert.equal(status, 0, stderr)
+
       const lines = stdout.split('\n').filter(Boolean)
       for (const line of lines) await transact(otherWallet, JSON.parse(line))
       return lines.length
     }
+
     assert.equal(await sendPrinted('stake', '0.5'), 1)
     assert.equal(await sendPrinted('wrap', '0.2'), 2)
     assert.equal(await sendPrinted('rescue'), 1)
+
     const { balance, wrapped } = await json('balance', otherWallet.address)
     assert.match(String(balance), /^(5|4)\d{17}$/)
     assert.equal(wrapped, '0')
@@ -311,6 +332,7 @@ describe('the staker’s commands on a real chain', () => {
       return unsent <= 0 && method === 'eth_call' ? 'unheard' : undefined
     })
     await proxy.start()
+
     try {
       for (const [command, amount, transactions, expected] of [
         ['stake', '0.1', 1, /^staked 0\.1 ETH; run "openpools balance" to see your bETH \(gas: /],
@@ -318,6 +340,7 @@ describe('the staker’s commands on a real chain', () => {
         ['unwrap', 'all', 1, /^unwrapped \S+ wbETH; run "openpools balance" to see your bETH \(gas: /],
       ] as const) {
         unsent = transactions
+
         const { status, stdout, stderr } = await openpools([command, '--yes', amount, '--rpc-url', proxy.url], env)
         assert.equal(status, 0, stderr)
         assert.match(stdout, expected)

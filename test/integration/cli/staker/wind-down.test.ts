@@ -21,6 +21,7 @@ await user.succeed('stake 10')
 await user.succeed('withdraw 1')
 await chain.networkHelpers.time.increaseTo(Math.floor(Date.now() / 1_000) - 60)
 await chain.accounting.takeSnapshot()
+
 const restore = await chain.save()
 after(async () => {
   chain.close()
@@ -30,9 +31,11 @@ after(async () => {
 
 function rescue(t: TestContext, line: string, { url } = beacon) {
   t.after(restore)
+
   const args = `rescue ${line} --yes --beacon-url ${url}`.split(' ')
   return openpoolsShared(args, user.env, { stopAt: /trying again|asked for/ })
 }
+
 const assertStakeKept = async () => assert.ok((await chain.stakingPool.balanceOf(user.address)) > 8n * ETH)
 
 /** Returns a beacon node that changes the chain before its first answer, which the command needs after the approval. */
@@ -94,6 +97,7 @@ for (const line of ['1', '1 --print']) {
 
     assert.deepEqual([status, stdout], [1, ''])
     assert.match(stderr, /rescue all/)
+
     await assertStakeKept()
   })
 }
@@ -104,6 +108,7 @@ it('rescue 1 surrenders nothing if the wind-down comes after its summary', async
   const { stderr } = await rescue(t, '1', node)
 
   assert.match(stderr, /^Rescue .*is wound down, so/s)
+
   await assertStakeKept()
 })
 
@@ -122,5 +127,6 @@ it('rescue all neither requests nor declares if its summary has shown a redempti
   await rescue(t, 'all --declare-wind-down', await changeAfterApproval(t, restore))
 
   assert.equal(await chain.stakingPool.isWoundDown(), false)
+
   await assertStakeKept()
 })

@@ -33,13 +33,16 @@ async function begin(t: TestContext, limits: Partial<GasLimits> = {}) {
     return connection.close()
   })
   await rpc.request('hardhat_setBalance', [signer.address, toQuantity(10n ** 20n)])
+
   const mineAt = async (gwei: bigint): Promise<void> => {
     await rpc.request('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei * GWEI)])
     await rpc.request('evm_mine', [])
   }
+
   const start = () => {
     const store = openStore(path)
     t.after(() => store.close())
+
     const budget = new GasBudget({ limits: { ...DEFAULT_GAS_LIMITS, ...limits }, store, log, now: () => time.now })
     const sender = new TransactionSender(
       { rpc, signer, store, budget, log, pollMs: 5, bumpAfterMs: 0, bumpAfterBlocks: 1 },
@@ -47,14 +50,17 @@ async function begin(t: TestContext, limits: Partial<GasLimits> = {}) {
     )
     return { budget, sender }
   }
+
   const balance = async (address: string) => BigInt(String(await rpc.request('eth_getBalance', [address, 'latest'])))
   const logged = (text: string): number => log.lines.filter((line) => line.includes(text)).length
+
   /** Makes blocks until the work is over. */
   const whileMining = async <T>(gwei: bigint, work: Promise<T>): Promise<T> => {
     const isOver = work.then(Boolean, Boolean)
     while (!(await Promise.race([isOver, new Promise((resolve) => setTimeout(resolve, 50))]))) await mineAt(gwei)
     return work
   }
+
   return { rpc, time, start, mineAt, whileMining, balance, logged, own: () => balance(signer.address) }
 }
 
@@ -84,6 +90,7 @@ describe('TransactionSender with a GasBudget', () => {
     const { start, mineAt } = await begin(t)
     const { sender } = start()
     await mineAt(20n)
+
     const sendBefore = (gas: bigint) => sender.send({ ...transfer(1n), followUp: { gas, urgency: DEADLINE_URGENCY } })
     await assert.rejects(sendBefore(30_000_000n), { code: 'HELD_BACK' })
     assert.equal((await sendBefore(6_000_000n)).status, 'included')
@@ -99,13 +106,16 @@ describe('TransactionSender with a GasBudget', () => {
     const dailyGasBudget = 100_000n * 20n * GWEI
     const { start, mineAt, own, time } = await begin(t, { dailyGasBudget })
     await mineAt(20n)
+
     const before = await own()
     const { sender } = start()
     await Promise.allSettled([1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n].map((value) => sender.send(transfer(value))))
     for (let tries = 0; tries < 8; tries++)
       await Promise.allSettled([mineAt(20n).then(() => sender.send(transfer(0n)))])
+
     const spent = before - (await own())
     assert.ok(spent > dailyGasBudget / 2n && spent <= dailyGasBudget, `${spent}`)
+
     time.now += 23 * 3_600_000
     await assert.rejects(start().sender.send(transfer(9n)), { code: 'HELD_BACK', message: /--daily-gas-budget/ })
     time.now += 3_600_001
@@ -118,6 +128,7 @@ describe('TransactionSender with a GasBudget', () => {
     time.now += 1e11
     budget.settle('account/1', 5n)
     assert.equal(budget.status().spent, '5')
+
     time.now -= 1e11
     assert.equal(budget.status().spent, '0')
   })
@@ -126,12 +137,14 @@ describe('TransactionSender with a GasBudget', () => {
     const { rpc, start, mineAt, whileMining, balance, logged } = await begin(t)
     await rpc.request('evm_setAutomine', [false])
     await mineAt(10n)
+
     const { sender } = start()
     const ordinary = assert.rejects(sender.send(transfer(1n)), { code: 'HELD_BACK' })
     await until('it is sent', () => logged('transaction sent') === 1)
     await mineAt(100n)
     await until('its fee does not follow', () => logged('held back by') === 1)
     assert.equal((await whileMining(100n, sender.send(transfer(2n, DEADLINE_URGENCY)))).status, 'included')
+
     await ordinary
     assert.equal(await balance(to), 2n)
   })
@@ -141,9 +154,11 @@ describe('TransactionSender with a GasBudget', () => {
     await rpc.request('hardhat_setCode', [to, `0x${ONCE}`])
     await rpc.request('evm_setAutomine', [false])
     await mineAt(1n)
+
     const sending = start().sender.send(transfer(0n))
     await until('it is sent', () => logged('transaction sent') === 1)
     await rpc.request('hardhat_setStorageAt', [to, '0x0', `0x${'1'.padStart(64, '0')}`])
+
     const { status, hash } = await whileMining(10n, sending)
     assert.deepEqual([status, hash, logged('raising its fee')], ['refused', undefined, 0])
   })
@@ -152,6 +167,7 @@ describe('TransactionSender with a GasBudget', () => {
     const { rpc, start, mineAt, whileMining, balance } = await begin(t)
     await rpc.request('evm_setAutomine', [false])
     await mineAt(10n)
+
     const fees = { maxFeePerGas: 4n * GWEI, maxPriorityFeePerGas: 4n * GWEI }
     const stuck = {
       chainId: rpc.identity.chainId,
@@ -171,6 +187,7 @@ describe('TransactionSender with a GasBudget', () => {
 it('GasBudget.reserve keeps the larger amount if a replacement is cheaper, because either may be included', (t) => {
   const store = openStore(join(createTempDir(t), 'state.sqlite'))
   t.after(() => store.close())
+
   const budget = new GasBudget({ limits: DEFAULT_GAS_LIMITS, store, log: recordingLog() })
   for (const wei of [100n, 1n]) budget.reserve({ id: '0', label: 'call' }, wei)
   assert.equal(budget.status().spent, '100')

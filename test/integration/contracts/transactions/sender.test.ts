@@ -63,6 +63,7 @@ describe('TransactionSender on a real execution client', () => {
   const mine = async (): Promise<void> => {
     tip = await execution.build(tip)
   }
+
   /** Waits until the execution client has taken this many transactions in this test. */
   const sent = (count: number): Promise<void> =>
     until(
@@ -71,17 +72,20 @@ describe('TransactionSender on a real execution client', () => {
     )
   const readNonce = async (): Promise<number> =>
     Number(await execution.rpc('eth_getTransactionCount', [account.address, 'latest']))
+
   const put = async (runtime: string): Promise<Hex> => {
     const address = await deploy(execution, { runtime, account, nonce: await readNonce() })
     await mine()
     return address
   }
+
   const requestTo = (to: Hex, value = 0n): TransactionRequest => ({
     to: toAddress(to),
     data,
     value,
     label: 'test.call',
   })
+
   const open = async (
     signer = account,
     options: { readonly bumpAfterMs?: number; readonly store?: SqliteStore; readonly rpc?: ChainRpc } = {},
@@ -110,14 +114,17 @@ describe('TransactionSender on a real execution client', () => {
     await sent(1)
     await mine()
     await first
+
     // From now on a simulation refuses the call. Two producers of the node send it.
     const parent = tip as Root
     const nonce = await readNonce()
     const sends = [1, 2].map(() => sender.sendAfter(parent, requestTo(to), 100_000n))
     await sent(2)
     await mine()
+
     const [outcome, same] = await Promise.all(sends)
     assert.deepEqual([outcome?.status, same, await readNonce()], ['refused', outcome, nonce + 1])
+
     const { gas, maxPriorityFeePerGas } = (await execution.rpc('eth_getTransactionByHash', [outcome?.hash])) as Record<
       string,
       string
@@ -129,18 +136,22 @@ describe('TransactionSender on a real execution client', () => {
   it('gives a call for the next block another nonce than a call that waits for the signer', async () => {
     const to = await put(EMITTER)
     const nonces: number[] = []
+
     const signTransaction = async (unsigned: UnsignedTransaction): Promise<Hex> => {
       // The first call waits until the second one has had time to choose a nonce.
       if (nonces.push(unsigned.nonce) === 1) await delay(300)
       return account.signTransaction(unsigned)
     }
+
     const sender = await open({ ...account, signTransaction })
     const first = await readNonce()
     const slow = sender.send(requestTo(to, 1n))
     await until('a call of the signer', () => nonces.length > 0)
+
     const prompt = sender.sendAfter(tip as Root, requestTo(to, 2n), 100_000n)
     await sent(2)
     assert.deepEqual(nonces, [first, first + 1])
+
     await mine()
     await Promise.all([slow, prompt])
     stop.abort()
@@ -152,11 +163,13 @@ describe('TransactionSender on a real execution client', () => {
     const sends = [1n, 2n, 3n, 3n].map((value) => sender.send(requestTo(to, value)))
     await sent(3)
     await mine()
+
     const outcomes = await Promise.all(sends)
     for (const outcome of outcomes) assert.equal(outcome.status, 'included')
     assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x6')
     assert.deepEqual(outcomes[3], outcomes[2])
     assert.deepEqual(store.list(`transactions/32382/${account.address.toLowerCase()}`), [])
+
     stop.abort()
   })
 
@@ -167,15 +180,19 @@ describe('TransactionSender on a real execution client', () => {
     const sends = [sender.send(requestTo(to)), racer.send(requestTo(to))]
     await sent(2)
     await mine()
+
     const outcomes = await Promise.all(sends)
     assert.deepEqual(outcomes.map(({ status }) => status).toSorted(), ['included', 'refused'])
+
     const refused = outcomes.find(({ status }) => status === 'refused')
     assert.equal(refused?.status === 'refused' && refused.error, ERROR?.name)
+
     const before = await readNonce()
     const late = await sender.send(requestTo(to))
     assert.equal(late.status === 'refused' && late.error, ERROR?.name)
     assert.equal((await sender.simulate(requestTo(to)))?.error, ERROR?.name)
     assert.equal(await readNonce(), before)
+
     stop.abort()
   })
 
@@ -186,40 +203,50 @@ describe('TransactionSender on a real execution client', () => {
     const tips: (bigint | null)[] = []
     t.mock.method(rpc, 'request', async (method: string, params: readonly unknown[]) => {
       if (method === 'eth_maxPriorityFeePerGas') return '0x0'
+
       if (method === 'eth_sendRawTransaction') {
         tips.push(Transaction.from(String(params[0])).maxPriorityFeePerGas)
         // Only the second version reaches a block, so the newest hash stays unknown.
         if (tips.length !== 2) return '0x'
       }
+
       const answer = await request(method, params)
       if (answer === null) throw toRefusedError(method, { message: 'transaction indexing is in progress' })
       return answer
     })
+
     const sending = (await open(account, { rpc, bumpAfterMs: 1 })).send(requestTo(to))
     await until('three versions', () => tips.length >= 3)
     await mine()
     assert.deepEqual(tips.slice(0, 2), [10n ** 7n, 10n ** 9n])
     assert.equal((await sending).status, 'included')
+
     stop.abort()
   })
 
   it('raises the fee of a stuck transaction', async (t) => {
     // The clock moves once. This client would keep a third version in its pool, where it blocks all that follows.
     t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+
     const to = await put(EMITTER)
     const sender = await open(account, { bumpAfterMs: 2_000 })
     const send = sender.send(requestTo(to))
+
     const hashes = (): readonly string[] => {
       const [[, record] = []] = store.list(`transactions/32382/${account.address.toLowerCase()}`)
       return record === undefined ? [] : JSON.parse(record).hashes
     }
+
     await sent(1)
     t.mock.timers.tick(2_001)
     await until('a second version', () => hashes().length > 1)
     assert.equal(hashes().length, 2)
+
     await mine()
+
     const outcome = await send
     assert.equal(outcome.status, 'included')
+
     stop.abort()
   })
 
@@ -233,12 +260,14 @@ describe('TransactionSender on a real execution client', () => {
     await assert.rejects(send, /stopping/)
     stop.abort()
     stop = new AbortController()
+
     const reopened = await open()
     const next = reopened.send(requestTo(to, 6n))
     await sent(2)
     await mine()
     assert.equal((await next).status, 'included')
     assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0xb')
+
     await until(
       'both are forgotten',
       () => store.list(`transactions/32382/${account.address.toLowerCase()}`).length === 0,
@@ -249,15 +278,18 @@ describe('TransactionSender on a real execution client', () => {
   it('leaves no unhandled rejection if the caller aborts during signing', async () => {
     const to = await put(EMITTER)
     const caller = new AbortController()
+
     const signTransaction = (unsigned: UnsignedTransaction): Promise<Hex> => {
       caller.abort(new Error('stopping'))
       return account.signTransaction(unsigned)
     }
+
     const sender = await open({ ...account, signTransaction })
     await assert.rejects(sender.send(requestTo(to), caller.signal), /stopping/)
     stop.abort()
     // One would fail this test.
     await delay(100)
+
     // It never left, and is kept to be repeated: not among the next tests.
     const space = `transactions/32382/${account.address.toLowerCase()}`
     for (const [nonce] of store.list(space)) store.delete(space, nonce)
@@ -271,6 +303,7 @@ describe('TransactionSender on a real execution client', () => {
     await sent(1)
     await mine()
     assert.equal((await accepted).status, 'included')
+
     const waiting = sender.send(requestTo(to, 2n))
     await sent(2)
     // The other branch knows of neither; this client does not put what it had included back into its pool.
@@ -280,12 +313,14 @@ describe('TransactionSender on a real execution client', () => {
     await mine()
     await mine()
     assert.equal((await waiting).status, 'included')
+
     const next = sender.send(requestTo(to, 4n))
     await sent(4)
     await mine()
     assert.equal((await next).status, 'included')
     // Without the wei that was taken back.
     assert.equal(await execution.rpc('eth_getBalance', [to, 'latest']), '0x6')
+
     stop.abort()
   })
 })

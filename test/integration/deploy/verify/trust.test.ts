@@ -32,8 +32,10 @@ async function startChain(test: TestContext, chainId: number) {
     provider.destroy()
     close()
   })
+
   const signer = new Wallet(Wallet.createRandom().privateKey, provider)
   await provider.send('hardhat_setBalance', [signer.address, toQuantity(10n ** 21n)])
+
   const deploy = async (changes: Partial<Parameters<typeof deployNetwork>[0]> = {}) =>
     (await deployNetwork({ signer, chain, parameters, ...changes })).addresses
   return { url, provider, signer, deploy }
@@ -66,10 +68,13 @@ describe('assertTrusted', () => {
     const whole = await prepareNetwork(request)
     const { registry } = await deploy({ prepared: { ...whole, creations: whole.creations.slice(0, 5) } })
     await assert.rejects(assertTrusted(provider, { registry }), { code: 'NOT_VERIFIED' })
+
     const other = { ...parameters, minProducers: parameters.minProducers + 1n }
     assert.equal(await countDeployed({ ...request, parameters: other }), 0)
+
     const prepared = await prepareNetwork({ ...request, deployed: await countDeployed(request) })
     assert.equal(prepared.creations.length, CONTRACT_NAMES.length - 5)
+
     await deploy({ prepared })
     assert.match((await assertTrusted(provider, { registry })).description, /parameters of mainnet/)
     assert.equal(await countDeployed(request), CONTRACT_NAMES.length)
@@ -93,6 +98,7 @@ describe('assertTrusted', () => {
       { chainId: 1, testChain: 1n, error: /nor those of mainnet: .*clusterSize/ },
       { chainId: 560_049, testChain: undefined, error: /does not know chain 560049/ },
     ]
+
     for (const { chainId, testChain, error } of cases) {
       const { provider, deploy } = await startChain(test, chainId)
       const { registry } = await deploy({ parameters: readParameters('testnet') })
@@ -129,9 +135,11 @@ describe('assertTrusted', () => {
     )
     await pruned.start()
     test.after(() => pruned.stop())
+
     const dir = createTempDir(test)
     const keyFile = join(dir, 'key')
     writeFileSync(keyFile, signer.privateKey)
+
     const env = {
       OPENPOOLS_RPC_URL: pruned.url,
       OPENPOOLS_REGISTRY: registry,
@@ -160,6 +168,7 @@ describe('assertTrusted', () => {
     await assert.rejects(account.send(call), { code: 'UNVERIFIED_LIMIT' })
     await assert.rejects(account.approve({ summary: [], transactions: [call] }), { code: 'UNVERIFIED_LIMIT' })
     assert.equal(await provider.getBalance(THIEF), call.value)
+
     await account.approve({ summary: [], transactions: [], gas: 1n })
     await account.send({ ...call, value: 0n })
     await assert.rejects(account.send({ ...call, value: 0n }), { code: 'UNVERIFIED_LIMIT' })
@@ -180,6 +189,7 @@ describe('assertTrusted', () => {
     const addresses = await deploy()
     // It answers all calls like the real one, and so passes every simulation.
     await provider.send('hardhat_setCode', [addresses.producers, `${await provider.getCode(addresses.producers)}00`])
+
     const dir = createTempDir(test)
     const dataDir = join(dir, 'data')
     const passwordFile = join(dir, 'password')
@@ -187,6 +197,7 @@ describe('assertTrusted', () => {
     writeFileSync(passwordFile, 'correct horse 1')
     writeFileSync(keyFile, signer.privateKey)
     await createKeys({ dataDir, passwordFile, count: 1, lightKdf: true })
+
     const env = {
       OPENPOOLS_RPC_URL: url,
       OPENPOOLS_REGISTRY: addresses.registry,
@@ -196,6 +207,7 @@ describe('assertTrusted', () => {
     }
     const nonce = await signer.getNonce()
     const refusal = /send no ETH to the deployment .*: producers$/m
+
     for (const line of [
       'init',
       `register --yes --owner-key-file ${keyFile}`,
@@ -213,6 +225,7 @@ describe('assertTrusted', () => {
       assert.deepEqual([status, stdout], [1, ''], line)
       assert.match(stderr, refusal, line)
     }
+
     assert.match((await openpools(['doctor', '--beacon-url', 'http://127.0.0.1:9'], env)).stdout, refusal)
     assert.equal(await signer.getNonce(), nonce)
   })

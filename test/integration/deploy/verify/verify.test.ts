@@ -51,6 +51,7 @@ describe('openpools deploy and verify on a real chain', () => {
     chain = await startChain()
     provider = await connectProvider(chain.executionUrl)
     clients = ['--rpc-url', chain.executionUrl, '--beacon-url', chain.beaconUrl]
+
     const { address, privateKey } = wallet(0)
     writeFileSync(keyFile, await encryptKeystoreJson({ address, privateKey }, PASSWORD, { scrypt: { N: 1_024 } }))
     writeFileSync(passwordFile, `${PASSWORD}\n`)
@@ -65,6 +66,7 @@ describe('openpools deploy and verify on a real chain', () => {
       return sent % 8 === 7 ? 'unheard' : undefined
     })
     await proxy.start()
+
     const { status, stdout, stderr } = await openpools(
       ['deploy', '--yes', '--json', '--standard-json', `${keyFile}.input`],
       {
@@ -77,6 +79,7 @@ describe('openpools deploy and verify on a real chain', () => {
     )
     await proxy.stop()
     assert.equal(status, 0, stderr)
+
     addresses = JSON.parse(stdout) as NetworkAddresses
     deployOutput = stderr
   }
@@ -98,6 +101,7 @@ describe('openpools deploy and verify on a real chain', () => {
     const entries = JSON.parse(readFileSync(join(dir, 'constructor-arguments.json'), 'utf8')) as ExplorerEntry[]
     const { sources } = buildStandardJsonInput()
     const creations = new Map<string, string>()
+
     for (let number = await provider.getBlockNumber(); number > 0; number--) {
       const block = await provider.getBlock(number, true)
       for (const sent of block?.prefetchedTransactions ?? []) creations.set(getCreateAddress(sent), sent.data)
@@ -150,6 +154,7 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.match(stdout, /SLOTNUM \(EIP-7843\).*adoptSlotNumber/)
     assert.match(stdout, /^cdtEmission +150000000 CDT a year$/m)
     assert.match(stdout, /^slotsPerEpoch +4 slots$/m)
+
     const { parameters } = JSON.parse((await openpoolsShared(['verify', ...flags, '--json'])).stdout) as {
       readonly parameters: Record<string, string>
     }
@@ -163,6 +168,7 @@ describe('openpools deploy and verify on a real chain', () => {
     content.wei = { ...content.wei, minDeposit: String(2n * 10n ** 16n) }
     content.numbers = { ...content.numbers, minProducers: 9 }
     writeFileSync(own, JSON.stringify(content))
+
     const account = ['--key-file', keyFile, '--key-password-file', passwordFile]
     const deployed = await openpoolsShared([
       'deploy',
@@ -176,11 +182,13 @@ describe('openpools deploy and verify on a real chain', () => {
       own,
     ])
     assert.equal(deployed.status, 0, deployed.stderr)
+
     const flags = ['verify', ...clients, '--registry', (JSON.parse(deployed.stdout) as NetworkAddresses).registry]
     const verified = await openpoolsShared([...flags, '--parameters', own])
     assert.equal(verified.status, 0, verified.stderr)
     assert.match(verified.stdout, /with the parameters of \S+own\.json: a set of its author, not of this project\./)
     assert.match(verified.stdout, /^minDeposit +0\.02 ETH$/m)
+
     const { stderr } = await openpoolsShared(flags)
     assert.match(stderr, /neither the chain’s nor those of devnet: minDeposit, minProducers\n$/)
   })
@@ -200,12 +208,14 @@ describe('openpools deploy and verify on a real chain', () => {
     const adapter = CONTRACT_NAMES.indexOf('rateAdapter')
     const views = CONTRACT_NAMES.indexOf('views')
     const created: string[] = []
+
     signer.tamper = (data, index) => {
       created.push(data)
       // The first is this source with another parameter: the same code. The second is another, smaller contract.
       if (index === windDown) return `${data.slice(0, -1)}3`
       return index === views ? (created[adapter] ?? '') : data
     }
+
     const { addresses: tampered } = await deployNetwork({ signer, chain: facts, parameters: devnet })
     const { contracts } = await verifyDeployment(provider, tampered.registry)
     const faulty = Object.fromEntries(
@@ -214,6 +224,7 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.deepEqual(Object.keys(faulty).sort(), ['views', 'windDown'])
     assert.match(faulty.windDown ?? '', /^it was not created by this source/)
     assert.match(faulty.views ?? '', /its code is not this source’s/)
+
     const { status, stdout, stderr } = await openpoolsShared(['verify', ...clients, '--registry', tampered.registry])
     assert.equal(status, 1)
     assert.match(stdout, /^windDown .*it was not created by this source/m)

@@ -25,6 +25,7 @@ describe('npm run dev', () => {
     for (;;) {
       const { done, value } = await lines.next()
       assert.ok(!done, `the output ended before a line matched ${pattern}`)
+
       const match = pattern.exec(value)
       if (match !== null) return match[1] ?? ''
     }
@@ -66,6 +67,7 @@ describe('npm run dev', () => {
       pools.map(({ validatorIndex, members }) => [validatorIndex, members.length]),
       [2_200_000, 2_200_001, 2_200_002, 2_200_003].map((validator) => [validator, 16]),
     )
+
     const movements = await getMovements(network, view, computeAddress(TEST_KEY))
     const gains = computeGains(await getPriceHistory(view), movements, overview)
     assert.ok(gains.reduce((sum, { gain, exitFee }) => sum + gain - exitFee, 0n) > parseEther('0.01'))
@@ -82,16 +84,19 @@ describe('npm run dev', () => {
 
   it('starts with a paid term of each pool, and with CDT in the test account', async () => {
     const { network, view, overview } = await readChain()
+
     for (const poolId of listAllIds(await view.read('pools', 'lastPoolId'))) {
       const [term] = await getPoolTerms(network, view, overview, poolId)
       assert.ok(term?.members.every(({ participation, ether }) => participation > 0.9 && ether > 0n))
     }
+
     assert.ok((await view.read('cdt', 'balanceOf', computeAddress(TEST_KEY))) > parseEther('1'))
   })
 
   it('has producers that checked in within the last hour, also after "skip 7"', async () => {
     for (const command of ['gain 0', 'skip 7']) {
       await readPriceAfter(command)
+
       const { view, overview } = await readChain()
       for (const { checkedIn = 0 } of await getProducers(view, overview)) assert.ok(overview.time - checkedIn < 3_600)
     }
@@ -109,6 +114,7 @@ describe('npm run dev', () => {
   it('raises the price after "skip", and lowers it after a "lose" that exceeds the bonds', async () => {
     const initial = await readPriceAfter('gain 0')
     assert.ok(initial > 1, 'the history has earned rewards')
+
     const afterSkip = await readPriceAfter('skip 2')
     assert.ok(afterSkip > initial)
     assert.ok((await readPriceAfter('lose 200')) < afterSkip)

@@ -49,6 +49,7 @@ describe('connecting to a wrong URL', () => {
       ({ url = '' }, response) => void response.writeHead(status, { location: `https://new.example${url}` }).end(),
     )
     await moved.start()
+
     const message = /redirects to https:\/\/new\.example \(HTTP \d+\): give the new address/
     await assert.rejects(loadBeaconSpec(moved.url), { code: 'WRONG_ENDPOINT', message })
     // It may end by itself.
@@ -101,9 +102,12 @@ describe('connecting to a wrong URL', () => {
     )
     await server.start()
     t.after(() => server.stop())
+
     const url = `${server.url}/v3/secretkey`
+
     for (const [code, responseBody, message] of refusals) {
       ;[status, body] = [code, responseBody]
+
       for (const connect of [() => connectProvider(url), () => ChainRpc.connect({ url })]) {
         await assert.rejects(connect, (error: Error) => {
           assert.match(error.message, message)

@@ -39,10 +39,12 @@ const MARKETS: Readonly<Record<string, Market>> = {
 async function openChain(t: TestContext, market: Market) {
   const connection = await network.create()
   t.after(() => connection.close())
+
   const request = connection.provider.request.bind(connection.provider)
   const send = (method: string, ...params: unknown[]) => request({ method, params })
   const versions: string[] = []
   let quotes = 0
+
   /** Makes a block. It is empty until the quotes are over. */
   async function mine(): Promise<void> {
     const isOver = quotes >= QUOTES
@@ -51,28 +53,35 @@ async function openChain(t: TestContext, market: Market) {
     await send('hardhat_setNextBlockBaseFeePerGas', toQuantity(gwei(isOver ? 1 : market(quotes)[0])))
     await send('evm_mine')
   }
+
   connection.provider.request = async (args) => {
     if (args.method === 'eth_sendRawTransaction') {
       versions.push(String(args.params))
       return Transaction.from(String(args.params)).hash
     }
+
     return args.method === 'eth_maxPriorityFeePerGas' ? toQuantity(gwei(market(quotes++)[1])) : request(args)
   }
+
   const provider = new BrowserProvider(connection.provider, undefined, { cacheTimeout: -1 })
   const wallet = new Wallet(KEY, provider)
   await send('hardhat_setBalance', wallet.address, toQuantity(10n ** 20n))
   await mine()
+
   const endQuotes = (): void => {
     quotes = QUOTES
   }
+
   return { connection, wallet, versions, mine, endQuotes }
 }
+
 type Chain = Awaited<ReturnType<typeof openChain>>
 
 function createSender(t: TestContext, { connection, wallet }: Chain) {
   const { rpc } = new SimulatedChain(connection, TRANSFER.to)
   const store = openStore(join(createTempDir(t), 'state.sqlite'))
   t.after(() => store.close())
+
   const budget = new GasBudget({ limits: { ...DEFAULT_GAS_LIMITS, maxGasPrice: CEILING }, store, log: silentLog })
   const options = { rpc, store, budget, log: silentLog, pollMs: 5, bumpAfterMs: 0, bumpAfterBlocks: 1 }
   const signer = {
@@ -149,12 +158,15 @@ describe('no transaction is signed above the ceiling', { concurrency: true }, ()
           () => true,
           () => true,
         )
+
         while (!(await Promise.race([isOver, sleep(20, false)]))) {
           if (chain.versions.length === 0) continue
           if (!replaces) chain.endQuotes()
           await chain.mine()
         }
+
         await sending
+
         const prices = chain.versions.map((version) => Transaction.from(version).maxFeePerGas ?? assert.fail())
         assert.ok(prices.length > 0 && prices.every((price) => price <= CEILING), `${prices}`)
       })

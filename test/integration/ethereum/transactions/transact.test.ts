@@ -22,6 +22,7 @@ it('assertBalance refuses the public test account unless the chain is local', as
     const provider = partialMock<Provider>({ getNetwork: async () => ({ chainId }), getBalance: async () => value })
     return assertBalance({ provider, address: computeAddress(TEST_KEY), value })
   }
+
   await check(31_337n)
   await assert.rejects(check(1n), { code: 'TEST_KEY' })
 })
@@ -37,6 +38,7 @@ describe('transact on a real execution client, over an unreliable connection', (
   const mine = async (): Promise<void> => {
     tip = await execution.build(tip)
   }
+
   /** Blocks come until it is over, the first after some looks for a receipt. */
   const whileMining = async <T>(sending: Promise<T>): Promise<T> => {
     const isOver = sending.then(
@@ -83,13 +85,16 @@ describe('transact on a real execution client, over an unreliable connection', (
     'another request fails meanwhile': { eth_blockNumber: ['unheard', 'unheard', 'unheard'] },
     'the receipt is not available yet': { eth_getTransactionReceipt: [INDEXING, 'unheard', INDEXING] },
   }
+
   for (const [condition, expected] of Object.entries(cases)) {
     it(`transfers exactly once if ${condition}`, async () => {
       const to = HDNodeWallet.createRandom().address
       faults = expected
+
       const { status } = await whileMining(transact(wallet, { to, value }))
       assert.equal(status, 1)
       assert.equal(await provider.getBalance(to), value)
+
       await mine()
       assert.equal(await provider.getBalance(to), value)
     })
@@ -98,6 +103,7 @@ describe('transact on a real execution client, over an unreliable connection', (
   it('throws the client’s message if it rejects the transaction', async () => {
     const rejection = { code: -32_000, message: 'txpool is full' }
     faults = { eth_sendRawTransaction: [rejection, rejection, rejection] }
+
     const nonce = await wallet.getNonce('pending')
     await assert.rejects(transact(wallet, { to: wallet.address, value }), (error) => {
       assert.equal(formatError(error), 'the execution client refused: txpool is full')

@@ -35,8 +35,10 @@ it('createLog uses bounded memory if stdout is stuck, and SIGTERM still ends the
     setInterval(() => {}, 1_000)`
   const child = spawn(process.execPath, service(code))
   test.after(() => child.kill('SIGKILL'))
+
   const [pendingBytes] = await once(child.stderr, 'data')
   assert.ok(Number(pendingBytes) > 0 && Number(pendingBytes) < MAX_PENDING_BYTES + 2_000, String(pendingBytes))
+
   child.kill('SIGTERM')
   assert.deepEqual(await once(child, 'exit'), [0, null])
 })

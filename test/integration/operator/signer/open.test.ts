@@ -29,6 +29,7 @@ describe('createSigner and openSigner', () => {
   it('create a private directory once, and open it again with the same keys', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     await assert.rejects(createSigner({ dataDir, password, scryptCost }), withCode('KEYS_EXIST'))
+
     const owner = DEPLOYMENT.addresses.cdt
     const operator = signer.operatorKey.address
     const signingKey = publicKeyToEip2537(signer.signingKey.publicKey)
@@ -51,15 +52,21 @@ describe('createSigner and openSigner', () => {
       signingKey: signer.signingKey.publicKey,
     })
     assert.equal(signer.transactionSigner.address, signer.operatorKey.address)
+
     signer.close()
+
     const reopened = await openSigner({ dataDir, password })
     assert.equal(reopened.signingKey.publicKey, signer.signingKey.publicKey)
+
     reopened.close()
+
     const dir = join(dataDir, 'signer')
     assert.equal(statSync(dir).mode & 0o777, 0o700)
+
     for (const name of ['operator-key.json', 'signing-key.json', 'manifest.json', 'protection.sqlite']) {
       assert.equal(statSync(join(dir, name)).mode & 0o777, 0o600, name)
     }
+
     assert.deepEqual(
       readdirSync(dataDir).filter((name) => name !== 'signer'),
       [],
@@ -72,21 +79,26 @@ describe('createSigner and openSigner', () => {
     const modes = () => [database, `${database}-wal`].map((file) => statSync(file).mode & 0o777)
     signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1))
     assert.deepEqual(modes(), [0o600, 0o600])
+
     signer.close()
     chmodSync(database, 0o644)
+
     const reopened = await openSigner({ dataDir, password })
     reopened.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1))
     assert.deepEqual(modes(), [0o600, 0o600])
+
     reopened.close()
   })
 
   it('shred temporary files with secrets that a crash has left', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     signer.close()
+
     const left = ['shares/pool-3-round-0.keystore.json.0f.tmp', 'ceremonies/aa.key.0f.tmp'].map((file) =>
       join(dataDir, 'signer', file),
     )
     for (const file of left) writeFileSync(file, 'half a secret')
+
     const reopened = await openSigner({ dataDir, password })
     test.after(() => reopened.close())
     assert.deepEqual(left.filter(existsSync), [])
@@ -94,9 +106,11 @@ describe('createSigner and openSigner', () => {
 
   it('throw without the keys, or with a wrong password', async (test) => {
     await assert.rejects(openSigner({ dataDir: createTempDir(test), password }), withCode('NO_KEYS'))
+
     const { dataDir, signer } = await newSigner(test)
     signer.close()
     await assert.rejects(openSigner({ dataDir, password: 'not the password' }), withCode('WRONG_PASSWORD'))
+
     const reopened = await openSigner({ dataDir, password })
     reopened.close()
   })
@@ -104,6 +118,7 @@ describe('createSigner and openSigner', () => {
   it('throw if a damaged key file decrypts to another operator key', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     signer.close()
+
     const path = join(dataDir, 'signer', 'operator-key.json')
     writeFileSync(path, readFileSync(path, 'utf8').replace(/"iv":"\w+"/, `"iv":"${'00'.repeat(16)}"`))
     await assert.rejects(openSigner({ dataDir, password }), withCode('BAD_FILE'))
@@ -112,11 +127,13 @@ describe('createSigner and openSigner', () => {
   it('let only one process open the directory', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     await assert.rejects(openSigner({ dataDir, password }), withCode('DATA_DIR_IN_USE'))
+
     const module = fileURLToPath(new URL('../../../../operator/signer/open.ts', import.meta.url))
     const script = `import { openSigner } from ${JSON.stringify(module)}
       await openSigner({ dataDir: ${JSON.stringify(dataDir)}, password: ${JSON.stringify(password)} }).then(() => console.log('opened'), error => console.log(error.code))`
     const run = () => promisify(execFile)(process.execPath, ['-e', script])
     assert.equal((await run()).stdout.trim(), 'DATA_DIR_IN_USE')
+
     signer.close()
     assert.equal((await run()).stdout.trim(), 'opened')
   })
@@ -127,6 +144,7 @@ describe('losing the database of slashing protection records', () => {
     const { dataDir, signer } = await newSigner(test)
     signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1))
     signer.close()
+
     const database = join(dataDir, 'signer', 'protection.sqlite')
     rmSync(database)
     await assert.rejects(openSigner({ dataDir, password }), withCode('PROTECTION_LOST'))
@@ -138,6 +156,7 @@ describe('losing the database of slashing protection records', () => {
     const other = await newSigner(test)
     one.signer.close()
     other.signer.close()
+
     const database = join(one.dataDir, 'signer', 'protection.sqlite')
     copyFileSync(join(other.dataDir, 'signer', 'protection.sqlite'), database)
     await assert.rejects(openSigner({ dataDir: one.dataDir, password }), withCode('PROTECTION_LOST'))
@@ -149,17 +168,20 @@ describe('losing the database of slashing protection records', () => {
     const { dataDir, signer } = await newSigner(test)
     test.after(() => signer.close())
     signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1))
+
     const database = join(dataDir, 'signer', 'protection.sqlite')
     renameSync(database, `${database}.moved`)
     assert.throws(
       () => signer.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1)),
       withCode('PROTECTION_LOST'),
     )
+
     copyFileSync(`${database}.moved`, database)
     assert.throws(
       () => signer.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1)),
       withCode('PROTECTION_LOST'),
     )
+
     rmSync(database)
     renameSync(`${database}.moved`, database)
     signer.inner.operatorKey.signOnce({ ...signOnceKey, round: 2 }, filledRoot(1))

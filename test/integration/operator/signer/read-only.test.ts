@@ -14,6 +14,7 @@ it('the signer reports a read-only data directory as such, and not as lost slash
 }, async (test) => {
   const { dataDir, signer } = await newSigner(test)
   signer.close()
+
   const records = join(dataDir, 'signer', 'protection.sqlite')
   const before = readFileSync(records)
   const module = new URL('../../../../operator/signer/open.ts', import.meta.url).href

@@ -52,9 +52,12 @@ export class Invariants {
   async check(): Promise<void> {
     const events = await this.#events()
     for (const event of events) this.ledger.note(event)
+
     const price = { ...(await this.ledger.check()), time: this.#net.ethereum.now }
+
     if (this.#last !== undefined) {
       this.#checkPrice(this.#last, price, events)
+
       for (const [index, event] of events.entries()) {
         this.seen.set(event.name, (this.seen.get(event.name) ?? 0) + 1)
         if (event.name === 'BalanceProofCompleted') this.#checkCount(event)
@@ -62,6 +65,7 @@ export class Invariants {
         if (event.name === 'BondPenalized') await this.#checkCharge(event, events.slice(index))
       }
     }
+
     this.#last = price
   }
 
@@ -70,6 +74,7 @@ export class Invariants {
     const { accounting, beacon, ethereum } = this.#net
     const lastPausedAt = Number(await accounting.lastPausedAt())
     const limit = beacon.rules.entryQueueDays + 2 * beacon.rules.exitQueueDays + SLACK_DAYS
+
     for (const [id, { at, isPaid }] of this.ledger.requests) {
       const days = (ethereum.now - Math.max(at, lastPausedAt)) / DAY
       assert.ok(isPaid || days <= limit, `request ${id} has waited ${days} days`)
@@ -81,6 +86,7 @@ export class Invariants {
     const contracts = [stakingPool, withdrawalQueue, accounting, producers, pools, payroll, poolWithdrawals]
     const toBlock = await ethers.provider.getBlockNumber()
     if (toBlock === this.#block) return []
+
     const logs = await ethers.provider.getLogs({ fromBlock: this.#block + 1, toBlock })
     this.#block = toBlock
     return logs.flatMap((log) => contracts.find(({ target }) => target === log.address)?.interface.parseLog(log) ?? [])
@@ -92,6 +98,7 @@ export class Invariants {
     const now = after.totalAssets * before.shares
     const isLoss = events.some(({ name, args }) => name === 'ProfitBooked' && args.profit < 0n && args.reserve === 0n)
     assert.ok(now >= old || (isLoss && after.bonds === 0n), 'the price has fallen')
+
     const { parameters, toSeconds } = this.#net
     // Twice as much: requests that leave shrink the total assets before the flow is set again. One part in a billion is for rounding.
     const limit = (2n * old * parameters.maxGrowth * BigInt(after.time - before.time)) / BigInt(toSeconds(1_000_000n))
@@ -119,10 +126,12 @@ export class Invariants {
     const validators = () => keys.flatMap((key) => beacon.validators.get(key) ?? [])
     const last = Math.max(...validators().map(({ withdrawable }) => withdrawable - epochsPerSlashingsVector / 2 + 1))
     if (last <= beacon.epoch) return 0n
+
     const lost = () => validators().reduce((sum, validator) => sum + validator.lost, 0)
     const restore = beacon.save()
     const before = lost()
     beacon.block(last * preset.slotsPerEpoch)
+
     const after = lost()
     restore()
     return BigInt(after - before) * GWEI
@@ -136,6 +145,7 @@ export class Invariants {
     const hasExited = this.unrequestedExits.has(publicKey)
     const isTrue = args.fault === FAULT.slashed ? isSlashed : hasExited || (args.fault === FAULT.fall && lost > 0)
     assert.ok(isTrue, `a member of pool ${poolId} has paid for fault ${args.fault}, which did not happen`)
+
     assertAtMost(
       await stakingPool.getPooledEthByShares(args.shares),
       parameters.poolPenalty + GWEI * 10n ** 4n,

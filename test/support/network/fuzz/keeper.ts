@@ -41,14 +41,18 @@ export class Keeper {
     const net = this.#net
     await this.act(net.reportAll)
     await this.count()
+
     if ((await net.stakingPool.freeEther()) >= (await net.stakingPool.minPoolSize())) {
       await this.act(net.requestPool, ['SlashingPauseActive', 'TooFewProducers'])
     }
+
     await this.#serve()
+
     if (net.ethereum.now > this.#checkedIn + 10 * DAY) {
       this.#checkedIn = net.ethereum.now
       await net.checkIn()
     }
+
     if ((await net.stakingPool.freeEther()) < 0n) await this.withdrawFromPools()
     await this.#freeBonds()
     await this.#invariants.checkWaits()
@@ -63,11 +67,13 @@ export class Keeper {
     )
     if (withdrawal === undefined) return
     await wait({ epochs: 1 })
+
     for (const [poolId] of withdrawal) {
       const { publicKey } = await getValidator(Number(poolId))
       if (beacon.pendingPartials.some((partial) => partial.publicKey === publicKey))
         await this.act(() => confirmWithdrawal(Number(poolId)), ['NothingToConfirm'])
     }
+
     await this.act(reportAll)
   }
 
@@ -80,12 +86,15 @@ export class Keeper {
   async #serve(): Promise<void> {
     const net = this.#net
     const { term, deadline } = net.parameters
+
     for (const { poolId, pool, cluster } of await this.#pools()) {
       const isDue =
         cluster.stage === CLUSTER.serving && pool.deposited > 0n && cluster.termStart + term <= net.beacon.epoch
       if (isDue) await net.clusters.requestDraw(poolId)
     }
+
     await this.act(net.draw)
+
     for (const view of await this.#pools()) {
       const poolId = Number(view.poolId)
       const { stage, requested } = view.pool
@@ -110,10 +119,12 @@ export class Keeper {
   async #freeBonds(): Promise<void> {
     const { producers, stakingPool, ethereum, parameters, toSeconds } = this.#net
     const taken = new Set((await producers.queryFilter(producers.filters.BondWithdrawn())).map(({ args }) => args[0]))
+
     for (const event of await producers.queryFilter(producers.filters.ProducerLeft())) {
       const [id] = event.args
       if (taken.has(id) || (await event.getBlock()).timestamp + toSeconds(parameters.unbondingPeriod) > ethereum.now)
         continue
+
       const isTaken = (await this.act(() => producers.withdrawBond(id), ['SlashingPauseActive'])) !== undefined
       assert.equal(isTaken, !(await stakingPool.isSlashingPaused()))
     }

@@ -40,6 +40,7 @@ export class Ledger {
     if (name === 'Deposited') this.#expectedAssets += args.amount
     if (name === 'ProfitBooked') this.#expectedAssets += args.profit
     if (name === 'SharesTransferred') this.#move(args.from, args.to, args.shares)
+
     if (name === 'WithdrawalRequested') {
       const request = {
         owner: args.owner,
@@ -51,8 +52,11 @@ export class Ledger {
       }
       this.requests.set(args.requestId, request)
     }
+
     if (name !== 'WithdrawalPaid' && name !== 'WithdrawalClaimed') return
+
     const request = this.requests.get(args.requestId) ?? assert.fail('a request that nobody made')
+
     if (name === 'WithdrawalPaid') {
       Object.assign(request, {
         claimable: request.claimable + args.payment,
@@ -62,6 +66,7 @@ export class Ledger {
       this.#expectedAssets -= args.payment
     } else {
       assert.equal(args.amount, request.claimable, 'a claim is not what was paid')
+
       request.claimable = 0n
     }
   }
@@ -83,6 +88,7 @@ export class Ledger {
     )
     assert.equal(shares, this.#totalShares, 'shares do not add up')
     assert.equal(bonds, this.#shares.get(addresses.producers), 'the book of bonds has other shares than its contract')
+
     const claimable = [...this.requests.values()].reduce((sum, request) => sum + request.claimable, 0n)
     assert.equal(ether, claimable, 'the queue does not hold what is claimable')
     return { totalAssets, reserve, shares, bonds }
@@ -93,6 +99,7 @@ export class Ledger {
     const { stakingPool, producers, views, members } = this.#net
     for (const [account, shares] of this.#shares)
       assert.equal(await stakingPool.sharesOf(account), shares, `shares of ${account}`)
+
     const bonds = (await views.producers(members.map(({ id }) => id))).reduce((sum, { shares }) => sum + shares, 0n)
     const rest = (await producers.totalBondShares()) - bonds
     assert.ok(rest >= 0n && rest <= BigInt(members.length), `${rest} shares of the bonds are nobody's`)

@@ -49,19 +49,25 @@ export class FuzzRun {
   async dissolve(): Promise<void> {
     const net = this.#net
     this.keeper.vetoed.clear()
+
     for (const { id, owner } of net.members) {
       if ((await net.producers.producer(id)).leftAt === 0n)
         await net.producers.connect(await net.as(owner)).leaveNetwork(id)
     }
+
     for (const account of [net.thief, net.staker, net.stranger])
       await this.keeper.act(() => net.request(undefined, account), ['RequestTooSmall'])
+
     const isOver = async () =>
       [...this.invariants.ledger.requests.values()].every(({ isPaid }) => isPaid) &&
       (await net.views.producers(net.members.map(({ id }) => id))).every(({ isBondWithdrawn: isGone }) => isGone)
+
     for (let rounds = 0; !(await isOver()); rounds++) {
       assert.ok(rounds < 30, 'the network does not dissolve')
+
       await this.pass(16)
     }
+
     await this.invariants.ledger.checkAccounts()
   }
 
@@ -74,20 +80,26 @@ export class FuzzRun {
     await windDown.declare()
     for (const [id, { owner, isPaid }] of this.invariants.ledger.requests)
       if (!isPaid) await withdrawalQueue.connect(await net.as(owner)).reclaimShares(id)
+
     const views = await net.views.pools(Array.from({ length: Number(await net.pools.lastPoolId()) }, (_, i) => i + 1))
     const deposited = views.filter(({ pool }) => pool.deposited > 0n).map(({ poolId }) => poolId)
     await net.payroll.burnUnpaid(deposited)
+
     for (let rounds = 0; beacon.getTotalOwed(addresses.stakingPool) > 0; rounds++) {
       assert.ok(rounds < 12, 'ETH stays on the beacon chain')
+
       await net.poolWithdrawals.exitAll(deposited, { value: REQUEST_FEE * 100n })
       await net.wait({ days: 25 })
     }
+
     const all = await net.ethers.provider.getBalance(stakingPool)
     const totalShares = await stakingPool.totalShares()
+
     for (const account of [net.thief, net.staker, net.stranger]) {
       const due = (all * (await stakingPool.sharesOf(account))) / totalShares
       assert.equal((await getEvents(windDown.connect(account).redeem(), windDown, 'Redeemed'))[0]?.[1], due)
     }
+
     assertAtMost(await net.ethers.provider.getBalance(stakingPool), 0n)
   }
 
@@ -149,6 +161,7 @@ export class FuzzRun {
 
   async #countOpen(): Promise<void> {
     if (this.#open.length === 0) return
+
     const { accounting, sendProof, buildProofArgs } = this.#net
     const snapshotId = pick(this.#open)
     await sendProof(
@@ -171,6 +184,7 @@ export class FuzzRun {
     const { beacon } = net
     await net.ethereum.mine()
     await this.keeper.act(net.reportAll)
+
     const views = await net.views.pools(Array.from({ length: Number(await net.pools.lastPoolId()) }, (_, i) => i + 1))
     const large = views
       .filter(({ pool }) => pool.stage === STAGE.indexed)
@@ -180,11 +194,13 @@ export class FuzzRun {
       .slice(0, pick([3, 4, 5]))
     if (victims.length < 3) return
     beacon.slashStrangers(pick([0.01, 0.1, 0.3]))
+
     for (const { publicKey } of victims) {
       beacon.slash(publicKey)
       this.invariants.massSlashed.set(publicKey, net.ethereum.now)
       await net.wait({ epochs: 1 })
     }
+
     const amount = pick(AMOUNTS)
     const hasEnough = amount <= (await net.stakingPool.balanceOf(net.thief))
     await this.keeper.act(() => net.request(hasEnough ? amount : undefined, net.thief), ['RequestTooSmall'])
@@ -192,14 +208,17 @@ export class FuzzRun {
     await this.keeper.act(net.reportAll)
     await this.keeper.count()
     if (randomInt(2) === 0) return
+
     // It counts again after each single penalty.
     const penalties = victims.map(({ withdrawable }) => withdrawable - beacon.rules.epochsPerSlashingsVector / 2 + 1)
     if (Math.min(...penalties) > beacon.epoch + 20 * 225) return
     this.#open = []
+
     for (const epoch of penalties) {
       await net.toEpoch(epoch)
       await this.keeper.count()
     }
+
     await this.keeper.round()
   }
 }

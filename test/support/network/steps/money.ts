@@ -22,6 +22,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
   /** Deposits wei. */
   const stake = (amount: bigint, staker: Signer = deployment.staker) =>
     stakingPool.connect(staker).deposit({ value: amount })
+
   /**
    * Adds wei to a balance without a call, as execution rewards and a validator's withdrawals arrive. By default they go
    * to the staking pool, as if the fee recipient had forwarded them.
@@ -40,6 +41,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
     const provable = () => accounting.getProofTargets(snapshotId, first, length, state.registryLength)
     let { validators, queued } = await provable()
     const entries: { poolId: bigint; position: number }[] = []
+
     for (const poolId of queued) {
       const publicKey = await pools.publicKey(poolId)
       const withdrawalCredentials = await stakingPool.withdrawalCredentials()
@@ -47,8 +49,10 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
       if (position === undefined) await report(Number(poolId))
       else entries.push({ poolId, position })
     }
+
     if (entries.length < queued.length) ({ validators } = await provable())
     entries.sort((a, b) => a.position - b.position)
+
     const proof = {
       state: state.state,
       balances: state.balances(validators.map(Number)),
@@ -69,6 +73,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
   /** Sends one call of a balance proof, after the `slashings` vector if the contract asks for that. */
   async function sendProof(args: Awaited<ReturnType<typeof buildProofArgs>>, prover: Signer = deployment.deployer) {
     const sender = accounting.connect(prover)
+
     try {
       return await sender.proveBalances(...args)
     } catch (error) {
@@ -93,6 +98,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
     const indices: number[] = []
     for (const poolId of await poolWithdrawals.candidates(maxPools))
       indices.push(Number((await pools.pool(poolId)).validator))
+
     const fees = { value: REQUEST_FEE * BigInt(maxPools) }
     return [
       timestamp,
@@ -102,6 +108,7 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
       fees,
     ] as const
   }
+
   /** Requests the ETH that open withdrawal requests lack from the pools' validators (EIP-7002). */
   const withdrawFromPools = async (maxPools?: number) =>
     poolWithdrawals.withdrawFromPools(...(await buildWithdrawArgs(maxPools)))
@@ -109,11 +116,13 @@ export function moneySteps(deployment: Deployment, { report, getValidator }: Ret
   /** Waits for the next epoch, and returns the arguments of `confirmWithdrawal`. */
   async function buildConfirmArgs(poolId: number) {
     await ethereum.wait({ epochs: 1 })
+
     const { timestamp, state } = await ethereum.stateAt()
     const { publicKey } = await getValidator(poolId)
     const position = beacon.pendingPartials.findLastIndex((partial) => partial.publicKey === publicKey)
     return [poolId, timestamp, state.state, state.pendingWithdrawal(position)] as const
   }
+
   const confirmWithdrawal = async (poolId: number) =>
     poolWithdrawals.confirmWithdrawal(...(await buildConfirmArgs(poolId)))
 

@@ -83,13 +83,16 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     if (secret === undefined) throw new Error(`expected that pool ${poolId} has a key from buildDkgArgs`)
     return secret
   }
+
   /** Returns a pool's validator on the simulated beacon chain. A test may change it. */
   async function getValidator(poolId: number): Promise<Validator> {
     const validator = beacon.validators.get(await pools.publicKey(poolId))
     if (validator === undefined) throw new Error(`expected that pool ${poolId} has left the entry queue`)
     return validator
   }
+
   const getCluster = async (poolId: number) => (await clusters.getMembers(poolId)).map(getMember)
+
   /** Makes blocks until the state before the last one is of this epoch, or of a later one. */
   async function toEpoch(epoch: number | bigint): Promise<void> {
     const slot = Number(epoch) * beacon.rules.preset.slotsPerEpoch
@@ -206,6 +209,7 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
   /** Waits until the seed of the oldest open draw is final. */
   const toSeed = async () =>
     toEpoch(Number(await clusters.getSeedEpoch(await clusters.nextDrawId())) + 1 + beacon.rules.finalityLag)
+
   /** Carries out all open draws. Waits for their seeds. */
   async function draw(): Promise<void> {
     for (let calls = 0; (await clusters.oldestRequest()) !== ethers.MaxUint256; calls++) {
@@ -214,25 +218,31 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
       await clusters.draw(await seedProof(), 1_000)
     }
   }
+
   const completeDkg = async (...params: Parameters<typeof buildDkgArgs>) =>
     ceremonies.completeDkg(...(await buildDkgArgs(...params)))
   const deposit = async (poolId: number) => pools.deposit(...(await buildDepositArgs(poolId)).call)
+
   /** Takes so many pools from their request into the entry queue. Returns their ids. */
   async function makePools(count = 1): Promise<number[]> {
     const poolIds: number[] = []
     while (poolIds.length < count) poolIds.push(await requestPool())
     await draw()
+
     for (const poolId of poolIds) {
       await completeDkg(poolId)
       await deposit(poolId)
     }
+
     return poolIds
   }
+
   const report = async (poolId: number, anchored?: Anchored) => pools.report(poolId, await provePool(poolId, anchored))
   const exitPool = async (poolId: number) =>
     poolWithdrawals.exitPool(poolId, await provePool(poolId), { value: REQUEST_FEE })
   const endTerm = async (...params: Parameters<typeof buildEndTermArgs>) =>
     ceremonies.endTerm(...(await buildEndTermArgs(...params)))
+
   /** Requests the draw for a pool whose term is over, draws, and ends the term. */
   async function rotate(...params: Parameters<typeof buildEndTermArgs>) {
     await clusters.requestDraw(params[0])
@@ -245,12 +255,15 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
     const reported: number[] = []
     const anchored = await ethereum.stateAt()
     const epoch = anchored.state.state.header.slot / BigInt(beacon.rules.preset.slotsPerEpoch)
+
     for (let poolId = 1, last = await pools.lastPoolId(); poolId <= last; poolId++) {
       const { stage, penaltyEpoch } = await pools.pool(poolId)
       if (stage < STAGE.deposited || stage >= STAGE.closed) continue
+
       const index = beacon.validators.get(await pools.publicKey(poolId))?.index
       const seen = index === undefined ? undefined : anchored.state.getRecord(index)
       if (seen === undefined) continue
+
       const { slashed, exitEpoch = Infinity, withdrawableEpoch = Infinity, balance } = seen
       let shown: bigint = exitEpoch === Infinity ? STAGE.indexed : STAGE.exiting
       if (slashed || exitEpoch <= epoch) shown = STAGE.stopped
@@ -259,6 +272,7 @@ export function poolSteps(deployment: Deployment, getMember: (id: bigint) => Mem
       await report(poolId, anchored)
       reported.push(poolId)
     }
+
     return reported
   }
 

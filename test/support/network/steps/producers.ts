@@ -16,6 +16,7 @@ export function producerSteps({ producers, parameters, ethereum, verifier }: Dep
   /** Checks these producers in. Without any: all that are not absent, and that the contract takes. */
   async function checkIn(chosen?: readonly Member[]): Promise<void> {
     const all = chosen ?? (await present())
+
     for (let first = 0; first < all.length; first += BATCH) {
       await producers.checkIn(...signCheckIn(verifier(producers), all.slice(first, first + BATCH), ethereum.now))
     }
@@ -31,11 +32,13 @@ export function producerSteps({ producers, parameters, ethereum, verifier }: Dep
   /** Registers producers, and checks them in. Each has an owner of its own, unless one is given. */
   async function register(count = 1, { owner = '', checksIn = true } = {}): Promise<Member[]> {
     const first = members.length
+
     while (members.length < first + count) {
       const { keys, registration } = newProducer(verifier(producers), owner || randomWallet().address)
       await producers.register(...registration, { value: parameters.bond })
       members.push({ id: await producers.getProducerId(keys.operator), ...keys })
     }
+
     if (checksIn) await checkIn(members.slice(first))
     return members.slice(first)
   }

@@ -43,10 +43,12 @@ function drawAction(space: Space, kind: string, random: Random): Action {
 /** Returns a strategy that differs in one choice. */
 function mutate(strategy: Strategy, space: Space, random: Random): Strategy {
   const traits = Object.entries(space.traits)
+
   if (traits.length > 0 && random.chance(0.3)) {
     const [name, options] = random.pick(traits)
     return { ...strategy, traits: { ...strategy.traits, [name]: random.pick(options) } }
   }
+
   const kind = random.pick(Object.keys(space.forgeries))
   const rule = strategy.rules[kind] ?? toAll(REAL)
   const action = drawAction(space, kind, random)
@@ -79,17 +81,21 @@ export async function search(options: {
   const { space, known, steps, seed, measure } = options
   const random = new Random(seed)
   const findings: Finding[] = []
+
   const attempt = async (strategy: Strategy): Promise<void> => {
     // A newer strategy ranks before an equally good one, so that the search can cross plateaus.
     findings.unshift({ strategy, damage: await measure(strategy) })
     findings.sort((a, b) => b.damage - a.damage)
   }
+
   for (const strategy of known) await attempt(strategy)
+
   for (let step = 0; step < steps; step++) {
     let { strategy } = random.pick(findings.slice(0, MAX_PARENTS))
     for (let changes = random.int(1, 3); changes > 0; changes--) strategy = mutate(strategy, space, random)
     await attempt(strategy)
   }
+
   return findings
 }
 
@@ -113,18 +119,22 @@ export function createByzantineNetwork(
   },
 ): Peers {
   const { strategy, scheduler, honest, intercept } = options
+
   const send: Peers['send'] = (to, channel, bytes, sendOptions) => {
     const message = intercept(bytes)
     const rule = strategy.rules[message.kind]
     if (rule === undefined || !honest.includes(to)) return network.send(to, channel, bytes, sendOptions)
+
     const { content, timer, offsetMs = 0 } = honest.indexOf(to) < rule.split ? rule.first : rule.others
     if (content === 'nothing') return
+
     const sent = content === 'real' ? [bytes] : message.forge(content)
     const time = timer === undefined ? scheduler.now : message.getTimerTime(timer) + offsetMs
     scheduler.at(Math.max(scheduler.now, time), () => {
       for (const frame of sent) network.send(to, channel, frame, sendOptions)
     })
   }
+
   return { ...network, send }
 }
 

@@ -23,6 +23,7 @@ const JUDGED_EPOCH = 20
 function strikeAt(stage: CeremonyStage, machines: readonly Mortal[], participants: readonly ProducerId[]) {
   const victims = machines.slice(0, machines.length - computeThreshold(machines.length) + 1)
   let hasStruck = false
+
   for (const machine of machines) {
     machine.onStage = (entered) => {
       if (entered !== stage || hasStruck) return
@@ -61,9 +62,11 @@ export function describeCeremonyBlame(size: number): void {
       it(`at the stage "${stage}" of a rotation`, async () => {
         let judge: ReturnType<typeof strikeAt> | undefined
         let verdict: object | undefined
+
         const script = ({ epoch }: { readonly epoch: number }): void => {
           if (epoch <= JUDGED_EPOCH) verdict = judge?.()
         }
+
         const periods = { deadline: 40, attemptLength: 40 }
 
         await runRotations({

@@ -25,6 +25,7 @@ export async function runDelay(delay: Delay) {
     const result = await runSeed(delay, seed)
     if (result.hasStruck) return result
   }
+
   throw new Error(`no member has sent a message about the duty ${delay.type}`)
 }
 
@@ -70,6 +71,7 @@ async function runSeed({ size, type, fraction, buildSlots = 1 / 12 }: Delay, see
 
   try {
     await scheduler.run(sim.plan.end, () => false)
+
     const proposal = (await started.promise).records().find((record) => record.type === 'proposal')
     return { hasStruck, proposal, failures: [...tasks.failures] }
   } finally {

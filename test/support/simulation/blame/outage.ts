@@ -42,6 +42,7 @@ export async function runOutage(outage: Outage) {
     const result = await runSeed(outage, seed)
     if (result !== undefined) return result
   }
+
   throw new Error(`no member has reached the stage ${outage.stage} of the duty ${outage.type}`)
 }
 
@@ -55,6 +56,7 @@ async function runSeed({ size, type, stage, dead = size - computeThreshold(size)
   const observer = turns.at(-1) ?? 0
   const kills = new Map<ProducerId, () => void>()
   let hasStruck = false
+
   const strike: Log['debug'] = (message, data) => {
     if (message !== 'stage done' || data?.stage !== stage || !String(data.duty).endsWith(`/${type}`)) return
     hasStruck = true
@@ -63,6 +65,7 @@ async function runSeed({ size, type, stage, dead = size - computeThreshold(size)
 
   const tasks = recordFailures()
   const started = Promise.withResolvers<DutyService>()
+
   for (const producer of pool.members) {
     const hooks =
       producer === observer

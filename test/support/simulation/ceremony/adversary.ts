@@ -99,13 +99,16 @@ export class Adversary {
     if (this.#seenMessages.has(bytes) || decodeCeremonyHeader(bytes).attempt !== context.attempt) return
     this.#seenMessages.add(bytes)
     this.#once('start', () => this.#schedule('start'))
+
     const message = decodeCeremony(bytes, context)
     const isHonest = (member: number): boolean => !accomplices.some(({ id }) => id === members[member - 1])
+
     if (!this.#listening.has(from)) {
       this.#listening.add(from)
       for (const { move, message: join } of this.#sentJoins)
         if (move.to.includes(from)) this.#send(move.by, [from], join)
     }
+
     if (message.kind === 'join' && message.member <= context.size) {
       if (!this.#joinKeys.has(message.member)) this.#joinKeys.set(message.member, message.joinKey)
       if (this.#joinKeys.size >= needed) this.#once('gathered', () => this.#schedule('gathered'))
@@ -128,7 +131,9 @@ export class Adversary {
     const { context, accomplices, strategy, publisher } = this.#options
     if (strategy.sharesTo === undefined) return
     publisher.setResult(result)
+
     const chosen = this.#findDealings(result)
+
     for (const { id } of accomplices) {
       const member = this.#getReceiverIndex(id)
       const received = chosen.flatMap((dealing) => {
@@ -136,6 +141,7 @@ export class Adversary {
         return share === undefined ? [] : [{ dealer: dealing.dealer, share }]
       })
       if (received.length < countDealings(context)) continue
+
       const secret = toNativeKey(toHex(combineShares(context, received)))
       const partial = signRootWith(secret, computeResultDigest(context, result))
       this.#send(id, strategy.sharesTo, { ...result, member, partial })
@@ -154,6 +160,7 @@ export class Adversary {
 
   #receiveStatement({ signed, value }: StatementMessage): void {
     const { type, round, sender } = signed
+
     if (type === 'round-change') {
       const changes = this.#roundChanges.get(round) ?? new Map<number, SignedStatement>()
       // A proposal of a new value must not show a round change that has a prepared one.
@@ -172,6 +179,7 @@ export class Adversary {
   #schedule(event: Event): void {
     const { scheduler, strategy, silentUntil } = this.#options
     const from = Math.max(scheduler.now, silentUntil)
+
     for (const move of strategy.moves) {
       if (move.after === event) scheduler.at(from + move.slots * SLOT_MS, () => this.#play(move))
     }
@@ -179,6 +187,7 @@ export class Adversary {
 
   #play(move: Move): void {
     const { by, action, to } = move
+
     if (action.kind === 'join') {
       const message = this.#createJoin(by, this.#getReceiverIndex(by), action.key)
       this.#sentJoins.push({ move, message })
@@ -189,6 +198,7 @@ export class Adversary {
       this.#dealings.set(getDealingHash(this.#options.context, dealing), dealing)
       // In a rotation the dealer has a second number, whose join starts no timer.
       if (dealing.dealer !== this.#getReceiverIndex(by)) this.#send(by, to, this.#createJoin(by, dealing.dealer, 0))
+
       const statement = { kind: 'dealing', dealing } as const
       this.#send(by, to, {
         ...statement,
@@ -215,6 +225,7 @@ export class Adversary {
     const isVictim = (at: number): boolean => victims.includes(members[at] as ProducerId)
     const receiverKeys = members.slice(0, context.size).map((id, at) => {
       if (flaw === 'leaves out' && isVictim(at)) return null
+
       const isAccomplice = accomplices.some((accomplice) => accomplice.id === id)
       return isAccomplice ? g1ToEip2537(multiply(G, this.#joinSecret(id, 0))) : (this.#joinKeys.get(at + 1) ?? null)
     })
@@ -237,6 +248,7 @@ export class Adversary {
     const dealing =
       about === 'honest dealer' ? [...this.#honestDealings.values()][0] : next && this.#ownDealings.get(next.id)
     if (dealing === undefined) return
+
     const secrets = { ephemeral: this.#joinSecret(by, 0) }
     const complaint = makeComplaint(context, { dealing, member: this.#getReceiverIndex(by) }, secrets)
     const hash = about === 'unknown dealing' ? (sha('unknown', this.#drawn) as Root) : getDealingHash(context, dealing)
@@ -253,6 +265,7 @@ export class Adversary {
     const { context, members, accomplices, strategy } = this.#options
     const leader = members[createLeaderSchedule(getQbftInstance(context), context.size)(round) - 1] as ProducerId
     if (strategy.proposal === 'none' || !accomplices.some(({ id }) => id === leader)) return
+
     const dealings = [...this.#ownDealings.values(), ...this.#honestDealings.values()]
     const received = [...(this.#roundChanges.get(round)?.values() ?? [])]
     if (
@@ -269,6 +282,7 @@ export class Adversary {
       const values = [this.#createValue(dealings)]
       if (strategy.proposal === 'two values') values.push(this.#createValue(dealings.toReversed()))
       this.#proposals.push(...values)
+
       for (const [at, value] of values.entries()) {
         const signed = this.#signStatement(leader, { type: 'prepare', round, value: computeValueRoot(value) })
         const to = receivers.filter((_, index) => index % values.length === at)
@@ -302,6 +316,7 @@ export class Adversary {
 
   #vote(statement: Pick<QbftStatement, 'type' | 'round' | 'value'>): void {
     const { accomplices, strategy } = this.#options
+
     for (const { id } of accomplices) {
       const signed = this.#signStatement(id, statement)
       this.#send(id, strategy.votesTo, {

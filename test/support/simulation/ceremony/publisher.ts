@@ -34,6 +34,7 @@ export class Publisher {
   setResult(result: CeremonyResult): void {
     const { seed, context, byzantine } = this.#options
     this.#unsent = result
+
     const digest = computeResultDigest(context, result)
     for (const id of byzantine) this.addSignature(id, signRootWith(deriveSigningSecret(seed, id), digest))
   }
@@ -41,6 +42,7 @@ export class Publisher {
   addSignature(by: ProducerId, signature: BlsSignature): void {
     const { drawn, current } = this.#options
     this.#signatures.set(by, signature)
+
     const isEndorsed = [drawn, current].every((ids) => this.#listSigners(ids).length >= computeThreshold(ids.length))
     if (this.#unsent === undefined || !isEndorsed) return
     void this.#send(this.#unsent)

@@ -99,6 +99,7 @@ function drawClusters(random: Random, { ceremony, byzantine, leadFirst }: Scenar
   const leading = range(1, SIZE).map((index) => (((index - firstLeader + SIZE) % SIZE) + 1) as ProducerId)
   const drawn = leadFirst ? leading : random.shuffle(leading)
   if (ceremony === 'key generation') return { drawn, current: [] }
+
   const others = range(ceremony === 'overlap' ? byzantine + 1 : SIZE + 1, SIZE - byzantine)
   return { drawn, current: random.shuffle([...range(1, byzantine), ...others]) }
 }
@@ -106,6 +107,7 @@ function drawClusters(random: Random, { ceremony, byzantine, leadFirst }: Scenar
 /** Returns the scenario's attack after its mutations. */
 function drawStrategy(random: Random, { ceremony, byzantine, attack, mutations }: Scenario): Strategy {
   if (byzantine === 0) return { moves: [], proposal: 'none', votesTo: [] }
+
   const receivers = range(byzantine + 1, SIZE - byzantine)
   const dealers = ceremony === 'disjoint' ? range(SIZE + 1, SIZE - byzantine) : receivers
   const setting = { random, waits: WAITS, byzantine: range(1, byzantine), dealers, receivers }
@@ -161,6 +163,7 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
   })
   const shares = createInitialShares(seed, { members: current, threshold: computeThreshold(SIZE) })
   const getShare = (id: ProducerId) => shares[current.indexOf(id)]
+
   if (shares[0] === undefined) {
     chain.draw(0)
   } else {
@@ -170,6 +173,7 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
 
   const context = getCeremonyContext(chain.head.pool, { ...FIRST_ATTEMPT, attempt }, drawn[0] as ProducerId)
   if (context === undefined) throw new Error('expected a ceremony')
+
   const accomplices = byzantine.map((id) => {
     const secret = getShare(id)?.secret.toBytes()
     return {
@@ -198,12 +202,14 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
     const node = new Node({ scheduler, network, chain, random }, { id, seed, forgets: false, tamper })
     const share = getShare(id)
     if (share !== undefined) storeShare(node.disk, share)
+
     // Most members start first or last, which is the best case for the adversary.
     const lateness = random.pick([0, 0, 1, random.next()])
     scheduler.at(start + lateness * scenario.spread * WAITS.early * SLOT_MS, () => node.start())
     return node
   })
   const lastStart = start + scenario.spread * WAITS.early * SLOT_MS
+
   for (const node of random.shuffle(nodes).slice(0, scenario.restarts)) {
     // Dealers deal at once if all members have joined, and otherwise after the join wait.
     const slots = random.pick([0, WAITS.join]) + random.next() * WAITS.complaint
@@ -214,13 +220,16 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
       scheduler.at(killedAt + MAX_DOWNTIME_SLOTS * random.next() * SLOT_MS, () => node.start())
     })
   }
+
   if (ambush?.outage !== undefined) {
     const { members, slotsBeforeEnd, slots } = ambush.outage
+
     for (const node of nodes.filter(({ id }) => members.includes(id))) {
       scheduler.at(end - slotsBeforeEnd * SLOT_MS, () => node.kill())
       scheduler.at(end - (slotsBeforeEnd - slots) * SLOT_MS, () => node.start())
     }
   }
+
   const receivers = nodes.filter(({ id }) => drawn.includes(id))
   const hasShare = ({ disk }: Node): boolean => disk.shares.has(`${POOL}/${context.drawId}`)
   await scheduler.run(end + FINALITY_EPOCHS * EPOCH_MS, () => chain.completed.length > 0 && receivers.every(hasShare))
@@ -233,10 +242,12 @@ export async function runSearch({ seed, change, tamper, createNetwork }: SearchR
     isHonest,
     mustSucceed: ambush === undefined,
   })
+
   for (const node of nodes) {
     node.kill()
     node.disk.close()
   }
+
   const completedAt = chain.completed[0]?.at ?? Infinity
   const [slots, slotsLeft] = [(completedAt - start) / SLOT_MS, (end - completedAt) / SLOT_MS]
   return { scenario, strategy, violations, slots, slotsLeft, warnings: nodes.flatMap(({ warnings }) => warnings) }
@@ -253,11 +264,13 @@ type Ended = {
 
 function findViolations({ chain, nodes, receivers, drawId, isHonest, mustSucceed }: Ended): readonly string[] {
   const violations: string[] = []
+
   for (const { id, accused, disputes, warnings } of nodes) {
     const blamed = [...accused, ...disputes.map(({ guilty }) => guilty)].filter(isHonest)
     if (blamed.length > 0) violations.push(`blame: ${id} blames honest producer ${blamed.join()}`)
     violations.push(...warnings.filter((warning) => warning.includes('ceremony failed')))
   }
+
   const { groupKey, publicSharesHash: onChain } = chain.head.pool
   if (chain.completed.length === 0 || groupKey === undefined)
     return mustSucceed ? [...violations, 'liveness: the attempt has failed'] : violations
@@ -265,9 +278,11 @@ function findViolations({ chain, nodes, receivers, drawId, isHonest, mustSucceed
   const message = sha('message') as Root
   const partials = receivers.flatMap(({ id, disk }) => {
     const share = disk.shares.get(`${POOL}/${drawId}`)
+
     if (share !== undefined && hashPublicShares(share.info.publicShares) === onChain) {
       return [{ index: share.info.memberIndex, signature: signRootWith(share.secret, message) }]
     }
+
     violations.push(`share: honest producer ${id} has none`)
     return []
   })

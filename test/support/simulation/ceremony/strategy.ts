@@ -82,6 +82,7 @@ function drawAction(setting: Setting): Action {
   if (kind === 'join') return { kind, key: random.pick([0, 0, 0, 1, 2, 'no point'] as const) }
   if (kind === 'complaint')
     return { kind, about: random.pick(['accomplice', 'honest dealer', 'unknown dealing'] as const) }
+
   const victims = sample(random, random.chance(0.2) ? byzantine : receivers, random.int(1, 5))
   return { kind, flaw: random.pick(DEALING_FLAWS), victims }
 }
@@ -206,6 +207,7 @@ export const ATTACKS = {
     const complaints = random.shuffle(receivers).flatMap((witness, at): Move[] => {
       const by = byzantine[at]
       if (by === undefined) return []
+
       const others = receivers.filter((id) => id !== witness)
       const junk: Move = {
         by,

@@ -78,6 +78,7 @@ export class SimDepositChain {
     this.#scheduler = parts.scheduler
     this.#random = parts.random
     this.#conditions = parts.conditions
+
     const hash = sha('genesis', parts.random.next()) as Root
     const pools = new Map(parts.pools.map((pool) => [pool.id, pool]))
     this.#genesis = { number: 0, hash, timestamp: 0, parent: undefined, root: hash, count: 0n, pools }
@@ -93,6 +94,7 @@ export class SimDepositChain {
         head = block
       }),
     )
+
     const answer = <T>(read: () => T): Promise<T> =>
       new Promise((resolve) => this.#scheduler.at(this.#scheduler.now + random.int(2, 30), () => resolve(read())))
     const execution: DepositChain = {
@@ -102,18 +104,21 @@ export class SimDepositChain {
       sendAfter: async (parent, call) => {
         if ((await answer(() => head)).hash !== parent.hash) return undefined
         for (let request = 0; request < 2; request++) await answer(() => undefined)
+
         const arrivesAt = this.#scheduler.now + random.int(200, 1_200)
         return new Promise((settle) => {
           this.#waiting = [...this.#waiting, { call, arrivesAt, settle }]
         })
       },
     }
+
     const final = (): Block => {
       let block = head
       while (block.parent !== undefined && block.number > Math.floor((head.number - FINAL_AFTER) / 32) * 32)
         block = block.parent
       return block
     }
+
     return { execution, answer, head: () => head, final }
   }
 
@@ -128,6 +133,7 @@ export class SimDepositChain {
     this.#scheduler.at(slot * SLOT_MS - this.#random.int(0, 1_000), () => {
       this.#planSlot(slot + 1)
       if (this.#random.chance(this.#conditions.empty)) return
+
       const isOrphaned = this.#random.chance(this.#conditions.orphaned)
       const block = this.#build(slot, isOrphaned)
       this.#blocks.set(block.hash, block)
@@ -143,14 +149,18 @@ export class SimDepositChain {
     const parent = this.#tip
     const taken = this.#waiting.filter(({ arrivesAt }) => arrivesAt <= this.#scheduler.now)
     if (!isOrphaned) this.#waiting = this.#waiting.filter((sent) => !taken.includes(sent))
+
     let { root, count, pools } = parent
+
     const deposit = (data: string): void => {
       ;[root, count] = [sha(root, data) as Root, count + 1n]
     }
+
     const hasForeignDeposit = this.#random.chance(this.#conditions.foreignDeposits)
     const isAhead =
       (hasForeignDeposit && this.#random.chance(0.5)) || (this.#conditions.isAttacked === true && taken.length > 0)
     if (isAhead) deposit(`stranger in ${slot}`)
+
     for (const { call, settle } of taken) {
       const [poolId, , parentNumber, depositCount, point] = call.args as readonly [
         PoolId,
@@ -172,13 +182,16 @@ export class SimDepositChain {
         })
       const isValid =
         bound && verifySignature(bound.publicKey, bound.signingRoot, decodeSignature(Object.values(point)))
+
       if (isValid) {
         deposit(bound.publicKey)
         pools = new Map(pools).set(poolId, { ...pool, stage: 'deposited', publicKey: bound.publicKey })
       }
+
       if (isOrphaned) continue
       if (isValid) this.deposits.set(poolId, { parentHash: parent.hash, slot })
       else this.reverted[isFresh ? 'late' : 'early']++
+
       const hash = sha('transaction', slot, this.#random.next()) as Root
       settle(
         isValid
@@ -186,7 +199,9 @@ export class SimDepositChain {
           : { status: 'refused', error: 'Reverted', args: {}, hash },
       )
     }
+
     if (hasForeignDeposit && !isAhead) deposit(`stranger in ${slot}`)
+
     const hash = sha(parent.hash, slot, root) as Root
     return { number: parent.number + 1, hash, timestamp: (slot * SLOT_MS) / 1_000, parent, root, count, pools }
   }

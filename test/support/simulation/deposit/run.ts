@@ -123,9 +123,11 @@ export async function runDeposits(plan: Plan) {
   const byzantineFirst = new Set([...(plan.areByzantineInTurn ? inTurn : []), ...random.shuffle(producers)])
   const honest = [...byzantineFirst].slice(byzantine.length)
   const intercept = (bytes: Uint8Array) => interceptDeposit(bytes, scheduler.now)
+
   for (const [at, self] of [...byzantineFirst].entries()) {
     const behavior = byzantine[at]
     if (behavior === 'silent') continue
+
     const client = simChain.client(random.fork())
     const shares = pools.slice(0, livePoolCount).map(({ id: poolId, members }): Share => {
       const memberIndex = (members.indexOf(self) + 1) as MemberIndex
@@ -226,9 +228,11 @@ export async function runDeposits(plan: Plan) {
 
   // The members start in a slot that has no block.
   await scheduler.run(FIRST_SLOT * SLOT_MS + 1_000, () => false)
+
   const failuresAtStart = tasks.failures.length
   await scheduler.run((FIRST_SLOT + slots) * SLOT_MS, () => simChain.deposits.size === livePoolCount)
   end.abort()
+
   const deposits = [...simChain.deposits].map(([poolId, { parentHash, slot }]) => ({
     tries: [...(signed.get(poolId) ?? [])].indexOf(parentHash) + 1,
     slots: slot - FIRST_SLOT,

@@ -29,13 +29,16 @@ export function createSharing(poolId: number, drawId: number, members: readonly 
   const coefficients = Array.from({ length: QUORUM }, (_, power) =>
     scalar(power === 0 ? `${poolId}` : `${poolId}/${drawId}/${power}`),
   )
+
   const secretAt = (index: number) => {
     const value = coefficients.reduceRight((sum, coefficient) => sum * BigInt(index) + coefficient, 0n) % GROUP_ORDER
     return blst.SecretKey.fromBytes(hexToBytes(`0x${value.toString(16).padStart(64, '0')}`))
   }
+
   const keyAt = (index: number): PublicKey => toPublicKey(bytesToHex(secretAt(index).toPublicKey().toBytes()))
   return { poolId, drawId, members, secretAt, groupKey: keyAt(0), publicShares: members.map((_, at) => keyAt(at + 1)) }
 }
+
 export type Sharing = ReturnType<typeof createSharing>
 
 /**
@@ -45,10 +48,13 @@ export type Sharing = ReturnType<typeof createSharing>
 export async function createDataDir(dataDir: string, producer: number, sharings: readonly Sharing[]): Promise<void> {
   mkdirSync(dataDir)
   await createSigner({ dataDir, password, scryptCost })
+
   const { databaseId } = readManifest(join(dataDir, SIGNER_DIR))
   const sharesDir = join(dataDir, SIGNER_DIR, FILES.shares)
   mkdirSync(sharesDir, { mode: 0o700 })
+
   const derived = await deriveKey(password, scryptCost)
+
   for (const { secretAt, ...info } of sharings.filter(({ members }) => members.includes(producer))) {
     const name = `pool-${info.poolId}-round-${info.drawId}`
     const memberIndex = info.members.indexOf(producer) + 1
@@ -59,6 +65,7 @@ export async function createDataDir(dataDir: string, producer: number, sharings:
       password: derived,
       description: name,
     })
+
     const origin = info.drawId === 0 ? 'generated' : 'rotated'
     writeFileSync(
       join(sharesDir, `${name}.json`),
@@ -98,18 +105,22 @@ export async function takeOver(options: {
     onError: noop,
   }
   serveKeys({ ...host, producers: new Map([[1, signer]]) })(theirs)
+
   const lines = createInterface({ input: ours })
   const answers = lines[Symbol.asyncIterator]()
   const read = async () => decodeLine((await answers.next()).value ?? '') as Response
+
   const next = async (): Promise<Response> => {
     const answer = await read()
     return answer.id === GREETING_ID ? next() : answer
   }
+
   const send = (request: object): Promise<Response> => {
     const answer = next()
     ours.write(`${encodeLine({ id: 1, ...request })}\n`)
     return answer
   }
+
   await send({
     call: 'claim',
     args: [1, { chainId: String(DEPLOYMENT.chainId), registry: DEPLOYMENT.addresses.registry }],
@@ -120,4 +131,5 @@ export async function takeOver(options: {
     stop: () => signer.close(),
   }
 }
+
 export type HostileOperator = Awaited<ReturnType<typeof takeOver>>

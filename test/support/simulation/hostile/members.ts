@@ -47,6 +47,7 @@ export async function openMember(
   const signer = { ...opened, close: once(opened.close) }
   test.after(signer.close)
   chain.producers.set(id, signer.operatorKey.address)
+
   const wire = createHandlers(signer)
   const parts = Object.entries(CALLS).map(([part, calls]) => [
     part,

@@ -231,6 +231,7 @@ export class CeremonyChain {
       slotsPerEpoch: this.spec.slotsPerEpoch,
     }
     const { attemptLength } = this.#options.periods
+
     const createBlock = (number: number, time: number, state: NetworkState | undefined): SignerBlock => {
       const hash = `0x${number}` as Root
       if (state !== undefined) states.set(hash, state)
@@ -241,12 +242,14 @@ export class CeremonyChain {
         slot: Math.floor((time - GENESIS_MS) / SLOT_MS) as Slot,
       }
     }
+
     return {
       getDeployment: async () => ({ ...DEPLOYMENT, ...times, chainId: 7n, addresses: ADDRESSES, attemptLength }),
       getBlocks: async () => {
         const view = this.#views.get(self)
         const number = 2 * (view?.headBlock ?? 0)
         states.clear()
+
         const finalized = view && createBlock(number, view.finalizedTimestamp * 1000, view.finalized)
         return { finalized, head: createBlock(number + 1, this.#options.scheduler.now, view?.head) }
       },
@@ -268,9 +271,11 @@ export class CeremonyChain {
       method === 'getDraw'
         ? { timestamp: BigInt(this.#requests.get(args[0]) ?? 0) }
         : mockTurnout(this.#producers, args)
+
     const unused = (): never => {
       throw new Error('ceremonies do not ask this')
     }
+
     return {
       chainId: 7n,
       addresses: ADDRESSES,
@@ -299,12 +304,14 @@ export class CeremonyChain {
     const { scheduler, random, sendFailure } = this.#options
     // Throws where the arguments do not fit the contract.
     getInterface(call.contract).encodeFunctionData(call.method, call.args)
+
     const count = (this.sendAttempts.get(by) ?? 0) + 1
     this.sendAttempts.set(by, count)
     return new Promise((resolve, reject) => {
       scheduler.at(scheduler.now + random.int(10, SLOT_MS), () => {
         const failure = sendFailure?.(by, count)
         if (failure === 'unreachable') return reject(new Error('no execution client'))
+
         const error = failure ?? this.#complete(by, call)
         if (error === undefined)
           return resolve({ status: 'included', hash: `0x${'1'.repeat(64)}` as Root, blockNumber: 2, gasUsed: 500_000n })
@@ -320,6 +327,7 @@ export class CeremonyChain {
     const { ceremony } = pool
     const isRotation = method === 'endTerm'
     if (ceremony?.isRotation !== isRotation) return 'NoCeremony'
+
     const { drawId, members } = ceremony
     const result = args[isRotation ? 1 : 2] as ResultArgs
     const groupKey =
@@ -331,8 +339,10 @@ export class CeremonyChain {
       )
     if (result.attempt !== getAttemptAt(ceremony, this.epoch, this.#options.periods.attemptLength).number)
       return 'WrongAttempt'
+
     const publicShares = (result.publicShares.slice(2).match(/.{96}/g) ?? []).map((share) => toPublicKey(`0x${share}`))
     if (publicShares.length !== members.length) return 'PublicSharesLength'
+
     const drawn = selectByBitmap(members, result.members)
     const dealers = selectByBitmap(pool.members, result.dealers)
     if (
@@ -340,6 +350,7 @@ export class CeremonyChain {
       (isRotation && dealers.length < computeThreshold(pool.members.length))
     )
       return 'TooFewSigners'
+
     const key = aggregateKeys([...drawn, ...dealers].map((id) => this.producer(id).signingKey))
     const digest = computeResultDigest(
       { ...FIRST_ATTEMPT, drawId, attempt: result.attempt },
@@ -362,6 +373,7 @@ export class CeremonyChain {
       result,
     })
     this.onCompletion(members)
+
     const all = [...terms, term]
     const cluster = {
       members,
@@ -410,6 +422,7 @@ export class CeremonyChain {
       finalizedTimestamp,
     }
     const isTwice = random.chance(0.2)
+
     // Each node has its own delay. So an older view never comes after a newer one.
     for (const id of this.#producers.keys()) {
       scheduler.at(scheduler.now + ((id * 97) % 300), () => {

@@ -78,9 +78,11 @@ export function signAgain(original: Uint8Array, message: CeremonyMessage): Uint8
     message.kind === 'signature'
   )
     return encodeCeremony(decodeCeremonyHeader(original), message)
+
   const context = { ...decodeCeremonyHeader(original), chainId: 7n, contract: ADDRESSES.ceremonies }
   return encodeCeremony(context, { ...message, signature: sign(computeCeremonyDigest(context, message)) })
 }
+
 export const flip = (hex: Hex | null | undefined): Hex =>
   `0x${(hex ?? '0x00').slice(2).replace(/.$/, (digit) => (digit === '0' ? '1' : '0'))}`
 export const anotherKey = g1ToEip2537(multiply(G, scalarFromBigInt(99n)))
@@ -134,6 +136,7 @@ export function createOtherDealing(mark: number): Uint8Array {
 /** Drops all dealings of one honest member, so that the faulty member's dealing is needed. */
 export function dropDealingsFrom(sim: Simulation, dealer: number): void {
   const send = sim.network.send.bind(sim.network)
+
   sim.network.send = (from, to, bytes) => {
     const message = decodeCeremony(bytes, CLUSTER_SIZES)
     if (message.kind !== 'dealing' || message.dealing.dealer !== dealer) send(from, to, bytes)

@@ -35,6 +35,7 @@ export class Member extends Machine {
       openSigner({ dataDir: this.dataDir, password, chain: chain.forSigner(this.id), throttle: async () => {} }),
     )
     this.#signer = signer
+
     const isAlive = (): boolean => this.#signer === signer
     const stop = this.startService(
       {
@@ -45,6 +46,7 @@ export class Member extends Machine {
       },
       isAlive,
     )
+
     this.#kill = () => {
       stop()
       signer.close()

@@ -47,6 +47,7 @@ export function assertCompleted(
   const size = members.length
   const participants = sim.members.filter((_, at) => (result.members >> BigInt(at)) & 1n)
   assert.ok(participants.length >= computeThreshold(size), `${participants.length} participants`)
+
   const aggregate = participants
     .map(({ id }) => bls12_381.G1.Point.fromHex((sim.chain.producer(id).signingKey as string).slice(2)))
     .reduce((sum, key) => sum.add(key))
@@ -69,6 +70,7 @@ export function assertCompleted(
       assert.deepEqual(signer.shares.pools(), [
         { poolId: POOL, drawId, attempt, members, memberIndex: id, groupKey: publicKey, publicShares },
       ])
+
       // With a tweak of zero the validator's key is the group key.
       const known = new Map([[POOL, { ...sim.chain.head.pool, tweak: ZERO }]])
       signer.shares.updateTerms({
@@ -81,6 +83,7 @@ export function assertCompleted(
       return [Number(id), signer.shares.sign(request)]
     }),
   )
+
   for (const subset of subsets([...partials.keys()], computeThreshold(size))) {
     const chosen = subset.map((index) => ({
       index: index as MemberIndex,

@@ -50,6 +50,7 @@ export function createJobQueue({
   return {
     add: async (_, id, data) => {
       if (disk.has(id)) return
+
       const job = { id, data, dueAt: scheduler.now, attempt: 0, done: false, reason: '' }
       disk.set(id, job)
       plan(job)

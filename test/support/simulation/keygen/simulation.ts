@@ -95,6 +95,7 @@ export async function createSimulation(test: TestContext, options: SimulationOpt
     until: async (what, isDone, withinMs = 120_000) => {
       await scheduler.run(scheduler.now + withinMs, isDone)
       if (isDone()) return
+
       const states = members.map(({ id, stages, waitingFor, ended }) => {
         const stage = stages.at(-1)
         return `member ${id} at ${stage} waiting for ${stage && waitingFor.get(stage)?.join()} ${JSON.stringify(ended)}`
@@ -104,9 +105,11 @@ export async function createSimulation(test: TestContext, options: SimulationOpt
       )
     },
   }
+
   for (const { id, dataDir } of setups) {
     members.push(new Member(sim, { id, dataDir, tamper: options.faulty?.get(id) ?? (() => ({})) }))
   }
+
   test.after(() => {
     for (const member of members) member.kill()
   })

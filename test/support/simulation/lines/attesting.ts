@@ -52,10 +52,12 @@ export async function attest(setting: AttestationScenario): Promise<readonly num
         currentDutyDependentRoot: DEPENDENT_ROOT,
       })
     })
+
     const checkpoint = (epoch: number) => ({
       epoch: epoch as Epoch,
       root: getBlockRoot(Math.min(head, upTo(epoch * POOLS))),
     })
+
     const getData = (slot: Slot): AttestationDataValue => {
       const epoch = Math.floor(slot / POOLS)
       const index = fork === 'gloas' && head < slot ? 1 : 0
@@ -67,6 +69,7 @@ export async function attest(setting: AttestationScenario): Promise<readonly num
         target: checkpoint(epoch),
       }
     }
+
     const headerAt = (slot: number) => (slot > head || empty.has(slot) ? undefined : createHeader(slot))
     return {
       getAttesterDuties: async (epoch) => ({
@@ -105,9 +108,11 @@ export async function attest(setting: AttestationScenario): Promise<readonly num
       ? random.int(due - IMPORT_MS.max, due)
       : random.int(due / 5, due - IMPORT_MS.max)
     if (random.chance(EMPTY)) empty.add(slot)
+
     for (const importBlock of empty.has(slot) ? [] : importers) {
       scheduler.at(slot * SLOT_MS + publishedMs + random.int(IMPORT_MS.min, IMPORT_MS.max), () => importBlock(slot))
     }
+
     return []
   }
 

@@ -97,6 +97,7 @@ export class Cluster {
   }): Promise<void> {
     const { scheduler, internet } = this
     const end = new AbortController()
+
     for (let self = 1; self <= SIZE; self++) {
       const port = internet.port(self as ProducerId)
       const sendOnce: Peers['send'] = (to, channel, bytes) => port.send(to, channel, bytes)
@@ -111,13 +112,16 @@ export class Cluster {
       const member = { self, size: SIZE, quorum: computeThreshold(SIZE), firstRoundMs: getFirstRoundMs(SLOT_MS) }
       startKeyless({ ...member, clock, beacon, network: parts.wrapNetwork?.(line) ?? line }, end.signal)
     }
+
     const last = FIRST_SLOT + this.#setting.slots
+
     for (let slot = FIRST_SLOT; slot < last; slot++) {
       scheduler.at(slot * SLOT_MS - 1, () => {
         internet.drawLinks()
         internet.drawOutages(SLOT_MS, parts.onSlot(slot as Slot))
       })
     }
+
     await scheduler.run(last * SLOT_MS + SKEW_MS + ANSWER_MS.max, () => false)
     end.abort()
   }

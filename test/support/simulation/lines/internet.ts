@@ -115,6 +115,7 @@ export class Internet {
   /** Draws the round trips again, who has no open port, and who owns the spare relays. */
   drawLinks(): void {
     const { roundTripMs, closed, slowRelays } = this.#lines
+
     for (const host of this.#hosts) {
       for (const other of this.#hosts.slice(host.id)) {
         host.roundTripMs[other.id] = other.roundTripMs[host.id] = this.#random.int(roundTripMs.min, roundTripMs.max)
@@ -122,6 +123,7 @@ export class Internet {
     }
 
     const members = this.#hosts.slice(0, this.#size)
+
     for (const host of members) {
       host.isByzantine = slowRelays?.members.includes(host.id) === true
       host.isOpen = host.isByzantine || !this.#random.chance(closed)
@@ -145,6 +147,7 @@ export class Internet {
     const { down } = this.#lines
     const { now } = this.#scheduler
     const random = this.#random
+
     for (const host of this.#hosts) {
       if (away.includes(host.id) || random.chance(down)) host.downFrom = now + OUTAGE_MS * Math.log(1 - random.next())
       else if (random.chance((ms * down) / (OUTAGE_MS * (1 - down)))) host.downFrom = now + random.next() * ms
@@ -172,6 +175,7 @@ export class Internet {
         if (!isAlive() || this.isDown(self)) return
         // An attacker can prepare its copies on other machines.
         if (isCopy && host.isByzantine) return this.#route(host, this.#getHost(to), bytes, isUrgent)
+
         const readyAt = this.#work(host, WORK_MS.send + (this.#sentBefore.has(bytes) ? 0 : WORK_MS.sign))
         this.#sentBefore.add(bytes)
         this.#scheduler.quietlyAt(readyAt, () => this.#route(host, this.#getHost(to), bytes, isUrgent))
@@ -181,6 +185,7 @@ export class Internet {
       onMessage(_, handler) {
         const guarded: MessageHandler = (from, bytes) => void (isAlive() && handler(from, bytes))
         host.handler = guarded
+
         return () => {
           if (host.handler === guarded) host.handler = undefined
         }
@@ -192,12 +197,15 @@ export class Internet {
     const scheduler = this.#scheduler
     const deliverToHandler = (): void =>
       void scheduler.at(this.#work(to, WORK_MS.receive), () => to.handler?.(from.id as ProducerId, bytes))
+
     if (from.isOpen || to.isOpen) {
       this.#write(from, to, bytes.length + FRAME_BYTES, deliverToHandler)
       return
     }
+
     const size = bytes.length + 2 * FRAME_BYTES
     const { slowRelays } = this.#lines
+
     for (const relay of this.#listCircuits(from, to).slice(0, isUrgent ? 2 : 1)) {
       const heldMs = relay.isByzantine ? (slowRelays?.ms ?? 0) : 0
       const forward = (): void => this.#write(relay, to, size, deliverToHandler)
@@ -210,6 +218,7 @@ export class Internet {
     const pair = Math.min(from.id, to.id) * this.#hosts.length + Math.max(from.id, to.id)
     const order = this.#relayOrders.get(pair) ?? this.#random.shuffle(this.#relays)
     this.#relayOrders.set(pair, order)
+
     const getPingMs = ({ roundTripMs }: Host): number => (roundTripMs[from.id] ?? 0) + (roundTripMs[to.id] ?? 0)
     return order
       .filter((relay) => this.#seemsUp(relay))

@@ -137,6 +137,7 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   const doubles: number[] = []
 
   const readContent = (ssz: Uint8Array): Content => JSON.parse(Buffer.from(ssz.subarray(0, ssz.indexOf(0))).toString())
+
   function read(ssz: Uint8Array): ProducedBlock {
     const { slot, by, pays, isBought, age } = readContent(ssz)
     const blockRoot = encodeRoot(256 * (1 + (ssz.at(-1) ?? 0)) + by, slot)
@@ -156,14 +157,17 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
     const { buildMs = 0, blockValue = 0, parentMs = 0, skipsLateHead = false } = nodeAt(slot, self) ?? {}
     const age = skipsLateHead && isParentWeak && parentMs >= dueMs ? 2 : slot - headSlot(self)
     let content: Content = { slot, by: self, pays: blockValue, isBought: hasBids, age }
+
     if (faulty.includes(self)) {
       const { bid, block } = strategy.traits
       if (bid === 'the highest') content = { ...content, pays: BLOCK_VALUE.maxBid + 1, isBought: fork === 'gloas' }
       if (bid === 'none, and the block pays nothing') content = { ...content, pays: 0, isBought: false }
       if (block === 'on an old parent') content = { ...content, age: 5 }
     }
+
     const ssz = Buffer.alloc(SUMMARY_BYTES[content.isBought ? 'bought' : fork])
     ssz.write(JSON.stringify(content))
+
     const block = { ...read(ssz), value: BigInt(content.pays) * WEI_PER_WORTH, fullSsz: ssz }
     // A faulty member has its block at once. Its strategy decides when it is offered.
     return cluster.respond(() => block, faulty.includes(self) ? 1 : buildMs)
@@ -172,11 +176,13 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   function publish(self: number, { slot, fullSsz: whole, blockRoot }: ProducedBlock): void {
     if (whole === undefined) throw new Error('nobody can publish a summary')
     if ((published.get(slot) ?? blockRoot) !== blockRoot) doubles.push(slot)
+
     const isByFaulty = faulty.includes(self)
     if (isByFaulty && (strategy.traits.block === 'invalid' || strategy.traits.publication === 'never'))
       throw new Error('not published')
     if (internet.isDown(self) || slot !== cluster.slot || published.has(slot)) return
     published.set(slot, blockRoot)
+
     const outcome = { ms: Math.round(scheduler.now - slot * SLOT_MS), pays: readContent(whole).pays, isByFaulty }
     Object.assign(outcomes[slot - FIRST_SLOT] ?? {}, outcome)
   }
@@ -184,10 +190,12 @@ export async function propose(setting: ProposalScenario): Promise<readonly Propo
   function createBeacon(self: number): Partial<BeaconNode> {
     const findHeader = (id: string) => {
       if (id === 'head') return createHeader(headSlot(self))
+
       const slot = decodeRootNumber(id)
       const isKnown = published.get(slot) === id || (id === getBlockRoot(slot) && slot <= headSlot(self))
       return isKnown ? { ...createHeader(slot), root: id as Root } : undefined
     }
+
     const isLate = faulty.includes(self) && strategy.traits.publication === 'late'
     return {
       getProposerDuties: async (epoch) => ({
@@ -253,8 +261,10 @@ export async function proposeInClusters({
 }: Clusters): Promise<readonly ProposalOutcome[]> {
   const random = new Random(setting.seed ?? 1)
   const outcomes: ProposalOutcome[] = []
+
   while (outcomes.length < blocks) {
     const seats = random.shuffle(MEMBERS).slice(0, faultyCount)
+
     for (let shift = 0; shift < SIZE; shift += BLOCKS_PER_CLUSTER) {
       const faulty = seats.map((seat) => ((seat + shift) % SIZE) + 1)
       const links = { ...setting.links, slowRelays: { members: faulty, ms: relayDelayMs, producerShare } }
@@ -263,6 +273,7 @@ export async function proposeInClusters({
       )
     }
   }
+
   return outcomes
 }
 
@@ -271,6 +282,7 @@ export function proposeAlone(setting: Clusters): readonly Pick<ProposalOutcome, 
   const random = new Random(setting.seed ?? 1)
   return Array.from({ length: setting.blocks }, () => {
     if (random.chance(setting.links.down)) return { ms: Number.POSITIVE_INFINITY }
+
     const signedMs = random.int(0, SKEW_MS) + drawBuildMs(random, setting) + WORK_MS.sign
     return { ms: signedMs + random.int(ANSWER_MS.min, ANSWER_MS.max) }
   })

@@ -98,6 +98,7 @@ export class TcpStream {
         this.#wasFull = true
         return
       }
+
       this.#transmit(this.#retransmits.shift() ?? this.#nextPacket())
     }
   }
@@ -105,6 +106,7 @@ export class TcpStream {
   #nextPacket(): Packet {
     const bytes = Math.min(SEGMENT_BYTES, this.#written - this.#sent)
     this.#sent += bytes
+
     const packet = { end: this.#sent, bytes, transmissions: 0, sentAt: 0, isLost: false, hasArrived: false }
     this.#unread.push(packet)
     return packet
@@ -118,12 +120,14 @@ export class TcpStream {
     packet.sentAt = this.#sentAt = scheduler.now
     packet.isLost = random.chance(loss)
     this.#inFlight.push(packet)
+
     if (packet.isLost) {
       scheduler.quietlyAt(leftAt + (roundTripMs + TIMEOUT_MS) * 2 ** (transmissions - 1), () =>
         this.#timeOut(packet, transmissions),
       )
       return
     }
+
     this.#arrivesAt = Math.max(this.#arrivesAt, leftAt + roundTripMs / 2 + random.next() * jitterMs)
     scheduler.quietlyAt(this.#arrivesAt, () => this.#arrive(packet))
     scheduler.quietlyAt(this.#arrivesAt + roundTripMs / 2, () => this.#acknowledge(packet))
@@ -131,6 +135,7 @@ export class TcpStream {
 
   #arrive(packet: Packet): void {
     packet.hasArrived = true
+
     let read = 0
     while (this.#unread[0]?.hasArrived) read = this.#unread.shift()?.end ?? read
     while ((this.#messages[0]?.end ?? Number.POSITIVE_INFINITY) <= read) this.#messages.shift()?.deliver()
@@ -139,6 +144,7 @@ export class TcpStream {
   #acknowledge(packet: Packet): void {
     const at = this.#inFlight.indexOf(packet)
     this.#inFlight.splice(at, 1)
+
     const lost = this.#inFlight.slice(0, at).filter(({ isLost }) => isLost)
     for (const other of lost) this.#retransmit(other)
     if (lost.length === 0 && this.#wasFull) this.#window += this.#window < this.#threshold ? 1 : 1 / this.#window

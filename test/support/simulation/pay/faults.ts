@@ -35,6 +35,7 @@ export function createFaultyNetwork(port: Peers, member: ByzantineMember): Peers
     ...port,
     send(to, channel, bytes) {
       if (fault === 'garbler') return port.send(to, channel, garble(bytes, random))
+
       const message = alter(decodePayMessage(bytes), port, member)
       if (message !== undefined) port.send(to, channel, encodePayMessage(message))
     },
@@ -44,6 +45,7 @@ export function createFaultyNetwork(port: Peers, member: ByzantineMember): Peers
 /** Returns a Byzantine member's version of a message, or the message itself if it would send nothing. */
 export function forge(bytes: Uint8Array, port: Peers, member: ByzantineMember): Uint8Array {
   if (member.fault === 'garbler') return garble(bytes, member.random)
+
   const message = alter(decodePayMessage(bytes), port, member)
   return message === undefined ? bytes : encodePayMessage(message)
 }
@@ -67,6 +69,7 @@ function alter(
   if (fault === 'omitter') return { ...message, reports: message.reports.filter(() => random.chance(0.7)) }
   if (fault !== 'equivocator') return message
   if (random.chance(0.5)) return undefined
+
   const participation = payCase.members.map(() => random.int(0, FULL_PARTICIPATION))
   const domain = getDomainSeparator({ chainId: payCase.chainId, contract: payCase.payroll })
   const signature = signEcdsa(

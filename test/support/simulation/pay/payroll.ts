@@ -38,8 +38,10 @@ export function findRevertReason(
   if (participation.length !== members.length || participation.some((part) => part > FULL_PARTICIPATION))
     return 'InvalidParticipation'
   if (signers >> BigInt(members.length) !== 0n) return 'SignerOutOfRange'
+
   const signed = decodeMemberBitmap(signers).flatMap((memberIndex) => members[memberIndex - 1] ?? [])
   if (signed.length < computeThreshold(members.length)) return 'TooFewSigners'
+
   const digest = computeParticipationDigest('Participation', getDomainSeparator({ chainId, contract: payroll }), {
     ...term,
     participation,

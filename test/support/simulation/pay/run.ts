@@ -117,11 +117,14 @@ export async function runPay(options: {
   })
   const createTracker = (store: Store) =>
     new ParticipationTracker({ store, slotsPerEpoch: SPEC.slotsPerEpoch, getPool: () => pool })
+
   const createRecords = (observer: ProducerId): Store => {
     const store = memoryStore()
     const fault = faults.get(observer)
     if (!members.includes(observer) || observer === shareless || fault === 'flatterer') return store
+
     const participation = createTracker(store)
+
     for (let at = 0; at < TERM; at++) {
       const duty = {
         poolId: term.poolId,
@@ -133,6 +136,7 @@ export async function runPay(options: {
       participation.onSigned(duty, fault === undefined ? signers : [observer])
       participation.onIncluded(duty)
     }
+
     participation.save()
     return store
   }
@@ -146,11 +150,13 @@ export async function runPay(options: {
   let view: ChainView = { head: state, finalized: state, headBlock: 1_000, finalizedBlock: 900, finalizedTimestamp: 0 }
   const violations: string[] = []
   const signed: ParticipationArgs[] = []
+
   const judge = (args: ParticipationArgs): void => {
     const refusal = findRevertReason(payCase, args)
     if (refusal === undefined) signed.push(args)
     else violations.push(`the contract would refuse: ${refusal}`)
   }
+
   const contracts = {
     chainId: payCase.chainId,
     addresses: { payroll: payCase.payroll },
@@ -170,6 +176,7 @@ export async function runPay(options: {
     ...port,
     send(to, channel, bytes) {
       hasStruck ||= decodePayMessage(bytes).kind === options.silentFrom
+
       const areBothAlive = [port.self, to].every((id) => members.indexOf(id) < computeThreshold(size) - 1)
       if (!hasStruck || areBothAlive) port.send(to, channel, bytes)
     },
@@ -177,21 +184,26 @@ export async function runPay(options: {
 
   const wrapNetwork = (port: Peers): Peers => {
     if (options.silentFrom !== undefined) return silence(port)
+
     const fault = faults.get(port.self)
     if (strategy === undefined || fault === undefined) return createFaultyNetwork(port, { fault, random, payCase })
+
     const intercept = (bytes: Uint8Array) =>
       interceptPay(bytes, start, (name) => [forge(bytes, port, { fault: name as Fault, random, payCase })])
     return createByzantineNetwork(port, { strategy, scheduler, honest, intercept })
   }
 
   const evidence = new Map<ProducerId, TermEvidence>()
+
   const startMember = (self: ProducerId, store: Store): (() => void) => {
     const controller = new AbortController()
     const port = network.port(self, () => !controller.signal.aborted)
+
     const onChange = (listener: (view: ChainView) => void) => {
       listeners.add(listener)
       return () => listeners.delete(listener)
     }
+
     const started = startPay(
       {
         self,
@@ -224,6 +236,7 @@ export async function runPay(options: {
         ? 'steady'
         : random.pick(['steady', 'late', 'crashes', 'loses its disk'] as const)
     const at = random.int(start, upAt)
+
     if (disruption === 'late') scheduler.at(at, () => startMember(id, store))
     else if (disruption === 'steady') startMember(id, store)
     else {
@@ -233,11 +246,13 @@ export async function runPay(options: {
   }
 
   const withoutEvidence = new Set(next.length > 0 ? honest : [])
+
   const produce = (): void => {
     scheduler.at(scheduler.now + SPEC.slotDurationMs, produce)
     if (random.chance(0.1)) return
     view = { ...view, headBlock: view.headBlock + 1 }
     for (const listener of [...listeners]) listener(view)
+
     for (const id of scheduler.now > upAt ? withoutEvidence : []) {
       const endTermArgs = evidence.get(id)?.getEndTermArgs(term.poolId)
       endTermArgs
@@ -245,21 +260,25 @@ export async function runPay(options: {
         .catch((error: unknown) => refusals.push(String(error)))
     }
   }
+
   scheduler.at(start + 100, produce)
   await scheduler.run(end, () => signed.length > 0 && withoutEvidence.size === 0)
 
   if (signed.length === 0 || withoutEvidence.size > 0)
     violations.push(`no participation in a ${networkKind} network for: ${[...withoutEvidence].join() || 'all'}`)
+
   for (const [at, id] of members.entries()) {
     const due = ((dutiesDone.get(id) ?? 0) * FULL_PARTICIPATION) / TERM
     // A member without a share can only speak against itself.
     const witnesses = members.filter((member) => !faults.has(member) && (member !== shareless || member === id)).length
     const max = networkKind === 'calm' && witnesses >= computeThreshold(size) ? due : FULL_PARTICIPATION
+
     for (const got of new Set(signed.map(({ participation }) => participation[at] ?? 0))) {
       if (got < due - FULL_PARTICIPATION / TERM || got > max)
         violations.push(`member ${id} (${faults.get(id) ?? 'honest'}) earned ${due} and got ${got}`)
     }
   }
+
   return {
     failures: [...tasks.failures, ...refusals],
     violations,

@@ -46,10 +46,12 @@ export function checkShares(invariants: RotationInvariants, { nodes, chain, plan
 export function checkDisks(invariants: RotationInvariants, { nodes, chain, plan, groupKey }: Ended): void {
   const { pool, terms } = chain.finalized
   const last = terms.at(-1)
+
   if (last === undefined) {
     invariants.addViolation('end', 'the pool is gone')
     return
   }
+
   const threshold = computeThreshold(plan.size)
   const message = sha('message') as Parameters<typeof verifySignature>[1]
   const partials = last.members.flatMap((id, at) => {
@@ -64,20 +66,25 @@ export function checkDisks(invariants: RotationInvariants, { nodes, chain, plan,
       'key',
       `the cluster of draw ${last.drawId} does not sign with the first key: ${partials.length} shares`,
     )
+
   const over = terms
     .filter((_, at) => (terms[at + 1]?.from ?? Infinity) <= chain.finalizedEpoch)
     .map(({ drawId }) => drawId)
+
   for (const { id, disk } of nodes) {
     // A node whose client is stuck to the end cannot know what is over.
     if (plan.faults.has(id) || chain.stuck.has(id)) continue
+
     const shown = pastShare({ disk }, last)
     if (shown !== undefined && disk.shares.get(`${POOL}/${last.drawId}`)?.info.attempt !== shown.info.attempt)
       invariants.addViolation('share', `producer ${id} has lost its share of draw ${last.drawId}`)
+
     for (const { info } of disk.shares.values()) {
       const isWipedOut = !terms.some(({ drawId }) => drawId === info.drawId) && isCeremonyOver(pool, info.drawId)
       if (over.includes(info.drawId) || isWipedOut)
         invariants.addViolation('erasure', `producer ${id} still has its share of draw ${info.drawId}`)
     }
+
     for (const [name] of disk.states) {
       const rotation = attemptIdFromHex(`0x${name}`)
       // A pledge stays as long as the share that it guards.
@@ -114,24 +121,29 @@ export function checkTerms(invariants: RotationInvariants, { nodes, chain, plan,
   const signs = (partials: ReturnType<typeof listPartials>): boolean =>
     partials.length >= threshold && verifySignature(groupKey, message, combinePartials(partials, threshold))
   const erased = new Set<string>()
+
   for (const [at, term] of terms.entries()) {
     const next = terms[at + 1]
     const own = listPartials(term)
     if (!signs(own))
       invariants.addViolation('key', `shares of draw ${term.drawId} alone do not sign with the first key`)
     if (next === undefined) continue
+
     for (const foreign of listPartials(next)) {
       const mixed = [...own.filter(({ index }) => index !== foreign.index).slice(0, threshold - 1), foreign]
       if (signs(mixed))
         invariants.addViolation('mix', `shares of draws ${term.drawId} and ${next.drawId} sign together`)
     }
+
     if (next.from > chain.finalizedEpoch) continue
+
     for (const { disk } of nodes) {
       for (const { info, secret } of disk.past.shares)
         if (info.drawId === term.drawId) erased.add(bytesToHex(secret.toBytes()))
       for (const secret of disk.past.secrets.get(next.drawId) ?? []) erased.add(secret)
     }
   }
+
   for (const { id, disk } of nodes.filter((node) => !plan.faults.has(node.id))) {
     const states = [...disk.states.values()].map((state) => Buffer.from(state).toString('utf8'))
     const left = [...states, ...[...disk.shares.values()].map(({ secret }) => bytesToHex(secret.toBytes()))].join()

@@ -26,11 +26,14 @@ export function createDisk(): Disk {
   const directory = memoryFolder('open-pools-rotation-')
   const path = join(directory, 'protection.sqlite')
   createDatabase(path, 'simulated')
+
   const database = openDatabase(path, 'simulated')
+
   const close = (): void => {
     database.close()
     rmSync(directory, { recursive: true, force: true })
   }
+
   return {
     states: new Map(),
     erased: new Set(),
@@ -66,6 +69,7 @@ export function createSealedStates(disk: Disk, { isAlive, afterWrite }: ProcessH
       if (!isAlive()) throw new Error('dead')
       if (disk.erased.has(id)) throw new Error('erased')
       disk.states.set(id, value)
+
       const known = disk.past.secrets.get(getDrawId(id)) ?? new Set()
       known.add((JSON.parse(Buffer.from(value).toString('utf8')) as CeremonyState).ephemeral)
       disk.past.secrets.set(getDrawId(id), known)

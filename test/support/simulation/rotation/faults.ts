@@ -73,6 +73,7 @@ const getVictim = (receiver: number): number => (receiver === 2 ? 3 : 2)
 function without(victim: number, { joinKeys, ciphertexts }: Dealing): Partial<Dealing> {
   return { joinKeys: joinKeys.with(victim - 1, null), ciphertexts: ciphertexts.with(victim - 1, null) }
 }
+
 function corruptShare(victim: number, { ciphertexts }: Dealing): Partial<Dealing> {
   const text = ciphertexts[victim - 1]
   return { ciphertexts: ciphertexts.with(victim - 1, text == null ? null : flip(text)) }
@@ -97,6 +98,7 @@ export function createTamper(
     reserveSlots: async () => {},
     listSigned: async () => [],
   }
+
   return (ports) => {
     const { secrets, network, self } = ports
     const change = DEALINGS[fault]
@@ -104,6 +106,7 @@ export function createTamper(
     const receiver = () => ((pool()?.ceremony?.members.indexOf(self) ?? -1) + 1) as MemberIndex
     /** The victim of each draw. */
     const victims = new Map<number, ProducerId | undefined>()
+
     const deal: typeof secrets.deal = async (context, joins) => {
       const honest = await secrets.deal(context, joins)
       const victim = getVictim(receiver())
@@ -112,20 +115,24 @@ export function createTamper(
       if (fault === 'keeps-back') return { ...honest, ...corruptShare(victim, honest) }
       return change === undefined ? honest : { ...honest, ...change(honest) }
     }
+
     /**
      * The dealings that this member has opened. It opens only t, with its own, so its proposal has no share for its
      * victim.
      */
     const opened = new Map<string, Set<number>>()
+
     const openFew: typeof secrets.open = async (context, signed, possession) => {
       const { dealer } = signed.dealing
       const few = opened.get(attemptIdToHex(context)) ?? new Set()
       opened.set(attemptIdToHex(context), few)
+
       const isOwn = pool()?.members[dealer - sizes.size - 1] === self
       if (!isOwn && !few.has(dealer) && few.size >= sizes.threshold - 1) return { share: 'missing' }
       if (!isOwn) few.add(dealer)
       return secrets.open(context, signed, possession)
     }
+
     const complainFalsely = (context: AttemptId, dealing: Dealing): OpenedDealing => {
       const state = JSON.parse(
         Buffer.from(disk.states.get(attemptIdToHex(context).slice(2)) ?? Buffer.from('{}')).toString('utf8'),
@@ -138,6 +145,7 @@ export function createTamper(
         complaint: makeComplaint(context, { dealing, member: receiver() }, { ephemeral }),
       }
     }
+
     type Statement = Omit<DealingMessage, 'signature'> | Omit<JoinMessage, 'signature'>
     const signed = (context: AttemptId, statement: Statement): Uint8Array =>
       encodeCeremony(context, { ...statement, signature: sign(computeCeremonyDigest(context, statement)) })
@@ -149,22 +157,28 @@ export function createTamper(
           joinId.startsWith(`${context.drawId}/${context.attempt}/`) &&
           joinId !== `${context.drawId}/${context.attempt}/${member}`,
       )?.[1]
+
     /** Returns the messages that are sent to `to` instead of `bytes`: none, one or several. */
     const outgoing = (to: ProducerId, bytes: Uint8Array): readonly Uint8Array[] => {
       if (fault === 'silent') return []
+
       const message = decodeCeremony(bytes, sizes)
       const context = { ...decodeCeremonyHeader(bytes), chainId: 7n, contract: ADDRESSES.ceremonies } as const
+
       if (message.kind === 'join') {
         const { member, publicShares } = message
         if (fault === 'three-joins')
           return [0, 1, 2].map((at) =>
             signed(context, { ...otherJoin(context, member, BigInt(1_000 + 3 * to + at)), publicShares }),
           )
+
         const copy = fault === 'copied-key' ? stolen(context, member) : undefined
         return copy === undefined ? [bytes] : [bytes, signed(context, { kind: 'join', member, publicShares, ...copy })]
       }
+
       if (message.kind !== 'dealing') return [bytes]
       if (fault === 'no-dealing' || (fault === 'keeps-back' && to === victims.get(context.drawId))) return []
+
       const { dealing } = message
       const changed = (other: Dealing): readonly Uint8Array[] => [signed(context, { kind: 'dealing', dealing: other })]
       if (fault === 'two-dealings' && to % 2 !== 0)
@@ -172,8 +186,10 @@ export function createTamper(
       // No share for one, and zeros for it: the same hash, if both were taken.
       if (fault === 'two-forms')
         return changed({ ...dealing, ciphertexts: dealing.ciphertexts.with(1, to % 2 === 0 ? null : NO_SHARE) })
+
       const copy = fault === 'copied-key' ? stolen(context, dealing.dealer) : undefined
       if (copy === undefined) return [bytes]
+
       // A bad share to all, as if from the owner of the key: a complaint would open the point that the two share.
       const joinKeys = dealing.joinKeys.with(dealing.dealer - 1, copy.joinKey)
       return [
@@ -185,10 +201,12 @@ export function createTamper(
         }),
       ]
     }
+
     const note = (bytes: Uint8Array): void => {
       try {
         const message = decodeCeremony(bytes, sizes)
         if (message.kind !== 'join') return
+
         const { joinKey, proof, member } = message
         const { drawId, attempt } = decodeCeremonyHeader(bytes)
         receivedJoins.set(`${drawId}/${attempt}/${member}`, { joinKey, proof })
@@ -196,6 +214,7 @@ export function createTamper(
         // A malformed message of another Byzantine member.
       }
     }
+
     return {
       operatorKey,
       secrets: {

@@ -44,13 +44,16 @@ export class RotationInvariants {
   requestAttestations(nodes: readonly Node[], target: number, source = Math.max(0, target - 1)): void {
     for (const { id, shares } of nodes) {
       if (shares === undefined || this.#faulty.has(id)) continue
+
       for (const { drawId } of shares.pools()) {
         const request = createAttestation(drawId, target, source)
+
         try {
           shares.sign(request)
         } catch {
           continue
         }
+
         const attestation = this.#attestations.get(getRequestRoot(request)) ?? {
           drawId,
           source,
@@ -66,11 +69,14 @@ export class RotationInvariants {
   /** Checks that the current cluster can sign for the epoch. Its faulty members may help. */
   expectSigned({ pool }: PoolSnapshot, target: number, context: string): void {
     const term = findTerm(pool, target as Epoch)
+
     if (term === undefined) {
       this.addViolation('liveness', `no cluster has epoch ${target}`)
       return
     }
+
     const attestation = this.#attestations.get(getRequestRoot(createAttestation(term.drawId, target)))
+
     if (attestation === undefined || !this.#isComplete(attestation)) {
       this.addViolation(
         'liveness',
@@ -90,9 +96,11 @@ export class RotationInvariants {
    */
   conclude(): void {
     const complete = [...this.#attestations.values()].filter((attestation) => this.#isComplete(attestation))
+
     for (const a of complete) {
       for (const b of complete) {
         if (a === b) continue
+
         const isDouble = a.target === b.target
         const surrounds = a.source < b.source && b.target < a.target
         if (isDouble || surrounds)

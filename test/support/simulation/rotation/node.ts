@@ -63,14 +63,17 @@ export class Node extends Machine {
 
   start(): void {
     if (this.#process !== undefined || this.isUnplugged) return
+
     const { scheduler, chain } = this.env
     let alive = true
     const isAlive = (): boolean => alive
+
     const kill = (): void => {
       alive = false
       stop()
       this.#process = undefined
     }
+
     const afterWrite = (): void => {
       if (states.listPledges().length > 0) this.pledgeEpoch = Math.min(this.pledgeEpoch, chain.epoch)
       if (!alive || !this.#random.chance(this.crashProbability)) return
@@ -82,6 +85,7 @@ export class Node extends Machine {
         scheduler.at(scheduler.now + this.#random.int(100, 4 * SLOT_MS), () => this.start())
       })
     }
+
     const hooks = { isAlive, afterWrite }
     const store = createShareStore(this.disk, hooks)
     const states = createCeremonyStates(createSealedStates(this.disk, hooks))
@@ -102,6 +106,7 @@ export class Node extends Machine {
       clockJumps: { hasJumped: () => false },
     })
     this.#process = { shares, kill }
+
     const { database } = this.disk
     const reading = { chain: chain.forSigner(this.id), listOwnPools: () => [POOL], throttle: async () => {} }
     const chainTracker = createChainTracker({ ...reading, store: createKnowledgeStore(this.disk, hooks) })

@@ -68,11 +68,14 @@ export function drawRotationPlan(random: Random, change: Partial<RotationPlan> =
   const isTolerable = (cluster: readonly ProducerId[]): boolean => cluster.filter((id) => faults.has(id)).length <= 1
   if (!isTolerable(first))
     for (const id of first.filter((candidate) => faults.has(candidate)).slice(1)) faults.delete(id)
+
   const clusters = [first]
+
   while (clusters.length < 6) {
     const cluster = random.shuffle(ids).slice(0, size)
     if (isTolerable(cluster)) clusters.push(cluster)
   }
+
   const from = random.int(4, 20)
   const exitsIn = random.chance(0.2) ? random.int(4, 20) : undefined
   return {

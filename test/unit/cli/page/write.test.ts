@@ -18,6 +18,7 @@ describe('checkPublicRpcUrl', () => {
 
   const key = '9aa3d95b3bc440fa88ea12eaa4456161'
   const places = [`a.example/v3/${key}`, `b.example/eth?id=1&key=${key}`, `${key}.c.example`, `d.example/${key}/x`]
+
   for (const own of [...places, `user:${key}@e.example`]) {
     it(`refuses the key of ${own} in any place of another URL`, async () => {
       for (const place of [...places, `f.example/${key.toUpperCase()}`, `g.example/${key.replace('9', '%39')}`])
@@ -36,6 +37,7 @@ describe('checkPublicRpcUrl', () => {
     await checkPublicRpcUrl(node.url, node.url, 31_337n)
     await assert.rejects(checkPublicRpcUrl(node.url, OWN_NODE, 32_382n), /chain 31337/)
     node.close()
+
     const warn = t.mock.method(console, 'error', () => undefined)
     await checkPublicRpcUrl(node.url, OWN_NODE, 31_337n)
     assert.equal(warn.mock.callCount(), 1)

@@ -36,6 +36,7 @@ async function runChecks(t: TestContext, syncing: object, overrides: Partial<Doc
   })
   await beacon.start()
   t.after(() => beacon.stop())
+
   const dataDir = createTempDir(t)
   const checkup = {
     dataDir: join(dataDir, 'not', 'yet'),
@@ -65,6 +66,7 @@ describe('runDoctor', () => {
       [{ head_slot: slotNow() + 50 }, /\d+ slots ahead of this clock$/, /NTP/],
       [{ head_slot: slotNow() - 50 }, /head that is \d+ slots old$/, /NTP/],
     ]
+
     for (const [syncing, found, advice] of cases) {
       const finding = (await runChecks(t, syncing)).get('beacon node')
       assert.match(finding?.found ?? '', found)
@@ -113,12 +115,14 @@ describe('runDoctor', () => {
   it('reports each node by its URL, with API keys redacted', async (t) => {
     const rpcUrls = ['http://127.0.0.1:9/secret', 'http://127.0.0.2:9/secret']
     const findings = await runChecks(t, { head_slot: slotNow() }, { rpcUrls })
+
     for (const host of ['127.0.0.1', '127.0.0.2']) {
       assert.match(
         findings.get(`execution client http://${host}:9`)?.advice ?? '',
         new RegExp(`no execution client answers at http://${host}:9`),
       )
     }
+
     assert.doesNotMatch(JSON.stringify([...findings]), /secret/)
   })
 
@@ -132,6 +136,7 @@ describe('runDoctor', () => {
       },
       gasLimit: '0x1c9c380',
     }
+
     const found = async (overrides: object): Promise<string> => {
       const client = rpcServer({
         eth_chainId: () => '0x1',
@@ -141,12 +146,16 @@ describe('runDoctor', () => {
       })
       await client.start()
       t.after(() => client.stop())
+
       const finding = (await runChecks(t, { head_slot: slotNow() }, { rpcUrls: [client.url] })).get('execution client')
       return `${finding?.found}; ${finding?.advice}`
     }
+
     assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
+
     const dayOld = { ...block, timestamp: `0x${(Number(block.timestamp) - 86_400).toString(16)}` }
     assert.match(await found({ eth_getLogs: () => [], eth_getBlockByNumber: () => dayOld }), /^has a head that is 24 h/)
+
     // Reth gives its current block as the highest.
     const reth = { currentBlock: '0x9', highestBlock: '0x9', stages: [{ name: 'Headers', block: '0x1c29' }] }
     assert.match(await found({ eth_getLogs: () => [], eth_syncing: () => reth }), /^is syncing/)
@@ -158,6 +167,7 @@ describe('runDoctor', () => {
     const portAt = async (host: string) =>
       (await runChecks(t, { head_slot: slotNow() }, { address: `/ip4/${host}/tcp/${port}` })).get('port')
     assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
+
     const operator = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
     t.after(() => operator.close())
     assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
@@ -175,6 +185,7 @@ describe('runDoctor', () => {
     const running = new TestServer((_, response) => sendJson(response, status))
     await running.start()
     t.after(() => running.stop())
+
     const findings = await runChecks(t, { head_slot: slotNow() }, { dataDir, url: running.url })
     assert.deepEqual(findings.get('operator'), {
       what: 'operator',
@@ -200,12 +211,15 @@ describe('runDoctor', () => {
     const running = new TestServer((_, response) => sendJson(response, { ...status, findings }))
     await running.start()
     t.after(() => running.stop())
+
     const judge = async (url: string) => {
       const lines = await runChecks(t, { head_slot: slotNow() }, { url })
       return ['backup', 'port'].map((what) => getVerdict(lines.get(what) ?? assert.fail(what)))
     }
+
     assert.deepEqual(await judge(running.url), ['ok', 'ok'])
     assert.deepEqual(await judge(NOWHERE), ['not proven', 'not proven'])
+
     const finding = { title: 'it is odd', cause: 'why', advice: 'fix it', stops: [] }
     findings = [
       { ...finding, subject: 'backup' },
@@ -222,12 +236,15 @@ describe('runDoctor', () => {
     )
     await running.start()
     t.after(() => running.stop())
+
     const found = async (url: string): Promise<string> => {
       const finding = (await runChecks(t, { head_slot: slotNow() }, { dataDir, url })).get('operator')
       return `${finding?.found}; ${finding?.advice}`
     }
+
     assert.equal(await found(running.url), 'runs with its signer, and is ready; undefined')
     assert.match(await found(NOWHERE), /^does not run, or its signer does not; .*no operator answers.*"openpools run\b/)
+
     operator = `0x${'22'.repeat(20)}`
     assert.match(await found(running.url), /^does not run.*; an operator with other keys answers/)
   })
@@ -238,6 +255,7 @@ describe('runDoctor', () => {
     )
     await running.start()
     t.after(() => running.stop())
+
     const findings = await runChecks(t, { head_slot: slotNow() }, { url: running.url })
     assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'runs with its signer, and is ready' })
   })
@@ -250,17 +268,21 @@ describe('runDoctor', () => {
     )
     await running.start()
     t.after(() => running.stop())
+
     const [port = 0] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const overrides = { dataDir, url: running.url, address: `/ip4/127.0.0.1/tcp/${port}` }
+
     const found = async (operator: string, reached: object | null) => {
       status = { operator, reached }
       return (await runChecks(t, { head_slot: slotNow() }, overrides)).get('port')
     }
+
     const { operatorAddress } = readPublicKeys(dataDir)
     assert.deepEqual(await found(operatorAddress, { by: 3, of: 3 }), {
       what: 'port',
       found: 'reached by 3 of 3 other operators',
     })
+
     for (const answer of [await found(operatorAddress, null), await found(`0x${'22'.repeat(20)}`, { by: 0, of: 3 })]) {
       assert.match(answer?.found ?? '', /dialed from here alone$/)
       assert.equal(getVerdict(answer ?? assert.fail()), 'not proven')

@@ -15,6 +15,7 @@ async function listCosts(t: TestContext, chosenPassword?: string): Promise<reado
   const phrase = createPhrase()
   if (chosenPassword !== undefined) writeFileSync(passwordFile, chosenPassword, { mode: 0o600 })
   await createKeys({ dataDir, passwordFile, count: 1, phrase })
+
   const signer = await openSigner({ dataDir, password: chosenPassword ?? phrase.password })
   await signer.inner.shareStore.add(createShare())
   signer.close()

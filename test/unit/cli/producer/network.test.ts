@@ -22,12 +22,14 @@ async function assertAllRefuse(t: TestContext, code: string, prepare: (dataDir: 
   const { folder, passwordFile, beaconUrl } = await startMainnet(t)
   const dataDir = join(folder, 'keys')
   await prepare(dataDir)
+
   const request = { dataDir, passwordFile, beaconUrl }
   const file = join(folder, 'records.json')
   writeFileSync(file, '{}')
   await assert.rejects(restore(request), { code })
   await assert.rejects(exportRecords(request, file), { code })
   await assert.rejects(importRecords(request, file), { code })
+
   const signer = await openSigner({ dataDir, ...KEYS })
   t.after(() => signer.close())
   assert.equal(signer.restoredIn, undefined)
@@ -42,6 +44,7 @@ describe('restore, exportRecords and importRecords', () => {
       genesisValidatorsRoot: toRoot(`0x${'99'.repeat(32)}`),
     },
   }
+
   for (const [title, network] of Object.entries(others)) {
     it(`refuse keys of ${title}`, (t) =>
       assertAllRefuse(t, 'OTHER_CHAIN', (dataDir) => createUsedSigner({ dataDir, ...KEYS }, network)))
@@ -50,6 +53,7 @@ describe('restore, exportRecords and importRecords', () => {
   it('refuse a directory into which a producer of another deployment was merged', (t) =>
     assertAllRefuse(t, 'OTHER_CHAIN', async (dataDir) => {
       await createUsedSigner({ dataDir, ...KEYS })
+
       const other: KeysNetwork = { ...MAINNET_NETWORK, registry: toAddress(`0x${'22'.repeat(20)}`) }
       await createUsedSigner({ dataDir: getProducerDir(dataDir, 2), ...KEYS }, other)
     }))

@@ -14,6 +14,7 @@ it("replacePeerKey requires the data directory's password and the user's approva
   const present = (): Promise<string> => derivePeerId(openPeerIdentity({ dataDir, password }))
   writeFileSync(request.passwordFile, 'another password', { mode: 0o600 })
   await assert.rejects(replacePeerKey(request), { code: 'NO_KEYS' })
+
   const stolen = await derivePeerId(await createPeerIdentity({ dataDir, password, scryptCost: 1_024 }))
   await assert.rejects(replacePeerKey(request), { code: 'WRONG_PASSWORD' })
   writeFileSync(request.passwordFile, password)
@@ -22,6 +23,7 @@ it("replacePeerKey requires the data directory's password and the user's approva
     { message: 'no' },
   )
   assert.equal(await present(), stolen)
+
   const peerId = await replacePeerKey(request)
   assert.notEqual(peerId, stolen)
   assert.equal(await present(), peerId)

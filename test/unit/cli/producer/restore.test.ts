@@ -20,9 +20,11 @@ describe('restore', () => {
     const dataDir = join(folder, 'new')
     const { operatorAddress } = await createUsedSigner({ dataDir: lost, password, scryptCost: 1_024 })
     await createPeerIdentity({ dataDir: lost, password, scryptCost: 1_024 })
+
     const second = await createUsedSigner({ dataDir: getProducerDir(lost, 2), password, scryptCost: 1_024 })
     await createPeerIdentity({ dataDir: getProducerDir(lost, 2), password, scryptCost: 1_024 })
     for (const route of mapProducerDirs({ from: lost, to: backup })) await backUp(route)
+
     const before = slotNow()
     const request = { dataDir, passwordFile, beaconUrl }
     const wrong = { ...request, from: backup, passwordFile: join(folder, 'wrong') }
@@ -30,11 +32,14 @@ describe('restore', () => {
     await assert.rejects(restore(wrong), { code: 'WRONG_PASSWORD' })
     await assert.rejects(restore({ ...request, from: join(folder, 'unmounted') }), { code: 'NO_KEYS' })
     assert.equal(existsSync(dataDir), false)
+
     const { slot, sourceEpoch, targetEpoch } = await restore({ ...request, from: backup })
     assert.ok(slot >= before && slot <= slotNow())
     assert.deepEqual([sourceEpoch, targetEpoch], [targetEpoch - 1, Math.floor(slot / 32)])
+
     writeFileSync(join(dataDir, 'signer', 'protection.sqlite'), 'a sector that went bad'.repeat(1_000))
     await restore(request)
+
     for (const [at, address] of [operatorAddress, second.operatorAddress].entries()) {
       const signer = await openSigner({ dataDir: getProducerDir(dataDir, at + 1), password })
       t.after(() => signer.close())
@@ -47,6 +52,7 @@ describe('restore', () => {
     const { folder, passwordFile, beaconUrl } = await startMainnet(t)
     const dataDir = join(folder, 'operator')
     await createUsedSigner({ dataDir, password, scryptCost: 1_024 })
+
     const ahead = toEpoch(Math.floor(slotNow() / 32) + 19)
     const signer = await openSigner({ dataDir, password })
     signer.restore({ slot: toSlot(ahead * 32), vote: { sourceEpoch: toEpoch(0), targetEpoch: ahead } })
@@ -60,8 +66,10 @@ describe('restore', () => {
     const own = 'another password'
     await createUsedSigner({ dataDir, password: own, scryptCost: 1_024 })
     rmSync(join(dataDir, 'signer', 'protection.sqlite'))
+
     const before = slotNow()
     await assert.rejects(restore({ dataDir, passwordFile, beaconUrl }), { code: 'WRONG_PASSWORD' })
+
     const signer = await openSigner({ dataDir, password: own })
     t.after(() => signer.close())
     assert.ok(Number(signer.restoredIn) >= before)

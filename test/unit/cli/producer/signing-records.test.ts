@@ -8,11 +8,13 @@ import { createUsedSigner, startMainnet } from '#test/support/operator/commands.
 
 it('exportRecords and importRecords move all records between operators in the EIP-3076 format', async (t) => {
   const { folder, passwordFile, beaconUrl } = await startMainnet(t)
+
   const operator = async (name: string) => {
     const dataDir = join(folder, name)
     await createUsedSigner({ dataDir, password: 'correct horse battery', scryptCost: 1_024 })
     return { dataDir, passwordFile, beaconUrl }
   }
+
   const given = join(folder, 'given.json')
   const copied = join(folder, 'copied.json')
   const records = (genesis: string) => ({
@@ -32,6 +34,7 @@ it('exportRecords and importRecords move all records between operators in the EI
   await importRecords(first, given)
   await exportRecords(first, copied)
   assert.deepEqual(JSON.parse(readFileSync(copied, 'utf8')), right)
+
   await importRecords(second, copied)
   await exportRecords(second, copied)
   assert.deepEqual(JSON.parse(readFileSync(copied, 'utf8')), right)

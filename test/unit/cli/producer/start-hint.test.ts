@@ -21,13 +21,17 @@ for (const chainId of [...PUBLIC_CHAINS, LOCAL_CHAIN]) {
     const dataDir = createTempDir(test)
     mkdirSync(join(dataDir, SIGNER_DIR))
     await bindKeysToNetwork([dataDir], { ...MAINNET_NETWORK, chainId: String(chainId) })
+
     const nextSteps = formatStartHint(dataDir, chainId).join('\n')
     const noAnswer = await readStatus(NOWHERE, dataDir).then(() => assert.fail('an operator answers'), getErrorMessage)
+
     for (const hint of [nextSteps, noAnswer]) {
       const [, flag, dir] = /openpools run( --single-user)? --data-dir ([^"\n]+)/.exec(hint) ?? assert.fail(hint)
       assert.equal(dir, dataDir)
+
       assertTwoUsers({ dataDir, keys: { passwordFile: '' }, ...(flag !== undefined && { singleUser: true }) }, chainId)
     }
+
     assert.equal(nextSteps.includes('can read the keys'), chainId !== LOCAL_CHAIN)
   })
 

@@ -22,11 +22,14 @@ it('assertNoShellArtifacts rejects quotes, comments and placeholders around a va
     [parseBeaconUrl, 'http://node:5052/key'],
     [parseRedisUrl, 'redis://:pa$s@redis/0'],
   ] as const
+
   for (const [read, typed] of readers) {
     const good = typed.replace(' #', '#')
     assert.equal(read(good), good)
+
     const before = [' ', '"', '=', '\uFEFF'].map((start) => start + good)
     const after = ['\r', ' ', '"', '\u200B', ' # mine', '/$USER', '/$(whoami)', '/…'].map((end) => good + end)
+
     for (const text of [...before, ...after, `"${good}"`, `'${good}'`, `“${good}”`, '--json', '<folder>']) {
       assert.throws(
         () => read(text),
@@ -35,6 +38,7 @@ it('assertNoShellArtifacts rejects quotes, comments and placeholders around a va
       )
     }
   }
+
   for (const text of ['file:///data', '%h/.op1']) assert.throws(() => parsePath(text), InvalidArgumentError, text)
   for (const separator of [' ', ';'])
     assert.throws(() => parseUrl(`http://a/${separator}http://b/`), InvalidArgumentError)
@@ -59,6 +63,7 @@ it('parsePath never echoes a secret that was typed instead of a path', () => {
 
 it('parseHost accepts an IP address or a name, and nothing that would bind all interfaces by accident', () => {
   for (const text of ['127.0.0.1', '0.0.0.0', '::1', 'localhost', 'node-1.example']) assert.equal(parseHost(text), text)
+
   for (const text of ['', ' ', '127.0.0', '127.0.0.1:8645', 'http://localhost', '*', '-a']) {
     assert.throws(() => parseHost(text), InvalidArgumentError, `took ${JSON.stringify(text)}`)
   }

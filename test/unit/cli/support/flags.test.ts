@@ -27,28 +27,34 @@ describe('flags', () => {
     assert.equal(parseAmount('10.5'), 105n * 10n ** 17n)
     assert.equal(parseAmount('0.000000000000000001'), 1n)
     assert.equal(parseAmountOrZero('0'), 0n)
+
     refuses(parseAmount, ['0', '0.0', '-1', '1e3', '1,5', 'ten', '', '.5', '1.', '0.0000000000000000001', '0x10', ' 1'])
     refuses(parseAmountOrZero, ['-0', 'none'])
+
     for (const parse of [parseAmount, parseAmountOrZero]) {
       assert.throws(() => parse('999999999999999999999999999'), { message: /this one is too large/ })
       assert.throws(() => parse('1.0000000000000000001'), {
         message: /^Expected at most 18 digits after the point \(a wei\), got 19\.$/,
       })
     }
+
     assert.equal(parseAmount('0000000000000001'), 10n ** 18n)
   })
 
   it('reads addresses, URLs, ports and multiaddrs', () => {
     refuses(parseAddress, ['0x12', 'ab'.repeat(20), `0x${'zz'.repeat(20)}`, ''])
     assert.equal(parseUrl('https://user:secret@node.example/path'), 'https://user:secret@node.example/path')
+
     refuses(parseUrl, ['localhost:8545', 'ws://localhost:1', 'file:///etc/passwd', ''])
     assert.equal(parseBeaconUrl('https://node.example/token/'), 'https://node.example/token/')
+
     refuses(parseBeaconUrl, [
       'https://user:secret@node.example',
       'https://node.example/?token=secret',
       'localhost:5052',
     ])
     assert.equal(parsePort('8645'), 8645)
+
     refuses(parsePort, ['0', '65536', '-1', '80a', '', '1.5'])
     for (const good of ['/ip4/0.0.0.0/tcp/9000', '/ip6/::1/tcp/1', '/dns4/op.example/tcp/65535'])
       assert.equal(parseMultiaddr(good), good)
@@ -76,6 +82,7 @@ describe('flags', () => {
       '/ip4/239.1.1.1/tcp/9000',
       '/ip4/255.255.255.255/tcp/9000',
     ])
+
     for (const good of ['/ip4/127.0.0.1/tcp/9000', '/ip6/2a00::1/tcp/9000', '/dns4/op.example/tcp/9000']) {
       assert.equal(parseDialable(good), good)
     }
@@ -86,6 +93,7 @@ describe('flags', () => {
     const good = '0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed'
     for (const text of [good, good.toLowerCase(), `0x${good.slice(2).toUpperCase()}`])
       assert.equal(parseAddress(text), good.toLowerCase())
+
     for (const text of [good.replace('aA', 'Aa'), good.replace('d', 'D'), `0x${'Ab'.repeat(20)}`]) {
       assert.throws(() => parseAddress(text), { message: /checksum \(EIP-55/ })
     }
@@ -95,6 +103,7 @@ describe('flags', () => {
     const one = 'http://one:1'
     const two = 'https://two/a,b'
     const three = 'http://three:3'
+
     const readConfig = async (...flags: readonly string[]): Promise<OperatorConfig | undefined> => {
       let config: OperatorConfig | undefined
       const run = runCommand(async (given) => {
@@ -104,12 +113,15 @@ describe('flags', () => {
       await run.parseAsync([...others, ...flags], { from: 'user' })
       return config
     }
+
     const flags = ['--rpc-url', `${one}, ${two}`, '--rpc-url', three, '--rpc-url', one, '--beacon-url', three]
     assert.deepEqual((await readConfig(...flags))?.rpcUrls, [one, two, three])
+
     process.env.OPENPOOLS_BEACON_URL = `${three},${one}`
     t.after(() => delete process.env.OPENPOOLS_BEACON_URL)
     assert.deepEqual((await readConfig('--rpc-url', one))?.beaconUrls, [three, one])
     assert.deepEqual((await readConfig(...flags))?.beaconUrls, [three])
+
     // Other commands choose one of them later, so that the same variable serves them.
     const other = new Command().addOption(rpcUrl()).parse(['--rpc-url', `${two},${one}`], { from: 'user' })
     assert.deepEqual(other.opts().rpcUrl.urls, [two, one])
@@ -118,6 +130,7 @@ describe('flags', () => {
   it('gives each flag an environment variable, except boolean flags, for which "false" would mean true', () => {
     assert.equal(flag('--owner-key-file <file>', '').envVar, 'OPENPOOLS_OWNER_KEY_FILE')
     assert.equal(flag('--owner <address>', '').envVar, 'OPENPOOLS_OWNER')
+
     const all = createProgram().commands.flatMap(({ options }) => options)
     assert.ok(all.some((option) => option.isBoolean()))
     assert.deepEqual(

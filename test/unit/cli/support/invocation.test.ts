@@ -24,6 +24,7 @@ it('rewriteCommandName writes commands the way the program was started', () => {
 it('rewriteCommandName names the commands of an installed operator, also within JSON', () => {
   const text =
     'Run "openpools restore", then "openpools run".\n  openpools run\n{"reason":"see \\"openpools status\\""}'
+
   for (const [OPENPOOLS_LAYOUT, program, start] of [
     ['systemd', 'sudo openpools', 'sudo openpools install'],
     ['compose', 'docker compose run --rm openpools-cli', './ethd up'],
@@ -39,6 +40,7 @@ it('the launcher runs through a symlink in any directory, and its grouped help l
   const cwd = mkdtempSync(join(tmpdir(), 'open-pools-link-'))
   test.after(() => rmSync(cwd, { recursive: true }))
   symlinkSync(resolve('openpools'), join(cwd, 'pools'))
+
   const env = {
     ...process.env,
     LOADED_LOG: join(cwd, 'loaded'),
@@ -47,6 +49,7 @@ it('the launcher runs through a symlink in any directory, and its grouped help l
   const help = execFileSync('./pools', ['--help'], { cwd, env, encoding: 'utf8' })
   assert.match(help, /^Usage: \.\/pools \[.*^For stakers:\n {2}stake .*^For producers:\n.*^For anybody:\n {2}verify /ms)
   assert.doesNotMatch(execFileSync('./pools', ['cdt', '--help'], { cwd, encoding: 'utf8' }), /For anybody/)
+
   const loaded = readFileSync(env.LOADED_LOG, 'utf8')
   assert.match(loaded, /cli\/staker\/commands\.ts/)
   assert.doesNotMatch(

@@ -8,15 +8,18 @@ import { createTempDir } from '#test/support/operator/signer.ts'
 it('findServiceWritablePart finds a writable file or directory on the way, also behind links', (test) => {
   const top = realpathSync(createTempDir(test))
   const { uid, gid } = statSync(top)
+
   for (const [name, mode] of Object.entries({ safe: 0o755, open: 0o777, sticky: 0o1777, group: 0o775 })) {
     mkdirSync(join(top, name))
     chmodSync(join(top, name), mode)
     writeFileSync(join(top, name, 'key'), '', { mode: 0o600 })
   }
+
   symlinkSync('../safe/key', join(top, 'open/back'))
   symlinkSync(join(top, 'open/back'), join(top, 'safe/detour'))
   symlinkSync('../sticky/', join(top, 'safe/fine'))
   symlinkSync('loop', join(top, 'safe/loop'))
+
   const find = (path: string, isSignerDir = false) =>
     findServiceWritablePart(join(top, path), { uid: uid + 1, gid }, { isSignerDir })?.slice(top.length + 1)
 

@@ -31,6 +31,7 @@ test('listNetworksFor offers the devnet’s parameters only on chains with short
 
 test('listNetworksFor offers the testnet’s parameters only on Hoodi and on local chains', () => {
   const chainIds = [0n, 1n, 100n, 1_337n, 17_000n, 31_337n, 32_382n, 560_048n, 560_049n, 11_155_111n]
+
   for (const slotsPerEpoch of [4n, 32n]) {
     assert.deepEqual(
       chainIds.filter((chainId) => listNetworksFor({ slotsPerEpoch }, chainId).includes('testnet')),

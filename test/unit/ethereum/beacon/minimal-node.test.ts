@@ -66,8 +66,10 @@ describe('BeaconNode with a node that omits everything optional', () => {
     ] as const) {
       const contents = ssz[fork].BlockContents.defaultValue()
       contents.block.slot = slot
+
       for (const answer of bareAnswers(ssz[fork].BlockContents, contents)) {
         routes.set(`GET /eth/v3/validator/blocks/${slot}`, answer)
+
         const block = await node.produceBlock(slot, SIGNATURE)
         assert.deepEqual(
           [block.fork, block.blockRoot],
@@ -75,6 +77,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
         )
       }
     }
+
     for (const answer of bareAnswers(ssz.gloas.BlockContents, gloasContents())) {
       routes.set(`POST /eth/v4/validator/blocks/${GLOAS}`, answer)
       assert.equal((await node.produceBlock(GLOAS, SIGNATURE)).fork, 'gloas')
@@ -89,6 +92,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
       routes.set(`GET /eth/v3/validator/blocks/${FULU}`, answer)
       await assert.rejects(node.produceBlock(FULU, SIGNATURE), { code: 'REFUSED', message: /only a builder's block/ })
     }
+
     for (const answer of bareAnswers(ssz.gloas.BeaconBlock, gloasContents().block)) {
       routes.set(`POST /eth/v4/validator/blocks/${GLOAS}`, answer)
       await assert.rejects(node.produceBlock(GLOAS, SIGNATURE), { code: 'MALFORMED' })
@@ -107,13 +111,17 @@ describe('BeaconNode with a node that omits everything optional', () => {
     const block = ssz.gloas.SignedBeaconBlock.defaultValue()
     block.message.slot = GLOAS
     block.message.body.signedExecutionPayloadBid.message.gasLimit = 77n
+
     for (const answer of bareAnswers(ssz.gloas.SignedBeaconBlock, block)) {
       routes.set('GET /eth/v2/beacon/blocks/head', answer)
       assert.equal(await node.getGasLimit('head'), 77n)
     }
+
     const state = { ...ssz.fulu.BeaconState.defaultValue(), slot: FULU }
+
     for (const answer of bareAnswers(ssz.fulu.BeaconState, state)) {
       routes.set('GET /eth/v2/debug/beacon/states/head', answer)
+
       const { fork, bytes } = (await node.getStateSsz('head')) ?? assert.fail()
       assert.deepEqual([fork, bytesToHex(bytes)], ['fulu', bytesToHex(ssz.fulu.BeaconState.serialize(state))])
     }
@@ -138,6 +146,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
     routes.set(`POST ${path}`, (response) => sendJson(response, { message: 'the engine is offline' }, 500))
     await assert.rejects(node.produceBlock(GLOAS, SIGNATURE), { code: 'REFUSED', message: /the engine is offline/ })
     routes.set(`GET ${path}`, (response) => sendJson(response, { data }))
+
     for (const status of REFUSALS) {
       routes.set(`POST ${path}`, refuse(status))
       assert.equal((await node.produceBlock(GLOAS, SIGNATURE)).slot, GLOAS)
@@ -148,6 +157,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
     const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     const own = { fork: 'gloas', blinded: false, ssz: ssz.gloas.BlockContents.serialize(gloasContents()) }
     const block = { ...(await node.readBlock({ ...own, ssz: summarize(own) })), fullSsz: own.ssz }
+
     for (const status of [400, 500, 415]) {
       routes.set('POST /eth/v2/beacon/blocks', (response, body) =>
         response.writeHead(body.startsWith('{') ? 202 : status).end(),
@@ -160,12 +170,15 @@ describe('BeaconNode with a node that omits everything optional', () => {
     const answer = (byte: string) => (response: ServerResponse) =>
       sendJson(response, { dependent_root: root(byte), data: [] })
     const readRoot = async (epoch: number) => (await node.getProposerDuties(toEpoch(epoch))).dependentRoot
+
     for (const epoch of [2, 9]) {
       routes.set(`GET /eth/v1/validator/duties/proposer/${epoch}`, answer('01'))
       routes.set(`GET /eth/v2/validator/duties/proposer/${epoch}`, answer('02'))
       routes.set(`POST /eth/v1/validator/duties/attester/${epoch}`, answer('0a'))
     }
+
     assert.deepEqual([await readRoot(2), await readRoot(9)], [root('01'), root('02')])
+
     for (const status of REFUSALS) {
       routes.set('GET /eth/v1/validator/duties/proposer/2', refuse(status))
       routes.set('GET /eth/v2/validator/duties/proposer/9', refuse(status))
@@ -175,6 +188,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
 
   it('gets Gloas attestation data whether the node requires or rejects the committee index', async () => {
     const data = ssz.phase0.AttestationData.toJson({ ...ssz.phase0.AttestationData.defaultValue(), slot: GLOAS })
+
     for (const isWanted of [true, false]) {
       routes.set('GET /eth/v1/validator/attestation_data', (response, _, __, query) =>
         sendJson(response, { data }, query.includes('committee_index') === isWanted ? 200 : 400),
@@ -206,6 +220,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
       'GET /eth/v2/debug/beacon/states/3': () => node.getStateSsz('3'),
       'GET /eth/v1/validator/payload_attestation_data': () => node.getPayloadStatus(GLOAS),
     }
+
     for (const status of [200, 204, ...REFUSALS]) {
       for (const [route, request] of Object.entries(requests)) {
         routes.set(route, (response) => sendJson(response, { data: null }, status))
@@ -242,6 +257,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
     routes.set('POST /eth/v1/validator/duties/attester/10', (response) =>
       sendJson(response, { dependent_root: root('0b'), data: [] }),
     )
+
     for (const [topic, event] of events) {
       let stream: ServerResponse | undefined
       let isPolled = false
@@ -254,6 +270,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
         isPolled = true
         refuse(404)(response)
       })
+
       const heads: HeadEvent[] = []
       const abort = new AbortController()
       test.after(() => abort.abort())
@@ -265,6 +282,7 @@ describe('BeaconNode with a node that omits everything optional', () => {
       assert.deepEqual(heads, [
         { slot: 37, block: root('37'), previousDutyDependentRoot: root('0a'), currentDutyDependentRoot: root('0b') },
       ])
+
       abort.abort()
     }
   })

@@ -44,6 +44,7 @@ describe('BeaconNode over the standard REST API', () => {
     const domain = (type: Uint8Array, version: string): Uint8Array =>
       computeDomain(type, hexToBytes(version), hexToBytes(root('ab')))
     const hex = (bytes: Uint8Array): string => bytesToHex(bytes)
+
     for (const [epoch, version] of [
       [2, SPEC.ELECTRA_FORK_VERSION],
       [3, SPEC.FULU_FORK_VERSION],
@@ -52,6 +53,7 @@ describe('BeaconNode over the standard REST API', () => {
         rootAt(node, { type: 'randao', epoch: toEpoch(epoch) }),
         hex(lodestarSigningRoot(ssz.Epoch, epoch, domain(params.DOMAIN_RANDAO, version))),
       )
+
       const blockRoot = toRoot(root('77'))
       const source = { epoch: toEpoch(1), root: toRoot(root('01')) }
       const target = { epoch: toEpoch(epoch), root: toRoot(root('02')) }
@@ -73,6 +75,7 @@ describe('BeaconNode over the standard REST API', () => {
         ),
       )
     }
+
     const deposit = {
       publicKey: toPublicKey(`0x${'0a'.repeat(48)}`),
       withdrawalCredentials: toRoot(root('01')),
@@ -96,6 +99,7 @@ describe('BeaconNode over the standard REST API', () => {
 
   it('produces, decodes and publishes blocks of Electra and Fulu, answered as JSON or SSZ', async () => {
     const { ssz } = await import('@lodestar/types')
+
     for (const [fork, slot] of [
       ['electra', 7],
       ['fulu', 13],
@@ -107,6 +111,7 @@ describe('BeaconNode over the standard REST API', () => {
       contents.block.body.blobKzgCommitments = [new Uint8Array(48).fill(1)]
       contents.blobs = [new Uint8Array(131072).fill(3)]
       contents.kzgProofs = [new Uint8Array(48).fill(2)]
+
       const value = { version: fork, execution_payload_value: '12', consensus_block_value: '34' }
       const headers = {
         'eth-consensus-version': fork,
@@ -117,6 +122,7 @@ describe('BeaconNode over the standard REST API', () => {
       }
       const path = `GET /eth/v3/validator/blocks/${slot}`
       routes.set(path, (response) => response.writeHead(200, headers).end(ssz[fork].BlockContents.serialize(contents)))
+
       const fromSsz = await node.produceBlock(toSlot(slot), SIGNATURE)
       routes.set(path, (response) =>
         sendJson(response, {
@@ -125,11 +131,13 @@ describe('BeaconNode over the standard REST API', () => {
           data: ssz[fork].BlockContents.toJson(contents),
         }),
       )
+
       const fromJson = await node.produceBlock(toSlot(slot), SIGNATURE)
       assert.deepEqual(fromJson, fromSsz)
       assert.equal(fromJson.blockRoot, bytesToHex(ssz[fork].BeaconBlock.hashTreeRoot(contents.block)))
       assert.equal(fromJson.feeRecipient, `0x${'fe'.repeat(20)}`)
       assert.equal(fromJson.proposerIndex, 5)
+
       // What members agree on is short, and is the same block. They cannot publish it.
       const { fullSsz: whole, value: paid, ...agreed } = fromSsz
       assert.deepEqual([await node.readBlock(agreed), paid], [agreed, 12n])
@@ -166,6 +174,7 @@ describe('BeaconNode over the standard REST API', () => {
     })
     const huge = good.slice()
     huge.fill(0xff, 0, 8)
+
     const bad = [
       { fork: 'electra', blinded: false, ssz: new Uint8Array(0) },
       { fork: 'electra', blinded: false, ssz: crypto.getRandomValues(new Uint8Array(5000)) },
@@ -175,18 +184,21 @@ describe('BeaconNode over the standard REST API', () => {
       { fork: 'phase0', blinded: false, ssz: good },
       { fork: '__proto__', blinded: false, ssz: good },
     ]
+
     for (const encoded of bad) {
       await assert.rejects(
         node.readBlock(encoded),
         (error) => error instanceof BeaconError && error.code === 'MALFORMED',
       )
     }
+
     assert.equal((await node.readBlock({ fork: 'electra', blinded: false, ssz: good })).slot, 0)
   })
 
   it('reads duties, attestation data, validators, headers and finality', async () => {
     routes.set('POST /eth/v1/validator/duties/attester/2', (response, body) => {
       assert.deepEqual(JSON.parse(body), ['5'])
+
       const duty = { pubkey: `0x${'0A'.repeat(48)}`, validator_index: '5', committee_index: '1', committee_length: '3' }
       sendJson(response, {
         dependent_root: root('dd'),
@@ -194,6 +206,7 @@ describe('BeaconNode over the standard REST API', () => {
         data: [{ ...duty, committees_at_slot: '2', validator_committee_index: '2', slot: '9' }],
       })
     })
+
     const duties = await node.getAttesterDuties(toEpoch(2), [toValidatorIndex(5)])
     assert.equal(duties.dependentRoot, root('dd'))
     assert.deepEqual(duties.duties[0], {
@@ -204,6 +217,7 @@ describe('BeaconNode over the standard REST API', () => {
       committeesAtSlot: 2,
       validatorCommitteeIndex: 2,
     })
+
     let subscriptions: unknown
     routes.set('POST /eth/v1/validator/beacon_committee_subscriptions', (response, body) => {
       subscriptions = JSON.parse(body)
@@ -213,6 +227,7 @@ describe('BeaconNode over the standard REST API', () => {
     assert.deepEqual(subscriptions, [
       { validator_index: '5', committee_index: '1', committees_at_slot: '2', slot: '9', is_aggregator: true },
     ])
+
     const attestation = { slot: '9', index: '0', beacon_block_root: root('01') }
     data('/eth/v1/validator/attestation_data', {
       ...attestation,
@@ -226,8 +241,10 @@ describe('BeaconNode over the standard REST API', () => {
       source: { epoch: 1, root: root('02') },
       target: { epoch: 2, root: root('03') },
     })
+
     routes.set('POST /eth/v1/beacon/states/head/validators', (response, body) => {
       assert.deepEqual(JSON.parse(body).ids, ['5'])
+
       const epochs = { activation_eligibility_epoch: '0', activation_epoch: '2', exit_epoch: '18446744073709551615' }
       const validator = {
         ...epochs,
@@ -248,6 +265,7 @@ describe('BeaconNode over the standard REST API', () => {
         ],
       })
     })
+
     const [validator] = await node.getValidators([toValidatorIndex(5)], 'head')
     assert.equal(validator?.balance, 32000000001n)
     assert.equal(validator?.exitEpoch, Number.POSITIVE_INFINITY)
@@ -268,6 +286,7 @@ describe('BeaconNode over the standard REST API', () => {
         /syncing/.test(error.message)
       )
     })
+
     for (const body of ['not json', '{"data":[{}]}', '[]', 'null']) {
       routes.set('GET /eth/v2/validator/duties/proposer/7', (response) => {
         response.writeHead(200, { 'content-type': 'application/json' }).end(body)
@@ -278,6 +297,7 @@ describe('BeaconNode over the standard REST API', () => {
         body,
       )
     }
+
     assert.equal(node.health().state, 'up')
   })
 
@@ -300,6 +320,7 @@ describe('BeaconNode over the standard REST API', () => {
       { index: '1', slot: '6', validators: ['7'] },
       { index: '2', slot: '6', validators: ['4', '5'] },
     ])
+
     const dataRoot = bytesToHex(ssz.phase0.AttestationData.hashTreeRoot(attestation.data))
     // No committee answers with a bit of its neighbour.
     const listed = (await node.getIncludedAttesters(root('b1'))).map(({ positions, ...rest }) => ({
@@ -353,17 +374,20 @@ describe('BeaconNode over the standard REST API', () => {
       if (++requestCount === 1) sendJson(response, { code: 500, message: 'busy' }, 500)
       else sendJson(response, { ...meta, data: ssz.electra.SignedBeaconBlock.toJson(signed) })
     })
+
     const readConcurrently = () =>
       Promise.allSettled(Array.from({ length: 25 }, () => node.getIncludedAttesters(root('b3'))))
     assert.ok((await readConcurrently()).every(({ status }) => status === 'rejected'))
     assert.equal(requestCount, 1)
     assert.ok((await readConcurrently()).every(({ status }) => status === 'fulfilled'))
+
     await node.getIncludedSyncPositions(root('b3'))
     assert.equal(requestCount, 2)
   })
 
   it('caches headers by root, but never the head', async () => {
     const requests: string[] = []
+
     const serve = (id: string, value: string): void => {
       const path = `/eth/v1/beacon/headers/${id}`
       const message = {
@@ -379,17 +403,21 @@ describe('BeaconNode over the standard REST API', () => {
         sendJson(response, { data: served, execution_optimistic: false, finalized: false })
       })
     }
+
     serve('head', root('e1'))
     serve(root('e1'), root('e1'))
     serve(root('e2'), root('e2'))
+
     const head = await node.getHeader('head')
     assert.equal(head?.slot, 9)
     assert.deepEqual(await node.getHeader(root('e1')), head)
     assert.equal((await node.getHeader(root('e2')))?.root, root('e2'))
+
     await node.getHeader(root('e2'))
     serve('head', root('e2'))
     assert.equal((await node.getHeader('head'))?.root, root('e2'))
     assert.deepEqual(requests, ['head', root('e2'), 'head'])
+
     routes.delete('GET /eth/v1/beacon/headers/head')
   })
 })

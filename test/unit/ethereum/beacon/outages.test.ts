@@ -24,6 +24,7 @@ describe('BeaconNode during outages', () => {
 
   it('is down while all requests fail, even if the chain check succeeds', async () => {
     data('/eth/v2/validator/duties/proposer/7', [])
+
     const originalRoutes = new Map(routes)
     const broken = [
       (response: ServerResponse) => sendJson(response, { code: 500, message: 'database closed' }, 500),
@@ -31,13 +32,16 @@ describe('BeaconNode during outages', () => {
         void response.writeHead(200, { 'content-type': 'text/html' }).end('<html>Welcome</html>'),
       (response: ServerResponse) => sendJson(response, { code: 404, message: 'not found' }, 404),
     ]
+
     for (const answer of broken) {
       for (const path of routes.keys()) if (!/genesis|spec/.test(path)) routes.set(path, answer)
+
       for (let times = 0; times < 2; times++) {
         await assert.rejects(node.getFinality(), BeaconError)
         await assert.rejects(node.getProposerDuties(toEpoch(7)), BeaconError)
         assert.equal(node.health().state, 'down')
       }
+
       for (const [path, route] of originalRoutes) routes.set(path, route)
       await node.getFinality()
       assert.equal(node.health().state, 'up')
@@ -61,6 +65,7 @@ describe('BeaconNode during outages', () => {
     data('/eth/v1/beacon/genesis', GENESIS)
     assert.equal((await node.getFinality()).finalized.epoch, 1)
     assert.deepEqual(states, ['down', 'otherChain', 'up'])
+
     stop()
   })
 
@@ -69,7 +74,9 @@ describe('BeaconNode during outages', () => {
     const genesisRoute = routes.get('GET /eth/v1/beacon/genesis')
     const redirect: Route = (response) => void response.writeHead(301, { location: 'https://new.example/' }).end()
     for (const route of [path, 'GET /eth/v1/beacon/genesis']) routes.set(route, redirect)
+
     const entries = [{ validatorIndex: toValidatorIndex(5), feeRecipient: `0x${'11'.repeat(20)}` }] as const
+
     for (let times = 0; times < 2; times++) {
       await assert.rejects(
         node.prepareProposers(entries),
@@ -78,6 +85,7 @@ describe('BeaconNode during outages', () => {
       assert.equal(node.health().state, 'down')
       assert.match(node.health().reason, /redirects to https:\/\/new\.example/)
     }
+
     routes.delete(path)
     if (genesisRoute !== undefined) routes.set('GET /eth/v1/beacon/genesis', genesisRoute)
     await node.getFinality()
@@ -93,6 +101,7 @@ describe('BeaconNode during outages', () => {
     await server.start()
     await node.getFinality()
     assert.notDeepEqual(node.getForkAt(epoch), before)
+
     data('/eth/v1/config/spec', SPEC)
     await node.checkChain()
     assert.deepEqual(node.getForkAt(epoch), before)
@@ -100,6 +109,7 @@ describe('BeaconNode during outages', () => {
 
   it('times out on a silent node, and stops at once if the caller aborts', async () => {
     routes.set('GET /eth/v2/validator/duties/proposer/8', () => undefined)
+
     const abort = new AbortController()
     const aborted = assert.rejects(node.getProposerDuties(toEpoch(8), abort.signal), /stop now/)
     abort.abort(new Error('stop now'))
@@ -116,6 +126,7 @@ describe('BeaconNode during outages', () => {
       response.flushHeaders()
       streams.add(response)
     })
+
     const header = {
       slot: '9',
       proposer_index: '1',
@@ -129,12 +140,15 @@ describe('BeaconNode during outages', () => {
         canonical: true,
         header: { message: { ...header, slot }, signature: SIGNATURE },
       })
+
     for (const epoch of [2, 3]) {
       routes.set(`POST /eth/v1/validator/duties/attester/${epoch}`, (response) =>
         sendJson(response, { dependent_root: root(`0${epoch}`), execution_optimistic: false, data: [] }),
       )
     }
+
     serveHead(root('a1'), '9')
+
     const heads: HeadEvent[] = []
     const finalized: FinalizedEvent[] = []
     const abort = new AbortController()
@@ -146,6 +160,7 @@ describe('BeaconNode during outages', () => {
       previousDutyDependentRoot: root('02'),
       currentDutyDependentRoot: root('03'),
     })
+
     const event = (block: string, slot: string): string =>
       `event: head\ndata: ${JSON.stringify({
         slot,
@@ -156,11 +171,14 @@ describe('BeaconNode during outages', () => {
         current_duty_dependent_root: root('03'),
         execution_optimistic: false,
       })}\n\n`
+
     const send = (text: string): void => {
       for (const stream of streams) stream.write(text)
     }
+
     send(event(root('a1'), '9'))
     send(':heartbeat\n\nevent: head\ndata: {"slot":"no"}\n\n')
+
     const whole = event(root('a2'), '10')
     send(whole.slice(0, 40))
     send(whole.slice(40))
@@ -179,6 +197,7 @@ describe('BeaconNode during outages', () => {
     await until('finality', () => finalized.length === 2)
     assert.equal(heads.length, 3)
     assert.equal(heads[2]?.slot, 11)
+
     abort.abort()
   })
 })

@@ -30,6 +30,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     if (path === '/eth/v1/config/spec') return sendJson(response, { data: { ...MAINNET_SPEC, ...targets } })
     if (path === '/eth/v1/beacon/genesis') return sendJson(response, { data: MAINNET_GENESIS })
     if (method === 'POST') posted.set(path, JSON.parse(body))
+
     if (path === '/eth/v1/validator/duties/sync/412501') {
       const duty = { pubkey: `0x${'0a'.repeat(48)}`, validator_index: '5', validator_sync_committee_indices: positions }
       return sendJson(response, {
@@ -37,10 +38,12 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
         data: [{ ...duty, validator_index: '6', validator_sync_committee_indices: [] }, duty],
       })
     }
+
     if (path === '/eth/v1/validator/sync_committee_contribution') {
       posted.set(path, query)
       return sendJson(response, { data: contribution })
     }
+
     if (path === '/eth/v2/validator/aggregate_attestation') return sendJson(response, aggregate)
     if (method === 'POST') return void response.writeHead(200).end()
     return sendJson(response, { code: 404, message: `no ${path}` }, 404)
@@ -60,6 +63,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
   it('reads the period of an epoch, and subscribes until its end', async () => {
     const period = await node.getSyncPeriod(toEpoch(412_501), [task.validatorIndex])
     assert.deepEqual(period, { from: 412_416, until: 412_671, duties: [{ validatorIndex: 5, positions: [400, 130] }] })
+
     await node.subscribeToSyncCommittee(period)
     assert.deepEqual(posted.get('/eth/v1/validator/sync_committee_subscriptions'), [
       { validator_index: '5', sync_committee_indices: ['400', '130'], until_epoch: '412672' },
@@ -101,6 +105,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
       rootAt(node, { type: 'sync-message', slot: SLOT, head: HEAD }),
       bytesToHex(computeSigningRoot(ssz.Root, hexToBytes(HEAD), domain(params.DOMAIN_SYNC_COMMITTEE))),
     )
+
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     const selected = proofs.filter((proof) => node.contributions.isSelected(task, proof))
     assert.deepEqual(
@@ -114,10 +119,13 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     const { isAggregator } = await import('#devnet/chain/beacon/pools/aggregators.ts')
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
     const duty = { ...task, committeeIndex: 7, committeeLength: 480, committeesAtSlot: 64, validatorCommitteeIndex: 3 }
+
     for (const reported of ['2', '0', 'many', undefined]) {
       targets = { TARGET_AGGREGATORS_PER_COMMITTEE: reported, TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: reported }
+
       const { contributions, aggregates } = await connectBeaconNode({ url: server.url, log: recordingLog() })
       const chain = { aggregators: reported === '2' ? 2 : 16 }
+
       for (const proof of proofs) {
         assert.equal(contributions.isSelected(task, proof), isAggregator(chain, 128, hexToBytes(proof)))
         assert.equal(aggregates.isSelected(duty, proof), isAggregator(chain, 480, hexToBytes(proof)))
@@ -138,6 +146,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
       signature: hexToBytes(SIGNATURE),
     }
     contribution = SyncCommitteeContribution.toJson(value)
+
     const { contributions } = node
     const collected = await contributions.collect(task, HEAD)
     const query = new URLSearchParams(String(posted.get('/eth/v1/validator/sync_committee_contribution')))
@@ -152,11 +161,13 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     assert.ok(!contributions.matches({ ...task, slot: toSlot(SLOT + 1) }, HEAD, collected))
     assert.ok(!contributions.matches({ ...task, positions: [400] }, HEAD, collected))
     assert.ok(!contributions.matches(task, toRoot(`0x${'78'.repeat(32)}`), collected))
+
     for (const bytes of [new Uint8Array(0), collected.slice(1), new Uint8Array(collected.length).fill(0xff)]) {
       assert.ok(!contributions.matches(task, HEAD, bytes))
     }
 
     await contributions.publish(task, { aggregate: collected, proof: SIGNATURE, signature: SIGNATURE })
+
     const message = { aggregatorIndex: 5, contribution: value, selectionProof: hexToBytes(SIGNATURE) }
     assert.deepEqual(posted.get('/eth/v1/validator/contribution_and_proofs'), [
       SignedContributionAndProof.toJson({ message, signature: hexToBytes(SIGNATURE) }),
@@ -188,6 +199,7 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
     attestation.committeeBits.set(7, true)
     attestation.aggregationBits = BitArray.fromBoolArray(Array.from({ length: 480 }, (_, at) => at % 3 === 0))
     aggregate = { version: 'fulu', data: Attestation.toJson(attestation) }
+
     const { aggregates } = node
     const collected = await aggregates.collect(duty, data)
     assert.deepEqual(collected, Attestation.serialize(attestation))
@@ -202,15 +214,19 @@ describe('BeaconNode: sync committee and aggregation, with mainnet’s preset', 
       rootAt(node, aggregates.getSelectionMessage(duty)),
       bytesToHex(computeSigningRoot(ssz.Slot, SLOT, domain(params.DOMAIN_SELECTION_PROOF))),
     )
+
     const proofs = Array.from({ length: 400 }, (_, at) => toBlsSignature(`0x${at.toString(16).padStart(192, '0')}`))
+
     for (const proof of proofs) {
       assert.equal(aggregates.isSelected(duty, proof), isAggregatorFromCommitteeLength(480, hexToBytes(proof)))
     }
+
     const message = { aggregatorIndex: 5, aggregate: attestation, selectionProof: hexToBytes(SIGNATURE) }
     assert.equal(
       rootAt(node, aggregates.getAggregateMessage(duty, { aggregate: collected, proof: SIGNATURE })),
       bytesToHex(computeSigningRoot(AggregateAndProof, message, domain(params.DOMAIN_AGGREGATE_AND_PROOF))),
     )
+
     await aggregates.publish(duty, { aggregate: collected, proof: SIGNATURE, signature: SIGNATURE })
     assert.deepEqual(posted.get('/eth/v2/validator/aggregate_and_proofs'), [
       SignedAggregateAndProof.toJson({ message, signature: hexToBytes(SIGNATURE) }),

@@ -15,6 +15,7 @@ async function startClient(
   let requests = 0
   const server = new TestServer((_, response, body) => {
     if (++requests <= failures) return void response.destroy()
+
     const { id, method, params = [] } = JSON.parse(body)
     const timestamp = `0x${(Math.floor(Date.now() / 1_000) - ageSeconds).toString(16)}`
     const answers: Record<string, unknown> = {
@@ -37,6 +38,7 @@ async function startClient(
 
 describe('rankNodes waits for a slow healthy client', { concurrency: true }, () => {
   const faults = { 'syncs from block 0': { head: 0, ageSeconds: 86_400 }, 'is on another chain': { chainId: 5 } }
+
   for (const [name, fault] of Object.entries(faults)) {
     it(`if the fast one ${name}`, async (t) => {
       const rpcUrls = [await startClient(t, fault), await startClient(t, { delayMs: 4_000 })]
@@ -57,6 +59,7 @@ describe('rankNodes', { concurrency: true }, () => {
     ['leaves', 'it is stale, although it claims the higher head', { ageSeconds: 900, head: 1_000 }, {}],
     ['leaves', 'it is not on the chain of --test-chain', { chainId: 5 }, {}],
   ] as const
+
   for (const [verdict, condition, first, second] of cases) {
     it(`${verdict} the first execution client if ${condition}`, async (t) => {
       const rpcUrls = [await startClient(t, first), await startClient(t, second)]
@@ -71,6 +74,7 @@ describe('rankNodes', { concurrency: true }, () => {
 it('rankNodes ignores a later client of another chain if a deployment is published for the first one’s', async (t) => {
   Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: `0x${'11'.repeat(20)}`, nonce: 0 } })
   t.after(() => Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1))
+
   const rpcUrls = [await startClient(t, {}), await startClient(t, { chainId: 5 })]
 
   assert.deepEqual((await rankNodes({ rpcUrls, beaconUrls: [] })).rpcUrls, rpcUrls)

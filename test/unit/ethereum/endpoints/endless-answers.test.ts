@@ -8,6 +8,7 @@ import { sendJson, TestServer } from '../../../support/adapters/http.ts'
 
 it('readText returns a body unchanged, and rejects an endless one', async () => {
   assert.equal(await readText(new Response('½ an answer')), '½ an answer')
+
   const endless = new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(1_000).fill(0x20)) })
   await assert.rejects(readText(new Response(endless), 10_000), RangeError)
 })
@@ -19,10 +20,12 @@ it('logs are read in smaller pages if a node without limits sends more than we a
   })
   await node.start()
   t.after(() => node.stop())
+
   const read = (maxCharacters: number) => {
     const rpc = new JsonRpc(node.url, maxCharacters)
     return new LogPager().read({ from: 1, to: 50 }, (page) => rpc.request('eth_getLogs', [page]) as Promise<string[]>)
   }
+
   assert.equal((await read(1_000)).length, 50)
   await assert.rejects(read(100), { code: 'UNREACHABLE', message: /100 characters/ })
 })

@@ -9,6 +9,7 @@ const host = '127.0.0.1'
 describe('ports of a local chain', () => {
   const server = createServer()
   after(() => server.close())
+
   const occupyPort = async (): Promise<number> => {
     const [port = 0] = await reserveFreePorts({ host, count: 1 })
     await new Promise<void>((resolve) => server.listen(port, host, resolve))
@@ -26,9 +27,11 @@ describe('ports of a local chain', () => {
     await assertPortFree({ host, port: free, name: '--engine-port' })
     // It left nothing behind that listens.
     await assertPortFree({ host, port: free, name: '--engine-port' })
+
     const port = await occupyPort()
     const message = `cannot listen on port ${port} of ${host}: it is taken; give another --execution-port, or 0 for any that is free`
     await assert.rejects(assertPortFree({ host, port, name: '--execution-port' }), { message })
+
     const stderr = await new Promise<string>((resolve) => {
       const args = ['devnet/chain/main.ts', '--execution-port', String(port)]
       execFile(process.execPath, args, (_, __, words) => resolve(words))

@@ -7,6 +7,7 @@ import { recordingLog } from '#test/support/adapters/log.ts'
 it('createHealthReport logs an unhealthy server once, and only if that lasts', () => {
   const log = recordingLog()
   const report = createHealthReport('a node', log)
+
   const reportState = (state: EndpointState, forMs: number): void => {
     const since = (Date.now() - forMs) as EndpointHealth['since']
     report([
@@ -14,6 +15,7 @@ it('createHealthReport logs an unhealthy server once, and only if that lasts', (
       { name: 'http://two', state, since, reason: 'it is late' },
     ])
   }
+
   reportState('behind', 100)
   reportState('up', 0)
   reportState('down', 100)

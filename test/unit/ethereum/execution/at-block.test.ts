@@ -34,6 +34,7 @@ describe('requestAtBlock', () => {
       return reply(
         block(params[0] === '0x0' ? OURS : ((canonical.length > 1 ? canonical.shift() : canonical[0]) ?? OURS)),
       )
+
     const [, at] = params as [string, string | { blockHash: string }]
     requests.push(typeof at === 'string' ? at : 'hash')
     if (typeof at === 'string') return reply(BALANCES[canonical[0] ?? OURS])
@@ -51,6 +52,7 @@ describe('requestAtBlock', () => {
     knowsHashes = true
   })
   after(() => server.stop())
+
   const balance = (hash: string) =>
     requestAtBlock(rpc, { number: 9, hash: toRoot(hash) }, (at) => rpc.request('eth_getBalance', [ACCOUNT, at]))
 
@@ -74,6 +76,7 @@ describe('requestAtBlock', () => {
       message: /block 9 .*0xbb.*0xaa/,
     })
     assert.deepEqual(requests, ['hash'])
+
     canonical = [OURS, OTHER]
     await assert.rejects(balance(OURS), { code: 'BEHIND' })
   })

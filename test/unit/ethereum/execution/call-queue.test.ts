@@ -19,6 +19,7 @@ describe('CallQueue', () => {
     )
     await setImmediate()
     assert.deepEqual(started, [0, 1])
+
     finish[0]?.()
     await setImmediate()
     assert.deepEqual(started, [0, 1, 2])
@@ -31,13 +32,16 @@ describe('CallQueue', () => {
 
   it('doubles its delay with each timeout, and resets it after any response', async () => {
     mock.timers.enable({ apis: ['setTimeout'] })
+
     const now = mock.method(performance, 'now', () => clock)
     let clock = 0
+
     const pass = async (ms: number): Promise<void> => {
       clock += ms
       mock.timers.tick(ms)
       await setImmediate()
     }
+
     try {
       const executions = new CallQueue(() => 0.5)
       const fails = () =>
@@ -48,15 +52,19 @@ describe('CallQueue', () => {
       let runCount = 0
       const work = () => executions.run(async () => ++runCount, isTimeout)
       await fails()
+
       const second = fails()
       await pass(4_001)
       await second
+
       const third = work()
       await pass(7_000)
       assert.equal(runCount, 0, 'the second pause is twice as long')
+
       await pass(1_001)
       await third
       assert.equal(runCount, 1)
+
       await work()
       assert.equal(runCount, 2, 'after an answer nothing waits')
       await assert.rejects(

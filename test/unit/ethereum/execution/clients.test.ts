@@ -15,10 +15,12 @@ const TRANSACTION = '0x02'
 async function startClient(t: TestContext, { genesis = 'aa' } = {}) {
   const requests: string[] = []
   const state = { head: 100, refusal: undefined as RpcRefusal | undefined }
+
   const answer = (method: string, value: () => unknown) => (): unknown => {
     requests.push(method)
     return state.refusal ?? value()
   }
+
   const server: TestServer = rpcServer(
     partialMock<Parameters<typeof rpcServer>[0]>({
       eth_chainId: () => '0x1',
@@ -42,6 +44,7 @@ async function connect(
 ) {
   const stop = new AbortController()
   t.after(() => stop.abort())
+
   const log = recordingLog()
   const clients = await ExecutionClients.connect({ urls: servers.map(({ url }) => url), known, log }, stop.signal)
   return { clients, log, signal: stop.signal, states: () => clients.health().map(({ state }) => state) }
@@ -54,6 +57,7 @@ describe('ExecutionClients', () => {
     const { clients, states } = await connect(t, [one.server, two.server])
     assert.equal(await clients.request('eth_call', []), '0x01')
     assert.deepEqual([one.requests, two.requests], [['eth_call'], []])
+
     await one.server.stop()
     assert.equal(await clients.request('eth_call', []), '0x01')
     assert.deepEqual(two.requests, ['eth_call'])
@@ -70,6 +74,7 @@ describe('ExecutionClients', () => {
     const { clients } = await connect(t, [one.server, two.server])
     one.state.refusal = new RpcRefusal(-32_000, 'missing trie node')
     assert.equal(await clients.request('eth_call', []), '0x01')
+
     one.state.refusal = new RpcRefusal(3, 'execution reverted', '0x')
     await assert.rejects(clients.request('eth_call', []), { code: 'REFUSED' })
     assert.equal(two.requests.length, 1)
@@ -82,6 +87,7 @@ describe('ExecutionClients', () => {
     one.state.refusal = new RpcRefusal(-32_000, 'the pool is full')
     assert.equal(await clients.request('eth_sendRawTransaction', [TRANSACTION]), hash('bb'))
     assert.deepEqual([one.requests, two.requests], [['eth_sendRawTransaction'], ['eth_sendRawTransaction']])
+
     // The second may have taken it, so the sender must not give the nonce to another transaction.
     await two.server.stop()
     await assert.rejects(clients.request('eth_sendRawTransaction', [TRANSACTION]), { code: 'UNREACHABLE' })
@@ -98,6 +104,7 @@ describe('ExecutionClients', () => {
     await until('the first behind', () => states()[0] === 'behind')
     await clients.request('eth_call', [])
     assert.deepEqual(one.requests, [])
+
     one.state.head = 100
     await until('the first well again', () => states()[0] === 'up')
   })
@@ -106,6 +113,7 @@ describe('ExecutionClients', () => {
     const one = await startClient(t)
     const two = await startClient(t)
     one.state.head = 0
+
     const { clients } = await connect(t, [one.server, two.server])
     await clients.request('eth_call', [])
     assert.deepEqual([one.requests, two.requests], [[], ['eth_call']])
@@ -142,6 +150,7 @@ describe('ExecutionClients', () => {
       t.after(() => server.stop())
       return server
     }
+
     const { clients, signal, states } = await connect(t, [await start(hash('ee'), 110), await start(hash('ff'), 100)])
     clients.watch(5, signal, async () => toRoot(hash('ff')))
     await until('the first left out', () => states().join() === 'behind,up')
@@ -153,11 +162,13 @@ describe('ExecutionClients', () => {
     const two = await startClient(t, { genesis: 'cc' })
     await Promise.all([one.server.stop(), two.server.stop()])
     await assert.rejects(connect(t, [one.server, two.server]), { code: 'UNREACHABLE' })
+
     const { clients, states } = await connect(t, [one.server, two.server], { chainId: 1n, genesis: hash('aa') })
     await assert.rejects(clients.request('eth_call', []), { code: 'UNREACHABLE' })
     await two.server.start()
     await assert.rejects(clients.request('eth_call', []), { code: 'OTHER_CHAIN' })
     assert.deepEqual([states(), two.requests], [['down', 'otherChain'], []])
+
     await one.server.start()
     assert.equal(await clients.request('eth_call', []), '0x01')
   })

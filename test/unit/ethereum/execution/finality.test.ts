@@ -16,6 +16,7 @@ async function finalAmong(payload: number | undefined, named: number | 'unknown'
     if (number === 'unknown') throw new ChainError('REFUSED', 'finalized block not found')
     return number > head ? undefined : partialMock<BlockRef>({ number, hash: hash(number + branch) })
   }
+
   const finalPayload = async () => (payload === undefined ? undefined : hash(payload))
   return (await getFinalizedBlock({ rpc: { getBlock }, finalPayload }))?.number
 }
@@ -38,6 +39,7 @@ test('getFinalizedBlock throws BEHIND if the execution client is on another bran
       (error: unknown) => error instanceof ChainError && error.code === 'BEHIND',
     )
   }
+
   await assert.rejects(finalAmong(100, 64, { branch: 7 }), { code: 'BEHIND' }, 'whatever it calls final there')
   await assert.rejects(finalAmong(100, 64, { head: 99 }), { code: 'BEHIND' })
 })

@@ -49,10 +49,12 @@ test('LogRangeReader reads all logs from a client that limits request rate and b
     if (++requestCount % REFUSED_OF === 0)
       return sendJson(response, { jsonrpc: '2.0', id, error: { code: -32005, message: 'rate exceeded' } }, 429)
     if (method === 'eth_chainId') return sendJson(response, { jsonrpc: '2.0', id, result: '0x1' })
+
     if (method !== 'eth_getLogs') {
       const number = params[0] === 'latest' ? BLOCKS : Number(params[0])
       return sendJson(response, { jsonrpc: '2.0', id, result: block(number) })
     }
+
     const [from, to] = [(params[0] as Filter).fromBlock, (params[0] as Filter).toBlock].map(Number) as [number, number]
     const blocks = to - from + 1
     const tooMany = { code: -32600, message: `up to a ${MAX_BLOCKS} block range` }
@@ -86,11 +88,13 @@ test('readBlockLogs reads a head with a full bloom twice if it has no events, an
   const quietContract = `0x${'77'.repeat(20)}` as typeof contract
   const wanted = new Map([contract, quietContract].map((address) => [address, [word(7)]]))
   const block = { hash: word(1), logsBloom: `0x${'ff'.repeat(256)}` } as const
+
   const countReads = async (logs: readonly unknown[]): Promise<number> => {
     const request = mock.fn(async () => logs)
     await readBlockLogs(partialMock<Rpc>({ request }), { wanted, block, isHead: true })
     return request.mock.callCount()
   }
+
   assert.deepEqual([await countReads([]), await countReads([createLog(1)])], [2, 1])
 })
 
@@ -98,9 +102,11 @@ test('RateLimiter spaces requests after the server has rate-limited one', async 
   const limiter = new RateLimiter()
   const startedAt = performance.now()
   for (const _ of Array.from({ length: 5 })) await limiter.waitForTurn()
+
   const sentAt = await limiter.waitForTurn()
   limiter.slowDown(sentAt, 100)
   limiter.slowDown(sentAt, 0)
+
   const turns = await Promise.all(Array.from({ length: 5 }, () => limiter.waitForTurn()))
   // The clock of timers stands still while JavaScript runs, so a timer can fire some milliseconds early.
   assert.ok((turns[0] ?? 0) - startedAt >= 90, 'as long as the server asked for')
@@ -111,12 +117,15 @@ test('RateLimiter spaces requests after the server has rate-limited one', async 
 test('parseLogs yields to the event loop while it parses thousands of logs', async () => {
   const logs = Array.from({ length: 5_000 }, () => createLog(1))
   let turns = 0
+
   const count = (): void => {
     turns++
     watching = setImmediate(count)
   }
+
   let watching = setImmediate(count)
   assert.equal((await parseLogs(logs)).length, logs.length)
+
   clearImmediate(watching)
   assert.ok(turns >= Math.floor(logs.length / LOGS_PER_SLICE), `${turns} turns`)
 })

@@ -23,10 +23,12 @@ describe('ChainRpc', () => {
   let answers: Record<string, (params: unknown[]) => unknown> = {}
   const server = new TestServer((_, response, body) => {
     if (isBusy) return void response.writeHead(503).end()
+
     const { id, method, params } = JSON.parse(body)
     const answer = answers[method]
     if (method === 'eth_chainId') return sendJson(response, { jsonrpc: '2.0', id, result: '0x7e7e' })
     if (method === 'eth_getBlockByNumber') return sendJson(response, { jsonrpc: '2.0', id, result: block(0, genesis) })
+
     try {
       sendJson(response, { jsonrpc: '2.0', id, result: answer?.(params) ?? null })
     } catch (error) {
@@ -54,6 +56,7 @@ describe('ChainRpc', () => {
     isBusy = true
     await assert.rejects(rpc.request('eth_blockNumber', []), isCode('UNREACHABLE'))
     assert.match(rpc.health.current.reason, /status 503/, 'the newest reason')
+
     isBusy = false
     genesis = root('bb')
     await assert.rejects(rpc.request('eth_blockNumber', []), isCode('OTHER_CHAIN'))
@@ -71,6 +74,7 @@ describe('ChainRpc', () => {
       })
       await client.start()
       t.after(() => client.stop())
+
       const { identity } = await ChainRpc.connect({ url: client.url })
       await ChainRpc.create({ url: client.url, identity: rpc.identity }).checkChain()
       await ChainRpc.create({ url: server.url, identity }).checkChain()
@@ -116,10 +120,12 @@ describe('ChainRpc', () => {
         const to = Number(toBlock)
         if (to - from >= 100) throw { code: -32005, message: 'query returned more than 10000 results' }
         requests.push(from)
+
         const log = { address, topics: [], data: '0x', blockHash: root('01'), logIndex: '0x0' }
         return [{ ...log, blockNumber: `0x${from.toString(16)}`, transactionHash: root('02'), transactionIndex: '0x0' }]
       },
     }
+
     const logs = await new LogRangeReader(rpc).read({ addresses: [address], from: 1, to: 400 })
     assert.deepEqual(
       logs.map(({ blockNumber }) => blockNumber),

@@ -13,10 +13,12 @@ const directory = mkdtempSync(join(tmpdir(), 'open-pools-wallet-'))
 after(() => rmSync(directory, { recursive: true }))
 
 const { address, privateKey } = Wallet.createRandom()
+
 const createFile = (name: string, content: string | Uint8Array): string => {
   writeFileSync(join(directory, name), content)
   return join(directory, name)
 }
+
 /** A key file of an account. Geth takes a password's bytes as they are; ethers normalizes a string first. */
 const readKeyFile = async (name: string, password: string | Uint8Array): Promise<string> =>
   createFile(name, await encryptKeystoreJson({ address, privateKey }, password, { scrypt: { N: 1_024 } }))
@@ -53,6 +55,7 @@ it('openWallet opens an encrypted file or a plain key, and never echoes a malfor
     code: 'BAD_PASSWORD',
     message: /is encrypted: give the file with its password/,
   })
+
   const mistyped = createFile('mistyped', privateKey.slice(0, -1))
   assert.throws(
     () => openWallet({ keyFile: mistyped }),
@@ -74,16 +77,19 @@ it('openWallet uses only the first line of a password file', async () => {
     'a password\nanother\n',
     '\uFEFFa password\n',
   ]
+
   for (const content of contents) {
     const passwordFile = createFile('lines', content)
     assert.equal(openWallet({ keyFile, passwordFile }).address, address, JSON.stringify(content))
     assert.equal(readOperatorPassword(passwordFile), 'a password')
   }
+
   const empty = createFile('empty', '\na password')
   assert.throws(() => openWallet({ keyFile, passwordFile: empty }), {
     code: 'WRONG_PASSWORD',
     message: /is empty/,
   })
+
   const latin = createFile('latin', Buffer.from('größer als alles', 'latin1'))
   assert.throws(() => openWallet({ keyFile, passwordFile: latin }), {
     code: 'BAD_PASSWORD',
@@ -94,6 +100,7 @@ it('openWallet uses only the first line of a password file', async () => {
 it('openWallet opens files that geth and ethers wrote with a non-ASCII password', async () => {
   const password = 'Preis² ½'
   const passwordFile = createFile('price', password)
+
   for (const written of [Buffer.from(password, 'utf8'), password]) {
     assert.equal(openWallet({ keyFile: await readKeyFile('price.json', written), passwordFile }).address, address)
   }

@@ -27,6 +27,7 @@ function makeState(fork: 'fulu' | 'gloas') {
   const view = type.defaultViewDU()
   view.slot = 12_345
   view.genesisValidatorsRoot = new Uint8Array(32).fill(0x67)
+
   for (let i = 0; i < VALIDATORS; i++) {
     view.validators.push(
       ssz.phase0.Validator.toViewDU({
@@ -45,6 +46,7 @@ function makeState(fork: 'fulu' | 'gloas') {
     view.previousEpochParticipation.push(i & 7)
     view.currentEpochParticipation.push(i & 3)
   }
+
   for (let i = 0; i < 5; i++) {
     view.pendingPartialWithdrawals.push(
       ssz.electra.PendingPartialWithdrawal.toViewDU({
@@ -54,6 +56,7 @@ function makeState(fork: 'fulu' | 'gloas') {
       }),
     )
   }
+
   for (let i = 0; i < DEPOSITS; i++) view.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(createDeposit(i)))
   view.finalizedCheckpoint = ssz.phase0.Checkpoint.toViewDU({ epoch: 383, root: new Uint8Array(32).fill(0xf1) })
   view.randaoMixes.set(77, new Uint8Array(32).fill(0x77))
@@ -77,9 +80,11 @@ for (const fork of ['fulu', 'gloas'] as const) {
 
     it('proves validators, RANDAO mixes and withdrawals with the same branches as Lodestar', () => {
       assert.deepEqual(state.genesisBranch, getBranch('genesisValidatorsRoot'))
+
       for (const index of [0, 1, 4, 5, 84, 85, 341, VALIDATORS - 1].map(toValidatorIndex)) {
         const { validator, branch } = state.proveValidator(index)
         assert.deepEqual(branch, getBranch('validators', index))
+
         const record = view.validators.getReadonly(index)
         assert.equal(validator.pubkeyRoot, toHex(ssz.BLSPubkey.hashTreeRoot(record.pubkey)))
         assert.equal(validator.withdrawalCredentials, toHex(record.withdrawalCredentials))
@@ -87,6 +92,7 @@ for (const fork of ['fulu', 'gloas'] as const) {
         assert.equal(validator.exitEpoch, Number.isFinite(record.exitEpoch) ? BigInt(record.exitEpoch) : 2n ** 64n - 1n)
         assert.equal(state.getBalance(index), 32_000_000_000n + BigInt(index))
       }
+
       assert.deepEqual(state.proveRandaoMix(toEpoch(77)), {
         mix: `0x${'77'.repeat(32)}`,
         branch: getBranch('randaoMixes', 77),
@@ -135,9 +141,11 @@ for (const fork of ['fulu', 'gloas'] as const) {
     it('proves pending deposits, each once and in their order', () => {
       const last = DEPOSITS - 1
       assert.deepEqual(state.provePendingDeposits([last]).siblings, getBranch('pendingDeposits', last))
+
       const { deposits, leaves } = state.provePendingDeposits([last, 10, 9, 10])
       const getRoot = (i: number) => toHex(ssz.electra.PendingDeposit.hashTreeRoot(createDeposit(i)))
       assert.deepEqual(leaves, [9, 10, last].map(getRoot))
+
       const signatureRoot = toHex(ssz.BLSSignature.hashTreeRoot(createDeposit(last).signature))
       assert.deepEqual(deposits[2], { position: last, slot: 10_000 + last, signatureRoot })
       assert.deepEqual(state.provePendingDeposits([]), { deposits: [], leaves: [], siblings: [] })
@@ -158,6 +166,7 @@ describe('createRecordFinder', () => {
     const registry = new Uint8Array(3 * VALIDATOR_BYTES)
     registry.fill(7, 30, 130)
     registry.fill(7, 2 * VALIDATOR_BYTES, 2 * VALIDATOR_BYTES + 48)
+
     const find = createRecordFinder(registry, VALIDATOR_BYTES)
     assert.equal(find(new Uint8Array(48).fill(7)), 2)
     assert.equal(find(new Uint8Array(48).fill(8)), undefined)

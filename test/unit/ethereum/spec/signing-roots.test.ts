@@ -152,6 +152,7 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
   },
   payload(values, fork) {
     if (ForkSeq[fork] < ForkSeq.gloas) return undefined
+
     const { ExecutionPayload, ExecutionRequests, ExecutionPayloadEnvelope } = ssz.gloas
     const { BeaconBlock, block, header } = createBlock(values, fork)
     const payload = { ...ExecutionPayload.defaultValue(), feeRecipient: hexToBytes(values.address) }
@@ -167,6 +168,7 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
   },
   'payload-attestation'({ slot, roots: [head], flags: [payloadPresent, blobDataAvailable] }, fork) {
     if (ForkSeq[fork] < ForkSeq.gloas) return undefined
+
     const status = { beaconBlockRoot: head, slot, payloadPresent, blobDataAvailable }
     const value = { ...status, beaconBlockRoot: hexToBytes(head) }
     return pair(
@@ -178,6 +180,7 @@ const PAIRS: { readonly [T in Message['type']]: (values: Values, fork: ForkName)
   },
   preferences({ slot, index: validatorIndex, roots: [dependentRoot], address, big }, fork) {
     if (ForkSeq[fork] < ForkSeq.gloas) return undefined
+
     const bytes = { dependentRoot: hexToBytes(dependentRoot), feeRecipient: hexToBytes(address) }
     return pair(
       {
@@ -202,8 +205,10 @@ describe('signing roots', () => {
   for (const [name, createPair] of Object.entries(PAIRS)) {
     it(`are those of Lodestar in each fork: ${name}`, () => {
       let compared = 0
+
       const agrees = (values: Values): void => {
         const { version, genesisValidatorsRoot } = values.fork
+
         for (const { ours, type, value, domain } of FORKS.flatMap((fork) => createPair(values, fork) ?? [])) {
           const expected = lodestarSigningRoot(
             type,
@@ -211,9 +216,11 @@ describe('signing roots', () => {
             computeDomain(domain, hexToBytes(version), hexToBytes(genesisValidatorsRoot)),
           )
           assert.equal(computeSigningRoot(ours, values.fork), bytesToHex(expected))
+
           compared++
         }
       }
+
       fc.assert(fc.property(VALUES, agrees), { numRuns: 20 })
       assert.ok(compared >= 20)
     })
@@ -225,11 +232,13 @@ describe('signing roots', () => {
         code: 'NOT_A_MESSAGE',
       })
     }
+
     for (const slot of [-1, 0.5, 2 ** 53, Number.NaN, '5', null, 2n ** 64n]) {
       assert.throws(() => computeSigningRoot({ type: 'block', header: blockHeader(slot as number) }, FORK), {
         code: 'NOT_AN_ID',
       })
     }
+
     // Longer bytes must not reach into the next field, or into the domain type.
     for (const bad of ['0x', `0x${'00'.repeat(33)}`, `0x${'0g'.repeat(32)}`, `00${'00'.repeat(32)}`, 7] as Root[]) {
       const data = { ...attestationData(1, 2), beaconBlockRoot: bad }

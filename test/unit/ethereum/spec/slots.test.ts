@@ -20,20 +20,24 @@ const schedule = { genesisTimeMs: GENESIS, slotsPerEpoch: 32, slotDurationMs: 12
 describe('the slot clock', () => {
   it('agrees with adding up slots of 12, 10 and 8 s, from the first millisecond of each to the last', () => {
     let time = GENESIS
+
     for (let slot = 0; slot < 8 * 32; slot++) {
       const length = slot < 64 ? 12_000 : slot < 160 ? 10_000 : 8_000
       assert.deepEqual(
         [getSlotStartTime(schedule, slot), getSlotStartTime(schedule, slot + 3 / 4)],
         [time, time + (length * 3) / 4],
       )
+
       for (const at of [time, time + length - 1]) {
         assert.deepEqual(
           [getSlotAt(schedule, at), getEpochAt(schedule, at), getSlotDurationMs(schedule, at)],
           [slot, slot >> 5, length],
         )
       }
+
       time += length
     }
+
     assert.equal(getEpochStartTime(schedule, 8), time)
   })
 

@@ -7,6 +7,7 @@ const GWEI = 10n ** 9n
 it('bumpFees raises both fees by at least 10 %, until the priority fee reaches its limit', () => {
   const defaultFees = { maxFeePerGas: 21n * GWEI, maxPriorityFeePerGas: GWEI }
   let fees = defaultFees
+
   for (let bumps = 0; bumps < 100; bumps++) {
     const bumped = bumpFees(fees, defaultFees, 10_000n * GWEI)
     if (bumped === undefined) break
@@ -14,8 +15,10 @@ it('bumpFees raises both fees by at least 10 %, until the priority fee reaches i
       bumped.maxFeePerGas * 10n >= fees.maxFeePerGas * 11n &&
         bumped.maxPriorityFeePerGas * 10n >= fees.maxPriorityFeePerGas * 11n,
     )
+
     fees = bumped
   }
+
   assert.ok(fees.maxPriorityFeePerGas <= 200n * GWEI)
   assert.equal(bumpFees(fees, defaultFees, 10_000n * GWEI), undefined)
 })

@@ -12,20 +12,24 @@ const gwei = (amount: string): bigint => parseUnits(amount, 'gwei')
 async function waitingTransfer(t: TestContext, { ceiling = '2000', suggestedTip = '1' } = {}) {
   const chain = await network.create()
   const versions: Transaction[] = []
+
   const request: Eip1193Provider['request'] = async ({ method, params = [] }) => {
     if (method === 'eth_maxPriorityFeePerGas') return toQuantity(gwei(suggestedTip))
     if (method === 'eth_sendRawTransaction') versions.push(Transaction.from(String(params)))
+
     const answer = await chain.provider.request({ method, params })
     // As geth answers in the hours after a sync.
     if (answer === null) throw Object.assign(new Error('transaction indexing is in progress'), { code: -32_000 })
     return answer
   }
+
   const provider = new BrowserProvider({ request }, undefined, { cacheTimeout: -1 })
   const wallet = new Wallet(Wallet.createRandom().privateKey, provider)
   const to = Wallet.createRandom().address
   t.after(() => chain.close())
   await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
   await provider.send('evm_setAutomine', [false])
+
   const messages: string[] = []
   const sending = transact(
     wallet,
@@ -34,6 +38,7 @@ async function waitingTransfer(t: TestContext, { ceiling = '2000', suggestedTip 
   )
   sending.catch(() => undefined)
   await until('a wait in vain', () => messages.length > 0)
+
   const mine = () => provider.send('evm_mine', [])
   return { provider, wallet, to, messages, sending, mine, versions }
 }
@@ -43,6 +48,7 @@ describe('transact, while the transaction is not included', () => {
     const { messages, sending, mine } = await waitingTransfer(t)
     await until('more waits', () => messages.length > 2)
     await mine()
+
     const { hash } = await sending
     assert.ok(messages.every((message) => message.startsWith(`transaction ${hash} is in no block yet`)))
   })
@@ -52,9 +58,11 @@ describe('transact, while the transaction is not included', () => {
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits('500', 'gwei'))])
     await mine()
     assert.equal(await provider.getBalance(to), 0n)
+
     await until('another version', () => new Set(messages).size > 1)
     await mine()
     assert.equal((await sending).status, 1)
+
     await mine()
     assert.equal(await provider.getBalance(to), value)
   })
@@ -63,9 +71,11 @@ describe('transact, while the transaction is not included', () => {
     const { provider, wallet, to, messages, sending, mine, versions } = await waitingTransfer(t, { ceiling: '8' })
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei('500'))])
     await mine()
+
     const waits = messages.length
     await until('more waits', () => messages.length > waits + 2)
     assert.equal(versions.at(-1)?.maxFeePerGas, gwei('8'))
+
     await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(gwei('6'))])
     await mine()
     assert.ok((await sending).gasPrice <= gwei('8'))

@@ -13,6 +13,7 @@ const CEILING = parseUnits('200', 'gwei')
 async function withWaiting(t: TestContext, { revealsPool = false, baseFee = '50' }) {
   const chain = await network.create()
   t.after(() => chain.close())
+
   const request: Eip1193Provider['request'] = async (args) =>
     revealsPool && args.method === 'txpool_contentFrom'
       ? { pending: { 0: await chain.provider.request({ method: 'eth_getTransactionByHash', params: [old.hash] }) } }
@@ -22,6 +23,7 @@ async function withWaiting(t: TestContext, { revealsPool = false, baseFee = '50'
   const to = Wallet.createRandom().address
   await provider.send('hardhat_setBalance', [wallet.address, toQuantity(10n * value)])
   await provider.send('evm_setAutomine', [false])
+
   const fee = parseUnits('2', 'gwei')
   const old = await wallet.sendTransaction({
     to,
@@ -30,14 +32,18 @@ async function withWaiting(t: TestContext, { revealsPool = false, baseFee = '50'
     maxFeePerGas: fee,
     maxPriorityFeePerGas: fee,
   })
+
   const whileMining = async <T>(work: Promise<T>): Promise<T> => {
     const isOver = work.then(Boolean, Boolean)
+
     while (!(await Promise.race([isOver, sleep(100, false)]))) {
       await provider.send('hardhat_setNextBlockBaseFeePerGas', [toQuantity(parseUnits(baseFee, 'gwei'))])
       await provider.send('evm_mine', [])
     }
+
     return work
   }
+
   return { provider, wallet, to, old, whileMining }
 }
 

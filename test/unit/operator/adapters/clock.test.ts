@@ -8,10 +8,12 @@ describe('systemClock.at', () => {
   it('never fires early, and fires at once for a past time', async () => {
     const late: number[] = []
     const now = systemClock.now()
+
     for (let i = 0; i < 50; i++) {
       const time = (now + i) as Milliseconds
       systemClock.at(time, () => late.push(systemClock.now() - time))
     }
+
     systemClock.at((now - 5000) as Milliseconds, () => late.push(0))
     await until('51 callbacks', () => late.length === 51)
     assert.ok(late.every((ms) => ms >= 0))
@@ -29,6 +31,7 @@ describe('systemClock.at', () => {
   it('fires soon after a clock that was years behind is corrected', ({ mock }) => {
     const genesis = 1_606_824_023_000 as Milliseconds
     mock.timers.enable({ apis: ['setTimeout'] })
+
     const now = mock.method(Date, 'now', () => 0)
     const callback = mock.fn()
     systemClock.at(genesis, callback)

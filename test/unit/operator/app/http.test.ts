@@ -15,6 +15,7 @@ import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 it('startHttp names the flags to change if it cannot listen', async () => {
   const other = createServer().listen(0, '127.0.0.1')
   await once(other, 'listening')
+
   const { port } = other.address() as AddressInfo
   const status = () => assert.fail('nobody asks')
   const start = (host: string) => startHttp({ host, port, status, metrics: {} as NodeMetrics, page: status })
@@ -44,9 +45,11 @@ it('startHttp serves the status page, which is built on its first request', asyn
   assert.equal(await read('/status?now'), '{"state":"running"}')
   assert.equal(built, 0)
   assert.equal(await read('/'), '<!doctype html>')
+
   await read('/')
   assert.equal(built, 1)
   assert.equal(await read('/secrets'), 'There is no such page.')
+
   await http.close()
 })
 
@@ -57,17 +60,21 @@ it('a port that Docker publishes serves the status page, but not the page with a
     createPageHandler({ files, chainId: 1n, addresses: DEPLOYMENT.addresses, rpcUrls: [] }),
   ]
   const statuses = []
+
   for (const page of pages) {
     const server = createServer(page).listen(0, '127.0.0.1')
     test.after(() => server.close())
     server.on('connection', (socket) => Object.defineProperty(socket, 'remoteAddress', { value: '172.18.0.1' }))
     await once(server, 'listening')
+
     const { port } = server.address() as AddressInfo
+
     for (const host of ['127.0.0.1:8645', 'rebound.example:8645']) {
       const [response] = await once(get({ host: '127.0.0.1', port, headers: { host }, agent: false }), 'response')
       statuses.push(response.resume().statusCode)
     }
   }
+
   assert.deepEqual(statuses, [200, 403, 403, 403])
 })
 
@@ -79,10 +86,12 @@ it('startHttp reports readiness in the status code, and survives a status that t
   const metrics = partialMock<NodeMetrics>({ expose: async () => 'up 1' })
   const http = await startHttp({ host: '127.0.0.1', port, status, metrics, page: () => assert.fail('nobody looks') })
   test.after(() => http.close())
+
   const request = async (path: string, method = 'GET') => {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, { method })
     return [response.status, response.headers.get('content-type')?.split(';')[0], await response.text()]
   }
+
   for (const path of ['/health', '/ready', '/status', '/metrics'])
     assert.deepEqual(await request(path), [500, 'application/json', '{"error":"no status"}'])
   notReady = [{ code: 'NO_PEERS', reason: 'no peers' }]
@@ -91,6 +100,7 @@ it('startHttp reports readiness in the status code, and survives a status that t
     'application/json',
     '{"ready":false,"notReady":[{"code":"NO_PEERS","reason":"no peers"}]}',
   ])
+
   notReady = []
   assert.deepEqual(await request('/ready', 'HEAD'), [200, 'application/json', ''])
   assert.deepEqual(await request('/metrics'), [200, 'text/plain', 'up 1'])

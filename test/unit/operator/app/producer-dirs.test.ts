@@ -9,14 +9,17 @@ import { createTempDir } from '#test/support/operator/signer.ts'
 it('protectDataDir closes the directories that a copy has left open to all, but no shared one', (t) => {
   const dataDir = createTempDir(t)
   const dirs = [dataDir, join(dataDir, 'signer'), join(dataDir, 'producers', '2', 'signer')]
+
   for (const dir of dirs) {
     mkdirSync(dir, { recursive: true })
     chmodSync(dir, 0o777)
   }
+
   const log = recordingLog()
   const getMode = (dir: string): string => (statSync(dir).mode & 0o7777).toString(8)
   protectDataDir(dataDir, log)
   assert.deepEqual([dirs.map(getMode), log.lines.length], [['700', '700', '700'], 3])
+
   chmodSync(dataDir, 0o1777)
   protectDataDir(dataDir, log)
   assert.equal(getMode(dataDir), '1777')
@@ -25,6 +28,7 @@ it('protectDataDir closes the directories that a copy has left open to all, but 
 it('protectDataDir closes each directory on the way to the keys, also if only its group can write to it', (t) => {
   const dataDir = createTempDir(t)
   mkdirSync(join(dataDir, 'producers/2/signer'), { recursive: true })
+
   for (const path of ['.', 'producers', 'producers/2', 'producers/2/signer']) {
     for (const mode of [0o777, 0o775]) {
       chmodSync(join(dataDir, path), mode)

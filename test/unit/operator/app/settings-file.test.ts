@@ -40,11 +40,14 @@ it('the signer reads its settings and its access key from --config-dir, with the
   const dataDir = createTempDir(test)
   const configDir = createTempDir(test)
   const env = { OPENPOOLS_RPC_URL: 'http://a:1', OPENPOOLS_REGISTRY: `0x${'11'.repeat(20)}` }
+
   const read = (line: string) => {
     writeFileSync(join(configDir, 'settings.env'), line)
     return readSettings(['--data-dir', dataDir, '--config-dir', configDir], env)
   }
+
   writeFileSync(join(dataDir, 'settings.env'), 'OPENPOOLS_LOG_LEVEL=error\n')
+
   const { logLevel, accessKeyFile, passwordFile } = read('export OPENPOOLS_LOG_LEVEL=debug # why\n')
   assert.deepEqual(
     [logLevel, accessKeyFile, passwordFile],

@@ -24,6 +24,7 @@ async function decided(seed: number): Promise<number> {
   const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
   const active = random.shuffle(members).slice(0, THRESHOLD)
   const agreements = new Map<number, Agreement>()
+
   for (const { id: self } of active) {
     const operatorKey = { sign: async () => hashToLength(65, self), listSigned: async () => [] }
     const ports = {
@@ -34,16 +35,19 @@ async function decided(seed: number): Promise<number> {
       ...recordingLog(),
     }
     const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self } }
+
     const send: AgreementOptions['send'] = (message, to) => {
       for (const [id, other] of agreements) {
         if (id === self || (to !== undefined && to !== id) || random.chance(LOSS)) continue
         scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
       }
     }
+
     const run = partialMock<AgreementOptions['run']>({ ports, ceremony })
     const rules = { input: () => Uint8Array.of(self), isValid: () => true }
     agreements.set(self, new Agreement({ run, maxValueBytes: 1, send, ...rules }))
   }
+
   for (const agreement of agreements.values()) agreement.start()
   await scheduler.run(GENESIS_MS + SLOTS * SLOT_MS, () => false)
   return [...agreements.values()].filter(({ decision }) => decision !== undefined).length

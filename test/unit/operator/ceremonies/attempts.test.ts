@@ -26,6 +26,7 @@ describe('getRequiredMemberCount', () => {
     for (const requested of [990, 0, 1_002 - deadline]) {
       const span = getSpan({ requested: epoch(requested) }, { ...ceremony, isRotation: false }, { deadline })
       assert.equal(span.deadline, requested + deadline)
+
       for (let size = 4; size <= 32; size++) {
         assert.equal(getRequiredMemberCount(size, span, 1_000), size)
         assert.equal(getRequiredMemberCount(size, span, Math.ceil((1_000 + span.deadline) / 2)), computeThreshold(size))

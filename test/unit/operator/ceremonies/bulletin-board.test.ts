@@ -26,6 +26,7 @@ const vote = (author: number, body: string, signer = PRODUCERS[author - 1]): Pos
     signed: { digest: () => digest, signature },
   }
 }
+
 const note = (author: number, body: string): Posting<'note', string> => ({
   kind: 'note',
   author: member(author),
@@ -70,16 +71,20 @@ function open({ self = 12 }: { readonly self?: number } = {}) {
 describe('BulletinBoard', () => {
   it('backs off its rebroadcasts while nothing happens, and resets the interval after a new statement', async () => {
     const { board, from, sent, scheduler } = open()
+
     const repeatsUntil = async (time: number): Promise<number> => {
       sent.length = 0
       scheduler.at(time, () => {})
       await scheduler.run(time, () => false)
       return sent.filter(({ to, text }) => to === 11 && text === 'here').length
     }
+
     board.post(note(2, 'here'))
     assert.equal(await repeatsUntil(8 * REPEAT_MS), 8)
+
     await repeatsUntil(100 * REPEAT_MS)
     assert.equal(await repeatsUntil(420 * REPEAT_MS), 40)
+
     from(11, vote(1, 'yes'))
     assert.equal(await repeatsUntil(424 * REPEAT_MS), 4)
   })
@@ -142,12 +147,14 @@ describe('BulletinBoard', () => {
       sent.map(({ to }) => to),
       [11, 13],
     )
+
     sent.length = 0
     await scheduler.run(REPEAT_MS, () => false)
     assert.deepEqual(
       sent.map(({ to, text }) => `${to} ${text.split(' ')[1]}`),
       ['11 mine', '13 mine', '13 yes', '13 mine'],
     )
+
     board.close()
     sent.length = 0
     await scheduler.run(5 * REPEAT_MS, () => false)
@@ -180,6 +187,7 @@ describe('EarlyMessages', () => {
     const early = new EarlyMessages<number, string>(2)
     for (const message of ['a', 'b', 'c']) early.receive(1, message)
     early.receive(2, 'd')
+
     const received: string[] = []
     early.listen((from, message) => received.push(`${from}${message}`))
     early.receive(1, 'e')

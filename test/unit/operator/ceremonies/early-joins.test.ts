@@ -44,11 +44,13 @@ function createMachine() {
     const run = { ports, ceremony, session, progress, signal: new AbortController().signal }
     const receive = (message: JoinMessage): void => session.receive(2 as ProducerId, encodeCeremony(context, message))
     joins.forEach(receive)
+
     const gathered = Promise.resolve()
     const listEarly = trackEarlyJoins(run, gathered, WAIT_SLOTS)
     await gathered
     return { session, receive, listEarly }
   }
+
   const passSlots = (slots: number): Promise<void> => scheduler.run(scheduler.now + slots * SLOT_MS, () => false)
   return { start, passSlots, store, warnings }
 }
@@ -60,6 +62,7 @@ describe('trackEarlyJoins', () => {
     await passSlots(WAIT_SLOTS - 1)
     first.receive(join(3))
     await passSlots(3)
+
     const { listEarly, session } = await start([])
     assert.deepEqual(listEarly(), [1, 2, 3])
     assert.equal(session.listJoins()[2]?.joinKey, joinKeys[2])
@@ -69,6 +72,7 @@ describe('trackEarlyJoins', () => {
     const { start, passSlots } = createMachine()
     await start([join(1), join(2)])
     await passSlots(WAIT_SLOTS - 2)
+
     const { listEarly, receive } = await start([join(3)])
     await passSlots(4)
     receive(join(4))
@@ -80,6 +84,7 @@ describe('trackEarlyJoins', () => {
     const first = await start([join(1), join(2)])
     await passSlots(2 * WAIT_SLOTS)
     first.receive(join(2, getJoinSecret(4)))
+
     const { session } = await start([])
     assert.equal(session.board.getStatements('join', join(2).member).length, 2)
   })
@@ -88,6 +93,7 @@ describe('trackEarlyJoins', () => {
     const { start, passSlots, store } = createMachine()
     await start([join(1)])
     assert.equal(store.size(), 1)
+
     await passSlots(2 * ATTEMPT_SLOTS)
     await start([], 3)
     assert.equal(store.size(), 0)
@@ -96,6 +102,7 @@ describe('trackEarlyJoins', () => {
   it('goes on with a warning if the store cannot be written', async () => {
     const { start, store, warnings } = createMachine()
     store.put = () => assert.fail('the disk is full')
+
     const { listEarly } = await start([join(1), join(2)])
     assert.deepEqual(
       [listEarly(), warnings],

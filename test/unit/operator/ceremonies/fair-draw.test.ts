@@ -11,11 +11,14 @@ const REQUEST = 10_000
 function check(last: number, ineligible: number, timestamp = REQUEST): Promise<void> {
   const read = async ({ method, args }: Call) => {
     if (method === 'getDraw') return { timestamp: BigInt(timestamp) }
+
     const [from, until, first = 0, count = 0] = args as readonly number[]
     assert.deepEqual([from, until], [REQUEST, REQUEST])
+
     const upTo = (id: number) => BigInt(Math.max(0, Math.min(count, id + 1 - first)))
     return { expected: upTo(last), present: upTo(last - ineligible), lastId: BigInt(last) }
   }
+
   return checkDraw(partialMock({ read }), 3)
 }
 

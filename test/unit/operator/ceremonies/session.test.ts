@@ -60,6 +60,7 @@ function open({ joined = [] as readonly number[], self = 1, producerIds = [] as 
     session.receive(from as ProducerId, encodeCeremony(context, message))
   for (const author of joined) receive(author, join(author))
   sent.length = 0
+
   const faults = () => session.faults.listFaults().map((fault) => `${fault.member} ${fault.rule}`)
   return { session, scheduler, raised, sent, checks, receive, faults }
 }
@@ -76,12 +77,14 @@ describe('Session', () => {
       [session.blame.getContext(), session.board.getStatements('join', member(5)), session.listCandidates()],
       [undefined, [], []],
     )
+
     receive(6, join(6))
     assert.deepEqual(
       session.listCandidates().map(({ dealing }) => dealing.dealer),
       [6],
     )
     assert.deepEqual([faults(), raised], [['5 BAD_DEALING'], []])
+
     receive(5, join(5))
     assert.deepEqual(
       raised.map(({ guilty, against }) => [guilty, against]),
@@ -93,9 +96,11 @@ describe('Session', () => {
     const { session, receive } = open({ joined: [6] })
     const agreed = deal(2)
     for (const dealing of [withBadShare(agreed, 3), withBadShare(agreed, 4), agreed]) receive(6, sign(dealing))
+
     const hash = getDealingHash(context, agreed)
     const isHeld = (): boolean => session.listCandidates().some((candidate) => candidate.hash === hash)
     assert.equal(isHeld(), false)
+
     session.choose([{ dealer: agreed.dealer, hash }])
     receive(6, sign(agreed))
     assert.equal(isHeld(), true)
@@ -105,9 +110,11 @@ describe('Session', () => {
     const { session, receive, faults } = open({ joined: [5, 6, 7] })
     const stolen = joinKeys[4] ?? '0x'
     receive(6, join(6, getJoinSecret(6), stolen))
+
     const dealing = deal(2)
     receive(6, sign({ ...dealing, joinKeys: dealing.joinKeys.with(5, stolen) }))
     assert.deepEqual([session.listCandidates(), faults()], [[], []])
+
     // Two keys of its own are two joins, and a fault.
     receive(7, join(7, getJoinSecret(8)))
     assert.deepEqual(faults(), ['7 EQUIVOCATION'])
@@ -119,6 +126,7 @@ describe('Session', () => {
       for (let at = 0; at < MAX_INVALID_JOINS; at++) receive(5, invalidJoin)
       receive(5, join(6))
       assert.equal(session.board.has('join', member(6)), false)
+
       receive(6, join(6))
       assert.equal(session.board.has('join', member(6)), true)
     }
@@ -131,6 +139,7 @@ describe('Session', () => {
     it(`A33 as ${role}, forwards each join to every producer, at once or when that one joins`, () => {
       const { sent, receive } = open({ self })
       for (const author of [2, 5, 3, 6]) receive(author, join(author))
+
       const joinsSentTo = (producer: number) =>
         sent.flatMap(({ to, message }) => (to === producer && message.kind === 'join' ? [message.member] : []))
       assert.deepEqual([2, 3, 5, 6].map(joinsSentTo), [[3], [2], [2, 3], [2, 3]])
@@ -142,12 +151,15 @@ describe('Session', () => {
     const honest = deal(1)
     const bad = withBadShare(deal(2))
     for (const dealing of [honest, bad]) receive(dealing.dealer, sign(dealing))
+
     for (let at = 1; at <= 20; at++) {
       receive(2, complain(2, withBadShare(deal(2), 4)))
       receive(2, complain(2, honest))
     }
+
     // Only the conviction of a dealer changes what members accept. So nothing else is passed on.
     assert.deepEqual([faults(), session.faults.isDisqualified(member(2)), sent], [['2 FALSE_COMPLAINT'], false, []])
+
     receive(3, complain(2, bad))
     assert.ok(session.faults.isDisqualified(bad.dealer))
     assert.deepEqual(
@@ -161,10 +173,12 @@ describe('Session', () => {
     const honest = deal(1)
     const bad = withBadShare(deal(2))
     for (const dealing of [honest, bad]) receive(dealing.dealer, sign(dealing))
+
     const falseComplaint = complain(3, honest)
     const before = checks.count
     for (let at = 0; at < 100; at++) receive(2, falseComplaint)
     assert.equal(checks.count, before + 1)
+
     receive(2, complain(2, bad))
     assert.deepEqual(faults(), ['3 FALSE_COMPLAINT', '6 BAD_SHARE'])
     assert.deepEqual(
@@ -178,6 +192,7 @@ describe('Session', () => {
     for (const dealing of [deal(1), withBadShare(deal(2))]) receive(dealing.dealer, sign(dealing))
     // Each of the four drawn members has its turn once in four slots.
     await scheduler.run(4_500, () => false)
+
     const dealers = sent.flatMap(({ to, message }) =>
       to === 2 && message.kind === 'dealing' ? [message.dealing.dealer] : [],
     )
@@ -195,6 +210,7 @@ describe('Session', () => {
       receive(6, sign(bad))
       receive(6, complain(3, bad))
       assert.deepEqual([faults(), raised], [['6 BAD_SHARE'], []])
+
       receive(2, complain(2, bad))
       assert.deepEqual(
         raised.map(({ guilty, against }) => [guilty, 'complaint' in against && against.complaint.member]),
@@ -219,6 +235,7 @@ describe('Session', () => {
     const honest = deal(2)
     receive(6, sign({ ...honest, commitments: honest.commitments.with(1, `0x${'00'.repeat(128)}`) }))
     assert.deepEqual([faults(), raised], [['6 BAD_DEALING'], []])
+
     receive(6, join(6))
     assert.deepEqual(
       raised.map(({ against }) => against),
@@ -234,6 +251,7 @@ describe('Session', () => {
     for (const from of [2, 4]) receive(from, { kind: 'result', member: member(from), ...result, partial: signature })
     for (const from of [3, 4]) receive(from, { kind: 'signature', member: member(from), signature })
     await scheduler.run(4_500, () => false)
+
     const recipients = sent.filter(({ message }) => message.kind === 'dealing').map(({ to }) => to)
     assert.deepEqual(recipients, [2, 3])
   })
@@ -244,6 +262,7 @@ describe('Session', () => {
     receive(5, sign(dealing))
     session.choose([{ dealer: dealing.dealer, hash: getDealingHash(context, dealing) }])
     await scheduler.run(100_000, () => false)
+
     // By now the board repeats its messages only every eight slots.
     for (const until of [108_000, 116_000, 124_000]) {
       sent.length = 0

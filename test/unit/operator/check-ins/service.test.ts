@@ -48,6 +48,7 @@ function setUp(count: number) {
     finalizedBlock: 0,
     finalizedTimestamp: 0,
   })
+
   async function send({ args, urgency }: Call) {
     const [timestamp, signatures] = args as [number, { r: string; vs: string }[]]
     const digest = TypedDataEncoder.hash(DOMAIN, { CheckIn: [{ name: 'timestamp', type: 'uint256' }] }, { timestamp })
@@ -61,6 +62,7 @@ function setUp(count: number) {
       change(id, { checkedIn: timestamp, eligible: { from: 0, until: timestamp + VALIDITY } })
     return { status: 'included', hash: '0x' } as const
   }
+
   let listener = (_: ChainView): void => {}
   const ports: CheckInPorts = {
     producers: ids.map((self) => ({
@@ -94,6 +96,7 @@ function setUp(count: number) {
     log: recordingLog(),
   }
   const start = () => startCheckIns(ports, new AbortController().signal)
+
   const pass = async (days: number): Promise<void> => {
     for (let i = 0; i < days * 24; i++) {
       fixture.now += HOUR
@@ -101,6 +104,7 @@ function setUp(count: number) {
       await settle()
     }
   }
+
   return { fixture, digests, tries, change, start, pass }
 }
 
@@ -120,9 +124,11 @@ describe('startCheckIns', () => {
   it('checks in only while the operator is ready', async () => {
     const { fixture, tries, start, pass } = setUp(1)
     fixture.isReady = false
+
     const getObstacle = start()
     await pass(2)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_READY'])
+
     fixture.isReady = true
     await pass(1)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [1, undefined])
@@ -131,9 +137,11 @@ describe('startCheckIns', () => {
   it('waits for the first peer, and checks in in the next block', async () => {
     const { fixture, tries, start, pass } = setUp(1)
     fixture.isIsolated = true
+
     const getObstacle = start()
     await pass(2)
     assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_REACHED'])
+
     fixture.isIsolated = false
     await pass(1 / 24)
     assert.equal(tries.length, 1)
@@ -150,12 +158,14 @@ describe('startCheckIns', () => {
     change(3, expired(1))
     change(4, { ...expired(2), penalties: BOND / 2n })
     fixture.oldestRequest = BigInt(START - 2 * DAY)
+
     const getObstacle = start()
     await pass(1)
     assert.deepEqual(
       [1, 2, 3, 4, 5].map((id) => getObstacle(id as ProducerId)),
       ['LEFT', 'PENALTIES', 'DRAW_OPEN', undefined, undefined],
     )
+
     fixture.oldestRequest = BigInt(START)
     await pass(1)
     assert.deepEqual(
@@ -170,6 +180,7 @@ describe('startCheckIns', () => {
     await pass(1)
     fixture.isGasExpensive = true
     await pass(30)
+
     const getUrgency = (day: number) => tries.find((attempt) => attempt.day === day)?.urgency
     assert.deepEqual([7, 14, 21, 28, 30].map(getUrgency), [1, 4, 7, 10, 10])
     assert.ok(digests.size < tries.length / 2, `${digests.size} timestamps in ${tries.length} tries`)

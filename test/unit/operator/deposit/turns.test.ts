@@ -12,6 +12,7 @@ describe('the selection of pools and senders for deposits', () => {
   it('lists a pool from its finalized key until the head shows its deposit, or its deadline passes', () => {
     const keyed = mockPool({ groupKey: '0x01' as PublicKey, requested: 5 as Epoch })
     const createState = (pool: Pool) => ({ producers: new Map(), pools: new Map([[pool.id, pool]]) })
+
     const waits = (head: Pool, finalized: Pool, epoch = 15): boolean => {
       const view = {
         head: createState(head),
@@ -22,6 +23,7 @@ describe('the selection of pools and senders for deposits', () => {
       }
       return listWaitingPools(view, epoch as Epoch, 10).length === 1
     }
+
     assert.ok(waits(keyed, keyed))
     assert.ok(!waits(keyed, keyed, 16))
     assert.ok(!waits(keyed, { ...keyed, groupKey: undefined }))
@@ -30,10 +32,12 @@ describe('the selection of pools and senders for deposits', () => {
 
   it('selects each of 200 pools within seven hours, beside 200 dead ones', () => {
     let waiting = upTo<PoolId>(400)
+
     for (let slot = 0; slot < 2_000 && waiting.length > 200; slot++) {
       const turn = selectPool(waiting, slot) ?? 0
       if (turn % 2 === 0) waiting = waiting.filter((id) => id !== turn)
     }
+
     assert.equal(waiting.length, 200)
   })
 

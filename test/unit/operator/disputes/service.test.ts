@@ -62,6 +62,7 @@ type Send = (by: ProducerId, call: Call) => TransactionOutcome
 function createServices(send: Send) {
   const scheduler = new Scheduler(0)
   const disks = new Map<ProducerId, JobDisk>()
+
   const start = (self: ProducerId, signal = new AbortController().signal) => {
     const disk: JobDisk = disks.get(self) ?? new Map()
     disks.set(self, disk)
@@ -77,6 +78,7 @@ function createServices(send: Send) {
       log,
     })
   }
+
   const pass = (slots: number): Promise<void> =>
     scheduler.run((scheduler.now + slots * SLOT_MS) as Milliseconds, () => false)
   const areDone = (): boolean =>
@@ -91,13 +93,16 @@ describe('startDisputes', () => {
       sent.push(by)
       return sent.length === 1 ? included : refused('AlreadyJudged')
     })
+
     for (const id of MEMBERS) {
       const disputes = start(id)
       await disputes.raise(dispute)
       await disputes.raise(dispute)
     }
+
     await pass(1)
     assert.equal(sent.length, 1)
+
     await pass(20)
     assert.deepEqual(new Set(sent), new Set(OTHERS))
     assert.ok(areDone())
@@ -167,6 +172,7 @@ describe('startDisputes', () => {
     crash.abort()
     await pass(10)
     assert.equal(sent.length, 0)
+
     start(first)
     await pass(10)
     assert.equal(sent.length, 1)
@@ -178,6 +184,7 @@ describe('startDisputes', () => {
     const { contract, method, args } = buildDisputeCall(dispute)
     assert.deepEqual([contract, method], ['dkgDisputes', 'disputeDealing'])
     assert.ok(getInterface('dkgDisputes').encodeFunctionData(method, args))
+
     const [poolId, dealing, complaint] = args as readonly [number, Record<string, unknown>, Record<string, unknown>]
     assert.equal(poolId, 4)
     assert.equal(dealing.joinKeys, `0x${'1'.repeat(256)}${'0'.repeat(256)}${'3'.repeat(256)}${'4'.repeat(256)}`)
@@ -186,6 +193,7 @@ describe('startDisputes', () => {
       Object.values(complaint.sharedPoint as object),
       Array.from({ length: 4 }, () => `0x${'8'.repeat(64)}`),
     )
+
     for (const [against, expected, last] of [
       [{ commitmentIndex: 1 }, 'disputeCommitment', 1],
       [{ publicShares: '0xab' }, 'disputeConstantTerm', '0xab'],

@@ -21,6 +21,7 @@ async function setUp(afterMs = 0) {
     hasSeparatePayloads: (of: Slot) => of >= 200,
     getHeader: async (id: Root) => {
       requests.push(id)
+
       const at = headers.get(id)
       return at === undefined ? undefined : { root: id, slot: at }
     },
@@ -35,9 +36,11 @@ async function setUp(afterMs = 0) {
     time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }),
   })
   await clock.advanceTo(100 * 12_000 + afterMs)
+
   const serve = (changed: typeof data): void => {
     data = changed
   }
+
   return { clock, view, headers, requests, serve, node }
 }
 
@@ -51,8 +54,10 @@ describe('BeaconView', () => {
     view.onHead({ slot: slot(100), block: root('head') })
     await settle()
     assert.deepEqual(ready, ['100'])
+
     await clock.advanceTo((101 * 12_000 + 3_999) as Milliseconds)
     assert.deepEqual(ready, ['100'])
+
     await clock.advanceTo((101 * 12_000 + 4_000) as Milliseconds)
     assert.deepEqual(ready, ['100', '101'])
   })
@@ -61,6 +66,7 @@ describe('BeaconView', () => {
     const { view, requests, serve } = await setUp()
     await Promise.all([view.getAttestationData(slot(100), false), view.getAttestationData(slot(100), false)])
     assert.deepEqual(requests, ['data'])
+
     const later = attestationData(100, { beaconBlockRoot: root('late head') })
     serve(later)
     view.onHead({ slot: slot(100), block: root('late head') })
@@ -72,11 +78,14 @@ describe('BeaconView', () => {
   it('retries a failing beacon node only a few times per slot, however many pools need the data', async () => {
     const { clock, view, requests, node } = await setUp()
     node.fails = true
+
     for (let ms = 0; ms < 7_000; ms += 50) {
       await clock.advanceTo(100 * 12_000 + ms)
       for (let pool = 0; pool < 5; pool++) await assert.rejects(view.getAttestationData(slot(100), pool % 2 === 0))
     }
+
     assert.ok(requests.length <= 5, `${requests.length} requests`)
+
     node.fails = false
     await clock.advanceTo(100 * 12_000 + 8_000)
     assert.equal((await view.getAttestationData(slot(100), false)).slot, 100)
@@ -96,20 +105,24 @@ describe('BeaconView', () => {
     const { view, clock } = await setUp(DUE - 1)
     const own = await view.getAttestationData(slot(100), false)
     view.onHead({ slot: slot(99), block: root('older') })
+
     const older = { ...own, beaconBlockRoot: root('older') }
     assert.ok(!view.supports(older))
+
     await clock.advanceTo(100 * 12_000 + DUE)
     assert.ok(view.supports(older))
   })
 
   it('supports index 1 (payload present) only for an older block, and only from Gloas on', async () => {
     const { view, serve, clock } = await setUp()
+
     for (const [at, isSeparate] of [
       [100, false],
       [200, true],
     ] as const) {
       await clock.advanceTo(at * 12_000 + DUE)
       serve(attestationData(at))
+
       const own = await view.getAttestationData(slot(at), false)
       view.onHead({ slot: slot(at - 1), block: root('older') })
       view.onHead({ slot: slot(at), block: root('of the slot') })

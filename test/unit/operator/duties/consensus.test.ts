@@ -45,6 +45,7 @@ function setUp(
   const frames: Frame[] = []
   const { log, lines } = recordingLog()
   const disks = [1, 2, 3, 4].map(() => createDisk())
+
   const createConsensus = (self: number): Consensus => {
     const network: Peers = {
       self: (10 + self) as ProducerId,
@@ -69,13 +70,17 @@ function setUp(
       awayAfterMs: AWAY_MS,
     })
   }
+
   const members = [1, 2, 3, 4].map(createConsensus)
+
   const at = (self: number): Consensus => {
     const agreement = members[self - 1]
     if (agreement === undefined) throw new Error(`no member ${self}`)
     return agreement
   }
+
   const duty = (self: number) => createDuty(testPool(self).pool)
+
   const agree = (self: number, change: Partial<ConsensusRequest> = {}, { signal } = new AbortController()) => {
     const input = async (): Promise<Uint8Array> => value('the head')
     return at(self).agree(
@@ -83,8 +88,10 @@ function setUp(
       signal,
     )
   }
+
   const deliver = async (passes: (frame: Frame) => boolean = () => true): Promise<void> => {
     await settle()
+
     for (let frame = frames.shift(); frame !== undefined; frame = frames.shift()) {
       const { instance, body } = decodeDutyFrame(frame.bytes)
       if (passes(frame))
@@ -92,9 +99,11 @@ function setUp(
       await settle()
     }
   }
+
   const restart = (self: number): void => {
     members[self - 1] = createConsensus(self)
   }
+
   return { clock, frames, lines, agree, deliver, at, duty, restart }
 }
 
@@ -112,6 +121,7 @@ describe('Consensus', () => {
     const { agree, deliver } = setUp()
     const decisions = [1, 2, 3, 4].map((self) => agree(self))
     await deliver()
+
     const values = (await Promise.all(decisions)).map((decision) => [
       new TextDecoder().decode(decision.value),
       decision.round,
@@ -124,6 +134,7 @@ describe('Consensus', () => {
     const { agree, deliver } = setUp()
     const early = [1, 2, 3].map((self) => agree(self))
     await deliver()
+
     const [first] = await Promise.all(early)
     assert.deepEqual((await agree(4)).value, first?.value)
   })
@@ -131,16 +142,20 @@ describe('Consensus', () => {
   it('requests its input again while the round lasts, if the beacon node has failed', async () => {
     const { clock, agree, deliver } = setUp()
     let callCount = 0
+
     const input = async (): Promise<Uint8Array> => {
       callCount += 1
       if (callCount < 3) throw new DutyError('NO_BEACON_DATA')
       return value('the head')
     }
+
     for (const self of [1, 2, 3, 4]) void agree(self, { input: self === 1 ? input : () => new Promise(() => {}) })
     await deliver()
     assert.equal(callCount, 1)
+
     await clock.advanceTo(clock.now() + 400)
     assert.equal(callCount, 3)
+
     await clock.advanceTo(clock.now() + 300)
     assert.equal(callCount, 3)
   })
@@ -169,10 +184,12 @@ describe('Consensus', () => {
     await deliver(passes)
     await Promise.all(first)
     await clock.advanceTo(clock.now() + AWAY_MS)
+
     // Four slots later the same member would lead. The others have sent messages since.
     const since = proposeIn((duty(1).slot + 1) as Slot)
     await deliver(passes)
     await Promise.all(since)
+
     const startedAt = clock.now()
     const decisions = proposeIn(later.slot)
     await clock.advanceTo(startedAt + 1)
@@ -212,6 +229,7 @@ describe('Consensus', () => {
     it('take at most 1 MiB per producer until they are pruned', async () => {
       const { at, duty, agree } = setUp()
       replayed = 0
+
       const { pool } = duty(1)
       const aggregate = (slot: number) => aggregateDuty(pool, slot)
       const large = new Uint8Array(63 * 1024)
@@ -221,10 +239,12 @@ describe('Consensus', () => {
       at(1).receive(duty(1), member(3), new CountingArray(new Uint8Array(60_000)))
       await assert.rejects(agree(1, {}, aborted()), stopped)
       assert.equal(replayed, 1)
+
       at(1).prune((type) => (type === 'aggregate' ? 200 : 0))
       at(1).receive(aggregate(200), member(2), new CountingArray(large))
       at(1).receive(aggregate(201), member(2), new CountingArray(large))
       replayed = 0
+
       const ended = at(1).agree(
         {
           duty: aggregate(201),
@@ -249,13 +269,17 @@ describe('Consensus', () => {
           { ...pool, poolId: producer as DutyPool['poolId'], members: pool.members.with(1, producer as ProducerId) },
           slot,
         )
+
       for (let producer = 100; producer < 170; producer++) {
         for (let slot = 115; slot >= 100; slot--)
           at(1).receive(createDutyLedBy(producer, slot), member(2), new CountingArray(large))
       }
+
       at(1).receive(createDutyLedBy(170), member(2), new CountingArray(new Uint8Array(1_000)))
+
       const countReplayed = async (producer: number): Promise<number> => {
         replayed = 0
+
         const request = {
           duty: createDutyLedBy(producer),
           isValid: () => true,
@@ -266,6 +290,7 @@ describe('Consensus', () => {
         await assert.rejects(at(1).agree(request, aborted().signal), stopped)
         return replayed
       }
+
       assert.deepEqual([await countReplayed(163), await countReplayed(164), await countReplayed(170)], [1, 0, 1])
     })
   })
@@ -290,10 +315,12 @@ describe('Consensus', () => {
       const signature = crypto.operator('producer 12').sign(computeQbftDigest(root('domain'), instance, statement))
       return { ...statement, sender: member(2), signature }
     }) as [SignedStatement, SignedStatement]
+
     for (const signed of [agreement, agreement, two, two]) {
       const message = { kind: 'statement', signed, roundChanges: [], prepares: [], value: undefined } as const
       at(1).receive(duty(1), member(2), decodeDutyFrame(encodeQbftFrame(instance, message)).body)
     }
+
     await assert.rejects(ended)
     assert.deepEqual(
       lines.filter(({ level }) => level === 'warn').map(({ message, data }) => [message, data.producer, data.fault]),
@@ -309,11 +336,13 @@ describe('Consensus', () => {
     // All members prepare, but member 1's prepare and all commits are lost.
     await deliver(({ from, bytes }) => bytes[14] !== 3 && !(from === 1 && bytes[14] === 1))
     restart(4)
+
     const repeated = agree(4)
     await settle()
     frames.length = 0
     await clock.advanceTo(1_000)
     await deliver()
+
     const values = (await Promise.all([...others, repeated])).map((decision) =>
       new TextDecoder().decode(decision.value),
     )
@@ -358,6 +387,7 @@ describe('Consensus', () => {
       const sign = async (): Promise<never> => {
         throw new GateError(refusal, 'cannot sign')
       }
+
       const { agree, lines } = setUp(attestationDuty, { sign })
       const end = new AbortController()
       const decision = agree(1, {}, end)
@@ -384,6 +414,7 @@ describe('Consensus', () => {
     void agree(1)
     await settle()
     await clock.advanceTo(clock.now() + 10_000)
+
     const listRounds = (line: string) => lines.filter(({ message }) => message === line).map(({ data }) => data.round)
     assert.deepEqual(listRounds('QBFT round started'), [1, 2])
     assert.deepEqual(new Set(listRounds('QBFT round extended')), new Set([2]))
@@ -403,10 +434,12 @@ describe('Consensus', () => {
     const { agree, deliver } = setUp()
     let supported = false
     const listeners: (() => void)[] = []
+
     const onChange = (listener: () => void) => {
       listeners.push(listener)
       return () => {}
     }
+
     const decisions = [1, 2, 3, 4].map((self) => agree(self, { isValid: () => supported, onChange }))
     await deliver()
     supported = true
@@ -421,6 +454,7 @@ describe('Consensus', () => {
     const { agree, deliver, at, frames, clock } = setUp()
     const late = agree(4)
     late.catch(() => undefined)
+
     const decisions = [1, 2, 3].map((self) => agree(self))
     await deliver(({ to }) => to !== 4)
     await Promise.all(decisions)
@@ -431,6 +465,7 @@ describe('Consensus', () => {
       )
     await clock.advanceTo(1_000)
     await settle()
+
     const sentBefore = frames.length
     await deliver()
     assert.equal(sentBefore, 3)

@@ -35,6 +35,7 @@ function setUp() {
     },
     getProposerDuties: async (of: Epoch) => {
       calls.push(`proposer ${of}`)
+
       const stranger = { validatorIndex: 1, slot: slot(97) }
       return {
         dependentRoot: answer.root,
@@ -69,6 +70,7 @@ describe('DutyTable', () => {
     await table.ensure('attester', epoch(3), signal)
     await head('whatever', 'first')
     assert.deepEqual(calls, ['attester 3'])
+
     answer.slot = 101
     answer.root = root('second')
     await head('whatever', 'second')
@@ -85,6 +87,7 @@ describe('DutyTable', () => {
     await table.ensure('attester', epoch(3), signal)
     await head('whatever', 'second')
     assert.equal(calls.length, 3)
+
     answer.slot = 101
     answer.root = root('second')
     for (let slots = 0; slots < 2; slots++) await table.ensure('attester', epoch(3), signal)
@@ -101,9 +104,11 @@ describe('DutyTable', () => {
       table.getPreferences(epoch(10)).map(({ type, dependentRoot }) => [type, dependentRoot]),
       [['preferences', root('first')]],
     )
+
     // The same block decides the committees of that epoch.
     await head('first', 'whatever', 9)
     assert.deepEqual(calls, ['proposer 3', 'proposer 10'])
+
     answer.root = root('second')
     await head('second', 'whatever', 9)
     assert.deepEqual(calls, ['proposer 3', 'proposer 10', 'proposer 10'])
@@ -123,10 +128,13 @@ describe('DutyTable', () => {
     const { table, answer, head } = setUp()
     await table.ensure('attester', epoch(3), signal)
     answer.fails = new Error('no answer')
+
     const repeated = head('whatever', 'second')
     assert.deepEqual(table.getAttestations(epoch(3)), [])
+
     await repeated
     assert.deepEqual(table.getAttestations(epoch(3)), [])
+
     answer.fails = undefined
     await table.ensure('attester', epoch(3), signal)
     assert.equal(table.getAttestations(epoch(3)).length, 1)
@@ -134,6 +142,7 @@ describe('DutyTable', () => {
 
   it('requests no duties while the beacon node’s head is before the epoch that determines them', async () => {
     const { table, answer, calls } = setUp()
+
     for (const [headSlot, known] of [
       [33 * 32 + 31, 0],
       [34 * 32 + 31, 0],
@@ -148,6 +157,7 @@ describe('DutyTable', () => {
         `head ${headSlot}`,
       )
     }
+
     assert.deepEqual(calls, ['attester 36', 'proposer 36'])
   })
 
@@ -158,6 +168,7 @@ describe('DutyTable', () => {
     await table.ensure('proposer', epoch(3), signal)
     assert.equal(head('last of epoch 2', 'last of epoch 1'), undefined)
     assert.deepEqual([calls, lines], [['proposer 3'], []])
+
     // Another block came after all: it decides.
     answer.root = root('late one of epoch 2')
     await head('late one of epoch 2', 'last of epoch 1')
@@ -178,6 +189,7 @@ describe('DutyTable', () => {
     await table.onHead({ ...roots, slot: slot(98), block: answer.head.root }, epoch(3), signal)
     await table.ensure('attester', epoch(3), signal)
     assert.equal(calls.length, 2)
+
     Object.assign(answer, { slot: 101, root: root('second') })
     await table.ensure('attester', epoch(3), signal)
     assert.equal(table.getAttestations(epoch(3))[0]?.slot, 101)
@@ -206,6 +218,7 @@ describe('DutyTable', () => {
       lines.map(({ message }) => message),
       ['cannot fetch duties from the beacon node, and will try again'],
     )
+
     answer.fails = undefined
     await table.ensure('attester', epoch(3), signal)
     assert.deepEqual([calls.length, table.getAttestations(epoch(3)).length], [2, 1])

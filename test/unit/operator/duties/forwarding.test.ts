@@ -185,6 +185,7 @@ describe('a forwarder', () => {
     const frame = encodeOfferFrame({ ...ADDRESS, [field]: value + 1 }, { kind: 'present' })
     return [`a frame of another ${field}`, createCopy({ frame }), 'malformed'] as const
   })
+
   for (const [what, copy, reason] of [
     ['a bad signature', createCopy({}, ATTACKER), 'forged-copy'],
     ['another author than its sender', createCopy({ author: BYSTANDER }), 'malformed'],
@@ -313,15 +314,18 @@ describe('a new slot before the duty', () => {
       const duty = { ...author.duty, type }
       const frame = encodeOfferFrame({ ...ADDRESS, duty: DUTY_CODES[type] }, { kind: 'present' })
       const send = () => (kind === 'reply' ? author.reply(duty, RECIPIENT, frame) : author.broadcast(duty, frame))
+
       async function countAccepted(): Promise<number> {
         forwarder.receive(AUTHOR, ...(await author.listCopiesTo(FORWARDER)))
         author.sent.length = 0
+
         const outcomes = forwarder.sent
           .splice(0)
           .filter(({ to }) => to === Number(RECIPIENT))
           .map(({ bytes }) => recipient.forwarding.receive({ ...recipient.duty, type }, FORWARDER, bytes))
         return outcomes.filter((outcome) => typeof outcome === 'object').length
       }
+
       times(MAX_COPIES, send)
       await countAccepted()
 

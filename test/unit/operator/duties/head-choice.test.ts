@@ -101,8 +101,10 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const node = start(self)
     nodes.set(self, node)
     for (const block of known) node.view.onHead({ slot: slot(BLOCKS[block]), block: root(block) })
+
     const { signal } = withDeadline(clock, (START + SLOT_MS) as Milliseconds, new AbortController().signal)
     node.heads.share(node.duty, await node.heads.sign(node.duty, root(head)), signal)
+
     try {
       const signature = await node.heads.aggregate(node.duty, signal)
       const won = await node.heads.waitForWinner(node.duty)
@@ -121,6 +123,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
     const message = { root: signingRoot, signature: keys.sign(member(from), signingRoot), wanted: true }
     post(from, to, encodePartialFrame({ poolId: pool.poolId, height: SLOT, duty: 4, protocol: pool.protocol }, message))
   }
+
   return { clock, choose, sendForgedHead, signatures, nodes }
 }
 
@@ -128,6 +131,7 @@ describe('HeadChoice', () => {
   it('signs once and sends nothing else if all members see the same head', async () => {
     const { clock, choose, signatures } = cluster(4)
     await clock.advanceTo(DUE)
+
     const choices = [1, 2, 3, 4].map((self) => choose(self, 'late'))
     await clock.advanceTo(DUE + 60)
     assert.deepEqual(await Promise.all(choices), Array(4).fill(root('late')))
@@ -141,6 +145,7 @@ describe('HeadChoice', () => {
     ] as const) {
       const { clock, choose } = cluster(4)
       await clock.advanceTo(DUE)
+
       const choices = seen.map((head, at) => choose(at + 1, head))
       await clock.advanceTo(DUE + 200)
       assert.deepEqual(await Promise.all(choices), Array(seen.length).fill(root(expected)))
@@ -150,9 +155,11 @@ describe('HeadChoice', () => {
   it('signs no block until the local beacon node has it', async () => {
     const { clock, choose, nodes, signatures } = cluster(4)
     await clock.advanceTo(DUE)
+
     const choices = [choose(1, 'late'), choose(2, 'late'), choose(3, 'parent', ['parent'])]
     await clock.advanceTo(DUE + 1_000)
     assert.equal(signatures.get(3), 1)
+
     nodes.get(3)?.view.onHead({ slot: slot(SLOT), block: root('late') })
     await clock.advanceTo(DUE + 1_200)
     assert.deepEqual(await Promise.all(choices), Array(3).fill(root('late')))
@@ -169,13 +176,17 @@ describe('HeadChoice', () => {
       const bad = members.slice(0, computeMaxFaulty(size))
       const honest = members.slice(computeMaxFaulty(size))
       await clock.advanceTo(DUE)
+
       const choices = honest.map((self) => choose(self, random.pick(ALL)))
       const byzantine = bad.filter(() => random.chance(0.7))
+
       for (const from of byzantine) {
         for (const to of honest)
           for (let times = random.int(0, 3); times > 0; times--) sendForgedHead(from, to, random.pick(ALL))
       }
+
       await clock.advanceTo(START + SLOT_MS)
+
       const won = await Promise.all(choices)
       // A Byzantine member may complete the quorum for one member only. That member publishes for all.
       const finished = won.filter((head) => head !== undefined)
@@ -189,8 +200,10 @@ describe('HeadChoice', () => {
     const { clock, choose, nodes } = cluster(4)
     await clock.advanceTo(DUE)
     void choose(1, 'late')
+
     const node = nodes.get(1) ?? assert.fail()
     const { keys } = testPool(2)
+
     for (let i = 0; i < 1_000; i++) {
       const signed = root(`nonsense ${i}`)
       node.heads.receive(node.duty, 2 as MemberIndex, {
@@ -199,6 +212,7 @@ describe('HeadChoice', () => {
         wanted: false,
       })
     }
+
     const { signal } = withDeadline(clock, DUE as Milliseconds, new AbortController().signal)
     const missed = assert.rejects(node.heads.aggregate(node.duty, signal), {
       code: 'TOO_FEW_PARTIALS',

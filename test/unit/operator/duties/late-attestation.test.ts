@@ -27,11 +27,13 @@ function createChain({
     spec: { slotsPerEpoch: 32 },
     getHeader: async (id: string) => {
       requests.push(id)
+
       const at = id === 'head' ? chain.head : Number(id)
       return at > chain.head || missed.includes(at) ? undefined : { slot: slot(at), root: root(`block ${at}`) }
     },
     getFinality: async () => {
       requests.push('finality')
+
       const justified = checkpoint(epochNow() - 1)
       const previousJustified = checkpoint(epochNow() - 2)
       return { justified, previousJustified, finalized: previousJustified, isOptimistic }
@@ -62,6 +64,7 @@ describe('buildLateAttestation', () => {
     const { beacon } = createChain({ head: 110, missed: [95, 96, 99, 100] })
     const { beaconBlockRoot, target } = await buildLateAttestation(beacon, slot(100))
     assert.deepEqual([beaconBlockRoot, target.root], [root('block 98'), root('block 94')])
+
     const quiet = await buildLateAttestation(createChain({ head: 97 }).beacon, slot(100))
     assert.equal(quiet.beaconBlockRoot, root('block 97'))
   })

@@ -48,10 +48,12 @@ async function collect(t: TestContext, forged: Readonly<Record<number, string>> 
   })
   const duty = attestationDuty(pool)
   partials.share(duty, { root: ROOT, partial: sign(1) }, t.signal)
+
   for (let index = 2; index <= 16; index++) {
     const signature = (forged[index] ?? sign(index)) as PartialSignature
     partials.receive(duty, member(index), { root: ROOT, signature, wanted: false })
   }
+
   await clock.advanceTo(1_000)
   return {
     uncounted: pool.members.flatMap((producer, at) => (signers.includes(producer) ? [] : [at + 1])),
@@ -74,6 +76,7 @@ describe('the five late partial signatures of a cluster of 16', () => {
     'a point outside the subgroup': { 13: signatureOutsideSubgroup() },
     'two forgeries that cancel out in a sum': { 13: shift(13, NobleG2.BASE), 16: shift(16, NobleG2.BASE.negate()) },
   }
+
   for (const [name, forged] of Object.entries(FORGERIES)) {
     it(`count for the honest members alone, beside ${name}`, async (t) => {
       const { uncounted, blamed } = await collect(t, forged)

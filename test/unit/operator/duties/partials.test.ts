@@ -51,9 +51,11 @@ function setUp(size = 4) {
   const controller = new AbortController()
   const from = (index: number, name = 'root', signature = keys.sign(member(index), root(name)), wanted = false): void =>
     partials.receive(duty, member(index), { root: root(name), signature, wanted })
+
   const share = (): void => {
     partials.share(duty, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
   }
+
   return {
     counts,
     signers,
@@ -86,6 +88,7 @@ describe('Partials', () => {
     const { partials, duty, controller, from, share, combinations } = setUp()
     for (const index of [2, 3, 4]) from(index)
     assert.equal(combinations(), 0)
+
     share()
     await partials.aggregate(duty, controller.signal)
     assert.equal(combinations(), 1)
@@ -96,6 +99,7 @@ describe('Partials', () => {
     share()
     from(2, 'other')
     from(3)
+
     const signature = partials.aggregate(duty, controller.signal)
     controller.abort()
     await assert.rejects(
@@ -115,9 +119,11 @@ describe('Partials', () => {
       lines.map(({ message, data }) => [message, data.member, data.producer]),
       [['a cluster member sent a bad partial signature', 2, 12]],
     )
+
     const before = combinations()
     for (let i = 0; i < 10; i++) from(2, 'root', `0x${i.toString().repeat(384)}` as PartialSignature)
     assert.equal(combinations(), before)
+
     from(4)
     await partials.aggregate(duty, controller.signal)
   })
@@ -125,13 +131,17 @@ describe('Partials', () => {
   it('requests missing partial signatures with backoff until it has enough', async () => {
     const { clock, sent, share, from } = setUp()
     share()
+
     const wanted = (): number =>
       sent.filter(({ bytes }) => decodePartialBody(decodeDutyFrame(bytes).body).wanted).length
     assert.deepEqual([sent.length, wanted()], [3, 0])
+
     await clock.advanceTo(100)
     assert.equal(wanted(), 3)
+
     await clock.advanceTo(1_500) // 300, 700, 1,100, 1,500: at most 400 apart
     assert.equal(wanted(), 15)
+
     from(2)
     from(3)
     await clock.advanceTo(10_000)
@@ -158,12 +168,14 @@ describe('Partials', () => {
     await clock.advanceTo(999)
     from(7)
     assert.deepEqual(signers, [])
+
     await clock.advanceTo(1_000)
     assert.deepEqual(signers, [[11, 12, 13, 14, 15, 17]])
     assert.deepEqual(
       lines.map(({ data }) => data.producer),
       [16],
     )
+
     from(6)
     await clock.advanceTo(10_000)
     assert.equal(signers.length, 1)
@@ -183,6 +195,7 @@ describe('Partials', () => {
     const { partials, duty, from, share, sent } = setUp()
     share()
     for (const index of [2, 3]) from(index)
+
     const first = sent.splice(0)
     partials.resend(duty)
     assert.deepEqual(sent, first)
@@ -197,6 +210,7 @@ describe('Partials', () => {
     from(2, 'root', undefined, true)
     await settle()
     assert.equal(sent.length, 0)
+
     const signature = partials.aggregate(duty, controller.signal)
     controller.abort()
     await assert.rejects(signature, DutyError)
@@ -213,9 +227,11 @@ describe('Partials in a cluster of 16 that is split between two attestations', (
     for (const isWithheld of [true, false]) {
       it(`warns once if five other votes arrive ${arrival}, and the colluders ${isWithheld ? 'withhold' : 'send'} theirs`, async () => {
         const node = setUp(16)
+
         const voteOther = () => {
           for (const index of [...OTHER_HALF, ...OTHER_HALF]) node.from(index, 'other')
         }
+
         if (arrival === 'before its own') voteOther()
         node.share()
         if (arrival === 'after its own') voteOther()
@@ -259,10 +275,12 @@ describe('Partials in a cluster of 16 that is split between two attestations', (
   it('verifies and logs one other vote of each member, however many it sends', () => {
     const { share, from, keys, counts, lines } = setUp(16)
     share()
+
     for (let i = 0; i < 50; i++) {
       from(6, `other ${i}`)
       from(7, `other ${i}`, keys.sign(member(7), root('invalid')))
     }
+
     assert.deepEqual(counts, { verifications: 2, suspicions: 0 })
     assert.equal(lines.length, 2)
   })
@@ -271,10 +289,12 @@ describe('Partials in a cluster of 16 that is split between two attestations', (
     const { partials, duty, keys, controller, lines } = setUp(16)
     const proposal = { ...duty, type: 'proposal' } as const
     partials.share(proposal, { root: root('root'), partial: keys.sign(member(1), root('root')) }, controller.signal)
+
     for (const index of OTHER_HALF) {
       const signature = keys.sign(member(index), root('other'))
       partials.receive(proposal, member(index), { root: root('other'), signature, wanted: false })
     }
+
     assert.deepEqual(lines, [])
   })
 })

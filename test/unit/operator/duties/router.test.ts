@@ -47,10 +47,12 @@ function setUp() {
     receive: ({ type }: { type: string }, from: MemberIndex) => delivered.push(`head ${type} ${from}`),
   })
   const searchedEpochs: Epoch[] = []
+
   const at = (epoch: Epoch) => {
     searchedEpochs.push(epoch)
     return [pool]
   }
+
   const receive = createDutyRouter({
     pools: { at },
     consensus,
@@ -98,6 +100,7 @@ describe('createDutyRouter', () => {
     receive(12, encodeQbftFrame(instance({ duty: 200 }), decided))
     receive(12, encodeQbftFrame(instance({ protocol: 2 }), decided))
     assert.deepEqual(delivered, [])
+
     const reasons = [
       'not-a-member',
       'not-a-member',

@@ -21,10 +21,12 @@ function setUp({ refuses = false, status = 404 } = {}) {
   const events: unknown[] = []
   const warnings: string[] = []
   const log: Log = { debug() {}, info() {}, warn: (message) => warnings.push(message), error() {}, child: () => log }
+
   const take = async (entries: unknown): Promise<void> => {
     if (refuses) throw new BeaconError('REFUSED', 'no', { status })
     events.push(entries)
   }
+
   const beacon = partialMock<BeaconNode>({
     hasSeparatePayloads: (slot) => slot >= GLOAS,
     prepareProposers: take,
@@ -61,6 +63,7 @@ describe('subscriptions at the beacon node', () => {
     await subscribeToAttestationSubnets(silent.ports, [], signal)
     await subscribeToSyncSubnets(silent.ports, [], signal)
     assert.deepEqual(silent.events, [])
+
     const { ports, warnings } = setUp({ refuses: true })
     // From Gloas on a node may lack the route.
     for (const slot of [FULU, GLOAS]) await prepareProposers(ports, { pools: [createPool(3)], slot }, signal)

@@ -22,6 +22,7 @@ function setUp() {
     getSyncPeriod: async (of: Epoch, indices: readonly ValidatorIndex[]) => {
       requests.push(of)
       if (answer.fails) throw new Error('no answer')
+
       const from = of - (of % PERIOD)
       const duties = from === PERIOD ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
       return { from: epoch(from), until: epoch(from + PERIOD - 1), duties }
@@ -52,6 +53,7 @@ describe('SyncPeriods', () => {
         member: { validatorIndex: pool.validatorIndex, positions: [7] },
       },
     ])
+
     await periods.ensure(epoch(2 * PERIOD - 1), signal)
     assert.deepEqual([2 * PERIOD * 32 - 2, 2 * PERIOD * 32 - 1].map(countDuties), [1, 0])
     assert.deepEqual(
@@ -79,13 +81,16 @@ describe('SyncPeriods', () => {
     answer.fails = true
     await periods.ensure(epoch(3), signal)
     assert.deepEqual([requests.length, lines.length], [2, 2])
+
     answer.fails = false
     await periods.ensure(epoch(3), signal)
     assert.equal(requests.length, 3)
+
     pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
     await periods.ensure(epoch(3), signal)
     await periods.ensure(epoch(3), signal)
     assert.equal(requests.length, 4)
+
     pools.length = 0
     await periods.ensure(epoch(600), signal)
     assert.equal(requests.length, 4)

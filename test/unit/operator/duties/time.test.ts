@@ -10,6 +10,7 @@ describe('raceAbort', () => {
     const controller = new AbortController()
     assert.equal(await raceAbort(Promise.resolve(1), controller.signal, late), 1)
     await assert.rejects(raceAbort(Promise.reject(new Error('own')), controller.signal, late), /own/)
+
     const waiting = raceAbort(new Promise(() => {}), controller.signal, late)
     controller.abort()
     await assert.rejects(waiting, /late/)
@@ -19,10 +20,12 @@ describe('raceAbort', () => {
     const unhandled: unknown[] = []
     const note = (reason: unknown): void => void unhandled.push(reason)
     process.on('unhandledRejection', note)
+
     const failing = async (): Promise<never> => {
       await sleep(5)
       throw new Error('no answer')
     }
+
     const controller = new AbortController()
     const before = raceAbort(failing(), controller.signal, late)
     controller.abort()

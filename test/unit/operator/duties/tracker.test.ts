@@ -34,16 +34,19 @@ const refusal = new DutyError('BROADCAST_REFUSED', 'known already')
  */
 function track(duty: Duty) {
   const reads: string[] = []
+
   const hasDuty = (id: string): boolean => {
     reads.push(id)
     if (id.endsWith('?')) throw new Error('the state is pruned')
     return id.endsWith('+')
   }
+
   const { committeeIndex, validatorCommitteeIndex } = attestation.attester
   const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     async getHeader(id: string) {
       if (id === '') return undefined
+
       const blocks = id.split(' ')
       return {
         root: id,
@@ -67,9 +70,11 @@ function track(duty: Duty) {
   })
   tracker.due(duty)
   events.length = 0
+
   const follow = async (...heads: readonly string[]): Promise<void> => {
     for (const head of heads) await tracker.onHead(head as Root, new AbortController().signal)
   }
+
   return { tracker, events, lines, reads, follow, isIncluded: () => tracker.records()[0]?.included }
 }
 
@@ -86,13 +91,16 @@ describe('DutyTracker, in a reorg', () => {
     { duty: payload, withDuty: '99 100+ 102+', withoutDuty: '99 100+ 103', counted: ['included payload 2'] },
     { duty: payload, withDuty: '99 100+ 102+', withoutDuty: '99 103+', counted: ['included payload 2'] },
   ]
+
   for (const { duty, withDuty, withoutDuty, counted } of cases) {
     it(`warns that the ${duty.type} is not on chain if "${withoutDuty}" replaces "${withDuty}"`, async () => {
       const { tracker, events, lines, follow, isIncluded } = track(duty)
       await follow(withDuty, `${withDuty} 110 131`)
       assert.equal(isIncluded(), true)
+
       await follow(withoutDuty)
       assert.notEqual(isIncluded(), true)
+
       await follow(`${withoutDuty} 140`)
       tracker.prune(slot(165))
       assert.deepEqual([isIncluded(), events], [false, [`notIncluded ${duty.type}`]])
@@ -144,6 +152,7 @@ describe('DutyTracker, for a duty that the beacon node rejects', () => {
       tracker.missed(duty, refusal)
       tracker.prune(slot(164))
       assert.equal(tracker.records()[0]?.state, 'running')
+
       tracker.prune(slot(165))
       assert.deepEqual(events, [`missed ${duty.type} BROADCAST_REFUSED`, `notIncluded ${duty.type}`])
       assert.equal(lines.at(-1)?.data.reason, 'BROADCAST_REFUSED', 'the log does not say that it was published')

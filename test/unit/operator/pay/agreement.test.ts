@@ -58,11 +58,13 @@ describe('Agreement', () => {
   it('A78 lets ten Byzantine members of sixteen lower nobody’s participation, even if they omit honest reports', () => {
     const reports = (count: number, value: number) =>
       Array.from({ length: count }, () => ({ participation: Array(16).fill(value) }))
+
     for (let honest = 0; honest <= 6; honest++) {
       assert.ok(
         computeAgreedParticipation([...reports(10, 0), ...reports(honest, 9_000)], 16).every((part) => part >= 9_000),
       )
     }
+
     assert.deepEqual(computeAgreedParticipation(reports(11, 0), 16), Array(16).fill(0))
   })
 
@@ -73,7 +75,9 @@ describe('Agreement', () => {
       await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]),
       createVote(1).signature,
     )
+
     await agreement.requestVotes()
+
     for (const vote of [
       createVote(4),
       createVote(4),
@@ -82,6 +86,7 @@ describe('Agreement', () => {
     ]) {
       assert.equal(agreement.addVote(vote), undefined)
     }
+
     // Votes are kept across requests, so a lossy network only takes longer.
     await agreement.requestVotes()
     assert.deepEqual(agreement.addVote(createVote(3)), {
@@ -117,15 +122,18 @@ describe('Agreement', () => {
   it('waits for all reports at first, and accepts t after the timeout', async () => {
     const { agreement } = setUp({ timeoutBlocks: 2 })
     const answers = []
+
     for (let block = 0; block < 3; block++) {
       answers.push(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), reportBy(3)]))
       agreement.nextBlock()
     }
+
     assert.deepEqual(answers, [undefined, undefined, createVote(1).signature])
   })
 
   it('does not vote on fewer than t reports, and stores none that is forged or of another cluster size', async () => {
     const { agreement } = setUp()
+
     for (const third of [
       [],
       [{ ...reportBy(2), memberIndex: toIndex(3) }],
@@ -134,6 +142,7 @@ describe('Agreement', () => {
     ]) {
       assert.equal(await agreement.receiveReports(toIndex(2), [reportBy(1), reportBy(2), ...third]), undefined)
     }
+
     assert.deepEqual(await agreement.requestVotes(), [reportBy(1), reportBy(2)])
   })
 
@@ -145,10 +154,12 @@ describe('Agreement', () => {
       reportBy(2, fill(value)),
       ...[3, 4, 5].map((by) => reportBy(by, fill(0))),
     ]
+
     for (let block = 0; block < 1_000; block++) {
       await agreement.receiveReports(toIndex(2), withStory(block))
       agreement.nextBlock()
     }
+
     assert.equal(work.signed, 1 + 8 + 3)
     assert.equal(await agreement.receiveReports(toIndex(3), withStory(5_000)), createVote(1, fill(5_000)).signature)
   })

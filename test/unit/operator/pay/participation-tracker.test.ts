@@ -24,10 +24,12 @@ function setUp() {
   const open = (): ParticipationTracker =>
     new ParticipationTracker({ store, slotsPerEpoch: SLOTS, getPool: () => pool })
   const participation = open()
+
   const take = (duty: ObservedDuty, signers: readonly ProducerId[]): void => {
     participation.onSigned(duty, signers)
     participation.onIncluded(duty)
   }
+
   return { store, pool, open, participation, take }
 }
 
@@ -49,6 +51,7 @@ describe('ParticipationTracker', () => {
     participation.onSigned(createDuty(10, { poolId: 2 as PoolId }), ids(4))
     participation.onSigned(createDuty(11), ids(4))
     assert.equal(participation.getObserved(TERM, members), undefined)
+
     participation.onSigned(createDuty(10), ids(4, 2, 9))
     assert.deepEqual(participation.getObserved(TERM, members), [10_000, 10_000, 10_000, 0])
   })
@@ -58,6 +61,7 @@ describe('ParticipationTracker', () => {
     take(createDuty(29), members)
     Object.assign(pool, { termStart: 30, terms: [...pool.terms, { drawId: 2, from: 34 }] })
     take(createDuty(33), members)
+
     const next = ids(11, 5, 4, 2)
     take(createDuty(34, { members: next }), ids(5, 4, 2))
     assert.deepEqual(participation.getObserved(createTerm(30), next), [0, 10_000, 10_000, 10_000])
@@ -69,6 +73,7 @@ describe('ParticipationTracker', () => {
     const signature = '0x01' as EcdsaSignature
     const signed = { participation: [1, 2], votes: [{ memberIndex: 2 as MemberIndex, signature }] }
     participation.saveSigned(TERM, signed)
+
     const stored = JSON.parse(store.get('terms', '1/10') ?? '')
     assert.deepEqual(stored.signed, { attendance: [1, 2], votes: [{ place: 2, signature }] })
     assert.deepEqual(open().getSigned(TERM), signed)
@@ -85,20 +90,25 @@ describe('ParticipationTracker', () => {
 
   it('keeps a whole mainnet term in one record across restarts, and deletes it once the term is paid', () => {
     const { store, open } = setUp()
+
     for (let first = 10; first < 12_610; first += 900) {
       const participation = open()
+
       for (let epoch = first; epoch < first + 900; epoch++) {
         participation.onSigned(createDuty(epoch), epoch % 2 === 0 ? members : ids(4, 2, 9))
         participation.onIncluded(createDuty(epoch))
       }
+
       participation.save(() => false)
     }
+
     const signed = { participation: [1, 2, 3, 4], votes: [] }
     open().saveSigned(TERM, signed)
     assert.deepEqual(
       [open().getObserved(TERM, members), open().getSigned(TERM), store.size()],
       [[10_000, 10_000, 10_000, 5_000], signed, 1],
     )
+
     open().save(({ poolId, termStart }) => poolId === 1 && termStart === 10)
     assert.equal(store.size(), 0)
   })

@@ -91,12 +91,14 @@ function setUp(own: number, change: Partial<Pool> = {}) {
       return { status: 'included', hash: '0x', blockNumber: 1, gasUsed: 1n }
     },
   })
+
   const listen =
     <Name extends keyof typeof handlers>(name: Name) =>
     (handler: (typeof handlers)[Name]) => {
       handlers[name] = handler
       return () => Object.assign(handlers, { [name]: () => {} })
     }
+
   const controller = new AbortController()
   const start = () =>
     startPay(
@@ -126,6 +128,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
       },
       controller.signal,
     )
+
   /** Advances the chain by some epochs, block by block. */
   const pass = async (epochs: number): Promise<void> => {
     for (let i = 0; i < epochs * SLOTS; i++) {
@@ -134,6 +137,7 @@ function setUp(own: number, change: Partial<Pool> = {}) {
       await settle()
     }
   }
+
   const receive = (from: number, message: PayMessage | Uint8Array): void =>
     handlers.message(from as ProducerId, message instanceof Uint8Array ? message : encodePayMessage(message))
   return { fixture, store, reads, sent, messages, start, pass, controller, receive }
@@ -145,6 +149,7 @@ describe('startPay', () => {
     start()
     await pass(2)
     assert.equal(messages.length, 0)
+
     fixture.pool = { ...fixture.pool, ...ROTATION }
     await pass(1 / SLOTS)
     assert.deepEqual(
@@ -173,6 +178,7 @@ describe('startPay', () => {
       .encode(types, (await evidence.getEndTermArgs(term.poolId)) ?? [])
     fixture.pool = { ...fixture.pool, stage: 'indexed', validatorIndex: 7 as ValidatorIndex }
     assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
+
     receive(3, createSignedMessage([1, 2, 3]))
     assert.equal(
       findRevertReason(KNOWN, (await evidence.getEndTermArgs(term.poolId))?.[0] as ParticipationArgs),
@@ -186,6 +192,7 @@ describe('startPay', () => {
     receive(3, createSignedMessage([1, 2, 3]))
     fixture.maxProofAge = PROOF_AGE - 1
     assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
+
     fixture.maxProofAge = PROOF_AGE
     await assert.rejects(evidence.getEndTermArgs(term.poolId), { code: 'NOT_FOUND' })
   })
@@ -198,12 +205,14 @@ describe('startPay', () => {
       [...new Set(messages.map(({ to, kind }) => `${kind} ${to}`))].sort().join(),
       [1, 2, 3, 4, 5, 7].map((to) => `request ${to}`).join(),
     )
+
     receive(1, createSignedMessage([1, 2]))
     receive(2, createSignedMessage([1, 1, 2]))
     receive(3, createSignedMessage([1, 2, 3], { ...term, termStart: 67 as Epoch }))
     receive(8, createSignedMessage([1, 2, 3]))
     for (let i = 0; i < 200; i++) receive(1 + (i % 8), new Uint8Array(i).fill(i % 5))
     assert.equal(await evidence.getEndTermArgs(term.poolId), undefined)
+
     receive(5, createSignedMessage([1, 3, 4]))
     assert.notEqual(await evidence.getEndTermArgs(term.poolId), undefined)
   })
@@ -213,6 +222,7 @@ describe('startPay', () => {
     start()
     receive(3, createSignedMessage([1, 2, 3]))
     messages.length = 0
+
     const restarted = start()
     for (let i = 0; i < 50; i++) for (const from of [6, 8]) receive(from, { term, kind: 'request' })
     assert.deepEqual(messages, Array(4).fill({ ...createSignedMessage([1, 2, 3]), to: 6 }))
@@ -223,6 +233,7 @@ describe('startPay', () => {
     fixture.pool = fixture.final
     await pass(1)
     assert.notEqual(await restarted.getEndTermArgs(term.poolId), undefined)
+
     fixture.pool = { ...fixture.pool, ceremony: undefined, termStart: 103 as Epoch }
     fixture.final = fixture.pool
     await pass(1)
@@ -234,6 +245,7 @@ describe('startPay', () => {
     start()
     receive(3, createSignedMessage([1, 2, 3]))
     assert.equal(store.size(), 1)
+
     fixture.pool = { ...fixture.pool, ceremony: undefined, clusterStage: 'retired' }
     fixture.final = fixture.pool
     await pass(1)
@@ -262,7 +274,9 @@ describe('startPay', () => {
         [sent[0]?.method, findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs)],
         ['endLastTerm', undefined],
       )
+
       await pass(4)
+
       const counts = () => [sent.length, reads.filter((method) => method === 'earned').length]
       const before = counts()
       await pass(4)

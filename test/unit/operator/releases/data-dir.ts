@@ -47,6 +47,7 @@ const createTracker = (store: ReturnType<typeof openStore>) =>
 export async function createDataDir(dataDir: string): Promise<void> {
   await createSigner({ dataDir, password, scryptCost })
   await withShare(dataDir)
+
   const signer = await openDeposited({ dataDir, password })
   signer.shares.sign(attestation(10, 20))
   signer.shares.sign(proposal(700))
@@ -67,6 +68,7 @@ export async function createDataDir(dataDir: string): Promise<void> {
   }
   new NetworkStore({ store, identity, registry: address }).save({ block, state })
   new PendingTransactions({ store, chainId: 7n, address }).put(transaction)
+
   const participation = createTracker(store)
   participation.onSigned(duty, [1 as ProducerId])
   participation.onIncluded(duty)
@@ -93,6 +95,7 @@ export async function assertKnown(dataDir: string): Promise<void> {
     signer.inner.ceremonyStates.listAttempts().map(({ poolId, drawId, attempt }) => [poolId, drawId, attempt]),
     [[1, 3, 1]],
   )
+
   shares.sign(attestation(20, 21))
   shares.sign(proposal(701))
   signer.close()
@@ -102,5 +105,6 @@ export async function assertKnown(dataDir: string): Promise<void> {
   assert.deepEqual([read?.block, read?.state.producers.get(toProducerId(1))?.operator], [block, address])
   assert.deepEqual(new PendingTransactions({ store, chainId: 7n, address }).all(), [transaction])
   assert.deepEqual(createTracker(store).getObserved(term, duty.members), [10_000, 0])
+
   store.close()
 }

@@ -6,6 +6,7 @@ import { createDataDir } from './data-dir.ts'
 const [release] = process.argv.slice(2)
 if (release === undefined || !/^\d+\.\d+\.\d+$/.test(release))
   throw new Error(`expected a release like 0.5.0, got ${release}`)
+
 const dir = fileURLToPath(new URL(`../../../vectors/releases/${release}`, import.meta.url))
 rmSync(dir, { recursive: true, force: true })
 await createDataDir(dir)

@@ -34,6 +34,7 @@ describe('migrate', () => {
   it('applies all steps that a database lacks', () => {
     const database = new DatabaseSync(':memory:')
     assert.ok(migrate(database, { first: 0, steps: steps.slice(0, 1) }))
+
     database.exec("INSERT INTO first VALUES ('x')")
     assert.ok(migrate(database, { first: 0, steps }))
     assert.ok(migrate(database, { first: 0, steps }))
@@ -46,6 +47,7 @@ describe('migrate', () => {
 
   it('leaves a database alone that is newer, or older than the first release', () => {
     const database = new DatabaseSync(':memory:')
+
     for (const version of [1, 6]) {
       database.exec(`PRAGMA user_version = ${version}`)
       assert.equal(migrate(database, { first: 2, steps }), false)

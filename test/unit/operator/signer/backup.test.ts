@@ -20,6 +20,7 @@ import {
 async function operator(test: TestContext) {
   const { dataDir, signer } = await newSigner(test)
   signer.close()
+
   const seed = await createPeerIdentity({ dataDir, password, scryptCost })
   const groupKey = await withShare(dataDir)
   const running = await openSigner({ dataDir, password })
@@ -36,6 +37,7 @@ describe('backUp and restoreBackup', () => {
     await restoreBackup({ from: backup, to: other })
     await assert.rejects(openSigner({ dataDir: other, password }), withCode('PROTECTION_LOST'))
     renewRecords(other, { slot: toSlot(100) })
+
     const reopened = await openSigner({ dataDir: other, password })
     test.after(() => reopened.close())
     assert.equal(reopened.operatorKey.address, running.operatorKey.address)
@@ -46,10 +48,13 @@ describe('backUp and restoreBackup', () => {
   it('erase shares that the signer has erased but no newer ones, and never replace other keys', async (test) => {
     const { dataDir, running } = await operator(test)
     test.after(() => running.close())
+
     const stranger = await operator(test)
     test.after(() => stranger.running.close())
+
     const backup = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
+
     const shares = join(backup, 'signer', 'shares')
     // The data directory was rolled back to before this share.
     writeFileSync(join(shares, 'pool-9-round-0.keystore.json'), '{}')
@@ -67,6 +72,7 @@ describe('backUp and restoreBackup', () => {
   it('erase a restored share from the backup if the signer erases it before its first backup', async (test) => {
     const { dataDir, running } = await operator(test)
     running.close()
+
     const backup = createTempDir(test)
     const other = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
@@ -80,6 +86,7 @@ describe('backUp and restoreBackup', () => {
     const { dataDir, signer } = await newSigner(test)
     signer.close()
     await createPeerIdentity({ dataDir, password, scryptCost })
+
     const backup = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
     await withShare(dataDir)
@@ -91,6 +98,7 @@ describe('backUp and restoreBackup', () => {
   it('keep the last backup if the next one fails, and can repeat an interrupted restore', async (test) => {
     const { dataDir, running } = await operator(test)
     test.after(() => running.close())
+
     const backup = createTempDir(test)
     const other = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
@@ -98,6 +106,7 @@ describe('backUp and restoreBackup', () => {
     for (const _ of 'ab') await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
     for (const _ of 'ab') await restoreBackup({ from: backup, to: other })
     assert.deepEqual(readdirSync(other).sort(), ['peer-identity.json', 'signer'])
+
     renewRecords(other, { slot: toSlot(100) })
     await assert.rejects(restoreBackup({ from: backup, to: other }), withCode('KEYS_EXIST'))
   })
@@ -115,13 +124,16 @@ describe('a symbolic link to another disk', () => {
   it('works for the slashing protection records, also after a restore, and an unmounted disk is not reported as a loss', async (test) => {
     const { dataDir, running } = await operator(test)
     running.close()
+
     const records = join(dataDir, 'signer', 'protection.sqlite')
     const target = link(test, records)
     ;(await openSigner({ dataDir, password })).close()
     renewRecords(dataDir, { slot: toSlot(100) })
     assert.ok(lstatSync(records).isSymbolicLink())
+
     const reopened = await openSigner({ dataDir, password })
     assert.equal(reopened.restoredIn, 100)
+
     reopened.close()
     renameSync(target, `${target}-away`)
     await assert.rejects(openSigner({ dataDir, password }), {
@@ -134,8 +146,10 @@ describe('a symbolic link to another disk', () => {
   it('stays a link when a backup is written through it', async (test) => {
     const { dataDir, running } = await operator(test)
     running.close()
+
     const to = createTempDir(test)
     await backUp({ from: dataDir, to })
+
     const linked = ['signer', 'peer-identity.json'].map((name) => join(to, name))
     for (const path of linked) link(test, path)
     await backUp({ from: dataDir, to })

@@ -28,6 +28,7 @@ const block = (mark: number) => blockRequest(160, { mark })
 async function member(test: TestContext) {
   const { dataDir, signer: empty } = await newSigner(test)
   empty.close()
+
   const groupKey = await withShare(dataDir)
   const signer = await openSigner({ dataDir, password })
   const close = test.mock.fn(signer.close)
@@ -39,16 +40,20 @@ describe('tweaked shares', () => {
   it('sign no duty before the deposit, and then for the bound key alone', async (test) => {
     const { shares, groupKey } = await member(test)
     assert.throws(() => shares.sign(randaoRequest(5)), withCode('NOT_DEPOSITED'))
+
     shares.updateTerms(deposited(WAITING))
     assert.match(shares.check(attestation(1)) ?? '', /^NOT_DEPOSITED/)
     assert.throws(() => shares.sign(block(2)), withCode('NOT_DEPOSITED'))
+
     shares.updateTerms(deposited())
+
     for (const request of [randaoRequest(5), block(1), attestation(1)]) {
       assert.deepEqual(
         [bound(groupKey), groupKey].map((key) => verifySignature(key, getRequestRoot(request), shares.sign(request))),
         [true, false],
       )
     }
+
     assert.equal(shares.pools()[0]?.groupKey, groupKey)
   })
 
@@ -60,6 +65,7 @@ describe('tweaked shares', () => {
     shares.updateTerms(deposited({ tweak: OTHER_TWEAK }))
     assert.throws(() => shares.sign(attestation(2)), withCode('DOUBLE_VOTE'))
     assert.throws(() => shares.sign(block(2)), withCode('DOUBLE_BLOCK'))
+
     const key = bound(groupKey, OTHER_TWEAK)
     assert.ok(verifySignature(key, getRequestRoot(attestation(1)), shares.sign(attestation(1))))
     assert.deepEqual(
@@ -75,6 +81,7 @@ describe('tweaked shares', () => {
       from.shares.updateTerms(deposited())
       from.shares.sign(attestation(1, 6))
       from.shares.sign(block(1))
+
       const file = from.interchange.export(filledRoot(9))
       assert.ok(file.includes(bound(from.groupKey)) && !file.includes(from.groupKey))
 
@@ -84,7 +91,9 @@ describe('tweaked shares', () => {
       assert.throws(() => to.shares.sign(attestation(2, 6)), withCode('DOUBLE_VOTE'))
       assert.throws(() => to.shares.sign(attestation(2, 5)), withCode('TARGET_TOO_OLD'))
       assert.throws(() => to.shares.sign(block(2)), withCode('DOUBLE_BLOCK'))
+
       to.close()
+
       // The command that exports knows no chain.
       const offline = await openSigner({ dataDir: to.dataDir, password })
       test.after(offline.close)
@@ -103,6 +112,7 @@ describe('tweaked shares', () => {
       })
       shares.updateTerms({ ...over, finalized: deposited(WAITING).finalized })
       assert.equal(shares.pools().length, 1)
+
       shares.updateTerms(over)
       assert.deepEqual(shares.pools(), [])
     })
@@ -113,13 +123,16 @@ describe('the signature of a deposit', () => {
   it('is for the key that the parent block determines, and for the deployment’s withdrawal credentials', async (test) => {
     const { shares, groupKey } = await member(test)
     assert.throws(() => shares.signDeposit(deposit), withCode('NOT_WAITING'))
+
     shares.updateTerms(deposited(WAITING))
+
     const { publicKey, signingRoot } = computeBoundDeposit(DOMAIN, groupKey, deposit)
     assert.ok(verifySignature(publicKey, signingRoot, shares.signDeposit(deposit)))
   })
 
   it('is refused before the key is finalized, after the deposit, and for another draw', async (test) => {
     const { shares } = await member(test)
+
     for (const known of [
       { ...deposited(WAITING), finalized: deposited({ ...WAITING, terms: [] }).finalized },
       deposited(),
@@ -127,6 +140,7 @@ describe('the signature of a deposit', () => {
       shares.updateTerms(known)
       assert.throws(() => shares.signDeposit(deposit), withCode('NOT_WAITING'))
     }
+
     shares.updateTerms(deposited(WAITING))
     assert.throws(() => shares.signDeposit({ ...deposit, drawId: 1 }), withCode('NOT_WAITING'))
   })

@@ -14,6 +14,7 @@ const { poolId, drawId } = createShare().info
 /** Lets the disk fail from its call number `step` on, until `work` ends. Returns false if it makes fewer calls. */
 async function failFrom(step: number, work: () => Promise<unknown>): Promise<boolean> {
   let calls = 0
+
   for (const name of DISK_CALLS) {
     const original = fs[name]
     mock.method(fs, name, (...args: unknown[]) => {
@@ -21,7 +22,9 @@ async function failFrom(step: number, work: () => Promise<unknown>): Promise<boo
       return Reflect.apply(original, fs, args)
     })
   }
+
   syncBuiltinESMExports()
+
   const hasFailed = await work().then(
     () => false,
     () => true,
@@ -36,11 +39,13 @@ async function failFrom(step: number, work: () => Promise<unknown>): Promise<boo
 async function setUp(test: TestContext) {
   const dataDir = createTempDir(test)
   await createSigner({ dataDir, password, scryptCost })
+
   const chain = new FakeSignerChain({
     finalized: [mockPool({ id: poolId, stage: 'expired', clusterStage: 'retired' })],
   })
   const signer = await openSigner({ dataDir, password, chain, throttle: async () => {} })
   await signer.inner.shareStore.add(createShare())
+
   const listSecrets = () => ['shares', 'ceremonies'].flatMap((name) => fs.readdirSync(join(dataDir, 'signer', name)))
   return { dataDir, signer, listSecrets }
 }
@@ -53,8 +58,10 @@ it('the next sync finishes the erasure of a share and a ceremony, at whichever s
       { ephemeral: filledRoot(1), joinKey: '0x', proofs: [], complaints: {} },
     )
     assert.equal(listSecrets().length, 3)
+
     hasFailed = await failFrom(step, () => signer.shares.sync())
     assert.ok(hasFailed || step > 1, 'the fault was never hit')
+
     await signer.shares.sync()
     signer.close()
     assert.deepEqual(listSecrets(), [], `after a failure in step ${step}`)
@@ -67,6 +74,7 @@ it('the share of a later attempt survives a restart, even if the disk failed whi
     hasFailed = await failFrom(step, () => signer.inner.shareStore.add(createShare(1)))
     await signer.inner.shareStore.add(createShare(1))
     signer.close()
+
     const restarted = await openSigner({ dataDir, password })
     const attempts = restarted.inner.shareStore.list().map(({ info }) => info.attempt)
     restarted.close()

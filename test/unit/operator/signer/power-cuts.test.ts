@@ -56,6 +56,7 @@ const getBackup = (disk: string): string => join(disk, 'backup')
 
 async function withSigner<T>(dataDir: string, work: (signer: Signer) => T): Promise<Awaited<T>> {
   const signer = await openSigner({ dataDir, password })
+
   try {
     return await work(signer)
   } finally {
@@ -65,6 +66,7 @@ async function withSigner<T>(dataDir: string, work: (signer: Signer) => T): Prom
 
 async function withStates<T>(disk: string, work: (states: ReturnType<typeof openSealedStates>) => T) {
   const database = openDatabase(join(disk, FILES.database), 'test')
+
   try {
     return await work(openSealedStates({ database, directory: join(disk, 'ceremonies'), storageKey: Buffer.alloc(32) }))
   } finally {
@@ -182,6 +184,7 @@ function readShares(dataDir: string): Promise<readonly string[]> {
 async function readState(t: TestContext, image: DiskImage): Promise<Readonly<Record<string, unknown>>> {
   const disk = createDisk(t)
   writeImage(disk, image)
+
   const dataDir = getData(disk)
   const readers: Readonly<Record<string, () => unknown>> = {
     records: () => hasRecords(dataDir),
@@ -197,6 +200,7 @@ async function readState(t: TestContext, image: DiskImage): Promise<Readonly<Rec
     },
   }
   const state: Record<string, unknown> = {}
+
   for (const [part, read] of Object.entries(readers)) {
     try {
       state[part] = await read()
@@ -204,6 +208,7 @@ async function readState(t: TestContext, image: DiskImage): Promise<Readonly<Rec
       state[part] = error instanceof OpenPoolsError ? error.code : String(error)
     }
   }
+
   return state
 }
 
@@ -214,6 +219,7 @@ describe('a power cut leaves the old or the new state, the new one once the call
     it(name, async (t) => {
       const disk = createDisk(t)
       for (const step of given) await step(disk)
+
       const before = await readState(t, await getImage(disk))
       const { during, after, removed } = await recordPowerCuts(disk, () => run(disk))
       const expected = await readState(t, await getImage(disk))
@@ -221,12 +227,14 @@ describe('a power cut leaves the old or the new state, the new one once the call
       assert.deepEqual(await readState(t, after), expected)
 
       const distinct = during.filter((image, at) => during.findIndex((other) => isDeepStrictEqual(other, image)) === at)
+
       for (const image of distinct) {
         for (const [part, value] of Object.entries(await readState(t, image))) {
           const isOldOrNew = [before[part], expected[part]].some((known) => isDeepStrictEqual(known, value))
           assert.ok(isOldOrNew || isAllowed?.(part, value), `${part} is ${value} with the files ${[...image.keys()]}`)
         }
       }
+
       const erased = removed.filter(({ path }) => ERASABLE_SECRET.test(path))
       assert.deepEqual(
         erased.map(({ isOverwritten }) => isOverwritten),
@@ -250,6 +258,7 @@ it('the power cuts cover every module of the signer that writes files', () => {
 it('recordPowerCuts loses what was not synced, and notices a file that was only unlinked', async (t) => {
   const disk = createDisk(t)
   writeFileSync(join(disk, 'old'), 'secret')
+
   const { after, removed } = await recordPowerCuts(disk, () => {
     mkdirSync(join(disk, 'new'))
     rmSync(join(disk, 'old'))

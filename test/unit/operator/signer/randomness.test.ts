@@ -59,11 +59,14 @@ describe('the signer draws fresh randomness', () => {
       const chain = new FakeSignerChain()
       const member = await createMember(test, chain, 1)
       if (isRotation) await member.signer.inner.shareStore.add(share)
+
       const outputs = recordRandomBytes(test)
 
       const points: string[] = []
+
       for (const attempt of [1, 2]) {
         chain.show({ finalized: [pool], finalizedEpoch: (attempt - 1) * DEPLOYMENT.attemptLength })
+
         const attemptId = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId: 1, attempt }
         const { joinKey } = await member.ceremony.join(attemptId)
         const { commitments } = await member.ceremony.deal(
@@ -71,9 +74,11 @@ describe('the signer draws fresh randomness', () => {
           members.map(() => null),
         )
         assert.equal(commitments.length, threshold)
+
         // The constant term of a rotation is the dealer's share.
         points.push(joinKey, ...commitments.slice(isRotation ? 1 : 0))
       }
+
       const unused = new Set(outputs.filter(({ length }) => length === 32).map(toPoint))
       for (const [index, point] of points.entries()) assert.ok(unused.delete(point), `secret ${index} is not fresh`)
     })
@@ -86,13 +91,16 @@ describe('the signer draws fresh randomness', () => {
     const storageKey = Buffer.alloc(32, 1)
     const states = openSealedStates({ database, directory, storageKey })
     const rows: Uint8Array[] = []
+
     for (const id of ['a', 'a', 'b']) {
       await states.save(id, Uint8Array.of(1))
       rows.push(database.prepare('SELECT sealed FROM states WHERE id = ?').get(id)?.sealed as Uint8Array)
     }
+
     const keyFiles = ['a', 'b'].map((id) => readFileSync(join(directory, `${id}.key`)))
     const nonces = [...rows, ...keyFiles].map((sealed) => toHex(sealed.subarray(0, 12)))
     assertFresh(outputs, 12, nonces)
+
     const decrypt = (key: Uint8Array, sealed: Uint8Array): Buffer =>
       createDecipheriv('aes-256-gcm', key, sealed.subarray(0, 12)).update(sealed.subarray(12, -16))
     const keys = keyFiles.map((sealed) => decrypt(storageKey, sealed))
@@ -104,10 +112,12 @@ describe('the signer draws fresh randomness', () => {
     const outputs = recordRandomBytes(test)
     const derived = await deriveKey(password, scryptCost)
     const path = join(createTempDir(test), 'keystore.json')
+
     async function write() {
       await writeKeystore({ path, secret: deriveSecretKey(1), password: derived, description: '' })
       return JSON.parse(readFileSync(path, 'utf8'))
     }
+
     const first = await write()
     const second = await write()
     assertFresh(outputs, 16, [first.crypto.cipher.params.iv, second.crypto.cipher.params.iv])
@@ -164,6 +174,7 @@ describe('the signer draws fresh randomness', () => {
     const outputs = recordRandomBytes(test)
     const path = join(createTempDir(test), 'secret')
     writeFileSync(path, Buffer.alloc(100))
+
     const shredding = shredAsync(path)
     const content = readFileSync(path)
     await shredding
@@ -175,8 +186,10 @@ describe('the signer draws fresh randomness', () => {
     const directories = { from: createTempDir(test), to: createTempDir(test) }
     await createSigner({ dataDir: directories.from, password, scryptCost })
     await createPeerIdentity({ dataDir: directories.from, password, scryptCost })
+
     const name = 'pool-1-round-0'
     await backUp(directories, undefined, [{ name, description: Buffer.from('{}'), keystore: Buffer.alloc(100) }])
+
     // A second link shows what stays on the disk.
     const link = join(directories.to, 'link')
     linkSync(join(directories.to, SIGNER_DIR, FILES.shares, `${name}.keystore.json`), link)

@@ -21,12 +21,14 @@ function countCombinations(
 ): { readonly ways: bigint; readonly of: bigint } {
   let ways = 0n
   let of = 0n
+
   for (let set = 0; set < 2 ** all; set++) {
     const members = Array.from({ length: all }, (_, i) => i).filter((i) => (set >> i) & 1)
     if (members.length !== drawn) continue
     of++
     if (members.filter((i) => i < bad).length >= min) ways++
   }
+
   return { ways, of }
 }
 
@@ -34,6 +36,7 @@ describe('odds of a captured or blocked cluster', () => {
   it('are hypergeometric: the same as with Python’s fractions', () => {
     const { captured, blocked, slashable } = computeOdds(16, 0.2)
     assert.deepEqual(slashable, blocked, 'six of 16 members are enough for both')
+
     close(toNumber(captured), 2.7313549859883558e-5)
     close(toNumber(blocked), 0.08002494516975195)
   })
@@ -41,6 +44,7 @@ describe('odds of a captured or blocked cluster', () => {
   it('rise with the share, and blocking is never harder than capturing', () => {
     for (const size of CLUSTER_SIZES) {
       let before = 0
+
       for (let step = 1; step <= 20; step++) {
         const share = step / 20
         const captured = toNumber(computeOdds(size, share).captured)
@@ -48,8 +52,10 @@ describe('odds of a captured or blocked cluster', () => {
           captured >= before && captured <= toNumber(computeOdds(size, share).blocked),
           `${size} members, ${share}`,
         )
+
         before = captured
       }
+
       assert.equal(before, 1)
     }
   })

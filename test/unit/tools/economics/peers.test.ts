@@ -12,6 +12,7 @@ describe('what operators earn elsewhere', () => {
   it('follows the bond curve of Lido’s CSM: 2.4 ETH, then 1.3 ETH a key, and 3.5 % of the rewards', () => {
     const key = 32 * REWARDS * 0.035
     assert.equal(earned('Lido CSM', 2.39), undefined)
+
     close(earned('Lido CSM', 2.4), key)
     close(earned('Lido CSM', 3.69), key)
     close(earned('Lido CSM', 3.7), 2 * key)
@@ -26,6 +27,7 @@ describe('what operators earn elsewhere', () => {
 
   it('is 2 % of large validators from a bond of 32 ETH on', () => {
     assert.equal(earned('Lido CSM, large validators', 31), undefined)
+
     close(earned('Lido CSM, large validators', 62), 2 * 2_048 * REWARDS * 0.02)
   })
 

@@ -29,6 +29,7 @@ describe('a producer’s return', () => {
   it('passes the bar: more than at every peer that is open to all, when the network is full', () => {
     for (let bond = mainnet.bond; bond <= 200; bond += 0.5) {
       const baseline = computeExcessReturn(mainnet, { bond, leverage: full }, BASELINE)
+
       for (const peer of PEERS.filter(({ open }) => open)) {
         assert.ok(baseline > (peerReturn(peer, bond, BASELINE) ?? 0), `${peer.name} pays more on ${bond} ETH`)
       }

@@ -55,10 +55,12 @@ function anchored(
     view.validators.push(ssz.phase0.Validator.toViewDU(record))
     view.balances.push(ether * 1e9)
   })
+
   for (const [i, validatorIndex] of withdrawals.entries()) {
     const entry = { validatorIndex, amount: BigInt(i + 1), withdrawableEpoch: EPOCH + i }
     view.pendingPartialWithdrawals.push(ssz.electra.PendingPartialWithdrawal.toViewDU(entry))
   }
+
   for (const byte of QUEUE) {
     const deposit = {
       ...ssz.electra.PendingDeposit.defaultValue(),
@@ -67,8 +69,10 @@ function anchored(
     }
     view.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(deposit))
   }
+
   view.finalizedCheckpoint.epoch = EPOCH - 2
   view.commit()
+
   const state = openState({ fork, bytes: type.serialize(view.toValue()), slotsPerEpoch: 32 })
   const zero = toRoot(`0x${'00'.repeat(32)}`)
   const header = {
@@ -80,6 +84,7 @@ function anchored(
   }
   return { state, header, timestamp: 1_700_000_000 }
 }
+
 const toIndices = (...indices: readonly number[]) => indices.map(toValidatorIndex)
 const getIndices = (records: unknown) => (records as readonly { readonly index: number }[]).map(({ index }) => index)
 /** The arguments of a call. Undefined while the state does not show what the contract wants to see. */
@@ -91,6 +96,7 @@ describe('buildProvenCall: proveBalances', () => {
     publicKey: toPublicKey(`0x${byte.repeat(48)}`),
     amount: 96n * GWEI,
   })
+
   const buildProof = (from: AnchoredState, changes: Partial<Extract<ProofCall, { kind: 'proveBalances' }>>) => {
     const about = {
       snapshotId: 20,
@@ -103,6 +109,7 @@ describe('buildProvenCall: proveBalances', () => {
     }
     return buildProvenCall(from, { kind: 'proveBalances', ...about, ...changes })
   }
+
   const getProof = (...given: Parameters<typeof buildProof>) =>
     buildProof(...given)?.args[3] as Readonly<Record<'balances' | 'queued' | 'deposits' | 'payload', unknown>>
   const from = anchored([{ ether: 96 }, { ether: 96 }])
@@ -122,6 +129,7 @@ describe('buildProvenCall: proveBalances', () => {
   it('returns a report first if a pool has left the queue', () => {
     const call = buildProof(from, { queued: [createQueued(4, '11'), createQueued(5, '02')] })
     assert.ok(call?.method === 'report')
+
     const [id, proof] = call.args
     assert.deepEqual([id, proof.record], [5, from.state.proveValidator(toValidatorIndex(1))])
   })
@@ -174,6 +182,7 @@ describe('buildProvenCall: withdrawals', () => {
     const args = getArgs(from, { kind: 'withdraw', ...demand })
     return args && getIndices(args[2])
   }
+
   const buildConfirmation = (from: AnchoredState, validator: number, request: { readonly requestEpoch: number }) =>
     buildProvenCall(from, {
       kind: 'confirmWithdrawal',
@@ -205,6 +214,7 @@ describe('buildProvenCall: withdrawals', () => {
   it('confirms the validator’s newest pending withdrawal, from a state of a later epoch', () => {
     const from = anchored([{ ether: 96 }, { ether: 96 }], [1, 0, 1, 0])
     assert.equal(buildConfirmation(from, 1, { requestEpoch: EPOCH }), undefined)
+
     const confirmation = buildConfirmation(from, 1, { requestEpoch: EPOCH - 1 })
     assert.deepEqual(
       [confirmation?.method, confirmation?.args[3]],
@@ -218,6 +228,7 @@ describe('buildProvenCall: draw', () => {
   it('returns undefined until an epoch after the seed’s is finalized', () => {
     const from = anchored([])
     assert.equal(getArgs(from, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(EPOCH - 2) }), undefined)
+
     const [proof] = getArgs(from, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(EPOCH - 3) }) as unknown as [
       Readonly<Record<string, unknown>>,
     ]

@@ -44,7 +44,9 @@ function createBody({ minutes, fault }: Line, onEnd: () => void, signal: AbortSi
         onEnd()
         return fault === 'breaks off' ? body.error(new TypeError('terminated')) : body.close()
       }
+
       await new Promise((resolve) => setTimeout(resolve, STEP_MS))
+
       const chunk = zeros.subarray(0, Math.min(left, bytesPerStep))
       left -= chunk.length
       body.enqueue(chunk)
@@ -62,13 +64,17 @@ async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeL
   t.mock.method(globalThis, 'fetch', async (url: string, { signal }: { readonly signal: AbortSignal }) => {
     const { hostname, pathname } = new URL(url)
     if (!pathname.includes('/debug/')) return new Response('', { status: 504 })
+
     const line = lines[hostname] ?? assert.fail(url)
+
     const onEnd = (): void => {
       if (events.at(-1) !== `${hostname} ends`) events.push(`${hostname} ends`)
     }
+
     events.push(`${hostname} begins`)
 
     if (line.fault === 'never answers') return raceAbort(new Promise(() => {}), signal).finally(onEnd)
+
     const headers = {
       'content-type': 'application/octet-stream',
       'content-length': String(STATE_BYTES),
@@ -92,10 +98,13 @@ async function load(t: TestContext, lines: Readonly<Record<string, Line>>, timeL
   )
 
   const settled = Promise.allSettled([loading])
+
   while ((await Promise.race([settled, nextTurn()])) === undefined) {
     assert.ok(Date.now() < 60 * MINUTE, 'the download does not end')
+
     t.mock.timers.tick(STEP_MS)
   }
+
   return { loading, events, progress, slowUrls }
 }
 
@@ -114,6 +123,7 @@ describe('loadState, on a fake clock', () => {
     'sends a wrong state': { minutes: 7, fault: 'ends early' },
     trickles: { minutes: 10_000 },
   }
+
   for (const [behaviour, line] of Object.entries(badLines)) {
     it(`leaves a node that ${behaviour} before it asks the next`, async (t) => {
       const { loading, events, slowUrls } = await load(t, { a: line, b: { minutes: 7 } })

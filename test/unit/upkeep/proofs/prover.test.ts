@@ -35,6 +35,7 @@ describe('createProverThread', () => {
     const id = request.url?.split('/').at(-1) ?? ''
     served.push(id)
     if (refusals.has(id)) return sendJson(response, { message: 'cannot load it' }, refusals.get(id))
+
     const bytes = states.get(id)
     if (bytes === undefined) return sendJson(response, { code: 404, message: 'no such state' }, 404)
     response
@@ -63,6 +64,7 @@ describe('createProverThread', () => {
 
   before(async () => {
     applyPreset(spec)
+
     const { ssz } = await import('@lodestar/types')
     const state = ssz.electra.BeaconState.defaultValue()
     state.slot = slot
@@ -94,6 +96,7 @@ describe('createProverThread', () => {
       requestProof(createRequest(knownRoot, call)),
     ])
     assert.deepEqual(balance, { answer: { timestamp: 1_492, state: proven, proof: state.proveBalances([VALIDATOR]) } })
+
     const args = [
       {
         timestamp: 1_492,
@@ -118,12 +121,14 @@ describe('createProverThread', () => {
     states.delete(knownRoot)
     assert.deepEqual(await requestProof(createRequest(root(3))), { isMissing: true })
     assert.ok('answer' in (await requestProof(createRequest())))
+
     for (const status of [400, 500, 501, 503]) {
       refusals.set(knownRoot, status)
       // The thread keeps its last state until it is asked for another.
       await requestProof(createRequest(root(3)))
       assert.ok('answer' in (await requestProof(createRequest())), `by its root it gets ${status}`)
     }
+
     refusals.clear()
     states.delete(String(slot))
     states.set(knownRoot, bytes)
@@ -199,6 +204,7 @@ describe('createProofs', () => {
   it('uses the state of the head’s grandparent, and reuses it until its epoch ends', async () => {
     const proofs = createTested()
     assert.deepEqual(await proofs.prove(call), found.answer)
+
     blocks.set(22, createBlock(22, 21))
     await proofs.prove(call)
     await proofs.proveValidatorBalance(VALIDATOR)
@@ -213,6 +219,7 @@ describe('createProofs', () => {
     for (const slot of [55, 56, 57]) blocks.set(slot, createBlock(slot, slot === 55 ? 21 : slot - 1))
     return found
   }
+
   const ofSnapshot: ProofCall = { kind: 'proveSlashings', snapshotId: 3, timestamp: 1_000 + 17 * SLOT_SECONDS }
 
   it('serves all waiting proofs from a state that took seven minutes, although its epoch is over', async () => {
@@ -277,6 +284,7 @@ describe('createProofs', () => {
       tasks.list().map(({ isOptional }) => isOptional),
       [false],
     )
+
     respond = () => found
     await proofs.prove(call)
     assert.deepEqual(tasks.list(), [])
@@ -285,6 +293,7 @@ describe('createProofs', () => {
   it('downloads a state for the slashed stake only if the last one is too old', async () => {
     const proofs = createTested()
     respond = () => ({ answer: BigInt(requestedSlots.length) })
+
     const first = await proofs.getSlashedStake(0)
     blocks.set(22, createBlock(22, 21))
     assert.equal(await proofs.getSlashedStake(18), first)
@@ -297,6 +306,7 @@ describe('createProofs', () => {
     blocks.set(22, createBlock(22, 21))
     respond = (slot) => (slot === 20 ? found : { answer: undefined })
     assert.deepEqual(await proofs.prove(call), found.answer)
+
     respond = () => ({ answer: undefined })
     assert.equal(await proofs.prove(call), undefined)
     assert.deepEqual(requestedSlots, [18, 18, 20, 20])
@@ -345,9 +355,11 @@ describe('createProofs', () => {
       code: 'FAILED',
       message: /no memory/,
     })
+
     respond = () => {
       throw new Error('the thread ended')
     }
+
     await assert.rejects(proofs.prove(call), { name: 'ProofsError', code: 'FAILED', message: /the thread ended/ })
   })
 })

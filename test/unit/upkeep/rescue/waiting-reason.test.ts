@@ -73,6 +73,7 @@ describe('describeWait, for a request that lacks 40 ETH, names', () => {
       /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anybody can wind the network down/,
     ],
   ]
+
   for (const [name, scenario, expected] of cases) {
     it(name, async () =>
       assert.match(

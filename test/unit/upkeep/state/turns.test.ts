@@ -36,6 +36,7 @@ describe('listTurnCandidates', () => {
         Array.from({ length: last }, (_, at) => at + 1),
       )
     }
+
     assert.deepEqual(listTurnCandidates('proveBalances', 1, 0), [])
   })
 

@@ -15,8 +15,10 @@ it('exit-with-parent ends a process when its parent disconnects, and leaves work
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit', 'ipc'] })
   t.after(() => child.kill('SIGKILL'))
   assert.ok(child.stdout)
+
   const [output] = await once(child.stdout, 'data')
   assert.equal(String(output), 'works\n')
+
   // What the child sees when its parent is gone.
   child.disconnect()
   assert.deepEqual(await once(child, 'exit'), [0, null])

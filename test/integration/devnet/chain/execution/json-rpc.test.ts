@@ -97,11 +97,14 @@ describe('JSON-RPC of the local execution client', () => {
       genesisTime: Math.floor(Date.now() / 1000) - 100,
     })
     await mine()
+
     const deployer = nextWallet()
+
     for (const [nonce, [name, code]] of Object.entries(CODES).entries()) {
       await send(deployer, { nonce, to: null, data: `0x60${toBeHex(code.length / 2).slice(2)}8060095f395ff3${code}` })
       addresses[name as keyof typeof CODES] = getCreateAddress({ from: deployer.address, nonce }).toLowerCase()
     }
+
     await mine()
   })
 
@@ -117,6 +120,7 @@ describe('JSON-RPC of the local execution client', () => {
     await send(wallet, { to: addresses.logger, data: `0x${word(1)}${word(2)}${word(3)}` })
     await send(wallet, { to: addresses.logger, data: `0x${word(1)}${word(3)}${word(3)}`, nonce: 1 })
     await mine()
+
     const { hash, number } = await rpc<Json>('eth_getBlockByNumber', 'latest', false)
     const found = async (query: object) =>
       (await rpc<Json[]>('eth_getLogs', query)).map(({ logIndex }) => Number(logIndex))
@@ -163,10 +167,12 @@ describe('JSON-RPC of the local execution client', () => {
       }
       const gasLimit = BigInt(await rpc('eth_estimateGas', { ...call, ...fees, from: wallet.address }, 'pending'))
       await assert.rejects(rpc('eth_call', { ...call, gas: toQuantity((gasLimit * 96n) / 100n) }))
+
       const hash = await send(wallet, { ...call, gasLimit })
       await mine()
       assert.equal(await getStatus(hash), '0x1')
     }
+
     assert.equal(
       Number(await rpc('eth_estimateGas', { from: nextWallet().address, to: root.address, value: '0x1' })),
       21_000,
@@ -175,6 +181,7 @@ describe('JSON-RPC of the local execution client', () => {
 
   it('returns geth’s error and the revert data if a call or an estimate fails', async () => {
     const reason = `0x08c379a0${AbiCoder.defaultAbiCoder().encode(['string'], ['no']).slice(2)}`
+
     for (const method of ['eth_call', 'eth_estimateGas']) {
       await assert.rejects(rpc(method, { to: addresses.reverter, input: reason }), {
         code: 3,
@@ -202,6 +209,7 @@ describe('JSON-RPC of the local execution client', () => {
 
   it('reads state at any block id, and supports a contract as sender and balance overrides', async () => {
     const { hash, number } = await rpc<Json>('eth_getBlockByNumber', 'latest', false)
+
     for (const block of ['pending', hash, { blockHash: hash }, { blockNumber: number }]) {
       assert.equal(await rpc('eth_getCode', addresses.store, block), `0x${CODES.store}`)
       assert.equal(await rpc('eth_getBalance', addresses.store, block), '0x0')
@@ -212,6 +220,7 @@ describe('JSON-RPC of the local execution client', () => {
         `0x${word(7)}`,
       )
     }
+
     assert.equal(await rpc('eth_call', { from: addresses.store, to: addresses.mirror }), `0x${word(0)}`)
     assert.equal(await rpc('eth_getBlockByNumber', '0xffff', false), null)
   })
@@ -270,10 +279,12 @@ describe('JSON-RPC of the local execution client', () => {
     const payer = nextWallet()
     const owner = nextWallet()
     await send(owner, { maxFeePerGas: 2n, maxPriorityFeePerGas: 1n })
+
     const authorizationList = [owner.authorizeSync({ address: addresses.logger, chainId: CHAIN_ID, nonce: 0 })]
     const hash = await send(payer, { type: 4, to: owner.address, authorizationList })
     await mine()
     assert.equal((await getReceipt(hash))?.logs[0]?.address, owner.address.toLowerCase())
+
     const next = await send(owner, { nonce: 1 })
     await mine()
     assert.equal(await getStatus(next), '0x1')
@@ -284,16 +295,19 @@ describe('JSON-RPC of the local execution client', () => {
     const created = await send(wallet, { to: null, data: '0x60015f55' })
     const failed = await send(wallet, { nonce: 1, to: addresses.reverter, maxPriorityFeePerGas: 2n * GWEI })
     await mine()
+
     const receipts = await rpc<Receipt[]>('eth_getBlockReceipts', 'latest')
     assert.deepEqual(receipts, [await getReceipt(created), await getReceipt(failed)])
     assert.equal(receipts[0]?.contractAddress, getCreateAddress({ from: wallet.address, nonce: 0 }).toLowerCase())
     assert.equal(receipts[1]?.status, '0x0')
+
     const paid = receipts.reduce(
       (sum, { gasUsed = 0, effectiveGasPrice = 0 }) => sum + BigInt(gasUsed) * BigInt(effectiveGasPrice),
       0n,
     )
     assert.equal(BigInt(await rpc('eth_getBalance', wallet.address, 'latest')), parseEther('10000') - paid)
     assert.equal((await rpc<Json>('eth_getTransactionByHash', failed)).gasPrice, receipts[1]?.effectiveGasPrice)
+
     const history = await rpc<{ readonly oldestBlock: string; readonly reward: string[][] }>(
       'eth_feeHistory',
       '0x100',

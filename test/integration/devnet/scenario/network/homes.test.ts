@@ -50,6 +50,7 @@ describe('startHomes', { skip: namespaceError ?? false }, () => {
     child.on('error', () => undefined)
     return String((await once(createInterface({ input: child.stdout }), 'line'))[0])
   }
+
   const serve = `net.createServer((s) => s.end(s.remoteAddress.padEnd(${BYTES}))).listen(${PORT}, '0.0.0.0', () => console.log())`
   const fetchFrom = (home: number, fallback = '') => `let text = ''; net.connect(${PORT}, '${getPublicHost(home)}')
     .on('data', (part) => text += part).on('end', () => console.log(text.trim(), text.length)); ${fallback}`
@@ -58,6 +59,7 @@ describe('startHomes', { skip: namespaceError ?? false }, () => {
     await Promise.all([runIn(open, serve), runIn(closed, serve)])
     assert.equal(await runIn(closed, fetchFrom(1)), `${getPublicHost(2)} ${BYTES}`)
     assert.equal(await runIn(open, fetchFrom(2, 'setTimeout(() => console.log("silence"), 1500)')), 'silence')
+
     // The bytes went through the simulated internet, in packets of Ethernet's size.
     await until(async () => (readTraffic(site)?.packets ?? 0) > BYTES / 1500 || undefined, stop.signal)
   })

@@ -23,6 +23,7 @@ test('startFollower follows the chain through outages, and survives a listener t
     store.close()
     rmSync(dir, { recursive: true, force: true })
   })
+
   const fixture = await startNetwork(connection)
   const chain = new SimulatedChain(connection, fixture.addresses.registry)
   let notify = (): void => {}
@@ -54,6 +55,7 @@ test('startFollower follows the chain through outages, and survives a listener t
   follower.onChange(() => {
     throw new Error('a listener that fails')
   })
+
   const first = until(1)
   await fixture.register(1, { checksIn: false })
   notify()
@@ -61,11 +63,14 @@ test('startFollower follows the chain through outages, and survives a listener t
 
   const second = until(2)
   let refused = 0
+
   chain.answer = () => {
     if (++refused === 3) chain.answer = () => undefined
     throw new ChainError('UNREACHABLE', 'nobody answers')
   }
+
   await fixture.register(1, { checksIn: false })
+
   const { headBlock, finalizedBlock } = await second
   assert.deepEqual([headBlock, finalizedBlock], [await connection.networkHelpers.time.latestBlock(), 0])
   assert.equal(
@@ -84,11 +89,14 @@ test('startFollower follows the chain through outages, and survives a listener t
   chain.answer = () => {
     throw new ChainError('UNREACHABLE', 'nobody answers')
   }
+
   const restartOptions = { ...options, canStartFrom: ({ producers }: NetworkState) => producers.size === 2 }
   await assert.rejects(startFollower(restartOptions, stop.signal), { code: 'UNREACHABLE' })
   restartOptions.canStartFrom = () => true
+
   const restarted = await startFollower(restartOptions, stop.signal)
   assert.equal(restarted.view().headBlock, 0)
+
   const caughtUp = new Promise<ChainView>((resolve) => void restarted.onChange(resolve))
   chain.answer = () => undefined
   assert.equal((await caughtUp).head.producers.size, 2)

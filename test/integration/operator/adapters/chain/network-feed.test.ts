@@ -30,13 +30,16 @@ function newStore(t: TestContext): SqliteStore {
 async function begin(t: TestContext) {
   const connection = await network.create()
   t.after(() => connection.close())
+
   const fixture = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
   const chain = new SimulatedChain(connection, fixture.addresses.registry)
   const provider = new BrowserProvider(connection.provider as never)
   const register = async () => (await fixture.register(1, { checksIn: false }))[0] ?? assert.fail()
+
   const mine = async (blocks = 1): Promise<void> => {
     for (let i = 0; i < blocks; i++) await fixture.ethereum.mine()
   }
+
   return {
     fixture,
     chain,
@@ -54,26 +57,32 @@ test('NetworkFeed matches the contracts after each step in the lifecycle of prod
   await fixture.launch({ producers: 17 })
   chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
+
   const feed = await chain.follow(store)
+
   /** Takes a step, and makes it final. So the next step's events are the only ones that count. */
   const after = async (step: () => Promise<unknown>): Promise<NetworkState> => {
     const before = feed.head.state
     await step()
     await feed.poll()
+
     const state = await chain.all('latest')
     assert.notDeepEqual(state, before, String(step))
     assert.deepEqual(feed.head.state, state, String(step))
+
     chain.final = feed.head.number
     await helpers.mine()
     await feed.poll()
     assert.deepEqual(feed.final.state, state, String(step))
     return state
   }
+
   const toNextCluster = async (): Promise<void> => {
     await after(() => fixture.advance({ epochs: parameters.term + 1n }))
     await after(() => clusters.requestDraw(1))
     await after(() => fixture.draw())
   }
+
   await fixture.stake(parameters.maxPoolSize + parameters.bond)
   await after(() => fixture.requestPool())
   await after(() => fixture.draw())
@@ -93,11 +102,13 @@ test('NetworkFeed matches the contracts after each step in the lifecycle of prod
   await fixture.wait({ epochs: parameters.deadline + 1n })
   await after(() => fixture.exitPool(1))
   await fixture.wait({ days: 30 })
+
   const last = await after(() => fixture.report(1))
   assert.deepEqual(
     [...last.pools.values()].map(({ stage }) => stage),
     ['closed', 'expired'],
   )
+
   // Amounts are too large for JSON's numbers.
   const saved = new NetworkStore({
     store,
@@ -115,6 +126,7 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   for (let i = 0; i < 3; i++) await helpers.register()
   chain.final = await helpers.time.latestBlock()
   await helpers.register()
+
   const first = await chain.follow(store)
   assert.deepEqual(
     [listIds(first.final.state), listIds(first.head.state)],
@@ -128,6 +140,7 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   // More blocks than are followed one by one.
   await helpers.register()
   for (let i = 0; i < 150; i++) await helpers.mine()
+
   const restarted = await chain.follow(store)
   assert.deepEqual(
     [listIds(restarted.final.state), listIds(restarted.head.state)],
@@ -136,6 +149,7 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
       [1, 2, 3, 4, 5],
     ],
   )
+
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await restarted.poll()
@@ -145,6 +159,7 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
 test('NetworkFeed undoes everything from a reorganized branch, including its producers', async (t) => {
   const { fixture, chain, store, helpers } = await begin(t)
   await helpers.register()
+
   const feed = await chain.follow(store)
   const common = await fixture.save()
   const orphaned = await helpers.register()
@@ -152,16 +167,19 @@ test('NetworkFeed undoes everything from a reorganized branch, including its pro
   await feed.poll()
   assert.deepEqual(listIds(feed.head.state), [1, 2, 3])
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, orphaned.operator.toLowerCase())
+
   await helpers.mine(3)
   await fixture.producers.connect(await fixture.as(orphaned.owner)).leaveNetwork(2)
   await feed.poll()
 
   await common()
   await helpers.mine()
+
   const other = await helpers.register()
   await feed.poll()
   assert.deepEqual(listIds(feed.head.state), [1, 2])
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.operator, other.operator.toLowerCase())
+
   // In a block that is lower than the producer's last change on the branch before.
   await fixture.producers.connect(await fixture.as(other.owner)).leaveNetwork(2)
   await feed.poll()
@@ -176,6 +194,7 @@ test('NetworkFeed finds logs that the client served late when their block is fin
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
   await feed.poll()
   assert.deepEqual(listIds(feed.head.state), [])
+
   chain.answer = () => undefined
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
@@ -188,6 +207,7 @@ test('NetworkFeed sees each change of a pool with a held share, even if the clie
   await fixture.launch({ pools: 1 })
   chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
+
   const feed = await chain.follow(newStore(t))
   chain.answer = (method) => (method === 'eth_getLogs' ? [] : undefined)
   chain.held = [{ poolId: toPoolId(1) }]
@@ -203,8 +223,10 @@ test('NetworkFeed sees each change of a pool with a held share, even if the clie
 test('NetworkFeed rejects a client that reports more producers than fit in memory', async (t) => {
   const { chain, store, helpers } = await begin(t)
   chain.final = await helpers.time.latestBlock()
+
   const word = (value: bigint): string => value.toString(16).padStart(64, '0')
   const data = getInterface('views').encodeFunctionData('lastIds')
+
   for (const last of [2n ** 32n - 1n, 2n ** 256n - 1n]) {
     chain.answer = (method, [call]) =>
       method === 'eth_call' && (call as { readonly data: string }).data === data
@@ -221,14 +243,17 @@ test('NetworkFeed uses the saved state or the head while the client lacks the fi
   await chain.follow(store)
   await helpers.register()
   chain.final = await helpers.time.latestBlock()
+
   const { hash } = (await chain.rpc.getBlock(chain.final)) ?? {}
   await helpers.mine(2)
+
   chain.answer = (method, [, at]) => {
     const beganBeforeRestore =
       (at as { readonly blockHash?: string } | undefined)?.blockHash === hash || at === `0x${chain.final?.toString(16)}`
     if (method === 'eth_call' && beganBeforeRestore)
       throw new ChainError('REFUSED', 'missing trie node', { rpcCode: -32_000 })
   }
+
   const restarted = await chain.follow(store)
   assert.deepEqual(
     [listIds(restarted.final.state), listIds(restarted.head.state)],
@@ -237,9 +262,11 @@ test('NetworkFeed uses the saved state or the head while the client lacks the fi
       [1, 2],
     ],
   )
+
   await helpers.mine()
   await restarted.poll()
   assert.equal(chain.log.lines.length, 1, 'it says once that the state is forgotten')
+
   const restored = await chain.follow(newStore(t))
   assert.deepEqual(listIds(restored.head.state), [1, 2])
 
@@ -248,6 +275,7 @@ test('NetworkFeed uses the saved state or the head while the client lacks the fi
   await helpers.mine()
   await restarted.poll()
   assert.deepEqual(listIds(restarted.final.state), [1, 2])
+
   await restored.poll()
   assert.deepEqual(restored.final.state, await chain.all(chain.final))
 })
@@ -256,12 +284,15 @@ test('NetworkFeed starts and follows the head if the finalized block is in the m
   const { fixture, chain, store, helpers, provider } = await begin(t)
   const { deploymentBlock } = await openNetwork(provider, fixture.addresses.registry)
   chain.final = deploymentBlock - 1
+
   const early = await chain.follow(store)
   await helpers.register()
   chain.final = deploymentBlock + 1
   await early.poll()
+
   const late = await chain.follow(newStore(t))
   assert.deepEqual([listIds(early.head.state), listIds(late.head.state)], [[1], [1]])
+
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await Promise.all([early.poll(), late.poll()])
@@ -274,12 +305,15 @@ test("NetworkFeed yields a pool's duties with an empty store, even if the client
   chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
   chain.final = await helpers.time.latestBlock()
   await helpers.mine(2)
+
   const head = await chain.rpc.getBlock('latest')
+
   chain.answer = (method, [, at]) => {
     const isRetained = at === 'latest' || (at as { readonly blockHash?: string } | undefined)?.blockHash === head?.hash
     if (method === 'eth_call' && !isRetained)
       throw new ChainError('REFUSED', 'historical state is not available', { rpcCode: -32_000 })
   }
+
   const feed = await chain.follow(newStore(t))
   const pool = feed.final.state.pools.get(toPoolId(1))
   assert.deepEqual(
@@ -293,6 +327,7 @@ for (const failure of ['code 4444', 'null'] as const) {
   test(`NetworkFeed starts, and restarts after long downtime, with a client that has pruned blocks and logs (${failure})`, async (t) => {
     const { chain, store, helpers } = await begin(t)
     let oldest = 1
+
     chain.answer = (method, [param]) => {
       const number =
         method === 'eth_getLogs'
@@ -302,8 +337,10 @@ for (const failure of ['code 4444', 'null'] as const) {
       if (failure === 'null' && method !== 'eth_getLogs') return null
       throw new ChainError('REFUSED', 'pruned history unavailable', { rpcCode: 4444 })
     }
+
     await helpers.register()
     assert.deepEqual(listIds((await chain.follow(store)).head.state), [1], 'before anything is final')
+
     chain.final = await helpers.time.latestBlock()
     await chain.follow(store)
     await helpers.register()
@@ -324,6 +361,7 @@ test('NetworkStore binds a data directory to one deployment on one chain', async
     code: 'OTHER_CHAIN',
     message: /chainId 1\b/,
   })
+
   const other = () =>
     new NetworkStore({ store, identity: identity as never, registry: toAddress(`0x${'22'.repeat(20)}`) })
   assert.throws(other, { code: 'OTHER_CHAIN', message: /registry 0x1111/ })
@@ -333,7 +371,9 @@ test('NetworkFeed says what to do if the saved block is ahead of the client, or 
   const { chain, store, helpers } = await begin(t)
   chain.final = await helpers.time.latestBlock()
   await chain.follow(store)
+
   const saved = JSON.parse(store.get('network', 'final') ?? '') as { readonly block: object }
+
   for (const [change, code] of [
     [{ number: chain.final + 1_000 }, 'BEHIND'],
     [{ hash: `0x${'ab'.repeat(32)}` }, 'OTHER_CHAIN'],
@@ -351,9 +391,12 @@ test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousan
     .encodeFunctionData('setPeerAddress', [one.id, 'xx'])
     .replace(/7878(0*)$/, 'fffe$1')
   await (await fixture.as(one.owner)).sendTransaction({ to: fixture.addresses.producers, data })
+
   const LOGS = 5_000
+
   chain.answer = (method) => {
     if (method !== 'eth_getLogs') return undefined
+
     const topic = fixture.producers.interface.getEvent('PeerAddressChanged').topicHash
     return Array.from({ length: LOGS }, (_, at) => ({
       address: fixture.addresses.producers.toLowerCase(),
@@ -366,6 +409,7 @@ test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousan
       transactionIndex: '0x0',
     }))
   }
+
   chain.callCounts.clear()
   await feed.poll()
   assert.equal(feed.head.state.producers.get(toProducerId(1))?.peerAddress, '')
@@ -379,10 +423,13 @@ test('NetworkFeed does not blame the client if the finalized block is any of the
   const lastBlock = await helpers.time.latestBlock()
   chain.operators.push(toAddress((await helpers.register()).operator))
   chain.final = deploymentBlock
+
   const running = await chain.follow(store)
+
   for (; chain.final <= lastBlock; chain.final++) {
     await helpers.mine()
     await running.poll()
+
     const started = await chain.follow(newStore(t))
     assert.deepEqual([listIds(running.head.state), listIds(started.head.state), chain.log.lines], [[1], [1], []])
   }
@@ -392,12 +439,14 @@ const LOST_LOGS = {
   'answers with no logs': () => [],
   'refuses logs': () => Promise.reject(toRefusedError('eth_getLogs', { code: -32_601, message: 'no such method' })),
 }
+
 for (const [fault, answer] of Object.entries(LOST_LOGS)) {
   test(`NetworkFeed finds a seat before its draw is final, if the client ${fault}`, async (t) => {
     const { fixture, chain, store, helpers } = await begin(t)
     await fixture.launch({ producers: 17 })
     chain.operators.push(...fixture.members.map(({ operator }) => toAddress(operator)))
     chain.final = await helpers.time.latestBlock()
+
     const feed = await chain.follow(store)
     chain.answer = (method) => (method === 'eth_getLogs' ? answer() : undefined)
     await fixture.stake(fixture.parameters.maxPoolSize)
@@ -405,12 +454,15 @@ for (const [fault, answer] of Object.entries(LOST_LOGS)) {
     await feed.poll()
     await fixture.draw()
     await feed.poll()
+
     const drawBlock = feed.head.number
+
     // A block takes at least two epochs to finalize.
     for (let slot = 0; slot < 64; slot++) {
       await helpers.mine()
       await feed.poll()
     }
+
     chain.final = drawBlock
     await helpers.mine()
     await feed.poll()
@@ -423,30 +475,38 @@ test('NetworkFeed starts on a client that has the logs of only 64 blocks, as a m
   chain.final = await helpers.time.latestBlock()
   chain.operators.push(toAddress((await helpers.register()).operator))
   await helpers.mine(80)
+
   const hashes = Array.from({ length: 17 }, (_, index) => chain.rpc.getBlock((chain.final ?? 0) + index))
   const pruned = new Set<unknown>((await Promise.all(hashes)).map((block) => block?.hash))
+
   chain.answer = (method, [filter]) => {
     if (method === 'eth_getLogs' && pruned.has(Object(filter).blockHash))
       throw toRefusedError(method, { code: 4444, message: 'pruned history unavailable' })
   }
+
   assert.deepEqual(listIds((await chain.follow(store)).head.state), [1])
 })
 
 test('NetworkFeed does not skip a finalized block because the client was busy', async (t) => {
   const { chain, store, helpers } = await begin(t)
   chain.final = await helpers.time.latestBlock()
+
   const feed = await chain.follow(store)
   await helpers.register()
   await feed.poll()
   chain.final = feed.head.number
+
   let refusals = 2
+
   chain.answer = (method) => {
     if (method === 'eth_call' && refusals-- > 0)
       throw toRefusedError(method, { code: -32_005, message: 'Too many requests' })
   }
+
   for (let polls = 0; polls < 5; polls++) {
     await helpers.mine()
     await feed.poll().catch(() => undefined)
   }
+
   assert.equal(feed.final.block.number, chain.final)
 })

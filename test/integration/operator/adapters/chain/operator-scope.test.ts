@@ -38,8 +38,10 @@ describe('NetworkFeed in a large network', () => {
   before(async () => {
     connection = await network.create()
     net = await startNetwork(connection)
+
     const producers = listIds<number>(PRODUCERS).map((id) => ({ id, operator: getOperator(id), peerAddress: '' }))
     await plantProducers(net, producers, PRODUCERS)
+
     const getNextCluster: Readonly<Record<number, readonly number[]>> = { 3: getCluster(4), 7: getCluster(9) }
     const pools = listIds<number>(POOLS).map((id) => ({
       id,
@@ -55,6 +57,7 @@ describe('NetworkFeed in a large network', () => {
   after(() => connection.close())
   beforeEach(async () => {
     await restore()
+
     const rows = new Map<string, string>()
     store = partialMock({
       get: (_: string, key: string) => rows.get(key),
@@ -64,11 +67,13 @@ describe('NetworkFeed in a large network', () => {
     chain.operators.push(getOperator(SELF))
     chain.final = await net.networkHelpers.time.latestBlock()
     calls = []
+
     chain.answer = (method, [call]) => {
       const parsed =
         method === 'eth_call' ? getInterface('views').parseTransaction(call as { readonly data: string }) : null
       if (parsed !== null && parsed.args.length > 0) calls.push(`${parsed.name} ${parsed.args.at(-1).length}`)
     }
+
     feed = await chain.follow(store)
   })
 
@@ -79,21 +84,25 @@ describe('NetworkFeed in a large network', () => {
     await feed.poll()
     return calls
   }
+
   const move = async (id: number) =>
     net.producers.connect(await net.as(getOperator(id))).setPeerAddress(id, 'elsewhere')
   const endTerm = async (pool: number) =>
     net.clusters.connect(await net.as(net.addresses.ceremonies)).beginTerm(pool, ZeroHash)
+
   async function finalize(): Promise<void> {
     chain.final = await net.networkHelpers.time.latestBlock()
     await net.ethereum.mine()
     await feed.poll()
   }
+
   const known = () => [feed.head, feed.final].map(({ state }) => [[...state.pools.keys()], [...state.producers.keys()]])
   const both = (pools: readonly number[], producers: readonly number[]) =>
     Array(2).fill([pools, sorted([...producers, ...others])])
 
   it('reads only its own pools, their members and a sample of other producers at the start', () => {
     assert.deepEqual(known(), both([7], [...getCluster(7), ...getCluster(9)]))
+
     const read = (name: string) =>
       calls.reduce((sum, call) => sum + (call.startsWith(`${name} `) ? Number(call.split(' ')[1]) : 0), 0)
     assert.deepEqual([read('pools'), read('poolsFor')], [1, POOLS])
@@ -106,6 +115,7 @@ describe('NetworkFeed in a large network', () => {
     assert.deepEqual(await callsAfter(() => move(outsider)), [])
     assert.deepEqual(await callsAfter(() => endTerm(3)), ['poolsFor 1'])
     assert.ok(feed.head.state.pools === state.pools && feed.head.state.producers === state.producers)
+
     await finalize()
     assert.deepEqual(await callsAfter(() => move(SELF + 1)), ['producers 1'])
     assert.equal(feed.head.state.producers.get(toProducerId(SELF + 1))?.peerAddress, 'elsewhere')
@@ -124,9 +134,11 @@ describe('NetworkFeed in a large network', () => {
     await endTerm(7)
     await finalize()
     assert.deepEqual(known(), both([7], getCluster(7)))
+
     chain.held = []
     for (let finals = 0; finals < MAX_IDLE_FINALIZATIONS; finals++) await finalize()
     assert.deepEqual(known(), both([7], [SELF]))
+
     await finalize()
     assert.deepEqual(known(), both([], [SELF]))
   })
@@ -147,11 +159,13 @@ describe('NetworkFeed in a large network', () => {
         value: net.parameters.bond,
       })
     }
+
     const provenFor = (operator: string) =>
       createPeerAddress({ address: '', seed: PEER_SEED, operator: toAddress(operator) })
     // An attacker copies what this node has registered.
     assert.deepEqual(await callsAfter(() => register(() => provenFor(getOperator(SELF)))), ['producers 1'])
     assert.deepEqual(await callsAfter(() => endTerm(3)), ['poolsFor 1'])
+
     await register(provenFor)
     await finalize()
     assert.deepEqual(known(), both([7], [...getCluster(7), ...getCluster(9), PRODUCERS + 2]))

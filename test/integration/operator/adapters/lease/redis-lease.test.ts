@@ -11,11 +11,13 @@ import { startRedis, WITHOUT_REDIS } from '#test/support/processes/redis.ts'
 describe('openLease', { skip: WITHOUT_REDIS }, () => {
   const signal = new AbortController().signal
   const canWork = (): boolean => true
+
   const startTestRedis = async (test: TestContext) => {
     const redis = await startRedis()
     test.after(() => redis.server.kill('SIGKILL'))
     return redis
   }
+
   const leaseAt = (test: TestContext, url: string, leaseMs: number) => {
     const lost = Promise.withResolvers<string>()
     const lease: Lease = openLease({ url, name: 'a', leaseMs, log: recordingLog(), onLost: () => lost.resolve('lost') })
@@ -32,6 +34,7 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const acquired = second.take({ canWork, onWait: ({ status }) => statuses.add(status) }, signal)
     await until('it waits for the holder', () => statuses.has('busy'))
     assert.equal(await Promise.race([acquired, sleep(500, 'waits')]), 'waits')
+
     await first.release()
     assert.ok((await acquired) > number)
   })
@@ -43,12 +46,14 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     redis.server.kill('SIGKILL')
     await once(redis.server, 'close')
     await first.release()
+
     const isDown = Promise.withResolvers<void>()
     const acquired = leaseAt(test, redis.url, 1_000).take(
       { canWork, onWait: ({ status }) => status === 'unreachable' && isDown.resolve() },
       signal,
     )
     await isDown.promise
+
     const restarted = await startRedis(redis.port)
     test.after(() => restarted.server.kill('SIGKILL'))
     assert.ok((await acquired) > number)
@@ -59,9 +64,11 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const first = leaseAt(test, redis.url, 12_000)
     const second = leaseAt(test, redis.url, 12_000)
     await first.take({ canWork }, signal)
+
     const isDown = Promise.withResolvers<void>()
     const end = new AbortController()
     test.after(() => end.abort())
+
     const acquired = second.take(
       {
         canWork,
@@ -72,8 +79,10 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     )
     redis.server.kill('SIGKILL')
     await isDown.promise
+
     const restarted = await startRedis(redis.port)
     test.after(() => restarted.server.kill('SIGKILL'))
+
     const admin = new Redis(redis.url)
     test.after(() => admin.disconnect())
     while ((await admin.dbsize()) === 0) await sleep(20)
@@ -87,12 +96,14 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const third = leaseAt(test, url, 1_000)
     let hasNode = true
     await first.take({ canWork: () => hasNode }, signal)
+
     const end = new AbortController()
     test.after(() => end.abort())
     second.take({ canWork: () => false }, end.signal).then(
       () => assert.fail('it cannot work'),
       () => undefined,
     )
+
     const acquired = third.take({ canWork }, signal)
     hasNode = false
     assert.ok((await acquired) > 0)
@@ -103,10 +114,12 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const evaluate = test.mock.method(Redis.prototype, 'eval')
     let hasNode = true
     const renewals: number[] = []
+
     const noteRenewals = (): boolean => {
       if (!hasNode) renewals.push(evaluate.mock.callCount())
       return hasNode
     }
+
     await leaseAt(test, url, 600).take({ canWork: noteRenewals }, signal)
 
     evaluate.mock.resetCalls()
@@ -119,6 +132,7 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
   it('moves the lease only to a standby that has been healthier for a while', async (test) => {
     const { url } = await startTestRedis(test)
     await leaseAt(test, url, 12_000).take({ canWork, isHealthy: () => false }, signal)
+
     let polls = 0
     // The standby is unhealthy too, then flaps, and is healthy after poll 90.
     const isHealthy = () => polls > 90 || (polls > 30 && polls % 10 !== 0)
@@ -141,12 +155,16 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const admin = new Redis(url)
     test.after(() => admin.disconnect())
     await admin.config('SET', 'maxmemory', '1')
+
     const waits = Promise.withResolvers<string>()
+
     const onWait = (denial: LeaseDenial): void => {
       if (denial.status === 'unreachable' && denial.reason !== 'no connection') waits.resolve(denial.reason)
     }
+
     const acquired = leaseAt(test, url, 1_000).take({ canWork, onWait }, signal)
     assert.match(await waits.promise, /used memory > 'maxmemory'/)
+
     await admin.config('SET', 'maxmemory', '0')
     assert.ok((await acquired) > 0)
   })
@@ -162,13 +180,16 @@ describe('openLease', { skip: WITHOUT_REDIS }, () => {
     const first = leaseAt(test, url, 1_000)
     const second = leaseAt(test, url, 12_000)
     await first.take({ canWork }, signal)
+
     const redis = new Redis(url)
     test.after(() => redis.disconnect())
+
     // Redis drops the lease, as it does when its holder is paused.
     for (let number = 0; number === 0; ) {
       await redis.flushall()
       number = await second.take({ canWork }, AbortSignal.timeout(100)).catch(() => 0)
     }
+
     assert.equal(await first.lost, 'lost')
   })
 })

@@ -40,6 +40,7 @@ function header(type: number, flags: number, stream: number, length: number): Bu
   bytes.writeUInt32BE(length, 8)
   return bytes
 }
+
 const times = (count: number, createBytes: (at: number) => Uint8Array): Buffer =>
   Buffer.concat(Array.from({ length: count }, (_, at) => createBytes(at)))
 /** A line of multistream-select. */
@@ -54,6 +55,7 @@ async function startNode(test: TestContext, self: number) {
     log,
   })
   test.after(() => node.close())
+
   const refusals = (): readonly string[] =>
     lines.filter(({ message }) => message === 'peer temporarily banned').map(({ data }) => String(data.reason))
   return { node, refusals, address: multiaddr(node.addresses()[0]) }
@@ -63,16 +65,21 @@ async function startNode(test: TestContext, self: number) {
 async function setUp(test: TestContext, { namesMuxer = true } = {}) {
   const victim = await startNode(test, 1)
   victim.node.follow(oneCluster([await registeredAt(2)]))
+
   const layers = {} as { socket: MessageStream; decrypted: MessageStream }
+
   const tapped: ReturnType<typeof noise> = (components) => {
     const inner = noise()(components)
+
     const secureOutbound: typeof inner.secureOutbound = async (socket, options) => {
       const result = await inner.secureOutbound(socket, { ...options, skipStreamMuxerNegotiation: !namesMuxer })
       Object.assign(layers, { socket, decrypted: result.connection })
       return result
     }
+
     return { protocol: inner.protocol, secureOutbound, secureInbound: secureOutbound }
   }
+
   const attacker = await createLibp2p({
     privateKey: await privateKeyFromSeed(getPeerSeed(2)),
     transports: [tcp()],
@@ -80,12 +87,14 @@ async function setUp(test: TestContext, { namesMuxer = true } = {}) {
     streamMuxers: [yamux({ enableKeepAlive: false })],
   })
   test.after(() => attacker.stop())
+
   async function dial(address = victim.address) {
     const connection = await attacker.dial(address, { force: true })
     // The answer to this shows that the other side has ended its handshake too.
     await connection.newStream('/unknown').catch(() => undefined)
     return { connection, ...layers }
   }
+
   return { ...victim, attacker, dial }
 }
 
@@ -131,11 +140,13 @@ describe('transport-level limits', () => {
       const { dial, refusals, node } = await setUp(test)
       const link = await dial()
       stopClock(test)
+
       for (let sent = 0; sent < 40 && link.connection.status === 'open'; sent++) {
         flood(link)
         do await nextTurn()
         while (link.decrypted.writableNeedsDrain && link.connection.status === 'open')
       }
+
       await until('refused', () => refusals().length > 0 && link.connection.status !== 'open')
       assert.equal(refusals().length, 1)
       assert.match(refusals()[0] ?? '', reason)
@@ -155,8 +166,10 @@ describe('transport-level limits', () => {
     const { node, listen } = await createHost({})
     test.after(() => node.stop())
     await listen(multiaddr('/ip4/127.0.0.1/tcp/0'))
+
     const served = Promise.withResolvers<unknown>()
     await node.handle('/hello', served.resolve)
+
     const { dial, attacker } = await setUp(test)
     await (await dial(node.getMultiaddrs()[0])).connection.newStream('/hello')
     await served.promise
@@ -183,8 +196,10 @@ describe('transport-level limits', () => {
       streamMuxers: [createBoundedYamux()],
     })
     test.after(() => host.stop())
+
     const { socket, decrypted } = await (await setUp(test)).dial(host.getMultiaddrs()[0])
     socket.pause()
+
     const { muxer } = host.getConnections()[0] as unknown as { readonly muxer: { send(bytes: Uint8Array): boolean } }
     while (muxer.send(Buffer.alloc(1 << 20)));
     muxer.send(Buffer.alloc(48 << 20))
@@ -196,6 +211,7 @@ describe('transport-level limits', () => {
   it('are not reset by a new connection', async (test) => {
     const { dial, refusals } = await setUp(test)
     stopClock(test)
+
     for (let dials = 0; dials < 3 && refusals().length === 0; dials++) {
       const { connection, decrypted } = await dial()
       decrypted.send(times(120, () => header(PING, SYN, 0, 7)))
@@ -203,12 +219,14 @@ describe('transport-level limits', () => {
       await connection.newStream('/unknown').catch(() => undefined)
       connection.abort(new Error('and again'))
     }
+
     assert.match(refusals().join(), /streams and pings/)
   })
 
   it('abort an endless protocol negotiation, before or after the handshake', async (test) => {
     const { address, dial } = await setUp(test, { namesMuxer: false })
     await assert.rejects(dial())
+
     const socket = connect(Number(address.getComponents()[1]?.value), '127.0.0.1').on('error', () => undefined)
     let answered = 0
     socket.on('data', (bytes) => {
@@ -236,6 +254,7 @@ describe('transport-level limits', () => {
     const { dial, node, refusals } = await setUp(test)
     const received: number[] = []
     node.forProducer(ONE).onMessage('duty', (_, bytes) => received.push(...bytes))
+
     const { connection, decrypted } = await dial()
     const stream = await connection.newStream(getChannelProtocol('duty'))
     const envelope = (byte: number) =>

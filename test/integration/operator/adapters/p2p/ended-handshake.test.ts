@@ -26,9 +26,11 @@ async function acceptEndedConnection(test: TestContext, end: (socket: Socket) =>
     })
     return false
   }
+
   const listener = await createHost({ connectionGater: { denyInboundConnection } })
   const dialer = await createHost({})
   test.after(() => Promise.all([dialer.node.stop(), listener.node.stop()]))
+
   let accepted: Connection | undefined
   listener.node.addEventListener('connection:open', ({ detail }) => {
     accepted = detail

@@ -75,6 +75,7 @@ describe('Heartbeats', { concurrency: true }, () => {
     ])
     await connect([first], peer.addresses()[0])
     assert.deepEqual(await first.sendHeartbeat(300 as Slot, createTimeout()), NOBODY)
+
     await connect([second], peer.addresses()[0])
     assert.deepEqual(await second.sendHeartbeat(255 as Slot, createTimeout()), {
       answers: 1,
@@ -108,16 +109,20 @@ describe('Heartbeats', { concurrency: true }, () => {
 
   it('rejects forged responses: reflected, replayed, swapped or random', async (t) => {
     const [byzantine, node] = await Promise.all([startRawHost(t, 2), start(t, 1, { since: 111 })])
+
     const getProof = async (connection: Connection, challenge: Uint8Array): Promise<Buffer> => {
       const stream = await connection.newStream(CHALLENGE)
       stream.send(challenge)
+
       const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
       stream.abort(new Error('read'))
       return Buffer.from(data?.subarray() ?? new Uint8Array(72))
     }
+
     type Forgery = (challenge: Buffer, connection: Connection) => Promise<Buffer | undefined>
     let forge: Forgery
     await answerPings(byzantine)
+
     let before: Buffer = Buffer.alloc(0)
     await byzantine.handle(HEARTBEAT, async (stream, connection) => {
       for await (const data of stream) {
@@ -128,6 +133,7 @@ describe('Heartbeats', { concurrency: true }, () => {
       }
     })
     await connect([node], byzantine.getMultiaddrs()[0])
+
     const twice = (bytes: Buffer): Buffer => Buffer.concat([bytes, bytes])
     const forgeries: Record<string, Forgery> = {
       'its own challenge': async (challenge, connection) =>
@@ -142,10 +148,12 @@ describe('Heartbeats', { concurrency: true }, () => {
       noise: async () => randomBytes(144),
       'the highest numbers': async () => Buffer.alloc(144, 0xff),
     }
+
     for (const [name, forgery] of Object.entries(forgeries)) {
       forge = forgery
       assert.deepEqual(await node.sendHeartbeat(5 as Slot, createTimeout()), NOBODY, name)
     }
+
     for (const answer of [undefined, randomBytes(143), randomBytes(100_000)]) {
       forge = async () => answer
       assert.deepEqual(await node.sendHeartbeat(5 as Slot, AbortSignal.timeout(200)), { ...NOBODY, answers: 0 })
@@ -155,12 +163,15 @@ describe('Heartbeats', { concurrency: true }, () => {
   it('aborts streams that are silent or too long, and bans a flood', async (t) => {
     const [peer, requester] = await Promise.all([honestPeer(t), startRawHost(t, 1)])
     await answerPings(requester)
+
     const connection = await requester.dial(multiaddr(peer.addresses()[0]))
+
     const sendRequest = async (protocol: string, length: number): Promise<void> => {
       const stream = await connection.newStream(protocol)
       if (length > 0) stream.send(randomBytes(length))
       await until('the end of the stream', () => stream.status !== 'open')
     }
+
     await Promise.all(
       [HEARTBEAT, CHALLENGE].flatMap((protocol) =>
         [0, 1, 32, 105, 1 << 20].map((length) => sendRequest(protocol, length)),
@@ -175,16 +186,19 @@ describe('Heartbeats', { concurrency: true }, () => {
   it('sends all heartbeats over one stream, and opens another after that has failed', async (t) => {
     const [peer, requester, heartbeats] = await Promise.all([honestPeer(t), startRawHost(t, 1), createHeartbeats(1)])
     await answerPings(requester)
+
     const connection = await requester.dial(multiaddr(peer.addresses()[0]))
     const listStreams = () => connection.streams.filter(({ protocol }) => protocol === HEARTBEAT)
     const send = async (slot: number) => (await heartbeats.query([connection], createTimeout(), slot as Slot)).slot
     assert.equal(await send(1), -1)
+
     const [first] = listStreams()
     assert.deepEqual([await send(2), await send(3)], [1, 2])
     assert.deepEqual(
       listStreams().map(({ id }) => id),
       [first?.id],
     )
+
     first?.abort(new Error('lost'))
     assert.equal(await send(4), 3)
   })
@@ -199,6 +213,7 @@ describe('Heartbeats', { concurrency: true }, () => {
   it('bans a flood of requests on one stream', async (t) => {
     const [peer, requester, heartbeats] = await Promise.all([honestPeer(t), startRawHost(t, 1), createHeartbeats(1)])
     await answerPings(requester)
+
     const connection = await requester.dial(multiaddr(peer.addresses()[0]))
     for (let attempt = 0; attempt < 5_000 && connection.status === 'open'; attempt++)
       await heartbeats.query([connection], createTimeout())
@@ -223,6 +238,7 @@ describe('a connection that only queries heartbeats', { concurrency: true }, () 
     node.forProducer(ONE).onMessage('duty', (_, [first = 0]) => void received.push(first))
     return received
   }
+
   const sendRequest = async (t: TestContext, peer: P2pNetwork): Promise<void> => {
     const requester = await startRawHost(t, 1)
     assert.equal(
@@ -245,6 +261,7 @@ describe('a connection that only queries heartbeats', { concurrency: true }, () 
     const [peer, paused, next] = await Promise.all([honestPeer(t), startRawHost(t, 1), start(t, 1)])
     const received = recordHeartbeats(next)
     await answerPings(paused)
+
     const connection = await paused.dial(multiaddr(peer.addresses()[0]))
     await until('connected', () => peer.status()[0]?.connected === true)
     await paused.handle(getChannelProtocol('duty'), () => {})

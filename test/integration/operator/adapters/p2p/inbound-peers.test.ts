@@ -42,6 +42,7 @@ async function inboundPeer(
 ): Promise<InboundPeer> {
   const { claimedId = producer, isRegistered = true } = options
   if (isRegistered) home.registrations.push(await registeredAt(producer, ''))
+
   const host = await createLibp2p({
     privateKey: await privateKeyFromSeed(getPeerSeed(producer)),
     transports: [tcp()],
@@ -51,14 +52,18 @@ async function inboundPeer(
   })
   t.after(() => host.stop())
   await answerPings(host)
+
   const circuits: Stream[] = []
+
   const accept = async (stream: Stream): Promise<void> => {
     await once(stream, 'message')
     stream.addEventListener('message', () => {})
     stream.send(STOP_OK)
     circuits.push(stream)
   }
+
   await host.handle(RELAY_V2_STOP_CODEC, accept, { maxInboundStreams: 64 })
+
   const address = multiaddr(home.node.addresses()[0])
   const connection = await host.dial(address)
   if (claimedId > 0) await sendHello(connection, toProducerId(claimedId))
@@ -92,6 +97,7 @@ async function sendRequest(
   const stream = await connection.newStream(protocol).catch(() => undefined)
   if (stream?.writeStatus !== 'writable') return { status: '' }
   stream.send(request)
+
   const [{ data }] = await Promise.race([once(stream, 'message'), once(stream, 'close')])
   const status = Buffer.from(data?.subarray() ?? [])
     .toString('hex')
@@ -117,11 +123,13 @@ const seat = (home: TestPeer, ...members: readonly number[]): void =>
 /** Sends pieces while the stream is open, up to `maxBytes` bytes. Returns how many bytes it has sent. */
 async function flood(stream: Stream, piece: Uint8Array, maxBytes: number): Promise<number> {
   let sent = 0
+
   for (; stream.status === 'open' && sent < maxBytes; await nextTurn()) {
     if (stream.writableNeedsDrain) continue
     stream.send(piece)
     sent += piece.length
   }
+
   return sent
 }
 
@@ -139,6 +147,7 @@ describe('an unknown peer', () => {
     const [home] = await startTestNetwork(t, ['open'], [])
     const member = await connectAdmitted(t, home, 2)
     home.onMessage('duty', () => assert.fail('a message of an unknown peer'))
+
     const outsiders = await Promise.all(
       [0, 2, 77, 0].map((claimedId, at) => inboundPeer(t, home, 11 + at, { claimedId, isRegistered: false })),
     )
@@ -149,6 +158,7 @@ describe('an unknown peer', () => {
     await until('the end of the loud one', () => flooder.connection.status !== 'open', SLOW_MS)
     assert.equal((await sendRequest(silent, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '', 'it is no relay')
     assert.equal((await sendRequest(silent, circuitTo(member))).status, '')
+
     await until('the end of all', () => outsiders.every(({ connection }) => connection.status !== 'open'), SLOW_MS)
     assert.deepEqual([member.connection.status, member.circuits], ['open', []])
   })
@@ -167,10 +177,12 @@ describe('Relay', () => {
     stopClock(t)
     assert.equal((await sendRequest(a, RESERVE)).status, PERMISSION_DENIED)
     assert.equal((await sendRequest(a, circuitTo(departed))).status, NO_RESERVATION)
+
     const statuses: string[] = []
     for (let times = 0; times < 6; times++) statuses.push((await sendRequest(a, circuitTo(b))).status)
     assert.deepEqual(statuses, [OK, OK, OK, OK, PERMISSION_DENIED, PERMISSION_DENIED])
     assert.equal(home.node.load().circuits, RELAY_LIMITS.requestsPerPair.burst)
+
     await b.host.stop()
     await until('the end of the circuits', () => home.node.load().circuits === 0)
   })
@@ -194,9 +206,11 @@ describe('Relay', () => {
       const [home] = await startTestNetwork(t, ['open'], [])
       const [a, b] = await Promise.all([connectAdmitted(t, home, 2), connectAdmitted(t, home, 3)])
       seat(home, 2, 3)
+
       const [local, remote] = await circuit(a, b)
       stopClock(t)
       if (!reads) remote.pause()
+
       const sent = await flood(local, Buffer.alloc(bytes), 2 * maxBytes)
       await until('the end of the circuit', () => home.node.load().circuits === 0, SLOW_MS)
       assert.ok(sent > maxBytes / 8, `${sent} bytes`)
@@ -214,8 +228,10 @@ describe('inbound peers', () => {
     const quiet = await connectAdmitted(t, home, 3)
     await assertDelivers(member, home)
     stopClock(t)
+
     let relayed = 0
     const LOUD = 5
+
     for (let at = 0; at < LOUD; at++) {
       const flooder = await connectAdmitted(t, home, 4 + at)
       const [local, remote] = await circuit(flooder, quiet)
@@ -225,11 +241,13 @@ describe('inbound peers', () => {
       await flood(local, PIECE, 2 * each.bytes.burst)
       await until('the end of the loud one', () => flooder.connection.status !== 'open', SLOW_MS)
     }
+
     assert.ok(
       relayed > each.bytes.burst / 4 && relayed <= shared.bytes.burst + LOUD * guaranteed.bytes.burst,
       `${relayed} bytes`,
     )
     assert.match(listRefusals(home).join(), /bytes from an inbound peer.*bytes from all inbound peers/)
+
     await assertDelivers(member, home)
     assert.deepEqual([quiet.connection.status, listRefusals(home).length], ['open', LOUD])
   })
@@ -238,8 +256,10 @@ describe('inbound peers', () => {
     const [home] = await startTestNetwork(t, ['open'], [])
     const early = await connectAdmitted(t, home, 2)
     stopClock(t)
+
     let received = 0
     home.onMessage('ceremony', () => received++)
+
     const frame = Buffer.concat([
       encodeFrameHeader(9),
       encodeEnvelopeHeader({ from: toProducerId(2), to: home.self, bytes: PIECE }),
@@ -248,10 +268,12 @@ describe('inbound peers', () => {
     const messages = Buffer.concat(Array.from({ length: each.pieces.burst + 1 }, () => frame))
     ;(await early.connection.newStream(getChannelProtocol('ceremony'))).send(messages)
     await until('its end', () => early.connection.status !== 'open' && received >= each.pieces.burst, SLOW_MS)
+
     const dial = () => early.host.dial(multiaddr(home.node.addresses()[0]), { force: true })
     const redialed = await dial().catch(() => undefined)
     await until('the end of the next connection', () => redialed?.status !== 'open', SLOW_MS)
     assert.equal(received, each.pieces.burst)
+
     seat(home, 2)
     ;(await (await dial()).newStream(getChannelProtocol('ceremony'))).send(messages)
     await until('all messages of the member', () => received === 2 * each.pieces.burst + 1, SLOW_MS)
@@ -262,6 +284,7 @@ describe('inbound peers', () => {
     const [relay, member] = await Promise.all([connectAdmitted(t, home, 2), connectAdmitted(t, home, 3)])
     seat(home, 3)
     assert.equal((await sendRequest(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
+
     seat(home, 2, 3)
     assert.notEqual((await sendRequest(relay, circuitTo(member, 0), RELAY_V2_STOP_CODEC)).status, '')
   })
@@ -276,15 +299,18 @@ describe('a producer that floods', () => {
     'a frame that is too large': async (connection) =>
       (await connection.newStream(getChannelProtocol('pay'))).send(Buffer.alloc(4, 1)),
   }
+
   for (const [name, flood] of Object.entries(FLOODS)) {
     it(`with ${name} is banned, even as an inbound peer`, async (t) => {
       const [home] = await startTestNetwork(t, ['open'], [])
       const { connection } = await connectAdmitted(t, home, 2)
       stopClock(t)
+
       const floods = async (): Promise<void> => {
         for (let times = 0; times < 100 && listRefusals(home).length === 0; times++)
           await flood(connection).catch(() => undefined)
       }
+
       await Promise.all([floods(), floods(), floods(), floods()])
       await until('the end', () => connection.status !== 'open', SLOW_MS)
       assert.equal(listRefusals(home).length, 1)

@@ -31,6 +31,7 @@ describe('startNetwork', () => {
       [1, 2, 3, 4].map((id) => registeredAt(id, getListenAddress(id < 3 ? one : two), id < 3 ? 1 : 3)),
     )
     for (const node of [one, two]) node.follow(oneCluster(registered))
+
     const received: string[] = []
     const of = (id: number): Peers => (id < 3 ? one : two).forProducer(toProducerId(id))
     for (const id of [1, 2, 3, 4])
@@ -40,6 +41,7 @@ describe('startNetwork', () => {
       one.status().map(({ producers }) => producers),
       [[3, 4]],
     )
+
     const wanted = [1, 2, 3, 4].flatMap((from) => [1, 2, 3, 4].filter((to) => to !== from).map((to) => ({ from, to })))
     for (const { from, to } of wanted) of(from).send(toProducerId(to), 'duty', bytes('hello'))
     of(1).send(toProducerId(1), 'duty', bytes('to myself'))
@@ -54,14 +56,17 @@ describe('startNetwork', () => {
     const [node, quiet, departed] = await Promise.all([start(1), start(2), startRawHost(3)])
     const registered = [await getAddress(node), await getAddress(quiet), await registeredAt(3)]
     for (const member of [node, quiet]) member.follow(oneCluster(registered))
+
     const connection = await departed.dial(multiaddr(node.addresses()[0]))
     await until('connected', () => node.status().every(({ connected }) => connected))
     ;(connection as unknown as { readonly maConn: { pause(): void } }).maConn.pause()
     for (const to of [2, 3]) node.send(toProducerId(to), 'duty', bytes('hello'))
+
     const isEnded = (): boolean => {
       assert.ok(node.status()[0]?.connected)
       return node.status()[1]?.connected === false
     }
+
     await until('the end of the connection', isEnded, 50_000)
   })
 
@@ -71,6 +76,7 @@ describe('startNetwork', () => {
     b.onMessage('duty', (_, message) => received.push(`first ${text(message)}`))
     a.send(b.self, 'duty', bytes('one'))
     await until('the first message', () => received.length === 1)
+
     // It has the same peer id and listens elsewhere.
     const next = await start(2)
     next.onMessage('duty', (_, message) => received.push(`next ${text(message)}`))
@@ -87,9 +93,12 @@ describe('startNetwork', () => {
     const honest = await start(1)
     const bad = await startRawHost(3)
     honest.follow(oneCluster([await registeredAt(2), await registeredAt(3), await registeredAt(4, undefined, 3)]))
+
     const received: string[] = []
     honest.onMessage('duty', (from, message) => received.push(`${from} ${text(message)}`))
+
     const stream = await bad.dialProtocol(multiaddr(honest.addresses()[0] ?? ''), '/open-pools/duty/2')
+
     const envelope = (from: number, to: number) => {
       const content = Buffer.concat([
         encodeEnvelopeHeader({ from: toProducerId(from), to: toProducerId(to), bytes: bytes('') }),
@@ -97,6 +106,7 @@ describe('startNetwork', () => {
       ])
       return Buffer.concat([encodeFrameHeader(content.byteLength), content])
     }
+
     // Producer 2 has a node of its own, 1 is the receiver itself, and nobody knows 9.
     for (const from of [2, 1, 9, 4, 3]) stream.send(envelope(from, 1))
     stream.send(envelope(3, 2))
@@ -104,6 +114,7 @@ describe('startNetwork', () => {
     await delay(100)
     assert.deepEqual(received, ['4 trust me', '3 trust me'])
     assert.equal(honest.status().find(({ producers }) => producers[0] === 3)?.dropped, 3)
+
     stream.send(Buffer.concat([encodeFrameHeader(8), Buffer.alloc(8)]))
     await until('dropped for an envelope without a message', () => bad.getConnections().length === 0)
   })
@@ -113,12 +124,15 @@ describe('startNetwork', () => {
     const [known, unknown] = [getChannelProtocol('ceremony'), '/open-pools/ceremony/3']
     node.follow(oneCluster([await registeredAt(3)]))
     node.onMessage('ceremony', (from, message) => node.send(from, 'ceremony', message))
+
     const echoes: string[] = []
     await later.handle([unknown, known], (stream) =>
       stream.addEventListener('message', () => echoes.push(stream.protocol)),
     )
+
     const connection = await later.dial(multiaddr(node.addresses()[0]))
     await assert.rejects(connection.newStream(unknown), { name: 'UnsupportedProtocolError' })
+
     const stream = await connection.newStream([unknown, known])
     const header = encodeEnvelopeHeader({ from: toProducerId(3), to: node.self, bytes: bytes('') })
     stream.send(Buffer.concat([encodeFrameHeader(header.length + 1), header, Buffer.of(7)]))
@@ -153,6 +167,7 @@ describe('startNetwork', () => {
   it('reuses streams, so round trips are not limited by the rate of new streams', async () => {
     const [a, b] = await pair()
     b.onMessage('duty', (from, message) => b.send(from, 'duty', message))
+
     let echoes = 0
     const sendRequest = (): void => a.send(b.self, 'duty', new Uint8Array(1024))
     a.onMessage('duty', () => ++echoes < 400 && sendRequest())
@@ -185,6 +200,7 @@ describe('startNetwork', () => {
     await until('unknown peer gone', () => outsider.getConnections().every(({ status }) => status !== 'open'))
     a.follow(oneCluster([]))
     await until('removed peer gone', () => b.status().every(({ connected }) => !connected))
+
     const received: string[] = []
     a.onMessage('duty', (_, message) => received.push(text(message)))
     b.send(a.self, 'duty', bytes('still there?'))
@@ -228,13 +244,16 @@ describe('startNetwork', () => {
       const [a, b] = await pair()
       const bad = await startRawHost(3)
       a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
+
       const target = multiaddr(a.addresses()[0] ?? '')
       const stream = await bad.dialProtocol(target, '/open-pools/duty/2')
       stream.send(createBytes())
       await until('dropped', () => bad.getConnections().length === 0)
       assert.ok((a.status().find(({ producers }) => producers[0] === 3)?.bannedUntil ?? 0) > Date.now() + 50_000)
+
       await bad.dial(target).catch(() => undefined)
       await until('refused again', () => bad.getConnections().every(({ status }) => status !== 'open'))
+
       const received: string[] = []
       a.onMessage('duty', (from, message) => received.push(`${from} ${text(message)}`))
       b.send(a.self, 'duty', bytes('fine'))
@@ -247,12 +266,14 @@ describe('startNetwork', () => {
     const [a, b] = await pair()
     const bad = await startRawHost(3)
     a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
+
     let fromBad = 0
     let fromGood = 0
     a.onMessage('duty', (from) => {
       if (from === 3) fromBad++
       else fromGood++
     })
+
     const frame = Buffer.concat([
       encodeFrameHeader(100),
       encodeEnvelopeHeader({ from: toProducerId(3), to: a.self, bytes: bytes('') }),
@@ -261,12 +282,14 @@ describe('startNetwork', () => {
     const frames = Buffer.concat(Array.from({ length: 2_000 }, () => frame))
     const stream = await bad.dialProtocol(multiaddr(a.addresses()[0] ?? ''), '/open-pools/duty/2')
     stopClock(test)
+
     for (let sent = 0; stream.status === 'open' && sent < 2 * CONNECTION_LIMITS.bytes.burst; await delay(1)) {
       if (stream.writableNeedsDrain) continue
       stream.send(frames)
       sent += frames.byteLength
       b.send(a.self, 'duty', bytes('good'))
     }
+
     await until('dropped', () => bad.getConnections().length === 0, 60_000)
     await until('the messages', () => fromGood > 0 && fromBad >= CHANNEL_LIMITS.duty.messages.burst)
     assert.equal(fromBad, CHANNEL_LIMITS.duty.messages.burst)
@@ -276,14 +299,17 @@ describe('startNetwork', () => {
     const [a, b] = await pair()
     const bad = await startRawHost(3)
     a.follow(oneCluster([await getAddress(b), await registeredAt(3)]))
+
     const connection = await bad.dial(multiaddr(a.addresses()[0] ?? ''))
     let opened = 0
+
     while (connection.status === 'open' && opened < 1000) {
       const stream = await connection.newStream('/open-pools/duty/2').catch(() => undefined)
       if (stream === undefined) break
       stream.abort(new Error('and another'))
       opened += 1
     }
+
     assert.ok(opened > 200 && opened < 600, `${opened} streams`)
     assert.ok((a.status().find(({ producers }) => producers[0] === 3)?.bannedUntil ?? 0) > Date.now() + 50_000)
   })
@@ -308,13 +334,16 @@ describe('startNetwork', () => {
       ]),
     )
     await until('connected', () => a.status().every(({ connected }) => connected))
+
     const { message, bytes: limit } = CHANNEL_LIMITS.duty
     const maxBuffered = (limit.burst + 2 * STREAM_WINDOW) / message
     const largest = new Uint8Array(message)
+
     for (let i = 0; i < 5 * maxBuffered; i++) {
       a.send(toProducerId(3), 'duty', largest)
       if (i % 200 === 0) await delay(5)
     }
+
     const status = a.status().find(({ producers }) => producers[0] === 3)
     assert.ok((status?.dropped ?? 0) >= 4 * maxBuffered, `dropped ${status?.dropped}`)
   })
@@ -326,8 +355,10 @@ describe('startNetwork', () => {
     networks.delete(b)
     await until('lost', () => a.status().every(({ connected }) => !connected))
     a.send(b.self, 'duty', bytes('lost'))
+
     const restarted = await start(2, listen)
     restarted.follow(oneCluster([await getAddress(a)]))
+
     const received: string[] = []
     restarted.onMessage('duty', (_, message) => received.push(text(message)))
     await until('connected again', () => a.status().every(({ connected }) => connected))

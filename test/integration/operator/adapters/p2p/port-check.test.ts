@@ -63,6 +63,7 @@ describe('servePortChecks', () => {
     const sent: number[] = []
     const listener = await serve(t, (socket) => socket.resume().on('close', () => sent.push(socket.bytesRead)))
     assert.equal(await requestDial(await startNode(t, 1), multiaddr(at(getPort(listener), '127.0.0.9'))), '127.0.0.1')
+
     await until('the dial', () => sent.length > 0)
     assert.deepEqual(sent, [0])
   })
@@ -77,10 +78,12 @@ describe('servePortChecks', () => {
   it('limits the dials of all clients together', async (t) => {
     const node = await startNode(t, 1)
     stopClock(t)
+
     const startedAt = Date.now()
     let dials = 0
     const port = getPort(await serve(t, () => dials++))
     let answers = 0
+
     // One address gets eight handshakes in two seconds.
     for (let round = 0; round < 4; round++) {
       const output = await Promise.all(
@@ -89,6 +92,7 @@ describe('servePortChecks', () => {
       answers += output.filter((answer) => answer === '127.0.0.1').length
       t.mock.timers.tick(2_100)
     }
+
     await until('the dials', () => dials >= answers)
     assert.ok(answers > 0 && dials <= 16 + (Date.now() - startedAt) / 5_000, `${dials} dials, ${answers} answers`)
   })

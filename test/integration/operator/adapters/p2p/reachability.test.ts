@@ -66,6 +66,7 @@ describe('DialFilter', () => {
     }
     const targets = async (host: string, of: keyof typeof own) =>
       (await dialable.targets(at(host), own[of])).map(String)
+
     for (const host of [
       'ip4/127.0.0.1',
       'ip4/10.0.0.1',
@@ -76,6 +77,7 @@ describe('DialFilter', () => {
     ]) {
       assert.deepEqual(await targets(host, 'anywhere'), [], host)
     }
+
     assert.deepEqual(await targets('ip4/8.8.8.8', 'anywhere'), [String(at('ip4/8.8.8.8'))])
     assert.deepEqual(await targets('ip4/127.0.0.1', 'home'), [String(at('ip4/127.0.0.1'))])
     assert.deepEqual(await targets('ip4/127.0.0.1', 'lan'), [])
@@ -106,6 +108,7 @@ describe('DialFilter', () => {
     const server = createSocket('udp4', (query, from) => {
       const end = query.indexOf(0, 12) + 5
       if (!query.includes('honest')) return
+
       const isForIp4 = query.readUInt16BE(end - 4) === 1
       const header = Buffer.from([0x81, 0x80, 0, 1, 0, isForIp4 ? 1 : 0, 0, 0, 0, 0])
       const record = Buffer.from(isForIp4 ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 8, 8, 4, 4] : [])
@@ -113,6 +116,7 @@ describe('DialFilter', () => {
     }).bind(0, '127.0.0.1')
     await once(server, 'listening')
     t.after(() => server.close())
+
     for (const method of ['resolve4', 'resolve6'] as const) {
       const original = Resolver.prototype[method]
       t.mock.method(Resolver.prototype, method, function (this: Resolver, host: string) {
@@ -121,6 +125,7 @@ describe('DialFilter', () => {
         return original.call(this, host, { ttl: false })
       })
     }
+
     const dialable = new DialFilter()
     const slow = Array.from({ length: 16 }, (_, name) => dialable.resolveIps(at(`dns/slow-${name}.example`)))
     const quick = Promise.all(['dns/honest.example', 'dns4/localhost'].map((host) => dialable.resolveIps(at(host))))
@@ -132,6 +137,7 @@ describe('DialFilter', () => {
     const connections: string[] = []
     const inside = createServer((socket) => void connections.push(String(socket.remotePort))).listen(0, '127.0.0.1')
     await once(inside, 'listening')
+
     const { port } = inside.address() as AddressInfo
     const log = recordingLog()
     const ownProducerIds = [toProducerId(1)]
@@ -143,6 +149,7 @@ describe('DialFilter', () => {
     })
     const hosts = ['ip4/127.0.0.1', 'dns4/localhost', 'ip6/::ffff:127.0.0.1']
     const peers = await Promise.all(hosts.map((host, endpoint) => registeredAt(endpoint + 2, `/${host}/tcp/${port}`)))
+
     try {
       network.follow(oneCluster(peers))
       await until(

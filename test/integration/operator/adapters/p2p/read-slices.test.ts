@@ -29,13 +29,16 @@ const inFrames =
     const header = Buffer.alloc(12)
     header.writeUInt32BE(Number(stream.id), 4)
     header.writeUInt32BE(MESSAGE.length, 8)
+
     const { muxer } = connection as unknown as { readonly muxer: { send(bytes: Uint8Array): boolean } }
     for (let sent = 0; sent < COUNT; sent += batchSize) muxer.send(times(batchSize, Buffer.concat([header, MESSAGE])))
   }
+
 const atOnce = (stream: Stream): unknown => stream.send(times(COUNT, MESSAGE))
 
 describe('readInSlices', { timeout: 180_000 }, () => {
   const { start, raw } = useTestNodes()
+
   for (const [name, flood] of [
     ['messages', atOnce],
     ['frames of yamux', inFrames(COUNT)],
@@ -44,9 +47,11 @@ describe('readInSlices', { timeout: 180_000 }, () => {
     it(`spreads a burst of tiny ${name} over many turns of the event loop, and loses nothing`, async (t) => {
       const node = await start(1)
       node.follow(oneCluster([await registeredAt(2, '')]))
+
       const byzantine = await createHost({ privateKey: await privateKeyFromSeed(getPeerSeed(2)) })
       raw.add(byzantine.node)
       await answerPings(byzantine.node)
+
       const address = multiaddr(node.addresses()[0])
       const connection = await byzantine.dial(address, t.signal)
       const stream = await connection.newStream(getChannelProtocol('duty'))
@@ -56,10 +61,13 @@ describe('readInSlices', { timeout: 180_000 }, () => {
       t.mock.method(performance, 'now', () => begin + handled)
       node.onMessage('duty', () => handled++)
       flood(stream, connection)
+
       for (let before = 0; handled < COUNT && !t.signal.aborted; ) {
         await nextTurn()
+
         const received = node.status()[0]?.received ?? 0
         assert.ok(received - before < 1_500, `${received - before} messages in one turn`)
+
         before = received
       }
     })
@@ -68,12 +76,14 @@ describe('readInSlices', { timeout: 180_000 }, () => {
   it('pauses the socket, or aborts the connection without a ban, instead of buffering a burst', async (t) => {
     let now = 0
     t.mock.method(performance, 'now', () => now)
+
     const calls: string[] = []
     const connection = { status: 'open', onData: (_: Uint8Array) => (now += 10), abort: () => calls.push('abort') }
     const source = { sendPause: () => calls.push('pause'), sendResume: () => calls.push('resume') }
     readInSlices(connection, new PeerBudget(() => calls.push('offence')), source)
     connection.onData(Buffer.alloc(2 * SLICE_BYTES))
     assert.deepEqual(calls, ['pause'])
+
     await nextTurn()
     connection.onData(Buffer.alloc(RELAY_LIMITS.waiting.perCircuit + 1))
     assert.deepEqual(calls, ['pause', 'resume', 'abort'])

@@ -33,6 +33,7 @@ const waitForCircuits = (a: TestPeer, b: TestPeer, circuits = 1): Promise<void> 
 async function line(t: TestContext, endpoint: string, pass: (forward: () => void) => unknown): Promise<string> {
   const server = createServer((inbound) => {
     const upstream = connect(Number(endpoint.split('/')[4]), '127.0.0.1')
+
     for (const [from, to] of [
       [inbound, upstream],
       [upstream, inbound],
@@ -60,6 +61,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
   it('connect through two members that have one', async (t) => {
     const [a, b, ...open] = await startTestNetwork(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]])
     assert.deepEqual([a.node.addresses(), a.node.hasEndpoint(), open[0]?.node.hasEndpoint()], [[], false, true])
+
     await waitForCircuits(a, b, 2)
     await until('all members', () => open.every((other) => getPeerStatus(a, other)?.by === 'tcp'))
     await assertDelivers(a, b)
@@ -85,10 +87,12 @@ describe('nodes without an open port', { concurrency: true }, () => {
     )
     const [a, b] = homes as [TestPeer, TestPeer]
     await waitForCircuits(a, b, 2)
+
     const usedRelay = (): TestPeer =>
       homes.find(({ node }) => node.peerId === getPeerStatus(a, b)?.relays[0]) ?? assert.fail('no relay')
     const first = usedRelay()
     assert.equal(getPeerStatus(a, first)?.by, 'tcp')
+
     await first.node.close()
     await until(
       'two other relays',
@@ -96,10 +100,12 @@ describe('nodes without an open port', { concurrency: true }, () => {
       SLOW_MS,
     )
     await assertDelivers(a, b)
+
     const second = usedRelay()
     cut.add(second.node.peerId)
     await Promise.all([assertDelivers(a, b), assertDelivers(b, a)])
     assert.notEqual(usedRelay(), second)
+
     await until('the end of the dead connection', () => getPeerStatus(a, second)?.connected === false, SLOW_MS)
   })
 
@@ -113,8 +119,10 @@ describe('nodes without an open port', { concurrency: true }, () => {
       (endpoint, self) => line(t, endpoint, (forward) => (self === slowRelay ? held.push(forward) : forward())),
     )
     await waitForCircuits(a, b, 2)
+
     const received: string[] = []
     b.onMessage('duty', (_, bytes) => received.push(Buffer.from(bytes).toString()))
+
     const countOf = (text: string): number => received.filter((other) => other === text).length
     let probes = 0
     await until('a stream on both circuits', () => {
@@ -139,6 +147,7 @@ describe('nodes without an open port', { concurrency: true }, () => {
     await waitForCircuits(hidden, moved)
     await assertDelivers(hidden, moved)
     assert.equal(getPeerStatus(relay, moved)?.by, 'tcp')
+
     const registrations = hidden.registrations.with(1, await registeredAt(2, getListenAddress(moved.node)))
     hidden.node.follow(createPeerView(1, registrations, [[1, 2, 3]]))
     await until('a direct connection', () => getPeerStatus(hidden, moved)?.by === 'tcp', SLOW_MS)
@@ -154,9 +163,11 @@ describe('nodes without an open port', { concurrency: true }, () => {
   it('report that there is no relay, and listen once they have registered a port and it is free', async (t) => {
     const [a, b] = await startTestNetwork(t, ['hidden', 'hidden'], [[1, 2]])
     assert.deepEqual([a.node.hasRelay(), getPeerStatus(a, b)?.connected], [false, false])
+
     const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const other = createServer().listen(port, '0.0.0.0')
     await once(other, 'listening')
+
     const registrations = a.registrations.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
     b.node.follow(createPeerView(2, registrations, [[1, 2]]))
     await until('the error', () => b.log.lines.some((text) => text.includes('the port is taken')), SLOW_MS).finally(
@@ -173,6 +184,7 @@ describe('a full burst on each channel is delivered', () => {
     ['tcp', ['hidden', 'open']],
     ['relay', ['hidden', 'hidden', 'open']],
   ] as const
+
   for (const [by, kinds] of CASES) {
     it(`by ${by}`, async (t) => {
       const homes: readonly TestPeer[] = await startTestNetwork(
@@ -196,7 +208,9 @@ describe('a full burst on each channel is delivered', () => {
         SLOW_MS,
       )
       assert.equal(getPeerStatus(a, b)?.by === 'relay', by === 'relay')
+
       let missing = 0
+
       for (const channel of CHANNELS) {
         // Most messages are small. The largest ones take the bytes that are left.
         const { message, messages, bytes } = CHANNEL_LIMITS[channel]
@@ -206,6 +220,7 @@ describe('a full burst on each channel is delivered', () => {
           a.send(b.self, channel, new Uint8Array(at < large ? message : 200 - HEADER_BYTES))
         missing += messages.burst
       }
+
       await until('all messages', () => missing === 0, 3 * SLOW_MS)
       assert.deepEqual(
         homes.flatMap(({ log }) => log.lines.filter((text) => /temporarily banned|exceeding its limits/.test(text))),

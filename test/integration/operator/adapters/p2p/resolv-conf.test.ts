@@ -13,8 +13,10 @@ const skip = !hasNamespaces && 'it needs Linux with user namespaces, and the pac
 it("a peer's name is resolved by the new name server when /etc/resolv.conf changes", { skip }, async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'resolv-conf-'))
   t.after(() => rmSync(dir, { recursive: true }))
+
   const file = join(dir, 'resolv.conf')
   writeFileSync(file, 'nameserver 127.0.0.2\n')
+
   const script =
     'ip link set lo up; mount --bind "$1" /etc/resolv.conf; exec "$0" test/support/processes/resolver-process.ts "$1"'
   const { stdout } = await promisify(execFile)('unshare', [...NAMESPACES, 'sh', '-ec', script, process.execPath, file])

@@ -21,14 +21,17 @@ async function startTestRedis(t: TestContext, port?: number) {
     client.disconnect()
     redis.server.kill('SIGKILL')
   })
+
   const kill = (): Promise<unknown> => {
     redis.server.kill('SIGKILL')
     return once(redis.server, 'close')
   }
+
   /** Waits until Redis has a key of this pattern, and returns it. */
   const findKey = async (pattern: string): Promise<string> => {
     for (;;) for (const key of await client.keys(pattern)) return key
   }
+
   return { ...redis, client, kill, findKey }
 }
 
@@ -41,11 +44,13 @@ function startWorker(
   const log = recordingLog()
   const queue = openRedisQueue({ url, secret: new Uint8Array(32).fill(secret), network, log, paceMs: PACE_MS })
   t.after(() => queue.close())
+
   const processed: Job[] = []
   queue.process('q', 4, async (job) => {
     processed.push(job)
     return outcome
   })
+
   const ids = (): string[] => processed.map(({ id }) => id).sort()
   return { ...queue, log, processed, ids, hasRun: (id: string) => until(`job ${id}`, () => ids().includes(id)) }
 }
@@ -57,6 +62,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
     await Promise.all([first.add('q', '7:1', { pool: 7 }), first.add('q', '7:1', { pool: 7 })])
     await findKey('*:q:completed')
     await first.close()
+
     const next = startWorker(t, url)
     await next.add('q', '7:1', { pool: 8 })
     await next.add('q', '12', {})
@@ -77,6 +83,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
       t.after(() => child.kill('SIGKILL'))
       await findKey('*:q:job-evidence:lock')
       child.kill(signal)
+
       const next = startWorker(t, url)
       await next.hasRun('evidence')
       assert.deepEqual(next.processed[0]?.data, { guilty: 3 })
@@ -90,10 +97,12 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
     await redis.kill()
     await first.add('q', 'meanwhile', {})
     await first.hasRun('meanwhile')
+
     const { findKey } = await startTestRedis(t, redis.port)
     for (const id of ['before', 'meanwhile']) await findKey(`*:q:job-${id}:lock`)
     await first.close()
     assert.deepEqual(first.ids(), ['before', 'meanwhile'])
+
     const next = startWorker(t, redis.url)
     for (const id of ['before', 'meanwhile']) await next.hasRun(id)
   })
@@ -101,6 +110,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
   it('works and closes if Redis never answers', async (t) => {
     const { url, server } = await startTestRedis(t)
     server.kill('SIGSTOP')
+
     const queue = startWorker(t, url)
     await queue.add('q', 'x', {})
     await queue.hasRun('x')
@@ -111,6 +121,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
     const { url, client, findKey } = await startTestRedis(t)
     const queue = startWorker(t, url)
     for (const name of ['q', 'other']) await queue.add(name, name, { to: 'the contract' })
+
     const prefix = (await findKey('*:q:job-q')).replace(/:q:job-q$/, '')
     const stored = async (name: string) =>
       JSON.parse((await client.hget(`${prefix}:${name}:job-${name}`, 'data')) ?? '')
@@ -118,6 +129,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
     const moved = await stored('other')
     const outsider = new Queue('q', { connection: client, prefix })
     t.after(() => outsider.close())
+
     const forged = [
       moved,
       { ...own, text: own.text.replace('the contract', 'a thief') },
@@ -127,6 +139,7 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
       7,
     ]
     for (const data of forged) await outsider.add('q', data)
+
     const dropped = (): number => queue.log.lines.filter((line) => line.includes('forged job')).length
     await until('all dropped', () => dropped() === forged.length)
     assert.deepEqual(queue.ids(), ['q'])

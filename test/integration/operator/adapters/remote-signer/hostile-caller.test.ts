@@ -37,6 +37,7 @@ function connect(handler: () => unknown = () => 'done') {
   })
   const [callerEnd, signerEnd] = duplexPair()
   serveKeys(served)(signerEnd)
+
   const send = (call: string, args: readonly unknown[] = []) =>
     callerEnd.write(`${encodeLine({ id: 1, producer: 1, call, args })}\n`)
   callerEnd.write(`${encodeLine({ id: 1, call: 'claim', args: [0, NETWORK] })}\n`)
@@ -49,10 +50,12 @@ async function createCaller(handler?: () => unknown) {
   const next = async (): Promise<Response> => decodeLine((await lines.next()).value ?? '') as Response
   // The greeting comes, and the answer of the claim.
   assert.deepEqual([(await next()).id, (await next()).failure], [0, undefined])
+
   const request = (call: string, args?: readonly unknown[]): Promise<Response> => {
     connection.send(call, args)
     return next()
   }
+
   return { ...connection, request, next }
 }
 
@@ -69,9 +72,11 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       'records.toString',
       '',
     ]
+
     for (const call of [...hidden, ...hidden.map((name) => `records.${name}`), ...inherited]) {
       assert.equal((await request(call)).failure?.code, 'BAD_REQUEST', call)
     }
+
     assert.deepEqual(reached, [])
     assert.equal((await request('shares.sync', ['a further argument'])).result, 'done')
     assert.deepEqual(reached, [[]])
@@ -92,6 +97,7 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       new Map([[0, 0]]),
       -1n,
     ]
+
     for (const { call, schemas } of LISTED.filter((listedCall) => listedCall.schemas.length > 0)) {
       for (const value of malformed) {
         const { failure } = await request(call, Array(schemas.length).fill(value))
@@ -99,6 +105,7 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
         assert.doesNotMatch(failure.message, /secret/)
       }
     }
+
     assert.deepEqual(reached, [])
   })
 
@@ -126,6 +133,7 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
       '{"$":"map","is":7}',
       lists,
     ]
+
     for (const value of values) {
       const { callerEnd, signerEnd, reached } = connect()
       callerEnd.resume().write(`{"id":1,"producer":1,"call":"shares.sync","args":[${value}]}\n`)
@@ -153,10 +161,12 @@ it('a schema calls no getter, ignores inherited fields, and copies bytes and lis
   const named = record({ name: text(5) })
   assert.throws(() => named(Object.defineProperty({}, 'name', { get: assert.fail }), 'it'), { code: 'SCHEMA_MISMATCH' })
   assert.throws(() => named(Object.create({ name: 'x' }), 'it'), { code: 'SCHEMA_MISMATCH', data: { at: 'it.name' } })
+
   const original = [Uint8Array.of(1)]
   const copy = list(bytes(1), 1)(original, 'it')
   original[0]?.fill(2)
   assert.deepEqual(copy, [Uint8Array.of(1)])
+
   for (const wrong of [[Uint8Array.of(1, 2)], [Uint16Array.of(1)], [...original, ...original], Array(1)]) {
     assert.throws(() => list(bytes(1), 1)(wrong, 'it'), { code: 'SCHEMA_MISMATCH' })
   }

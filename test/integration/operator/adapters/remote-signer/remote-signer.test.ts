@@ -36,6 +36,7 @@ const word = (slot: number, value = 1) => createPrepare(slot, filledRoot(value))
 it('encodeLine and decodeLine round-trip values that JSON lacks', () => {
   const value = { a: 12n, b: new Uint8Array([1, 2]), c: new Map([[1, { d: [null, 'x\n'] }]]), e: [1.5, false] }
   assert.deepEqual(decodeLine(encodeLine(value)), value)
+
   const [bytes, empty] = decodeLine(encodeLine([Buffer.from([7]), undefined])) as unknown[]
   assert.deepEqual([bytes, empty], [new Uint8Array([7]), undefined])
   assert.equal(encodeLine(value).includes('\n'), false)
@@ -46,12 +47,14 @@ it('CALLS lists every function of the keys', async (test) => {
   const listNames = (part: object): string[] =>
     Object.entries(part).flatMap(([name, value]) => (typeof value === 'function' ? [name] : []))
   const { records, ...parts } = CALLS
+
   for (const [part, calls] of Object.entries(parts)) {
     const own = listNames(signer[part as keyof typeof parts]).filter(
       (name) => part !== 'shares' || !['updateTerms', 'check', 'pools'].includes(name),
     )
     assert.deepEqual(Object.keys(calls).sort(), own.sort(), part)
   }
+
   const localOnly = ['close', 'restore', 'signRegistration']
   // serve.ts offers these for all producers at once, and needs no lease for them.
   const perProcess = ['readVerification', 'recordVerification']
@@ -74,6 +77,7 @@ describe('a signer process', () => {
     remotes.push(remote)
     return remote
   }
+
   const createKeys = ({ producers }: RemoteSigner): ProducerKeys => producers[0] ?? assert.fail('no producer')
 
   before(async () => {
@@ -92,6 +96,7 @@ describe('a signer process', () => {
     const second = await connectAs('second')
     assert.equal(createKeys(first).shares.pools()[0]?.poolId, 1)
     await assert.rejects(async () => createKeys(first).shares.sign(attestation(1, 1)), withCode('FENCED'))
+
     // Its clock or its chain may be wrong, and everything up to now may count as signed for good.
     const upTo = { slot: 1_000_000 as Slot }
     await assert.rejects(async () => createKeys(first).resume(upTo, { reserved: 0, heartbeat: 0 }), withCode('FENCED'))
@@ -102,6 +107,7 @@ describe('a signer process', () => {
       async () => second.claim(11, { ...NETWORK, registry: `0x${'22'.repeat(20)}` }),
       withCode('OTHER_CHAIN'),
     )
+
     const signature = await createKeys(first).shares.sign(attestation(1, 1))
     assert.match(signature, /^0x[0-9a-f]{384}$/)
     await assert.rejects(async () => createKeys(second).operatorKey.sign(word(1)), withCode('FENCED'))
@@ -118,6 +124,7 @@ describe('a signer process', () => {
   it('signs messages, and recalls what it has signed', async () => {
     const remote = await connectAs('third')
     await remote.claim(12, NETWORK)
+
     const { operatorKey, ceremony } = createKeys(remote)
     const signature = await operatorKey.sign(word(2), new Uint8Array([1, 2, 3]))
     assert.ok(
@@ -127,6 +134,7 @@ describe('a signer process', () => {
     assert.deepEqual(await operatorKey.listSigned(getSignOnceKey(word(2)) ?? assert.fail()), [
       { round: 1, type: 'prepare', digest: computeMessageDigest(word(2)), body: new Uint8Array([1, 2, 3]) },
     ])
+
     const attempt = {
       chainId: 1n,
       contract: DEPLOYMENT.addresses.ceremonies,
@@ -148,10 +156,12 @@ describe('a signer process', () => {
   it('rejects a wrong access key, and survives garbage', async () => {
     const outsider = connectSigner({ ...signer, accessKey: new Uint8Array(32) }, { onLost: assert.fail })
     await assert.rejects(outsider, withCode('WRONG_ACCESS_KEY'))
+
     const unknown = [
       '{"id":1,"call":"shares.sync","args":[],"producer":7}',
       '{"id":1,"call":"records.close","args":[],"producer":1}',
     ]
+
     for (const line of ['garbage', '{"id":1}', 'endless '.repeat(3 << 20), ...unknown]) {
       const psk = Buffer.from(readAccessKey(signer.accessKeyFile))
       const socket = connect({
@@ -162,6 +172,7 @@ describe('a signer process', () => {
       })
       socket.on('error', () => undefined)
       await once(socket, 'data')
+
       let received = ''
       // The signer greets again before it answers, if a backup has finished since.
       const isAnswered = new Promise<boolean>((resolve) => {
@@ -176,12 +187,14 @@ describe('a signer process', () => {
       if (unknown.includes(line)) assert.match(received, /^\{"id":1,"failure":\{"code":"BAD_REQUEST"/m)
       socket.destroy()
     }
+
     assert.equal((await connectAs('fourth')).producers.length, 1)
   })
 
   it('accepts operators while an attacker holds connections open', async (test) => {
     const outsiders = new Set<Socket>()
     let refused = 0
+
     const hold = (): void => {
       const socket = connectPlain(signer).on('error', () => undefined)
       outsiders.add(socket)
@@ -190,6 +203,7 @@ describe('a signer process', () => {
         if (outsiders.delete(socket)) hold()
       })
     }
+
     for (let held = 0; held < 80; held++) hold()
     test.after(() => {
       const all = [...outsiders]
@@ -215,6 +229,7 @@ describe('a signer process', () => {
     while (!(await isClaimed(remote))) await settle()
     const { shares, operatorKey, hasClockJumped } = createKeys(remote)
     signer.child.kill('SIGSTOP')
+
     let answers = 0
     const signatures = [shares.sign(attestation(5, 1)), shares.sign(attestation(6, 1)), operatorKey.sign(word(5))]
     const others = Array.from({ length: MAX_PENDING_CALLS - signatures.length }, () => hasClockJumped())
@@ -223,6 +238,7 @@ describe('a signer process', () => {
     // This timer fires, and the shares are known, though no call has ended.
     await settle()
     assert.deepEqual([answers, shares.pools().length], [0, 1])
+
     signer.child.kill('SIGCONT')
     await Promise.all(calls)
     assert.equal(await hasClockJumped(), false)
@@ -236,6 +252,7 @@ describe('a signer process', () => {
     while (standby.backups().sharesWithoutBackup > 0) await createKeys(working).hasClockJumped()
     const backedUp = () => readdirSync(join(dir, 'backup', 'signer', 'shares'))
     assert.equal(backedUp().length, 2)
+
     pools = [mockPool({ stage: 'closed' })]
     await createKeys(working).shares.sync()
     assert.deepEqual(createKeys(working).shares.pools(), [])

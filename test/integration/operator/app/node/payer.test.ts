@@ -29,6 +29,7 @@ it("createPayer pays from one account, and funds another producer's key for a ca
     store.close()
     rmSync(dir, { recursive: true })
   })
+
   let tip = await execution.build(execution.genesis)
   const producers = toAddress(await deploy(execution, { runtime: EMITTER, account: getAccount(0), nonce: 0 }))
   tip = await execution.build(tip)
@@ -59,6 +60,7 @@ it("createPayer pays from one account, and funds another producer's key for a ca
   while (!isSent) tip = await execution.build(tip)
   const outcome = await sending
   assert.ok(outcome.status === 'included')
+
   const sent = (await execution.rpc('eth_getTransactionByHash', [outcome.hash])) as { readonly from: string }
   assert.equal(sent.from.toLowerCase(), second.operator)
 })

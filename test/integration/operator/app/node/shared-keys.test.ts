@@ -23,15 +23,18 @@ it('processes that share a signer never sign conflicting messages while they are
 async function openTwo(t: TestContext, leaseMs?: number) {
   const signer = await startSigner(createTempDir(t))
   t.after(() => signer.child.kill('SIGKILL'))
+
   const open = async () => {
     const closers: (() => unknown)[] = []
     const close = () => Promise.all(closers.map((closer) => closer()))
     t.after(close)
+
     const onStop = (_: string, closer: () => unknown): void => void closers.push(closer)
     const lifecycle = { signal: t.signal, onStop, stop: async () => {}, fail: () => {} }
     const host = { lifecycle, log: recordingLog(), ...(leaseMs !== undefined && { leaseMs }) }
     return { ...(await openSharedKeys(signer, host)), close }
   }
+
   return [await open(), await open()] as const
 }
 
@@ -40,9 +43,11 @@ it('a process without Redis displaces nobody, and stands by until the active one
   const state = Promise.withResolvers<string>()
   const work = { network: NETWORK, canWork: () => true, enter: state.resolve }
   await first.takeOver(work)
+
   const takeover = second.takeOver(work)
   assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^standing by/)
   assert.equal(await first.producers[0]?.hasClockJumped(), false)
+
   await first.close()
   await takeover
   assert.equal(await second.producers[0]?.hasClockJumped(), false)
@@ -54,6 +59,7 @@ it('an unhealthy process that starts first leaves the work to a healthy one', as
   const state = Promise.withResolvers<string>()
   const takeover = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
   assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^not healthy/)
+
   await healthy.takeOver(work)
   assert.equal(await healthy.producers[0]?.hasClockJumped(), false)
 })

@@ -16,6 +16,7 @@ import { openDeposited, password, scryptCost, withShare } from '#test/support/op
 it('startOperator requires --single-user on mainnet, and sets no watermark before it has verified the chain', async (t) => {
   const { folder, passwordFile, beaconUrl } = await startMainnet(t)
   writeFileSync(passwordFile, password)
+
   const dataDir = join(folder, 'operator')
   await createSigner({ dataDir, password, scryptCost })
   await createPeerIdentity({ dataDir, password, scryptCost })
@@ -53,6 +54,7 @@ it('startOperator requires --single-user on mainnet, and sets no watermark befor
     maxExitFee: 0n,
     logLevel: 'info' as const,
   }
+
   try {
     const shell = { page: () => assert.fail(), verifyDeployment: () => assert.fail(), log, lifecycle }
     await assert.rejects(startOperator({ ...shell, config }), { code: 'SINGLE_USER' })

@@ -64,6 +64,7 @@ describe('formatCeremonyTable', () => {
       /^ {2}complaint +member 2 \(producer 9\) about member 4 \(producer 2\): member 4 \(producer 2\) is at fault \(share\)$/m,
     )
     assert.match(text, /^ {2}fault +member 4 dealt member 2 a bad share \(BAD_SHARE\)$/m)
+
     const falseComplaint = formatTable([{ ...open, complaints: [{ ...complaint, guilty: 'complainer' }] }])
     assert.match(falseComplaint, /: member 2 \(producer 9\) is at fault \(share\)$/m)
   })
@@ -124,12 +125,15 @@ describe('toCeremonyStatus', () => {
     const open = { drawId: 2, members: [5, 9], since: 2 }
     const first = { ...empty, members: [5, 9], deadlineAt: 23_000 }
     assert.deepEqual(toCeremonyStatus(record, known({ ceremony: open })), { ...record, ...first })
+
     const rotation = { ...record, isRotation: true }
     const rotating = known({ ceremony: open, members: [1, 2], terms: [{ drawId: 1, from: 0 }] })
     assert.deepEqual(toCeremonyStatus(rotation, rotating), { ...rotation, ...first, oldMembers: [1, 2] })
+
     for (const ended of [known({ ceremony: { ...open, drawId: 3 } }), known({})]) {
       assert.deepEqual(toCeremonyStatus(record, ended), { ...record, ...empty })
     }
+
     assert.equal(toCeremonyStatus(record, { state: undefined, spec: undefined }).deadlineAt, null)
   })
 

@@ -263,20 +263,26 @@ describe('readStatus', () => {
       duties: { ...createStatus({}).duties, attestations: { ...counts, due: 1, missed: 1 }, lastMissed: [MISSED] },
     })
     let escapedTables = 0
+
     for (const hostile of plantEverywhere(full, attack)) {
       answer = () => [200, hostile]
+
       const lines: string[] = []
+
       try {
         const status = await readStatus(server.url)
         lines.push(JSON.stringify(status))
+
         const table = [...formatSummary(status, { isVerbose: true }), ...formatStatusTable(status, NOW)]
         lines.push(...table)
         if (table.some((line) => line.includes('\\u{1b}[2J'))) escapedTables++
       } catch (error) {
         lines.push(getErrorMessage(error))
       }
+
       for (const line of lines) assert.doesNotMatch(line, /[\p{Cc}\p{Cf}]/u)
     }
+
     assert.ok(escapedTables > 50, `only ${escapedTables} fields were printed`)
   })
 

@@ -29,15 +29,18 @@ function countEpochsInQueue(entryQueueEpochs: number, gloasEpoch = NO_GLOAS): nu
   let { state } = createGenesisState({ chainConfig: config, genesisTime: 0, pubkeys, block, entryQueueEpochs })
   state = processSlots(state, 9 * SLOTS_PER_EPOCH + 1) as CachedBeaconStateElectra
   state.depositRequestsStartIndex = 0n
+
   const { pubkey } = state.validators.getReadonly(0)
   const topUp = { ...ssz.electra.PendingDeposit.defaultValue(), pubkey, amount: 100e9, slot: state.slot }
   state.pendingDeposits.push(ssz.electra.PendingDeposit.toViewDU(topUp))
+
   for (let epoch = 9; epoch < 30; epoch++) {
     if (state.balances.get(0) > 100e9) return epoch - 9
     state.finalizedCheckpoint.epoch = epoch - 1
     state.commit()
     state = processSlots(state, (epoch + 1) * SLOTS_PER_EPOCH) as CachedBeaconStateElectra
   }
+
   return assert.fail('the deposit was never credited')
 }
 

@@ -36,10 +36,12 @@ it('runSlots finishes a payload in the slot before its block, so that the block 
     signal: end.signal,
   })
   const running = runSlots(parts)
+
   for (; now < 2.5; now += 1 / 16) {
     clock.slot = Math.floor(now)
     await turn()
   }
+
   end.abort()
   await running
   assert.deepEqual(steps, ['block 1', 'payload in slot 1', 'block 2'])

@@ -14,12 +14,15 @@ describe('Store.prune', () => {
     const store = new Store()
     const isEmpty = (slot: number): boolean => slot % 7 === 0 && slot > 0
     const head = SLOTS_PER_EPOCH * 100
+
     for (let slot = 0; slot <= head; slot++) {
       if (isEmpty(slot)) continue
       store.add(block(slot), state(slot))
       store.prune(slot - 2 * SLOTS_PER_EPOCH)
     }
+
     const isRetained = (slot: number): boolean => store.postState(`root ${slot}`) !== undefined
+
     for (let epoch = 0; epoch < 100; epoch++) {
       const all = Array.from({ length: SLOTS_PER_EPOCH }, (_, i) => epoch * SLOTS_PER_EPOCH + i)
       const slots = all.filter((slot) => !isEmpty(slot))

@@ -16,6 +16,7 @@ function collectParameters(): readonly unknown[] {
   const snapshots: unknown[] = []
   const rules = new Common({ chain: Mainnet, hardfork: Hardfork.London })
   const all = [rules, rules.copy()]
+
   for (const [i, hardfork] of [Hardfork.Prague, Hardfork.Cancun, Hardfork.Osaka, Hardfork.Prague].entries())
     for (const [j, set] of [...SETS, ...SETS.slice(i), ...SETS].entries()) {
       const common = all[j % all.length] ?? rules
@@ -26,6 +27,7 @@ function collectParameters(): readonly unknown[] {
         all.map((instance) => ({ ...(instance as unknown as { readonly _paramsCache: object })._paramsCache })),
       )
     }
+
   return snapshots
 }
 

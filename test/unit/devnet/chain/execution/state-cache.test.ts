@@ -17,13 +17,16 @@ const INVALID_JUMP = '615b5b600156'
 async function runCodes(): Promise<readonly (readonly [string, string | undefined, bigint])[]> {
   const codes = [COUNTDOWN, INVALID_JUMP].map((code) => Uint8Array.from(Buffer.from(code, 'hex')))
   const results: [string, string | undefined, bigint][] = []
+
   for (let machine = 0; machine < 2; machine++) {
     const evm = await createEVM({ common: new Common({ chain: Mainnet, hardfork: Hardfork.Prague }) })
+
     for (const code of [...codes, ...codes, ...codes.map((code) => code.slice())]) {
       const { executionGasUsed, returnValue, exceptionError } = await evm.runCode({ code, gasLimit: 100_000n })
       results.push([Buffer.from(returnValue).toString('hex'), exceptionError?.error.split(' at ')[0], executionGasUsed])
     }
   }
+
   return results
 }
 
@@ -36,6 +39,7 @@ it('state-cache changes no result of the EVM or the database, and caches only co
       ['', 'invalid JUMP'],
     ],
   )
+
   // By URL, as the client preloads it.
   await import(import.meta.resolve('../../../../../devnet/chain/execution/state-cache.mjs'))
   assert.deepEqual(await runCodes(), expected)
@@ -46,12 +50,15 @@ it('state-cache changes no result of the EVM or the database, and caches only co
   const otherDatabase = new LevelDB()
   const hashes = ['ab'.repeat(32), 'ef'.repeat(39), `63${'cd'.repeat(32)}`]
   const name = 'head'
+
   for (const key of [...hashes, name]) {
     assert.equal(await database.get(key), undefined)
+
     await database.put(key, Uint8Array.of(1))
     assert.deepEqual(await database.get(key), Uint8Array.of(1))
     assert.equal(await otherDatabase.get(key), undefined, 'each database has its own')
   }
+
   // Only content-addressed keys are cached.
   await database.put(name, Uint8Array.of(2))
   assert.deepEqual(await database.get(name), Uint8Array.of(2))

@@ -29,6 +29,7 @@ it('formatHints names an operator that chooseLeaver never picks, in its status a
   // operator-2 has fewer seats, but users are told to watch it.
   const { leaver, seats } = chooseLeaver({ operators, pools: [{ members: [1, 2] }, { members: [1] }] })
   assert.deepEqual([leaver.name, seats], ['operator-1', 2])
+
   const network = {
     executionUrl: 'http://execution',
     beaconUrl: 'http://beacon',

@@ -26,6 +26,7 @@ it('DutyWatch reads every block if two catchUp calls overlap and one of them fai
   }
   const watch = new DutyWatch(beacon as BeaconApi, { slotsPerEpoch: SLOTS_PER_EPOCH })
   watch.watch(PROPOSER, 1)
+
   const readings = await Promise.allSettled([watch.catchUp(HEAD), watch.catchUp(HEAD)])
   assert.deepEqual(
     readings.map(({ status }) => status),
@@ -49,6 +50,7 @@ it('DutyWatch excludes only the duties that were missed in an excused slot', asy
     block: async (id) => {
       const slot = Number(id)
       if (empty.includes(slot)) return undefined
+
       const attestations = [
         { slot: slot - 1, aggregationBits: '0x03', committeeBits: '0x01', data: {} as AttestationData },
       ]
@@ -60,6 +62,7 @@ it('DutyWatch excludes only the duties that were missed in an excused slot', asy
   await watch.catchUp(HEAD)
   // No block follows slots 4 and 5, so their attestations are not included.
   assert.deepEqual(watch.counts(HEAD).attestations, { due: 2, included: 0 })
+
   const { missed } = watch.counts(HEAD, (slot) => slot === 5)
   assert.deepEqual(missed, [
     { type: 'attestation', slot: 4, validator: PROPOSER },

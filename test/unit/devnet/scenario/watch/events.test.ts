@@ -14,12 +14,14 @@ test('createEventReader returns each event once, also late and reorganized ones,
   logs = [{ blockNumber: 3, name: 'a' }]
   head = 5
   assert.deepEqual(await names(), ['a'])
+
   logs = [
     { blockNumber: 3, name: 'b' },
     { blockNumber: 19, name: 'c' },
   ]
   head = 20
   assert.deepEqual(await names(), ['b', 'c'])
+
   logs.push({ blockNumber: 20, name: 'late' })
   head = 21
   assert.deepEqual(await names(), ['b', 'c', 'late'])

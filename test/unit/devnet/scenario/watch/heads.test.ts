@@ -17,6 +17,7 @@ it('HeadWatch records when it first saw the current head', async () => {
     if (sinceValues.length === 3) controller.abort()
   })
   await heads.follow(controller.signal)
+
   const [first = 0, second = 0, moved = 0] = sinceValues
   assert.ok(first > 0)
   assert.equal(second, first)

@@ -20,6 +20,7 @@ describe('listBlockLeaders', () => {
       .flatMap(({ slot, index }) => {
         const pool = pools.find(({ validatorIndex }) => validatorIndex === index)
         if (pool === undefined) return []
+
         const [leader = 0] = listTurns({ pool: partialMock(pool), slot })
         return [pool.members[leader - 1]]
       })

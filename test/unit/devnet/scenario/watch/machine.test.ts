@@ -9,14 +9,17 @@ it('describeOverload reports a paused or busy machine, and nothing for a healthy
   const watch = new MachineWatch({ now: () => now, load: () => load, ticks: () => ({ all: 0, steal: 0 }) })
   for (; now < 60_000; now += 400) watch.sample()
   assert.equal(watch.describeOverload(), undefined)
+
   load = 4.5
   watch.sample()
   load = 1
   assert.match(watch.describeOverload() ?? '', /busy: up to 4\.5 processes waited for each core/)
+
   for (const pause of [31_000, 400, 9_000]) {
     now += pause
     watch.sample()
   }
+
   assert.match(watch.describeOverload() ?? '', /was paused for 40 s/)
 })
 
@@ -24,6 +27,7 @@ it('lostFractionBetween counts steal time and pauses', () => {
   let now = 0
   const ticks = { all: 0, steal: 0 }
   const watch = new MachineWatch({ now: () => now, load: () => 1, ticks: () => ({ ...ticks }) })
+
   const pass = (seconds: number, steal: number): void => {
     for (let second = 0; second < seconds; second++) {
       now += 1_000
@@ -32,6 +36,7 @@ it('lostFractionBetween counts steal time and pauses', () => {
       watch.sample()
     }
   }
+
   pass(10, 0)
   pass(10, 0.5)
   now += 10_000
@@ -57,6 +62,7 @@ it('lostFractionBetween counts waiting for a core only if other programs cause i
   const usage = { ticks: 0, waitedMs: 0 }
   const own = () => new Map([[1, { ...usage }]])
   const watch = new MachineWatch({ now: () => now, load: () => 1, ticks: () => ({ ...ticks }), own, sampleMs: 1_000 })
+
   const pass = ({ ours = 0, others = 0, waitedMs = 0, ms = 1_000 }): number => {
     now += ms
     ticks.all += 200
@@ -66,6 +72,7 @@ it('lostFractionBetween counts waiting for a core only if other programs cause i
     watch.sample()
     return watch.lostFractionBetween(now - ms, now)
   }
+
   assert.equal(pass({ ours: 200, waitedMs: 750 }), 0)
   assert.equal(pass({ ours: 20, others: 100 }), 0, 'there were cores for all')
   assert.equal(pass({ ours: 50, others: 150, waitedMs: 750 }), 0.75)

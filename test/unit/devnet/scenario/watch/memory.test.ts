@@ -5,6 +5,7 @@ import { MemoryWatch } from '#devnet/scenario/watch/memory.ts'
 it('MemoryWatch reports the peak memory of each group', () => {
   const watch = new MemoryWatch()
   watch.watch('beacon', process.pid)
+
   const held = Buffer.alloc(64 * 2 ** 20, 1)
   watch.sample()
   assert.ok(watch.peak('beacon') > held.length / 2 ** 20)

@@ -28,15 +28,18 @@ test('ProcessExits reports an unexpected exit to the current listener, or else t
   killed.resolve(null)
   await turn()
   assert.deepEqual(first, [])
+
   operator.resolve(1)
   await turn()
   assert.deepEqual(first, ['operator-1 ended with status 1: the disk is full'])
 
   assert.equal(exits.hasUnexpectedExit, true)
+
   stop()
   chain.resolve(2)
   await turn()
   assert.equal(first.length, 1)
+
   const second: string[] = []
   exits.onUnexpectedExit((reason) => second.push(reason))
   assert.deepEqual(second, ['the chain ended with status 2: see its log'])

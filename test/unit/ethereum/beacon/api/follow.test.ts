@@ -33,6 +33,7 @@ describe('follow, with an event stream that sends only heartbeats', () => {
   const server = new TestServer((_, response) => {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
     streams.push(response)
+
     const keepAlive = setInterval(() => response.write(':\n\n'), 10)
     response.on('close', () => clearInterval(keepAlive))
   })
@@ -106,6 +107,7 @@ describe('follow, with an event stream that sends only heartbeats', () => {
     const answers: ((event: HeadEvent) => void)[] = []
     const chain = { head: () => new Promise<HeadEvent>((resolve) => answers.push(resolve)), finalized: 1 }
     streams.length = 0
+
     const { heads } = followed(t, chain)
     await until('the stream and the first poll', () => streams.length > 0 && answers.length > 0)
     streams[0]?.write(getEvent(headAt(11)))

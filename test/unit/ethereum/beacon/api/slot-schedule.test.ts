@@ -13,6 +13,7 @@ describe('the slot schedule of a beacon node', () => {
     const server = specServer({ ...MAINNET_SPEC, SLOT_DURATION_MS: '10000', SLOT_DURATION_SCHEDULE })
     await server.start()
     t.after(() => server.stop())
+
     const { slotDurationMs, slotChanges } = await loadBeaconSpec(server.url)
     assert.deepEqual([slotDurationMs, slotChanges], [12_000, [{ epoch: 600_000, slotMs: 10_000 }]])
   })

@@ -27,6 +27,7 @@ async function fullBlocks(): Promise<readonly Sample[]> {
   const separate = gloas.BlockContents.defaultValue()
   const { block, executionPayloadEnvelope: envelope } = separate
   envelope.payload.transactions = TRANSACTIONS.slice(0, 3)
+
   const executionRequestsRoot = gloas.ExecutionRequests.hashTreeRoot(envelope.executionRequests)
   Object.assign(block.body.signedExecutionPayloadBid.message, { builderIndex: Infinity, executionRequestsRoot })
   Object.assign(envelope, { builderIndex: Infinity, beaconBlockRoot: gloas.BeaconBlock.hashTreeRoot(block) })
@@ -80,7 +81,9 @@ describe('summaries of blocks', () => {
       const { blockRoot, envelope } = blocks.decodeBlock(summary)
       return [blockRoot, envelope?.payloadRoot]
     }
+
     let refused = 0
+
     for (let seed = 0; seed < 600; seed++) {
       const random = new Random(seed)
       const sample = random.pick(summaries)
@@ -89,14 +92,17 @@ describe('summaries of blocks', () => {
         sample.ssz,
         summaries.map((summary) => summary.ssz),
       )
+
       try {
         const signed = getSigned({ ...sample, ssz: new Uint8Array(bytes) })
         if (Buffer.compare(bytes, sample.ssz) !== 0) assert.notDeepEqual(signed, getSigned(sample))
       } catch (error) {
         assert.ok(error instanceof BeaconError, `seed ${seed}: ${error}`)
+
         refused++
       }
     }
+
     assert.ok(refused > 0 && refused < 600)
   })
 })

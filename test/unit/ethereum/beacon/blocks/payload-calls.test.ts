@@ -49,10 +49,12 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     envelope.beaconBlockRoot = ssz.gloas.BeaconBlock.hashTreeRoot(block)
     return contents
   }
+
   async function readSummary(blinded: boolean, bytes: Uint8Array) {
     const { summarize } = await import('#ethereum/beacon/blocks/blocks.ts')
     return node.readBlock({ fork: 'gloas', blinded, ssz: summarize({ fork: 'gloas', blinded, ssz: bytes }) })
   }
+
   const read = (contents: ReturnType<typeof createContents>) =>
     readSummary(false, ssz.gloas.BlockContents.serialize(contents))
 
@@ -67,20 +69,24 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response) =>
       sendJson(response, { ...meta, data: ssz.gloas.BlockContents.toJson(contents) }),
     )
+
     const block = await node.produceBlock(SLOT, SIGNATURE)
     assert.equal(block.blockRoot, bytesToHex(ssz.gloas.BeaconBlock.hashTreeRoot(contents.block)))
+
     const { getExecutionPayloadEnvelopeSigningRoot } = await import('@lodestar/state-transition')
     assert.equal(
       rootAt(node, { type: 'payload', header: block, envelope: block.envelope ?? assert.fail() }),
       bytesToHex(getExecutionPayloadEnvelopeSigningRoot(await readConfig(), contents.executionPayloadEnvelope)),
     )
     assert.equal(block.feeRecipient, `0x${'fe'.repeat(20)}`)
+
     // Another member reads the same from what the cluster agrees on.
     const { fullSsz: _, value, ...agreed } = block
     assert.equal(value, 12n)
     assert.deepEqual(await node.readBlock(block), agreed)
 
     const published = new Map<string, unknown>()
+
     for (const path of ['/eth/v2/beacon/blocks', '/eth/v1/beacon/execution_payload_envelopes']) {
       routes.set(`POST ${path}`, (response, body) => {
         if (!body.startsWith('{')) return sendJson(response, { code: 415, message: 'JSON only' }, 415)
@@ -88,8 +94,10 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
         response.writeHead(200).end()
       })
     }
+
     await node.publishBlock(block, SIGNATURE)
     await node.publishPayload(block, SIGNATURE)
+
     const signature = hexToBytes(SIGNATURE)
     assert.deepEqual(
       [...published.values()],
@@ -116,6 +124,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
       },
     ]
     assert.equal((await read(createContents())).slot, SLOT)
+
     for (const change of changes) {
       const contents = createContents()
       // The block hash is one array in both places.
@@ -136,6 +145,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     signed.signature = BUILDER_KEY.sign(getExecutionPayloadBidSigningRoot(await readConfig(), signed.message)).toBytes()
     return block
   }
+
   const readBought = async (change: object = {}) =>
     readSummary(true, ssz.gloas.BeaconBlock.serialize(await createExternalBlock(change)))
 
@@ -143,15 +153,18 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     const message = await createExternalBlock()
     routes.set(`POST /eth/v4/validator/blocks/${SLOT}`, (response, body) => {
       assert.deepEqual(JSON.parse(body), { min_bid: '0', builder_boost_factor: '100', builders: [] })
+
       sendJson(response, {
         version: 'gloas',
         execution_payload_included: false,
         data: ssz.gloas.BeaconBlock.toJson(message),
       })
     })
+
     const block = await node.produceBlock(SLOT, SIGNATURE)
     assert.deepEqual([block.blinded, block.bid?.value, block.envelope], [true, 2n * 10n ** 18n, undefined])
     assert.equal(block.feeRecipient, `0x${'fd'.repeat(20)}`)
+
     let published: unknown
     routes.set('POST /eth/v2/beacon/blocks', (response, body) => {
       if (!body.startsWith('{')) return sendJson(response, { code: 415, message: 'JSON only' }, 415)
@@ -160,6 +173,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     })
     await node.publishBlock(block, SIGNATURE)
     assert.deepEqual(published, ssz.gloas.SignedBeaconBlock.toJson({ message, signature: hexToBytes(SIGNATURE) }))
+
     for (const change of [
       { builderIndex: Infinity },
       { slot: SLOT + 1 },
@@ -172,15 +186,18 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
   it('reads the duties and the status for the payload committee, and publishes its attestation', async () => {
     routes.set('POST /eth/v1/validator/duties/ptc/100', (response, body) => {
       assert.deepEqual(JSON.parse(body), ['5'])
+
       const duty = { pubkey: `0x${'0a'.repeat(48)}`, validator_index: '5', slot: String(SLOT) }
       sendJson(response, { dependent_root: root('dd'), execution_optimistic: false, data: [duty] })
     })
+
     const duties = { dependentRoot: root('dd'), duties: [{ validatorIndex: 5, slot: SLOT }] }
     assert.deepEqual(await node.getPayloadCommitteeDuties(toEpoch(100), [toValidatorIndex(5)]), duties)
 
     const path = '/eth/v1/validator/payload_attestation_data'
     routes.set(`GET ${path}`, (response) => response.writeHead(204).end())
     assert.equal(await node.getPayloadStatus(SLOT), undefined)
+
     const data = {
       beacon_block_root: root('01'),
       slot: String(SLOT),
@@ -188,6 +205,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
       blob_data_available: false,
     }
     routes.set(`GET ${path}`, (response) => sendJson(response, { version: 'gloas', data }))
+
     const status = await node.getPayloadStatus(SLOT)
     assert.deepEqual(status, {
       beaconBlockRoot: root('01'),

@@ -49,6 +49,7 @@ describe('joinBeaconNodes in a chain split', () => {
     const all = joinBeaconNodes({ nodes: nodes.map(({ client }) => client), spec, log: recordingLog() })
     all.follow({ onHead: () => {}, onFinalized: () => {} }, new AbortController().signal)
     for (const [at, chain] of chains.entries()) follow(nodes[at] as FakeNode, chain)
+
     const getSource = (attestation: Promise<AttestationDataValue>) =>
       attestation.then(
         ({ source }) => source.epoch,
@@ -67,8 +68,10 @@ describe('joinBeaconNodes in a chain split', () => {
     for (const dissenter of [0, 1, 2]) {
       const chains = [0, 1, 2].map((at) => (at === dissenter ? INVALID : VALID))
       assert.equal(await createNodes(...chains).lateSource(), VALID.source)
+
       const { source, disputed, all, node } = createNodes(...chains)
       assert.equal(await source(), VALID.source)
+
       await source()
       assert.deepEqual(
         disputed(),
@@ -77,6 +80,7 @@ describe('joinBeaconNodes in a chain split', () => {
       assert.equal(all.health().filter(({ state }) => state === 'up').length, 2)
       // Blocks of the other chain are unknown now, and nothing is built on it.
       assert.equal(await all.getHeader(blockAt(NOW, 1)), undefined)
+
       await all.produceBlock(NOW, '0x' as BlsSignature)
       assert.ok(!node(dissenter).calls.includes('produceBlock'))
     }
@@ -85,6 +89,7 @@ describe('joinBeaconNodes in a chain split', () => {
   it('throws CHAIN_SPLIT if no chain has a majority', async () => {
     const third = { ...VALID, branch: 2 }
     const sameHead = { ...VALID, source: 9 }
+
     for (const chains of [
       [VALID, INVALID],
       [INVALID, VALID, INVALID, VALID],
@@ -96,15 +101,18 @@ describe('joinBeaconNodes in a chain split', () => {
       assert.deepEqual([await source(), await lateSource()], ['CHAIN_SPLIT', 'CHAIN_SPLIT'])
       assert.ok(disputed().every(Boolean))
     }
+
     assert.equal(await createNodes(sameHead, VALID, VALID).source(), VALID.source)
   })
 
   it('does not follow the fastest node against the majority', async () => {
     const { source, node } = createNodes(INVALID, VALID, VALID)
+
     for (const { answers } of [node(1), node(2)]) {
       const attestation = answers.getAttestationData
       answers.getAttestationData = () => new Promise((resolve) => setImmediate(resolve, attestation))
     }
+
     assert.equal(await source(), VALID.source)
   })
 
@@ -119,6 +127,7 @@ describe('joinBeaconNodes in a chain split', () => {
     two.node(1).answers.getAttestationData = () =>
       Promise.reject(new BeaconError('NOT_FOUND', 'no block of the epoch yet'))
     assert.equal(await two.source(), 'CHAIN_SPLIT')
+
     follow(two.node(1), VALID)
     two.node(0).setState('down')
     await two.source()
@@ -135,6 +144,7 @@ describe('joinBeaconNodes in a chain split', () => {
   it('sees no split if nodes only lag, by epochs or by the first block of this epoch', async () => {
     const ahead = { ...VALID, head: NOW }
     const lacksFirst = { ...VALID, head: 12 * SLOTS_PER_EPOCH - 1 }
+
     for (const chains of [
       [STUCK, ahead],
       [lacksFirst, ahead],

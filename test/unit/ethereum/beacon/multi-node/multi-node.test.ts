@@ -46,9 +46,11 @@ function pair(syncFaults: readonly string[] = []) {
     onFinalized: ({ epoch }: FinalizedEvent) => void seen.push(`final ${epoch}`),
   }
   both.follow(handlers, new AbortController().signal)
+
   const heads = (slot: number): void => [first, second].forEach((node) => void node.head(slot))
   return { both, first, second, seen, heads }
 }
+
 const getStates = ({ both }: ReturnType<typeof pair>): readonly EndpointState[] =>
   both.health().map(({ state }) => state)
 
@@ -72,17 +74,21 @@ describe('joinBeaconNodes: requests', () => {
     const { both, first, second, heads } = pair()
     heads(NOW)
     second.answers.getProposerDuties = 'of the second'
+
     const refuse = (): never => {
       throw new BeaconError('REFUSED', 'not synced', { status: 503 })
     }
+
     for (const answer of [refuse, never]) {
       first.answers.getProposerDuties = answer
       assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
     }
+
     // The first was late. So the second is asked first now.
     first.calls.length = 0
     assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
     assert.deepEqual(first.calls, [])
+
     first.setState('down')
     assert.equal(await both.getProposerDuties(toEpoch(12)), 'of the second')
   })
@@ -90,9 +96,11 @@ describe('joinBeaconNodes: requests', () => {
   it('fail if a node that is up rejects proposer preferences, but not if it knows them already or is down', async () => {
     const { both, first, second } = pair()
     const publish = () => both.publishPreferences({} as never, '0x' as BlsSignature)
+
     const createRejection = (message: string) => (): never => {
       throw new BeaconError('REFUSED', message, { status: 400 })
     }
+
     second.answers.publishPreferences = () => undefined
     first.answers.publishPreferences = createRejection('unknown dependent root')
     await assert.rejects(publish(), { code: 'REFUSED', message: /unknown dependent root/ })
@@ -105,9 +113,11 @@ describe('joinBeaconNodes: requests', () => {
   it('fail with one node’s error response rather than with another’s connection error', async () => {
     const { both, first, second } = pair()
     first.setState('down')
+
     second.answers.getProposerDuties = () => {
       throw new BeaconError('REFUSED', 'the epoch is too far ahead', { status: 400 })
     }
+
     await assert.rejects(both.getProposerDuties(toEpoch(99)), { code: 'REFUSED' })
   })
 
@@ -121,14 +131,17 @@ describe('joinBeaconNodes: requests', () => {
   it('to publish go to all nodes, and succeed if one accepts', async () => {
     const { both, first, second } = pair()
     const publish = (): Promise<void> => both.publishBlock({} as ProducedBlock, '0x' as BlsSignature)
+
     const refuse = (): never => {
       throw new BeaconError('REFUSED', 'unknown parent', { status: 400 })
     }
+
     first.answers.publishBlock = never
     await publish()
     first.answers.publishBlock = refuse
     await publish()
     assert.deepEqual([first.calls, second.calls], [Array(2).fill('publishBlock'), Array(2).fill('publishBlock')])
+
     // A refusal is final, unless the node that is well does not answer.
     second.setState('down')
     await assert.rejects(publish(), { code: 'REFUSED' })
@@ -174,11 +187,14 @@ describe('joinBeaconNodes: getAttestationData', () => {
   it('rejects data with a wrong slot, source or target', async () => {
     const nodes = pair()
     nodes.heads(NOW)
+
     const garbage = [{ slot: toSlot(NOW - 1) }, { target: 13 }, { target: 11, source: 10 }, { source: 12 }]
+
     for (const wrong of garbage) {
       nodes.first.answers.getAttestationData = createAttestationData(blockAt(NOW), wrong)
       nodes.second.answers.getAttestationData = createAttestationData(blockAt(NOW))
       assert.deepEqual(await requestData(nodes), createAttestationData(blockAt(NOW)))
+
       nodes.second.answers.getAttestationData = createAttestationData(blockAt(NOW), wrong)
       await assert.rejects(requestData(nodes), { code: 'MALFORMED' })
     }
@@ -236,6 +252,7 @@ describe('joinBeaconNodes: events', () => {
     syncing.second.head(NOW)
     syncing.first.head(3)
     assert.deepEqual(syncing.seen, [`head ${NOW}`])
+
     syncing.second.answers.getFinality = 'of the second'
     assert.equal(await syncing.both.getFinality(), 'of the second')
 

@@ -11,10 +11,12 @@ describe('AddressBook', async () => {
   const one = await registeredAt(1)
   const two = await registeredAt(2)
   const three = await registeredAt(3)
+
   const getNodes = (book: AddressBook, registered: readonly (typeof one)[]) => {
     book.follow(registered)
     return [...book.getNodes(registered.map(({ producer }) => producer)).values()]
   }
+
   const listEntries = (book: AddressBook, registered: readonly (typeof one)[]) =>
     getNodes(book, registered).map(({ producers, endpoints }) => ({
       producers,

@@ -21,6 +21,7 @@ const VOTE = { from: toProducerId(1), to: toProducerId(2), bytes: Uint8Array.of(
 function hiddenMember(t: TestContext) {
   stopClock(t, { timers: ['setTimeout'] })
   t.mock.method(performance, 'now', () => Date.now())
+
   const peer = new Peer(
     { peerId: 'b', producers: [], endpoints: [] },
     partialMock({
@@ -32,8 +33,10 @@ function hiddenMember(t: TestContext) {
   /** The relay of each stream that was opened for messages, and of each write on such a stream. */
   const opened: string[] = []
   const written: string[] = []
+
   function openStream(relay: string) {
     opened.push(relay)
+
     const send = (): boolean => written.push(relay) > 0
     return { writeStatus: 'writable', send, addEventListener() {}, async close() {} } as const
   }
@@ -41,10 +44,12 @@ function hiddenMember(t: TestContext) {
   /** Adds a circuit. `getDelay` returns the milliseconds until a ping is answered. */
   function circuit(relay: string, direction: 'inbound' | 'outbound', getDelay = (): number => 100): void {
     const answers = new EventTarget()
+
     const send = (): boolean => {
       setTimeout(() => answers.dispatchEvent(new MessageEvent('message', { data: Uint8Array.of(1) })), getDelay())
       return true
     }
+
     const connection = partialMock<Connection>({
       direction,
       direct: relay === NO_RELAY,
@@ -68,6 +73,7 @@ function hiddenMember(t: TestContext) {
       await nextTurn()
     }
   }
+
   return { peer, circuit, pass, opened, written }
 }
 
@@ -128,12 +134,15 @@ describe('five Byzantine members as relays', () => {
     })
     await pass(5, advance)
     relays.push(createRelay('honest'))
+
     const MINUTES = 6
+
     for (let slot = 0; slot < 5 * MINUTES; slot++) {
       vote = { at: Date.now(), through: peer.relays[0] }
       peer.send('duty', VOTE)
       await pass(12, advance)
     }
+
     assert.equal(peer.relays[0], 'honest')
     assert.ok(circuits <= 2 + MINUTES, `${circuits} circuits were made`)
   })
@@ -151,6 +160,7 @@ describe('five Byzantine members as relays', () => {
     peer.send('duty', VOTE, { isUrgent: true })
     await pass(3, () => {})
     assert.equal(peer.relays[0], 'honest')
+
     peer.send('duty', VOTE, { isUrgent: true })
     await pass(1, () => {})
     peer.send('duty', VOTE)

@@ -26,6 +26,7 @@ function endAt(peer: RelayedPeer) {
 describe('limitSending', () => {
   it("keeps Byzantine members' circuits from getting the node banned or ending an honest circuit", async (t) => {
     stopClock(t)
+
     const peer = createPeer(true)
     const [honest, ...byzantineEnds] = [
       endAt(peer),
@@ -63,10 +64,12 @@ describe('limitSending', () => {
 
 it('Relay.tryAdmit reserves requests for members, whatever 128 inbound peers and five Byzantine members request', (t) => {
   stopClock(t)
+
   const relay = new Relay(() => undefined)
   const hidden = createPeer(true)
   const honest = createPeer(true)
   const others = Array.from({ length: 128 + 5 }, (_, at) => createPeer(at >= 128))
+
   for (let seconds = 1; seconds <= 120; seconds++) {
     t.mock.timers.tick(1_000)
     for (const other of others)

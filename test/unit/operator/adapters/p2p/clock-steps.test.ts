@@ -12,6 +12,7 @@ describe('Peer', () => {
     let elapsedMs = HOUR_MS
     t.mock.method(monotonicClock, 'now', () => elapsedMs)
     t.mock.timers.enable({ apis: ['Date'], now: 10 * HOUR_MS })
+
     const peer = new Peer(
       { peerId: 'offender', producers: [], endpoints: [] },
       partialMock({ inboundBudget: new InboundPeerBudget(), onOffence() {} }),
@@ -22,6 +23,7 @@ describe('Peer', () => {
 
     t.mock.timers.setTime(11 * HOUR_MS)
     assert.deepEqual([peer.isBanned, peer.status.bannedUntil], [true, 11 * HOUR_MS + 60_000])
+
     t.mock.timers.setTime(9 * HOUR_MS)
     elapsedMs += 60_000
     assert.equal(peer.isBanned, false)

@@ -38,6 +38,7 @@ describe('DialBack', () => {
     ])
     for (const node of [open, other, closed]) node.follow(oneCluster(registered))
     await until('answers', () => open.reached()?.of === 2 && closed.reached() !== undefined, 20_000)
+
     const openResult = open.reached()
     const closedResult = closed.reached()
     assert.ok(
@@ -62,19 +63,25 @@ describe('DialBack', () => {
     await answerPings(peer)
     node.follow(oneCluster([await registeredAt(2, getEndpoint(peer.getMultiaddrs()[0]))]))
     await until('connected', () => peer.getConnections().length === 1)
+
     const [connection] = peer.getConnections()
     assert.ok(connection !== undefined)
+
     const before = dials
+
     const requestDialBack = async (): Promise<readonly number[]> => {
       const stream = await connection.newStream(DIAL_BACK)
       const answer: number[] = []
+
       try {
         for await (const bytes of stream) answer.push(...bytes.subarray())
       } catch {
         // The node has refused.
       }
+
       return answer
     }
+
     assert.deepEqual(await requestDialBack(), [1])
     for (let attempt = 0; attempt < 5; attempt++) assert.deepEqual(await requestDialBack(), [])
     assert.equal(dials - before, 1)

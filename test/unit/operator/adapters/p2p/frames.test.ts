@@ -17,11 +17,13 @@ describe('FrameReader', () => {
         const wire = Buffer.concat(sent.flatMap((bytes) => [encodeFrameHeader(bytes.byteLength), bytes]))
         const reader = new FrameReader(300)
         const received: Uint8Array[] = []
+
         for (let at = 0, turn = 0; at < wire.length; turn++) {
           const size = cuts[turn % cuts.length] ?? 1
           received.push(...reader.push(wire.subarray(at, at + size)))
           at += size
         }
+
         assert.deepEqual(
           received.map((frame) => [...frame]),
           sent.map((frame) => [...frame]),
@@ -53,22 +55,26 @@ describe('rate limits of a channel', () => {
   })
 
   const { message, messages, bytes } = CHANNEL_LIMITS.pay
+
   for (const [name, size, passing] of [
     ['messages', 9, messages.burst],
     ['bytes', message, bytes.burst / message],
   ] as const) {
     it(`Inbox drops ${name} beyond the limit without an offence, even on a new connection`, (t) => {
       stopClock(t)
+
       const received: Uint8Array[] = []
       const inbox = new Inbox(CHANNEL_LIMITS.pay, { onFrame: (frame) => received.push(frame), onOffence: assert.fail })
       const data = Buffer.concat(
         Array.from({ length: passing }, () => [encodeFrameHeader(size), Buffer.alloc(size)]).flat(),
       )
+
       for (let streams = 0; streams < 3; streams++) {
         const stream = Object.assign(new EventTarget(), { abort: () => undefined })
         inbox.attach(partialMock<Stream>(stream), partialMock({}))
         stream.dispatchEvent(Object.assign(new Event('message'), { data }))
       }
+
       assert.deepEqual([received.length, inbox.dropped], [passing, 2 * passing])
       assert.equal(received[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
     })
@@ -76,19 +82,24 @@ describe('rate limits of a channel', () => {
 
   it('Inbox reports a flood of tiny messages as an offence and stops reading, even on new streams', (t) => {
     stopClock(t)
+
     const offences: Error[] = []
     const inbox = new Inbox(CHANNEL_LIMITS.pay, {
       onFrame: () => undefined,
       onOffence: (reason) => offences.push(reason),
     })
+
     const send = (count: number): void => {
       const stream = Object.assign(new EventTarget(), { abort: () => undefined })
       inbox.attach(partialMock<Stream>(stream), partialMock({}))
+
       const frame = Buffer.concat([encodeFrameHeader(1), Buffer.of(1)])
       stream.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(count * frame.length, frame) }))
     }
+
     send(messages.burst + DROPPED_MESSAGE_RATE.burst)
     assert.equal(offences.length, 0)
+
     send(1_000)
     assert.match(offences.join(), /exceeded a channel's limits/)
     assert.equal(inbox.dropped, DROPPED_MESSAGE_RATE.burst + 1)

@@ -102,6 +102,7 @@ describe('honest traffic', () => {
     ['the end of a term', 'pay', terms(), times(PAIRS, payMessages(SIZE).reports)],
     ['a deposit', 'deposit', deposits, deposits],
   ]
+
   for (const [name, channel, atOnce, eachSlot] of SLOTS) {
     it(`for ${name} between two nodes with 200 seats passes, also if a stall brings a whole slot at once`, (t) => {
       const { bytes, messages } = CHANNEL_LIMITS[channel]
@@ -136,6 +137,7 @@ describe('honest traffic', () => {
 
   it('on all channels fits through a circuit, and on a connection in addition to all relayed traffic', () => {
     const { toPeer, guaranteedPerCircuit: guaranteed, circuitsPerPeer } = RELAY_LIMITS
+
     for (const kind of ['burst', 'perSecond'] as const) {
       const channels = CHANNELS.reduce((sum, channel) => sum + CHANNEL_LIMITS[channel].bytes[kind], 0)
       const quiet =

@@ -41,11 +41,13 @@ const REGISTERED = await Promise.all(
 function connect(peer: Peer, onPing = (): void => {}): () => void {
   const inbound = new EventTarget()
   let isAnswering = true
+
   const send = (): boolean => {
     onPing()
     if (isAnswering) inbound.dispatchEvent(Object.assign(new Event('message'), { data: Uint8Array.of(1) }))
     return true
   }
+
   const connection = partialMock<Connection>({
     id: peer.node.peerId,
     direct: true,
@@ -60,6 +62,7 @@ function connect(peer: Peer, onPing = (): void => {}): () => void {
   })
   peer.addConnection(connection)
   peer.receiveFrom(connection, partialMock<Stream>(inbound))
+
   return () => {
     isAnswering = false
   }
@@ -68,6 +71,7 @@ function connect(peer: Peer, onPing = (): void => {}): () => void {
 /** Returns the peers of a node that sits in all `CLUSTERS`. Its dials are recorded, and connect nothing. */
 function createNode(t: TestContext) {
   stopClock(t)
+
   const dials: PeerNode[] = []
   const relays: Peer[] = []
   const ignore = (): void => {}
@@ -92,6 +96,7 @@ function createNode(t: TestContext) {
     secret: createSeed(SELF),
   })
   peers.update(createPeerView(SELF, REGISTERED, CLUSTERS), monotonicClock.now())
+
   const run = async (ms: number): Promise<void> => {
     for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += TICK_MS) {
       await nextTurn()
@@ -100,6 +105,7 @@ function createNode(t: TestContext) {
       peers.advance(monotonicClock.now())
     }
   }
+
   return { book, peers, dials, relays, run }
 }
 
@@ -153,6 +159,7 @@ describe('a node with 300 cluster members', () => {
     used.send('duty', { from: SELF, to: SELF, bytes: Uint8Array.of(1) })
     await run(10_000)
     assert.deepEqual([used.links.length, unused.links.length], [0, 1])
+
     await run(40_000)
     assert.equal(unused.links.length, 0)
   })
@@ -167,10 +174,12 @@ describe('a node with 300 cluster members', () => {
   it('draws no spare relays for members that have connected while others still wait for their dial', async (t) => {
     const { book, peers, dials, run } = createNode(t)
     const draw = t.mock.method(book, 'draw')
+
     for (let tick = 0; tick < 20; tick++) {
       for (const { peerId } of dials.splice(0)) connect(peers.get(peerId) ?? assert.fail())
       await run(TICK_MS)
     }
+
     assert.equal(draw.mock.callCount(), 0)
   })
 
@@ -181,6 +190,7 @@ describe('a node with 300 cluster members', () => {
     silence()
     await run(60_000)
     assert.ok(first.isMember)
+
     const requested = new Set(relays.flatMap(({ node }) => node.producers))
     assert.equal(requested.size, 128)
     assert.ok(
@@ -196,6 +206,7 @@ it('AddressBook.draw reads the number of producers once for draws that begin tog
   const book = new AddressBook({ ownProducerIds: [SELF], peerId: '', producerLookup, log: silentLog })
   await Promise.all(listIds<number>(POOLS).map((pool) => book.draw(createSeed(pool), 1)))
   assert.equal(last.mock.callCount(), 1)
+
   await book.draw(createSeed(1), 1)
   assert.equal(last.mock.callCount(), 2)
 })
@@ -208,6 +219,7 @@ it('Heartbeats.choose ranks only the peers that are new since the last call', as
   // Each rank is a hash of the key and the peer id, which are concatenated for it.
   const concat = t.mock.method(Buffer, 'concat')
   assert.deepEqual(heartbeats.choose(byPeerId, 4), chosen)
+
   heartbeats.choose(byPeerId.set('newcomer', 0), 4)
   assert.equal(concat.mock.callCount(), 1)
 })

@@ -16,14 +16,17 @@ describe('InboundLimiter.tryAdmit', () => {
   it('admits wanted peers even if unknown sources have used up their limit', () => {
     const arrivals = new InboundLimiter(isWanted)
     arrivals.addSources('peer', [multiaddr(`/ip4/${KNOWN}/tcp/9000`)])
+
     const many = times(1_000, (at) => `10.0.${at >> 8}.${at & 255}`)
     const outsiders = countAdmitted(arrivals, many)
     assert.ok(outsiders >= 64 && outsiders <= 256, `${outsiders} unknown sources`)
     assert.ok(arrivals.tryAdmit(from(KNOWN), 0))
     assert.ok(!arrivals.tryAdmit(from('198.51.100.1'), HANDSHAKE_MS - 1))
     assert.ok(arrivals.tryAdmit(from('198.51.100.1'), HANDSHAKE_MS))
+
     countAdmitted(arrivals, many, HANDSHAKE_MS)
     assert.ok(arrivals.tryAdmit(from(KNOWN), HANDSHAKE_MS))
+
     arrivals.forget('peer')
     assert.ok(!arrivals.tryAdmit(from(KNOWN), HANDSHAKE_MS), 'an unknown source like the others')
   })
@@ -32,6 +35,7 @@ describe('InboundLimiter.tryAdmit', () => {
     const limiter = new InboundLimiter(isWanted)
     const ips = times(1_000, (index) => `10.0.${index >> 8}.${index & 255}`)
     for (const ip of ips) limiter.addSources(`peer at ${ip}`, [from(ip).remoteAddr])
+
     const has = t.mock.method(Set.prototype, 'has')
     assert.ok(limiter.tryAdmit(from(KNOWN), 0))
     assert.ok(has.mock.callCount() < 10, `${has.mock.callCount()} lookups`)
@@ -43,6 +47,7 @@ describe('InboundLimiter.tryAdmit', () => {
     for (const peerId of ['first', 'second']) limiter.addSources(peerId, [from(KNOWN).remoteAddr])
     limiter.addSources('first', newer)
     assert.ok(limiter.isFromWantedPeer(from(KNOWN)))
+
     limiter.addSources('second', newer)
     assert.ok(!limiter.isFromWantedPeer(from(KNOWN)))
   })
@@ -70,6 +75,7 @@ describe('InboundLimiter.tryAdmit', () => {
     const arrivals = new InboundLimiter(isWanted)
     arrivals.addSources('peer', [multiaddr('/dns4/operator.example/tcp/9000')])
     assert.ok(!arrivals.isFromWantedPeer(from(KNOWN)))
+
     arrivals.addSources('peer', [multiaddr(`/ip6/::ffff:${KNOWN}/tcp/40000`)])
     assert.ok(arrivals.isFromWantedPeer(from(KNOWN)))
   })
@@ -81,6 +87,7 @@ describe('InboundLimiter.tryAdmit', () => {
       times(200, (at) => `10.0.0.${at}`),
     )
     arrivals.addSources('honest', [from(KNOWN).remoteAddr])
+
     const admitted = times(20, (at) => `2001:db8:1:${at}::1`).map((ip) => {
       arrivals.addSources('byzantine', [from(KNOWN).remoteAddr, from(ip).remoteAddr])
       return countAdmitted(arrivals, Array(50).fill(ip))

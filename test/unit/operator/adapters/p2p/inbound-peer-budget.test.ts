@@ -31,14 +31,18 @@ describe('InboundPeerBudget', () => {
   for (const [cost, limit, piece] of COSTS) {
     it(`limits the ${cost} of each peer and of all together, however many new peers connect`, (t) => {
       stopClock(t)
+
       const inboundPeers = new InboundPeerBudget()
       let spent = spendAll(inboundPeers.add(), cost, piece)
       assert.equal(spent, each[limit].burst)
+
       const SECONDS = 8
+
       for (let second = 0; second <= SECONDS; second++) {
         for (let count = 0; count < 2 * MAX_INBOUND_PEERS; count++) spent += spendAll(inboundPeers.add(), cost, piece)
         t.mock.timers.tick(1_000)
       }
+
       const getAllowance = ({ burst, perSecond }: typeof shared.bytes): number => burst + SECONDS * perSecond
       const limitTotal = getAllowance(shared[limit]) + MAX_INBOUND_PEERS * getAllowance(guaranteed[limit])
       assert.ok(spent <= limitTotal && spent > 0.9 * limitTotal, `${spent} of ${limitTotal}`)
@@ -47,14 +51,17 @@ describe('InboundPeerBudget', () => {
 
   it('keeps a guaranteed rate for a quiet peer while all others spend what they can', (t) => {
     stopClock(t)
+
     const inboundPeers = new InboundPeerBudget()
     const quiet = inboundPeers.add()
     const flooders = Array.from({ length: MAX_INBOUND_PEERS - 1 }, () => inboundPeers.add())
+
     for (let turns = 0; turns < 8; turns++) {
       for (const [cost, limit, piece] of COSTS) {
         for (const spend of flooders) spendAll(spend, cost, piece)
         quiet(cost, 4 * guaranteed[limit].perSecond)
       }
+
       t.mock.timers.tick(4_000)
     }
   })

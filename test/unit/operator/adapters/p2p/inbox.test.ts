@@ -12,7 +12,9 @@ const FRAME = Buffer.concat([encodeFrameHeader(1), Buffer.of(7)])
 
 function createInbox(t: TestContext) {
   stopClock(t)
+
   const inbox = new Inbox(CHANNEL_LIMITS.duty, { onFrame() {}, onOffence: assert.fail })
+
   function open(connection: Connection) {
     const stream = Object.assign(new EventTarget(), { abort: t.mock.fn() })
     inbox.attach(partialMock<Stream>(stream), connection)
@@ -21,6 +23,7 @@ function createInbox(t: TestContext) {
       isAborted: () => stream.abort.mock.callCount() > 0,
     }
   }
+
   return { inbox, open }
 }
 

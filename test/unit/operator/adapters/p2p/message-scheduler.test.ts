@@ -12,6 +12,7 @@ describe('MessageScheduler', () => {
   it("handles a burst in order over several turns of the event loop, each message's continuations first", async () => {
     const turns = new MessageScheduler()
     const done: string[] = []
+
     for (let at = 1; at <= 4; at++) {
       turns.schedule(() => {
         calculate()
@@ -19,6 +20,7 @@ describe('MessageScheduler', () => {
         queueMicrotask(() => done.push(`after ${at}`))
       })
     }
+
     assert.deepEqual(done, ['message 1'])
     for (let turn = 0; turn < 20 && done.length < 8; turn++) await nextTurn()
     assert.deepEqual(
@@ -29,6 +31,7 @@ describe('MessageScheduler', () => {
 
   it('handles messages synchronously while the time slice lasts', (t) => {
     t.mock.method(performance, 'now', () => 0)
+
     const turns = new MessageScheduler()
     const done: number[] = []
     for (let at = 1; at <= 3; at++) turns.schedule(() => done.push(at))
@@ -38,12 +41,15 @@ describe('MessageScheduler', () => {
   it('builds no backlog when a busy process reads many messages in each turn', async (t) => {
     let now = 0
     t.mock.method(performance, 'now', () => now)
+
     const turns = new MessageScheduler()
     let waiting = 0
+
     const handle = (): void => {
       now += 1
       waiting -= 1
     }
+
     for (let turn = 0; turn < 50; turn++) {
       waiting += 20
       for (let at = 0; at < 20; at++) turns.schedule(handle)
@@ -56,9 +62,11 @@ describe('MessageScheduler', () => {
   it('delays timers no longer than the messages have waited', async (t) => {
     let now = 0
     t.mock.method(performance, 'now', () => now)
+
     const turns = new MessageScheduler()
     for (let at = 0; at < 200; at++) turns.schedule(() => now++)
     now += 30
+
     const before = now
     await nextTurn()
     assert.equal(now - before, 30)

@@ -13,18 +13,22 @@ type Decoder = { lengthDecoder(bytes: unknown): number }
 /** The encrypted connections of two hosts of the library as it comes. */
 async function connections(): Promise<object[]> {
   const seen: object[] = []
+
   const recorded: MakeNoise = (components) => {
     const inner = noise()(components)
+
     const record = <R extends { connection: object }>(result: R): R => {
       seen.push(result.connection)
       return result
     }
+
     return {
       protocol: inner.protocol,
       secureOutbound: async (connection, options) => record(await inner.secureOutbound(connection, options)),
       secureInbound: async (connection, options) => record(await inner.secureInbound(connection, options)),
     }
   }
+
   const start = () =>
     createLibp2p({
       addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
@@ -58,9 +62,11 @@ describe('patchLengthDecoder', () => {
   it("replaces the library's decoder, which throws whenever it needs more bytes", async () => {
     for (const connection of await connections()) {
       assert.ok('decoder' in connection)
+
       const decoder = connection.decoder as Decoder
       const original = decoder.lengthDecoder
       assert.ok(catchError(decoder, received(1)) instanceof RangeError)
+
       patchLengthDecoder(connection)
       assert.notEqual(decoder.lengthDecoder, original)
       assert.equal(decoder.lengthDecoder(received(1, 2, 3)), 0x0102)

@@ -9,6 +9,7 @@ import { stopClock } from '#test/support/p2p/mock-clock.ts'
 
 it('Outbox sends a whole window of messages in one write', async (t) => {
   stopClock(t)
+
   const stream = Object.assign(new EventTarget(), {
     writeStatus: 'writable' as const,
     writableNeedsDrain: false,
@@ -19,6 +20,7 @@ it('Outbox sends a whole window of messages in one write', async (t) => {
   })
   const outbox = new Outbox('duty')
   outbox.switchTo(partialMock({ newStream: async () => partialMock(stream) }))
+
   const vote = { from: toProducerId(1), to: toProducerId(2), bytes: new Uint8Array(512) }
   for (let times = 0; times < 1_000; times++) outbox.push(vote)
   await nextTurn()
@@ -37,6 +39,7 @@ it('Outbox does not throw if the connection has just ended, and tries again', as
 
 it('Outbox sends a vote before the copies that were queued earlier', async (t) => {
   stopClock(t)
+
   const writes: Uint8Array[] = []
   const stream = Object.assign(new EventTarget(), {
     writeStatus: 'writable' as const,

@@ -94,10 +94,12 @@ describe('PeerSet among 10,000 producers', () => {
     const now = monotonicClock.now()
     peers.update(createPeerView(1, await Promise.all(members.map(getRegistration)), [members]), now)
     assert.ok(dialed.size <= 8, 'few handshakes at a time')
+
     const hasDialedAll = (): boolean => {
       peers.advance(now)
       return dialed.size >= 16 + SPARES + WITNESSES.wanted
     }
+
     await until('all dials', hasDialedAll, 60_000)
     assert.deepEqual(
       [peers.all.length, peers.all.filter(({ isMember }) => isMember).length],
@@ -110,6 +112,7 @@ describe('PeerSet among 10,000 producers', () => {
     const muchLater = monotonicClock.now() + 700_000
     peers.update(createPeerView(1, await Promise.all(members.map(getRegistration)), []), monotonicClock.now())
     assert.ok(peers.getRecipient(toProducerId(2), later)?.isMember)
+
     peers.advance(muchLater)
     assert.deepEqual(
       peers.all.filter(({ isMember }) => isMember).map(({ node }) => node.producers),
@@ -120,15 +123,18 @@ describe('PeerSet among 10,000 producers', () => {
 
   it('dials every wanted peer, even if many are down', async (t) => {
     stopClock(t)
+
     const { peers, dialed } = createPeerSet(0, true)
     const members = [1, ...upTo(40).map((id) => 2 * id)]
     peers.update(createPeerView(1, await Promise.all(members.map(getRegistration)), [members]), monotonicClock.now())
+
     // Each is due again in each tick. Among thousands of members, that holds for more than eight.
     for (let ticks = 0; ticks < 4; ticks++) {
       await nextTurn()
       t.mock.timers.tick(20_000)
       peers.advance(monotonicClock.now())
     }
+
     assert.equal(dialed.size, 40)
   })
 
@@ -162,20 +168,25 @@ describe('PeerSet among 10,000 producers', () => {
       peers.admit(await derivePeerId(createSeed(id)), toProducerId(claimedId))
     const inboundPeers = await Promise.all(upTo(MAX_INBOUND_PEERS, 5_000).map((id) => admit(id)))
     assert.deepEqual([calls.length, await admit(6_000, 5_000)], [1, undefined])
+
     const connect = (peer: Peer | undefined = assert.fail('refused')): void => {
       peer.links = Array.from({ length: 4 }, () =>
         partialMock<Link>({ connection: { abort: () => Object.assign(peer, { links: [] }) } }),
       )
     }
+
     inboundPeers.forEach((inboundPeer) => void connect(inboundPeer))
+
     // Peers that connected first do not keep their capacity: later ones with lower ranks replace them.
     const later = upTo(MAX_INBOUND_PEERS, 6_000)
     const admitted = (await Promise.all(later.map((id) => admit(id)))).filter((peer) => peer !== undefined)
     admitted.forEach((peer) => void connect(peer))
     peers.advance(monotonicClock.now())
+
     const remaining = admitted.filter(({ links }) => links.length > 0).length
     assert.equal(peers.all.filter(({ links }) => links.length > 0).length, MAX_INBOUND_PEERS)
     assert.ok(remaining > MAX_INBOUND_PEERS / 3 && remaining < (2 * MAX_INBOUND_PEERS) / 3, `${remaining} have stayed`)
+
     const answers = await Promise.all(later.map((id) => admit(id)))
     const refused = later[answers.indexOf(undefined)] ?? assert.fail('nobody was refused')
     peers.update(
@@ -199,21 +210,25 @@ describe('a producer that registers another peer id in each block', () => {
   /** Lets a member register the peer id of each of its other producers in turn. Those are inbound peers of the node. */
   async function moveThroughBonds(t: TestContext): Promise<PeerSet> {
     stopClock(t)
+
     const { peers } = createPeerSet(10_000)
     const seat = async (registration: RegisteredPeer) =>
       peers.update(createPeerView(1, [await getRegistration(1), registration], [[1, BYZANTINE]]), monotonicClock.now())
     // The registry then answers at once, also on a slow machine.
     await Promise.all(BONDS.map(getRegistration))
     await seat(await getRegistration(BYZANTINE))
+
     for (const inboundPeer of await Promise.all(
       BONDS.map(async (bond) => peers.admit(await derivePeerId(createSeed(bond)), toProducerId(bond))),
     )) {
       Object.assign(inboundPeer ?? assert.fail('refused'), { links: [{ connection: { direct: true, abort() {} } }] })
     }
+
     for (const bond of BONDS) {
       t.mock.timers.tick(BLOCK_MS)
       await seat(await movedTo(bond))
     }
+
     return peers
   }
 
@@ -225,21 +240,26 @@ describe('a producer that registers another peer id in each block', () => {
     // The chain says nothing new meanwhile.
     t.mock.timers.tick(CHANGE_MS)
     peers.advance(monotonicClock.now())
+
     const last = await derivePeerId(createSeed(5_009))
     await until('the last address', () => peers.get(last)?.isMember === true, 60_000)
   })
 
   it('is rate-limited as a witness or spare relay too, which the node does not follow', async (t) => {
     stopClock(t)
+
     let registration = await getRegistration(BYZANTINE)
     const producerLookup = { last: async () => BYZANTINE, read: async () => [registration] }
     const book = new AddressBook({ ownProducerIds: [], peerId: '', producerLookup, log: recordingLog() })
     await book.draw(createSeed(1), 1)
+
     const found: boolean[] = []
+
     for (const bond of BONDS.slice(0, ADDRESS_CHANGE_RATE.burst + 1)) {
       registration = await movedTo(bond)
       found.push((await book.find(await derivePeerId(createSeed(bond)), registration.producer)) !== undefined)
     }
+
     assert.deepEqual(found, [true, true, true, false])
   })
 })
@@ -247,10 +267,12 @@ describe('a producer that registers another peer id in each block', () => {
 it('PendingPeers evicts the oldest unknown peers beyond MAX_WAITING', async () => {
   const pending = new PendingPeers(async () => undefined)
   const ended: number[] = []
+
   for (const id of upTo(MAX_WAITING + 2)) {
     pending.getBudget(String(id))
     assert.ok(pending.addConnection(partialMock({ remotePeer: id, abort: () => ended.push(id) })))
   }
+
   await nextTurn()
   assert.deepEqual(ended, [1, 2])
 })

@@ -18,15 +18,19 @@ it('probePeer finds a node at its address, even with the same key, and no other 
     listen: [await findFreeAddress()],
   })
   const endpoint = String(network.addresses()[0]).replace(/\/p2p\/.*/, '')
+
   const at = async (producer: number, address: string, own = [multiaddr(address)]) => {
     const registered = await registeredAt(producer, address)
     return probePeer(parsePeerAddress(registered.address, getOperatorAddress(producer)), 2_000, own)
   }
+
   assert.equal(await at(1, endpoint), true)
   assert.equal(await at(2, endpoint), false)
   assert.equal(await at(1, endpoint, []), false, 'a node with public addresses alone dials no internal one')
+
   await network.close()
   assert.equal(await at(1, endpoint), false)
+
   // Somebody takes the connection and says nothing.
   const silent = createServer().listen(Number(endpoint.split('/').at(-1)), '127.0.0.1')
   t.after(() => silent.close())

@@ -11,8 +11,10 @@ import '#test/support/steady-time.ts'
 async function findMuxerPrototype(method: string): Promise<object> {
   const [listener, dialer] = await Promise.all([createHost({}), createHost({})])
   await listener.listen(multiaddr('/ip4/127.0.0.1/tcp/0'))
+
   const { muxer } = (await dialer.node.dial(listener.node.getMultiaddrs())) as Connection & { readonly muxer: object }
   await Promise.all([dialer.node.stop(), listener.node.stop()])
+
   let prototype = Object.getPrototypeOf(muxer)
   while (!Object.hasOwn(prototype, method)) prototype = Object.getPrototypeOf(prototype)
   return prototype
@@ -23,6 +25,7 @@ function slowDown(t: TestContext, stepMs: number): void {
   const { timeout } = AbortSignal
   t.mock.method(AbortSignal, 'timeout', (ms: number) => {
     if (ms > stepMs) return timeout(ms)
+
     const controller = new AbortController()
     setImmediate(() => controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')))
     return controller.signal

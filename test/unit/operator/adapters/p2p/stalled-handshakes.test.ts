@@ -8,19 +8,23 @@ import { useTestNodes } from '#test/support/p2p/test-nodes.ts'
 describe('startNetwork with stalled handshakes', () => {
   const { start, getAddress } = useTestNodes()
   const sockets = new Set<Socket>()
+
   const hold = (socket: Socket): void => {
     sockets.add(socket.on('error', () => undefined))
     socket.on('close', () => sockets.delete(socket))
   }
+
   afterEach(() => {
     for (const socket of sockets) socket.destroy()
   })
   it('admits a registered producer while an attacker holds more idle connections than the limit', async () => {
     const a = await start(1)
     a.follow(oneCluster([await registeredAt(2)]))
+
     const port = Number(/tcp\/(\d+)/.exec(a.addresses()[0] ?? '')?.[1])
     for (let at = 0; at < 80; at++) hold(connect(port, '127.0.0.1'))
     await until('the first is turned away', () => sockets.size < 80)
+
     const restarted = await start(2)
     restarted.follow(oneCluster([await getAddress(a)]))
     await until('connected', () => a.status().every(({ connected }) => connected), 5_000)
@@ -37,10 +41,12 @@ describe('startNetwork with stalled handshakes', () => {
     const silent = createServer(hold).listen(0, '127.0.0.1')
     test.after(() => silent.close())
     await once(silent, 'listening')
+
     const { port } = silent.address() as AddressInfo
     const a = await start(1)
     const b = await start(2)
     b.follow(oneCluster([await registeredAt(1)]))
+
     const others = await Promise.all(Array.from({ length: 120 }, (_, at) => registeredAt(100 + at)))
     a.follow(
       oneCluster([

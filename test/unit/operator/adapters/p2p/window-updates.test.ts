@@ -22,6 +22,7 @@ function frame({
   bytes.writeUInt32BE(length, 8)
   return new Uint8Array(bytes)
 }
+
 const update = (stream: number, length: number, flags = 0): Uint8Array => frame({ type: 1, flags, stream, length })
 
 function connection() {
@@ -42,8 +43,10 @@ describe('holdWindowUpdates', () => {
     for (let message = 0; message < 63; message++) assert.equal(stream.send(update(3, KIB)), true)
     stream.send(update(5, 63 * KIB))
     assert.deepEqual(sent, [])
+
     stream.send(update(3, KIB))
     assert.deepEqual(sent, [update(3, 64 * KIB)])
+
     stream.send(update(3, 100 * KIB))
     stream.send(update(5, 2 * KIB))
     assert.deepEqual(sent.slice(1), [update(3, 100 * KIB), update(5, 65 * KIB)])

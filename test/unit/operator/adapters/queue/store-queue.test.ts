@@ -65,6 +65,7 @@ describe('openStoreQueue', () => {
       queue.process('q', 1, (job, signal) => delay(60_000, job, { signal, ref: false }).then(record))
       await queue.add('q', 'evidence', { n: 1 })
       if (!isKilled) await queue.close()
+
       let isStarted = false
       start().queue.process('q', 1, (job) => record({ ...job, id: `${job.id} ${isStarted}` }))
       isStarted = true

@@ -24,12 +24,15 @@ describe('openStore', () => {
     store.put('b', 'k', 'other space')
     store.close()
     assert.equal(statSync(path).mode & 0o777, 0o600)
+
     const reopened = openStore(path)
     assert.equal(reopened.get('a', 'k'), 'two')
     assert.equal(reopened.get('b', 'k'), 'other space')
+
     reopened.delete('a', 'k')
     assert.equal(reopened.get('a', 'k'), undefined)
     assert.equal(reopened.get('b', 'k'), 'other space')
+
     reopened.close()
   })
 
@@ -47,6 +50,7 @@ describe('openStore', () => {
       ['a', 'A'],
       ['b', 'B'],
     ])
+
     store.close()
   })
 
@@ -66,6 +70,7 @@ describe('openStore', () => {
       store.transaction(() => 7),
       7,
     )
+
     store.close()
   })
 
@@ -74,7 +79,9 @@ describe('openStore', () => {
     const tooLarge = (error: unknown): boolean => error instanceof StoreError && error.code === 'TOO_LARGE'
     assert.throws(() => store.put('s', 'k', 'v'.repeat((64 << 20) + 1)), tooLarge)
     assert.throws(() => store.put('s', 'k'.repeat(513), 'v'), tooLarge)
+
     store.close()
+
     const newer = join(dir, 'newer.db')
     const db = new DatabaseSync(newer)
     db.exec('PRAGMA user_version = 99')
@@ -83,6 +90,7 @@ describe('openStore', () => {
       () => openStore(newer),
       (error: unknown) => error instanceof StoreError && error.code === 'WRONG_VERSION',
     )
+
     const text = join(dir, 'text.db')
     writeFileSync(text, 'this is no database, but long enough to be looked at as one'.repeat(100))
     assert.throws(
@@ -101,18 +109,23 @@ describe('openStore', () => {
       const store = openStore(path)
       for (let i = 0; i < 100; i++) store.put('s', String(i), 'v'.repeat(1_000))
       store.close()
+
       const damaged = corrupt(readFileSync(path))
       writeFileSync(path, damaged)
       assert.throws(() => openStore(path), { code: 'DAMAGED' })
+
       const log = recordingLog()
       const reopened = openDerivedStore({ path, log })
       assert.deepEqual(reopened.list('s'), [])
+
       reopened.put('s', 'k', 'v')
       reopened.close()
       assert.deepEqual(readFileSync(`${path}.broken`), damaged, 'kept for whoever can still read it')
       assert.match(log.lines.join(), /is damaged: setting it aside/)
+
       const third = openDerivedStore({ path, log })
       assert.equal(third.get('s', 'k'), 'v')
+
       third.close()
     })
   }
@@ -122,18 +135,23 @@ describe('openStore', () => {
     const store = openStore(path)
     store.put('s', 'k', JSON.stringify({ text: 'v'.repeat(20_000) }))
     store.close()
+
     const file = readFileSync(path)
     const start = file.indexOf('v'.repeat(4_000))
     writeFileSync(path, file.fill(0, start, start + 512))
+
     const reopened = openDerivedStore({ path, log: recordingLog() })
     assert.deepEqual(reopened.list('s'), [])
+
     reopened.close()
   })
 
   it('lockDataDir recovers from a damaged lock file, and admits only one process', () => {
     writeFileSync(join(dir, '.lock'), 'garbage'.repeat(1_000))
+
     const lock = lockDataDir(dir)
     assert.throws(() => lockDataDir(dir), { code: 'DATA_DIR_IN_USE' })
+
     lock.release()
     lockDataDir(dir).release()
   })
@@ -153,13 +171,16 @@ describe('openStore', () => {
     })`
     const child = spawn(process.execPath, ['-e', script], { stdio: ['ignore', 'pipe', 'inherit'] })
     let output = ''
+
     for await (const chunk of child.stdout) {
       output += String(chunk)
       if (output.split('\n').length > 50) child.kill('SIGKILL')
     }
+
     const reported = Number(output.trimEnd().split('\n').at(-1))
     const store = openStore(path)
     assert.ok(Number(store.get('s', 'last')) >= reported && reported >= 49)
+
     store.close()
   })
 })

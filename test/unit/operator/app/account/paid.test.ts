@@ -19,6 +19,7 @@ const claim = (blockNumber: number, producer: number, shares: bigint) => ({
 /** Returns a function that calls `readPaid` with one store, on a client whose logs come from `getLogs`. */
 function createReader(getLogs: () => readonly ReturnType<typeof claim>[]) {
   const store = memoryStore()
+
   return async (finalizedBlock: number, headBlock: number) => {
     const sources = partialMock<Parameters<typeof readPaid>[0]>({
       ownProducerIds: [SELF],
@@ -47,6 +48,7 @@ it('readPaid counts each payment to its own producers once, and stores only fina
   const read = createReader(() => events)
   assert.deepEqual(await read(10, 10), { pooledEth: 0n, cdt: 0n, since: 10_000 })
   assert.deepEqual(await read(20, 25), { pooledEth: 260n, cdt: 2n, since: 10_000 })
+
   // The client prunes the old logs, and a reorganization takes the last payment back.
   events = []
   assert.deepEqual(await read(30, 35), { pooledEth: 200n, cdt: 1n, since: 10_000 })

@@ -24,11 +24,13 @@ function registry(addresses: string[]) {
   const all = () =>
     addresses.map((peerAddress, at) => [at + 1, { id: at + 1, operator: getOperator(at + 1), peerAddress }] as const)
   const chain = partialMock<ChainFollower>({ view: () => ({ head: { producers: new Map(all()) } }) })
+
   const sendAs = async ({ self }: (typeof producers)[number], call: Call) => {
     sent.push([self, call])
     addresses[Number(call.args[0]) - 1] = String(call.args[1])
     return partialMock<TransactionOutcome>({ status: 'included' })
   }
+
   const start = (address?: string) =>
     updatePeerAddresses(
       { chainId: 1n, chain, producers, seed, address, epoch: 50 as Epoch, sendAs, log: silentLog },
@@ -44,12 +46,15 @@ it('updatePeerAddresses registers a new endpoint and protocol version once', asy
   await start()
   await start(oldAddress)
   assert.equal(sent.length, 0, 'the chain has it already')
+
   await start(newAddress)
   assert.equal(addresses[0], await createPeerAddress({ address: newAddress, seed, operator }))
+
   // A newer release has run here before. This one takes back what it does not speak.
   addresses[0] += '#3,9@10'
   await start()
   assert.equal(getClusterProtocol(addresses, 60 as Epoch, 9), 3)
+
   await start(newAddress)
   assert.equal(sent.length, 2)
 })
@@ -67,6 +72,7 @@ it("updatePeerAddresses gives added producers the node's endpoint and peer id, e
     sent.map(([by, { args }]) => [by, args]),
     [[2, [2, await createPeerAddress({ address: oldAddress, seed, operator: getOperator(2) })]]],
   )
+
   await start(newAddress)
   assert.deepEqual(
     sent.slice(1).map(([by]) => by),
@@ -78,11 +84,13 @@ it('retryUntilRegistered retries each minute while the execution client or the s
   const listeners: (() => void)[] = []
   const tries: number[] = []
   let now = 0 as Milliseconds
+
   const register = async (): Promise<void> => {
     tries.push(now)
     if (tries.length === 1) throw new ChainError('TIMEOUT', 'no answer')
     if (tries.length === 2) throw new RemoteSignerError('BUSY', 'too many calls')
   }
+
   const chain = partialMock<ChainFollower>({
     onChange(listener: () => void) {
       listeners.push(listener)
@@ -90,9 +98,11 @@ it('retryUntilRegistered retries each minute while the execution client or the s
     },
   })
   retryUntilRegistered({ chain, clock: { now: () => now } }, register, () => {})
+
   for (; now < 300_000; now = (now + 12_000) as Milliseconds) {
     for (const listener of listeners) listener()
     await nextTurn()
   }
+
   assert.deepEqual(tries, [0, 60_000, 120_000])
 })

@@ -37,6 +37,7 @@ async function startNode(t: TestContext, fault: string) {
     if (isEvents && node.fault === 'headers held back') return
     if (isEvents)
       return void response.write(node.fault === 'events held back' ? ': open\n\n' : 'event: head\ndata: {}\n\n')
+
     const head_slot = Math.floor((Date.now() - spec.genesisTimeMs) / 1_000)
     const syncing = {
       head_slot,
@@ -61,6 +62,7 @@ function createOperator(
   const stop = new AbortController()
   const log = recordingLog()
   t.after(() => stop.abort())
+
   const health = new Health({ clock, dataDir: createTempDir(t) }, stop.signal)
   health.add({
     beacon: partialMock({
@@ -98,6 +100,7 @@ describe('doctor and a running operator', { concurrency: true }, () => {
       })
       const [finding, ...rest] = findings.filter(({ what }) => what === 'beacon node')
       assert.match(finding?.found ?? '', sentence)
+
       await until('it is not ready', () => reasons().length > 0)
       assert.deepEqual([reasons(), rest], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
       if (fault !== 'optimistic') return
@@ -116,6 +119,7 @@ describe('doctor and a running operator', { concurrency: true }, () => {
     await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')))
     assert.deepEqual(reasons(), [])
     assert.match(warnings().join(), /^the beacon node http:\S+ waits for its execution client$/)
+
     states[1] = 'down'
     assert.match(reasons().join(), FAULTS.optimistic)
   })
@@ -131,12 +135,15 @@ it('a client that refuses eth_syncing is judged by the age of its head', async (
   const check = async (ageSeconds: number) => {
     const hash = `0x${'11'.repeat(32)}`
     const timestamp = `0x${(Math.floor(Date.now() / 1_000) - ageSeconds).toString(16)}`
+
     const request = async (method: string) => {
       if (method !== 'eth_getBlockByNumber') throw toRefusedError(method, { code: -32_601, message: 'not allowed' })
       return { number: '0x1', hash, parentHash: hash, timestamp, gasLimit: '0x1' }
     }
+
     return (await runCheck(EXECUTION_CHECKS[0] ?? assert.fail(), { rpc: { request }, registry }, t.signal)).status
   }
+
   assert.deepEqual([await check(86_400), await check(0)], ['failed', 'passed'])
 })
 
@@ -151,9 +158,11 @@ describe('createTimelyHeadCheck', () => {
     it(`is ${status} for a client that ${condition}`, async (t) => {
       let now = spec.genesisTimeMs + 100_000
       t.mock.method(Date, 'now', () => now)
+
       const request = async () => {
         const seconds = spec.genesisTimeMs / 1_000 + getHeadSlot(getSlotAt(spec, now))
         now += 500
+
         const hash = `0x${'aa'.repeat(32)}`
         return { number: '0x1', hash, parentHash: hash, timestamp: `0x${seconds.toString(16)}`, gasLimit: '0x1' }
       }

@@ -31,6 +31,7 @@ for (const [condition, stats, expected] of [
 
 it('doctor does not call a disk full that reports no size', async (t) => {
   reportFromStatfs(t, { blocks: 0, bavail: 0 })
+
   const url = 'http://127.0.0.1:9'
   const registry = toAddress(`0x${'11'.repeat(20)}`)
   const findings = await runDoctor({ dataDir: createTempDir(t), beaconUrls: [url], rpcUrls: [url], url, registry })

@@ -26,6 +26,7 @@ async function register(id: number, node: number) {
   })
   return { id, operator, isBondWithdrawn: false, peerAddress }
 }
+
 const [own, other, added] = await Promise.all([register(1, 1), register(2, 2), register(3, 1)])
 const viewOf = (producers: readonly (typeof own)[], finalizedEpoch = 98) => ({
   head: { producers: new Map(producers.map((producer) => [producer.id, producer])), pools: new Map() },
@@ -246,14 +247,17 @@ describe('a task, on a fake clock', () => {
     let now = 0
     const tasks = new TaskMonitor(() => now)
     const codes: string[] = []
+
     for (const step of steps) {
       if (step !== 'rests') void runTask({ name: 'work', ...task, log: { ...silentLog, tasks }, signal }, step)
       await new Promise(setImmediate)
       codes.push(findCodes({ tasks: tasks.list() }).join().replace('TASK_', '') || '-')
       now += EPOCH_MS
     }
+
     return codes.join(' ')
   }
+
   const succeed = () => {}
 
   it('stops readiness after failing for three epochs, until it succeeds', async () => {
@@ -274,6 +278,7 @@ describe('a task, on a fake clock', () => {
 
   it('does not hang while it waits for others, or for cheaper gas', async () => {
     assert.equal(await play([forever, 'rests', 'rests', 'rests'], { mayWait: true }), '- - - -')
+
     const holdBack = () => Promise.reject(new ChainError('HELD_BACK', 'too dear'))
     assert.equal(await play([holdBack, holdBack, holdBack, holdBack]), '- - - -')
   })

@@ -39,11 +39,13 @@ describe('Health', () => {
     let clockStepMs = 0
     const monotonic = { now: () => clock.now() - clockStepMs }
     const health = new Health({ clock, dataDir, lost }, new AbortController().signal, monotonic)
+
     /** Sets the wall clock forward or back. No time passes. */
     const stepClock = (ms: number): Promise<void> => {
       clockStepMs += ms
       return clock.jumpTo(clock.now() + ms)
     }
+
     let head: HeadEvent | undefined
     let onHead = (_: HeadEvent): void => {}
     const beacon = partialMock<BeaconHub>({
@@ -69,6 +71,7 @@ describe('Health', () => {
     })
     health.add(parts)
     health.state = RUNNING
+
     /** A head comes two seconds into its slot, by the beacon node's clock. */
     const arrive = async (at: number): Promise<void> => {
       await clock.advanceTo(at * SLOT_MS + 2_000 + aheadMs)
@@ -76,6 +79,7 @@ describe('Health', () => {
       onHead(head)
       moved()
     }
+
     for (let at = 100; at < 110; at++) await arrive(at)
     return { health, clock, arrive, stepClock, codes: () => listIssues(health).map(({ code }) => code) }
   }
@@ -88,6 +92,7 @@ describe('Health', () => {
     const clock = new TestClock()
     const health = new Health({ clock, dataDir }, new AbortController().signal)
     health.state = 'waiting for the beacon node: connect ECONNREFUSED'
+
     const reason = 'the operator is waiting for the beacon node: connect ECONNREFUSED'
     assert.deepEqual(listIssues(health), [{ code: 'STARTING', reason }])
     assert.equal(health.findObstacles('check-ins', FIRST).length, 1)
@@ -126,10 +131,13 @@ describe('Health', () => {
       }),
     )
     assert.equal(health.findObstacles('check-ins').length > 0, false)
+
     producers.set(2, { id: 2, isBondWithdrawn: false, peerAddress: '' })
     assert.deepEqual([codes(), health.findObstacles('check-ins').length > 0], [[], true])
+
     await arrive(113)
     assert.deepEqual(codes(), ['NO_PEERS'])
+
     connections = 1
     assert.deepEqual([codes(), health.findObstacles('check-ins').length > 0], [[], false])
   })
@@ -152,10 +160,12 @@ describe('Health', () => {
   it('times missing blocks and relays by the monotonic clock, whatever the wall clock is set to', async () => {
     const { health, clock, stepClock, codes } = await running()
     health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
+
     const relayReason = () => listIssues(health).find(({ code }) => code.endsWith('_RELAY'))?.reason
     const initialReason = relayReason()
     await stepClock(3_600_000)
     assert.deepEqual([codes(), relayReason()], [['NOT_SYNCED', 'SEEKING_RELAY'], initialReason])
+
     await stepClock(-7_200_000)
     await clock.advanceTo(clock.now() + 40 * SLOT_MS)
     assert.ok(codes().includes('NO_NEW_BLOCK'))
@@ -168,10 +178,12 @@ describe('Health', () => {
     let hasRelay = false
     health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
     health.report(log, () => {})
+
     for (let at = 110; at < 116; at++) {
       await arrive(at)
       hasRelay = at % 2 === 0
     }
+
     assert.deepEqual(
       [lines, listIssues(health)],
       [[], [{ code: 'SEEKING_RELAY', reason: 'the operator is looking for a relay' }]],
@@ -185,6 +197,7 @@ describe('Health', () => {
     assert.deepEqual(listIssues(behind.health), [
       { code: 'NOT_SYNCED', reason: 'the beacon node has a head that is 2 slots ahead of this clock' },
     ])
+
     const ahead = await running({ aheadMs: 24_000 })
     assert.match(listIssues(ahead.health)[0]?.reason ?? '', /reports each head 26 s late$/)
   })
@@ -193,6 +206,7 @@ describe('Health', () => {
     const { clock, codes } = await running()
     await clock.advanceTo(150 * SLOT_MS)
     assert.deepEqual(codes(), ['NOT_SYNCED', 'NO_NEW_BLOCK'])
+
     const { health } = await running({ beacon: { ...up, state: 'down', reason: 'connect ECONNREFUSED' } })
     assert.deepEqual(listIssues(health), [{ code: 'BEACON_NODE', reason: 'connect ECONNREFUSED' }])
   })
@@ -202,10 +216,12 @@ describe('Health', () => {
     let now = 3_600_000
     const check = watchDiskSpace(dir, partialMock<Clock>({ now: () => now }))
     assert.equal(check(), undefined)
+
     // It can neither be written nor removed as a file: like one on a disk that became read-only.
     mkdirSync(join(dir, '.disk-space'))
     now = 0
     assert.ok(check() instanceof Error)
+
     rmSync(dir, { recursive: true })
   })
 
@@ -217,6 +233,7 @@ describe('Health', () => {
     symlinkSync('/dev/full', join(dataDir, '.disk-space'))
     await clock.advanceTo(clock.now() + 5_000)
     assert.equal(listIssues(health)[0]?.code, 'DISK_FULL')
+
     await clock.advanceTo(clock.now() + 5_000)
     assert.deepEqual(
       lines.map(({ message, data }) => [message, data]),

@@ -15,6 +15,7 @@ it('watchNodes reports a check that never gets an answer, until it gets one', as
   )
   await server.start()
   t.after(() => server.stop())
+
   const faults = watchNodes({ beaconUrls: [server.url], rpcUrls: [], registry, spec, log }, t.signal)
   const isReported = (): boolean => faults.beacon(0).some(({ found }) => found.includes('/debug/beacon/states'))
   await until('the fault is reported', isReported)

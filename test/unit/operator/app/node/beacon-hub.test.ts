@@ -50,11 +50,14 @@ describe('createBeaconHub', () => {
     const { hub: shared, stream } = hub()
     stream.onHead(headAt(7))
     stream.onHead(headAt(8))
+
     const late = recorder()
     shared.follow(late, new AbortController().signal)
     assert.deepEqual(late.seen, [])
+
     await settle()
     assert.deepEqual(late.seen, ['head 8'])
+
     stream.onHead(headAt(9))
     assert.deepEqual(late.seen, ['head 8', 'head 9'])
   })
@@ -65,9 +68,11 @@ describe('createBeaconHub', () => {
     const stopped = recorder()
     const other = recorder()
     shared.follow(stopped, stop.signal)
+
     const fault = (): void => {
       throw new Error('broken')
     }
+
     shared.follow({ onHead: fault, onFinalized: () => {} }, new AbortController().signal)
     shared.follow(other, new AbortController().signal)
     stop.abort()

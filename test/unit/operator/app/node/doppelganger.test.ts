@@ -41,6 +41,7 @@ describe('assertNoDoppelganger', { concurrency: true }, () => {
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
     const { node, registration } = await start(t, 1)
     await assert.rejects(check([registration]), { code: 'DOPPELGANGER', message: /answers at .*: stop it first/ })
+
     // A process that has just lost its work to this one needs a moment to end.
     const alone = check([registration])
     setTimeout(() => void node.close(), 1_000)
@@ -71,6 +72,7 @@ describe('watchDoppelgangers', () => {
   async function watch(answers: readonly Partial<HeartbeatReport>[], { head = 1_000, now = SINCE, failures = 0 } = {}) {
     const clock = new TestClock()
     await clock.advanceTo(now)
+
     const [checkedSlots, recordedSlots, ends]: [number[], number[], string[]] = [[], [], []]
     const network = {
       sendHeartbeat: async (at: number) => ({
@@ -104,10 +106,12 @@ describe('watchDoppelgangers', () => {
       -1,
       abort.signal,
     ).catch(() => undefined)
+
     for (const _ of answers) {
       await clock.advanceTo(clock.now() + HEARTBEAT_MS)
       await settle()
     }
+
     abort.abort()
     assert.deepEqual(recordedSlots, checkedSlots)
     return { checkedSlots, assumeSignedCalls, end: ends.join() }
@@ -116,6 +120,7 @@ describe('watchDoppelgangers', () => {
   it('exits for an older doppelganger, and raises the watermark for a younger one, which exits itself', async () => {
     for (const doppelgangerSince of [SINCE - 1, SINCE])
       assert.match((await watch([{}, { doppelgangerSince }])).end, /^DOPPELGANGER: /)
+
     const { end, assumeSignedCalls } = await watch([
       { doppelgangerSince: SINCE + 1 },
       { doppelgangerSince: SINCE + 1 },

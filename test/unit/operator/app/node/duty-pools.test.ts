@@ -125,6 +125,7 @@ describe('createDutyPools', () => {
     ] as const) {
       assert.deepEqual(listPools(createState(createPool(change))), [], JSON.stringify(change))
     }
+
     const outsider = { ...share, members: [4, 2, 3, 7] }
     assert.deepEqual(listPools(createState(createPool({})), outsider), [], 'a member that is not registered')
   })
@@ -138,8 +139,10 @@ describe('createDutyPools', () => {
   it('includes an unreported validator as soon as it has an activation epoch', () => {
     const { pools, activate } = sources(createState(createPool({ stage: 'deposited', validatorIndex: undefined })))
     assert.deepEqual(pools.at(EPOCH), [])
+
     activate(key(1), 8)
     assert.deepEqual(pools.at(EPOCH), [], 'a validator of the group key is a stranger')
+
     activate(boundKey(1), 9)
     assert.equal(pools.at(EPOCH)[0]?.validatorIndex, 9)
   })
@@ -148,8 +151,10 @@ describe('createDutyPools', () => {
     const { pools, setState, hold } = sources(createState(createPool({})))
     const before = pools.at(EPOCH)
     assert.equal(pools.at(EPOCH), before)
+
     hold()
     assert.deepEqual(pools.at(EPOCH), [])
+
     hold(share)
     setState({ head: createState(createPool({ stage: 'closed' })) })
     assert.deepEqual(pools.at(EPOCH), [])
@@ -169,6 +174,7 @@ describe('createDutyPools during a rotation', () => {
       ],
     }),
   )
+
   const roundsAt = (head: NetworkState, finalized: NetworkState, held: readonly object[] = [share, next]) => {
     const { pools, setState } = sources(head, held)
     setState({ finalized })

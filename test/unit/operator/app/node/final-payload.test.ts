@@ -25,6 +25,7 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
     },
   })
   assert.equal(await finalPayload(), undefined)
+
   finalized = { epoch: 3 as Epoch, block: root('aa') }
   isAway = true
   await assert.rejects(finalPayload(), /nobody answers/)
@@ -37,6 +38,7 @@ it('createFinalPayload returns the payload of the finalized checkpoint, even whi
   finalized = { epoch: 4 as Epoch, block: root('bb') }
   isAway = true
   assert.equal(await finalPayload(), root('aa'))
+
   isAway = false
   assert.equal(await finalPayload(), root('bb'))
   assert.deepEqual(requests, [root('aa'), root('bb')])

@@ -14,6 +14,7 @@ it('watchForks warns of an unknown fork that only the last beacon node reports, 
   const stop = new AbortController()
   await Promise.all([old.start(), updated.start()])
   t.after(() => Promise.all([stop.abort(), old.stop(), updated.stop()]))
+
   const spec = await loadBeaconSpec(old.url)
   const log = recordingLog()
   const {
@@ -37,11 +38,13 @@ it('watchForks applies a new slot schedule, which a running clock then follows',
   const stop = new AbortController()
   await server.start()
   t.after(() => Promise.all([stop.abort(), server.stop()]))
+
   const spec = await loadBeaconSpec(server.url)
   const log = recordingLog()
   const time = new SlotClock(new ProcessClock(new Scheduler(0)), spec)
   const getSlotLength = (slot: number): number => time.getStartTime(slot + 1) - time.getStartTime(slot)
   assert.equal(getSlotLength(600_000 * 32), 12_000)
+
   served.SLOT_DURATION_SCHEDULE = [{ EPOCH: '600000', SLOT_DURATION_MS: '10000' }]
   watchForks({ urls: [server.url], spec, log }, stop.signal)
   await until('shorter slots', () => getSlotLength(600_000 * 32) === 10_000)
@@ -55,9 +58,11 @@ async function watchTwoNodes(t: TestContext, change: (served: Record<string, unk
   const server = specServer(served)
   await server.start()
   t.after(() => server.stop())
+
   const spec = await loadBeaconSpec(server.url)
 
   change(served)
+
   const log = recordingLog()
   return { log, ...watchForks({ urls: [server.url, 'http://127.0.0.1:9'], spec, log }, t.signal) }
 }
@@ -68,6 +73,7 @@ it('watchForks allows deposits once it has read a schedule, although another nod
   })
 
   assert.equal(mayDeposit(), false)
+
   await until('deposits are allowed', mayDeposit)
 })
 

@@ -57,6 +57,7 @@ test('SIGUSR2 turns the log level "debug" on, and off again', async () => {
     clearInterval(waiting)
     log.flush()`)
   assert.equal(status, 0)
+
   const entries = lines.map((line) => JSON.parse(line) as { readonly msg: string; readonly level: string })
   const change = 'log level changed by SIGUSR2'
   assert.deepEqual(

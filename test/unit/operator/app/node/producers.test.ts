@@ -55,6 +55,7 @@ describe('findRegistered and toPeerView', () => {
     ]
     const { clusters } = toPeerView({ ...state, pools: new Map(pools.map((pool) => [pool.id, pool])) }, [one])
     assert.deepEqual(clusters, [{ pool: 1, members: [3, 1, 2] }])
+
     const last = { poolId: 2 as PoolId, members: [one, three] }
     assert.deepEqual(toPeerView(state, [one], [last]).clusters, [{ pool: 2, members: [1, 3] }])
   })
@@ -64,6 +65,7 @@ describe('findRegistered and toPeerView', () => {
       const pool = mockPool({ stage, members: [4 as ProducerId] })
       return toPeerView({ ...state, pools: new Map([[pool.id, pool]]) }, []).registered.length
     }
+
     assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])
   })
 })
@@ -88,6 +90,7 @@ describe('the check of the endpoints', () => {
   it('throws if the deployment was made for another chain', () => {
     assertSameClock(spec, chain)
     assertSameClock({ ...spec, slotDurationMs: 10_000 }, chain)
+
     for (const change of [{ genesisTime: 1_606_824_024 }, { slotsPerEpoch: 8 }]) {
       assert.throws(() => assertSameClock(spec, { ...chain, ...change }), {
         code: 'OTHER_CHAIN',

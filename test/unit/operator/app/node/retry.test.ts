@@ -28,13 +28,16 @@ test('waitFor retries after malformed responses, and throws only for a definite 
     eth_call: [null, null, {}, {}, '0x'],
     eth_syncing: [false],
   }
+
   const next = (method: string) => (): unknown => {
     const left = answers[method] ?? []
     return left.length > 1 ? left.shift() : left[0]
   }
+
   const server = rpcServer(Object.fromEntries(Object.keys(answers).map((method) => [method, next(method)])))
   await server.start()
   t.after(() => server.stop())
+
   const { signal } = new AbortController()
   const states: string[] = []
   const reporter = partialMock<StatusReporter>({ enter: (state: string) => void states.push(state) })

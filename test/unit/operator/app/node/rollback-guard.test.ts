@@ -44,10 +44,12 @@ describe('readChainTime and resume', () => {
     const signers = [
       { hasClockJumped: async () => false, resume: async ({ slot }: SigningScope) => resumed.push(slot) > 0 },
     ]
+
     const resumeAt = (now: number) => {
       const clock = { now: () => now as Milliseconds, at: assert.fail }
       return resume({ signers, clock, beacon: beaconAt(1_000), log: recordingLog().log }, new AbortController().signal)
     }
+
     await assert.rejects(resumeAt(1_000 * SLOT_MS + 7_200_000), {
       code: 'SYNCING',
       message: /NTP/,
@@ -66,6 +68,7 @@ describe('readChainTime and resume', () => {
     ]
     const clock = new TestClock()
     await clock.advanceTo(1_000 * SLOT_MS)
+
     const resumeAfter = (heartbeatSlot: number) =>
       resume(
         { signers, clock, beacon: beaconAt(1_000), log: recordingLog().log },
@@ -95,6 +98,7 @@ describe('readChainTime and resume', () => {
       },
       async resume(present: SigningScope, expected: ExpectedRecords) {
         assert.deepEqual(expected, { reserved: present.slot - 5, heartbeat: -1 })
+
         scopes.push(present)
         isOver = false
         return true
@@ -102,12 +106,15 @@ describe('readChainTime and resume', () => {
     }
     const clock = new TestClock()
     await clock.advanceTo(1_000 * SLOT_MS)
+
     const records = { signers: [signer], clock, beacon: beaconAt(1_000), log: recordingLog().log }
     const abort = new AbortController()
     await resume(records, abort.signal)
+
     const watching = resumeAfterClockJumps(records, abort.signal)
     await clock.advanceTo(clock.now() + 5_000)
     assert.equal(scopes.length, 1)
+
     isSilent = true
     await clock.advanceTo(clock.now() + 5_000)
     isSilent = false
@@ -115,6 +122,7 @@ describe('readChainTime and resume', () => {
     await clock.jumpTo(200_000 * SLOT_MS)
     await clock.advanceTo(clock.now() + 5_000)
     assert.equal(scopes.length, 1, 'the head is still that of before')
+
     records.beacon.getHeader = async () =>
       partialMock<Awaited<ReturnType<BeaconNode['getHeader']>>>({ slot: slot(200_000) })
     await clock.advanceTo(clock.now() + 5_000)
@@ -123,6 +131,7 @@ describe('readChainTime and resume', () => {
       scopes.map(({ slot: at }) => at),
       [1_000, 200_000],
     )
+
     abort.abort(new Error('stop'))
     await assert.rejects(watching, /stop/)
   })

@@ -45,6 +45,7 @@ it('watchValidatorIndices finds an unreported validator once it has an activatio
 
   await scheduler.run(64 * SLOT_MS, () => false)
   assert.deepEqual([...indices()], [])
+
   await scheduler.run(200 * SLOT_MS, () => false)
   assert.deepEqual([...indices()], [[key(1), 71]])
   // Once an epoch, and in the next slot after a failure.

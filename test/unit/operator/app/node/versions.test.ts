@@ -21,6 +21,7 @@ async function serving(t: { after(end: () => void): void }, body: string, status
 test("watchVersions reports each node's version, even if another node's response is malformed", async (t) => {
   const stop = new AbortController()
   t.after(() => stop.abort())
+
   const log = recordingLog()
   const beaconUrls = await Promise.all([
     serving(t, '{"data":{"version":"Lighthouse/v8.0.1"}}'),

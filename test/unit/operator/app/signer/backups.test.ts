@@ -15,10 +15,12 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   const { dataDir, signer } = await newSigner(test)
   signer.close()
   await createPeerIdentity({ dataDir, password, scryptCost })
+
   const backupDir = join(createTempDir(test), 'backup')
   const { log, lines } = recordingLog()
   const held: PoolShareInfo[] = []
   test.mock.timers.enable({ apis: ['setInterval'] })
+
   const backups = startBackups({
     dataDir,
     backupDir,
@@ -48,6 +50,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   const keystore = join('signer', 'shares', 'pool-1-round-0.keystore.json')
   const good = readFileSync(join(dataDir, keystore))
   writeFileSync(join(dataDir, keystore), 'a sector that went bad')
+
   const { backedUpAt } = backups.status()
   await until('the next millisecond', () => Date.now() > backedUpAt)
   backups.update()
@@ -56,6 +59,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
 
   rmSync(backupDir, { recursive: true })
   writeFileSync(backupDir, 'no folder')
+
   const lineCount = lines.length
   test.mock.timers.tick(BACKUP_CHECK_MS)
   await until('the second failure', () => lines.length > lineCount)

@@ -13,12 +13,15 @@ it('openSigners opens the other producers if one has damaged slashing protection
   const { folder: dataDir, passwordFile } = createPasswordFolder(password)
   t.after(() => rmSync(dataDir, { recursive: true }))
   await createPeerIdentity({ dataDir, password, scryptCost: 1_024 })
+
   const dirs = [1, 2, 3].map((number) => getProducerDir(dataDir, number))
   const addresses: string[] = []
   for (const dir of dirs)
     addresses.push((await createSigner({ dataDir: dir, password, scryptCost: 1_024 })).operatorAddress)
+
   const corrupt = (at: number): void =>
     writeFileSync(join(dirs[at] ?? '', 'signer', 'protection.sqlite'), 'a bad sector'.repeat(1_000))
+
   const open = async () => {
     const closers: (() => unknown)[] = []
     const { producers, lost } = await openSigners(
@@ -30,7 +33,9 @@ it('openSigners opens the other producers if one has damaged slashing protection
     for (const close of closers) close()
     return { found, lost }
   }
+
   corrupt(0)
+
   const { found, lost } = await open()
   assert.deepEqual(found, [
     [2, addresses[1]],

@@ -29,6 +29,7 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
   }
   const lines = Object.entries(preserved).map(([name, value]) => `OPENPOOLS_${name}=${value}\n`)
   writeFileSync(join(dataDir, 'settings.env'), lines.join(''))
+
   const env = { OPENPOOLS_DATA_DIR: dataDir, OPENPOOLS_SIGNER_PORT: '2', OPENPOOLS_SIGNER_HOST: '::1' }
   const { rpcUrls, registry, passwordFile, backupDir, host, port } = readSettings(['--signer-port=3'], env)
   assert.deepEqual([rpcUrls, registry], [['http://a:1/x,y', 'http://b:2'], REGISTRY.toLowerCase()])
@@ -43,6 +44,7 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
     const isNamed = ({ message }: Error): boolean => message.startsWith(`--${flag} `) && !message.includes('secret')
     assert.throws(() => readSettings([`--${flag}`, 'a secret'], env), isNamed)
   }
+
   assert.throws(() => readSettings(['--signer-prot', '3'], env), {
     code: 'BAD_SIGNER_SETTING',
     message: /--signer-prot.*openpools signer --help/,
@@ -56,6 +58,7 @@ it('readSettings works in a Kubernetes pod, with a service link and no home dire
     homedir.mock.restore()
     syncBuiltinESMExports()
   })
+
   const env = {
     OPENPOOLS_RPC_URL: 'http://a:1',
     OPENPOOLS_REGISTRY: REGISTRY,

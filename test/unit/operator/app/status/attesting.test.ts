@@ -45,18 +45,23 @@ async function watch({
   })
   const read = watchAttesting(sources, new AbortController().signal)
   await settle()
+
   let epoch = 0
+
   /** Lets epochs pass, each with this result. Returns the state after each. */
   const pass = async (epochs: number, result?: Pick<DutyRecord, 'state' | 'reason' | 'detail'>): Promise<string> => {
     const states = []
+
     for (let i = 0; i < epochs; i++) {
       await clock.advanceTo(++epoch * EPOCH_MS)
       await settle()
       if (result !== undefined) records.push({ type: 'attestation', poolId: POOL, slot: slot(epoch * 32), ...result })
       states.push(read().state)
     }
+
     return states.join(' ')
   }
+
   return { read, pass, records }
 }
 
@@ -64,11 +69,14 @@ describe('watchAttesting', () => {
   it('reports a stall with the last reason after three epochs of refusals, until an attestation succeeds', async () => {
     const { read, pass, records } = await watch()
     assert.equal(await pass(4, { state: 'completed' }), 'attesting attesting attesting attesting')
+
     // The duties of a sync committee can push older records out.
     records.length = 0
+
     const detail = 'signer refused: the disk is full'
     assert.equal(await pass(3, { state: 'missed', reason: 'SIGNER_REFUSED', detail }), 'attesting attesting stalled')
     assert.deepEqual(read(), { state: 'stalled', reason: detail, isSignerRefusing: true })
+
     await pass(1, { state: 'missed', reason: 'MEMBERS_SILENT', detail: 'too few' })
     assert.deepEqual(read(), { state: 'stalled', reason: 'too few', isSignerRefusing: false })
     assert.equal(await pass(1, { state: 'completed' }), 'attesting')
@@ -79,8 +87,10 @@ describe('watchAttesting', () => {
     const sign = () => settle().then(() => partialMock<Signed>({}))
     const signing = signWithRetry(partialMock({}), partialMock({}), sign, deadline.signal)
     deadline.abort()
+
     const failure = await signing.catch((error: unknown) => error)
     assert.ok(failure instanceof DutyError)
+
     const { read, pass } = await watch()
     await pass(3, { state: 'missed', reason: failure.code, detail: failure.message })
     assert.deepEqual(read(), { state: 'stalled', reason: failure.message, isSignerRefusing: false })

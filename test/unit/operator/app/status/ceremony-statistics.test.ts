@@ -14,9 +14,11 @@ test('createCeremonyStatistics keeps a ceremony registered while its attempt sti
   const outcomes = () => ceremonies().map(({ outcome }) => outcome)
   observer.onProgress(context(1), progress)
   assert.deepEqual(outcomes(), [undefined])
+
   observer.onEnded(context(1), { registered: true })
   observer.onProgress(context(1), progress)
   assert.deepEqual(outcomes(), ['registered'])
+
   // A reorganization has taken the result back, and a later attempt has begun.
   observer.onProgress(context(2), progress)
   assert.deepEqual(outcomes(), [undefined])

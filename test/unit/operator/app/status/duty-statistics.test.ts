@@ -50,6 +50,7 @@ describe('duty statistics and metrics', () => {
     const { observe, summary } = createDutyStatistics()
     observe.decided('attestation', 1)
     assert.equal(summary().roundChanges, 0)
+
     observe.decided('attestation', 2)
     observe.decided('proposal', 4)
     assert.equal(summary().roundChanges, 2)
@@ -62,6 +63,7 @@ describe('duty statistics and metrics', () => {
     observe.stage('attestation', 'sign', 9_999)
     observe.latency('randao', 9_999)
     observe.latency('proposal', 7)
+
     const { consensusMs, dutyMs } = summary()
     assert.equal(consensusMs.length, 1_000)
     assert.deepEqual([consensusMs[0], consensusMs.at(-1)], [200.12, 1_199.12])
@@ -78,6 +80,7 @@ describe('duty statistics and metrics', () => {
     both.latency('proposal', 40)
     both.messageDropped('not-now')
     metrics.upkeepSent('count')
+
     const text = await metrics.expose(
       partialMock({
         findings: [{ code: 'NO_BACKUP', severity: 'warning' }],
@@ -120,6 +123,7 @@ describe('duty statistics and metrics', () => {
         finalized: { block: null },
       }),
     )
+
     for (const line of [
       'openpools_operator_balance_eth 0.5',
       'openpools_gas_spent_eth 0.02',
@@ -147,6 +151,7 @@ describe('duty statistics and metrics', () => {
     ]) {
       assert.ok(text.split('\n').includes(line), `no line ${line}`)
     }
+
     assert.equal(statistics.summary().roundChanges, 1)
   })
 })
@@ -156,14 +161,17 @@ it('export every series at 0 before its first event, which Prometheus would othe
   const metrics = createMetrics(registry)
   const duties = metrics.forProducer(toProducerId(4))
   const counting = registry.getMetricsAsArray().filter(({ name }) => !/^openpools_(nodejs|process)_/.test(name))
+
   const series = async () => {
     const own = counting.filter(
       (metric: unknown) => metric instanceof Counter || metric instanceof Histogram,
     ) as unknown as Counter[]
     return Promise.all(own.map(async (metric) => (await metric.get()).values.length))
   }
+
   const before = await series()
   assert.ok(before.length >= 10 && !before.includes(0))
+
   duties.missed('proposal', 'NO_RANDAO', '1/9/proposal')
   duties.notIncluded('attestation', '1/10/attestation')
   duties.included('sync-message', 1, '1/11/sync-message')
@@ -186,6 +194,7 @@ it('export the builder and the value of each of the latest 32 blocks, and the va
     ownValue: 10n ** 18n,
   } as const
   for (let slot = 1; slot <= 40; slot++) proposed({ ...block, slot: toSlot(slot) })
+
   const lines = (await registry.metrics()).split('\n').filter((line) => line.includes('block_value_eth{'))
   assert.equal(lines.length, 2 * 32)
   assert.ok(lines.includes('openpools_block_value_eth{pool="2",slot="40",built_by="9",source="bid"} 0.5'))

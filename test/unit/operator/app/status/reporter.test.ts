@@ -31,8 +31,10 @@ const DAY_MS = 86_400_000
 test("createStatusReporter reports a producer's pools, dates, bond and pay", async (t) => {
   const connection = await network.create()
   t.after(() => connection.close())
+
   const net = await startNetwork(connection, { parameters: SMALL, rules: NO_QUEUE })
   await net.launch({ pools: 1 })
+
   const chain = new SimulatedChain(connection, net.addresses.registry)
   const deployment = await chain.deployment()
   const contracts = { ...createReader({ rpc: chain.rpc, deployment }), ...deployment, chainId: net.chainId }
@@ -59,6 +61,7 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     { type: 'attestation', state: 'missed', included: false },
     { type: 'selection', state: 'completed' },
   ]
+
   const read = (shares: readonly object[] = []): OperatorStatus => {
     const sources = partialMock<StatusSources>({
       clock: { now: () => net.ethereum.now * 1_000 },
@@ -93,6 +96,7 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     })
     return createStatusReporter(sources, { health }).read()
   }
+
   const gauge = async (name: string): Promise<number> => {
     const line = (await createMetrics().expose(read()))
       .split('\n')
@@ -115,10 +119,12 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     const readSeat = (change: Partial<Pool>) => {
       const before = head
       head = { ...head, pools: new Map([[POOL, { ...held, ...change }]]) }
+
       const [changed] = read().pools
       head = before
       return [changed?.phase, changed?.termEndsAt, changed?.rotationDeadlineAt]
     }
+
     const ceremony = partialMock<Pool['ceremony']>({
       drawId: 2,
       isRotation: true,
@@ -149,6 +155,7 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     await net.producers.connect(await net.as(net.getMember(other).owner)).leaveNetwork(other)
     await net.wait({ days: 8 })
     head = await chain.all('latest')
+
     const now = net.ethereum.now * 1_000
     const call = await new Promise<Call>((send) => {
       const producers = [other, self].map((id) => ({
@@ -175,6 +182,7 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     })
     await net.producers.getFunction(call.method)(...call.args)
     head = await chain.all('latest')
+
     const [{ checkedInAt, drawable, bondUnlocksAt } = assert.fail()] = read().producers
     assert.deepEqual([checkedInAt, drawable?.until, bondUnlocksAt], [now, now + 28 * DAY_MS, null])
     assert.deepEqual([await gauge('last_check_in'), await gauge('drawable_until')], [now, now + 28 * DAY_MS])
@@ -185,15 +193,21 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
       const found = await readBond({ contracts, self })
       return [found.missing, found.penalties].map((wei) => (Number(wei) / 1e18).toFixed(2))
     }
+
     assert.deepEqual(await bond(), ['0.00', '0.00'])
+
     await net.proveBalances()
     await net.producers.connect(await net.as(net.addresses.pools)).penalize([self], 10n ** 18n, 0)
     assert.deepEqual(await bond(), ['1.00', '1.00'])
+
     await net.producers.addBond(self, { value: 10n ** 18n / 2n })
     assert.deepEqual(await bond(), ['0.50', '0.50'])
+
     await net.producers.connect(await net.as(net.getMember(self).owner)).leaveNetwork(self)
     assert.deepEqual(await bond(), ['0.00', '0.50'])
+
     head = await chain.all('latest')
+
     const freeAt = net.ethereum.now * 1_000 + 77 * DAY_MS
     assert.deepEqual(
       [read().producers[0]?.bondUnlocksAt, await gauge('bond_unlock'), await gauge('last_check_in')],

@@ -104,18 +104,22 @@ describe('logStalls', () => {
     const log = recordingLog()
     let now = 0 as Milliseconds
     let listener: (view: ChainView) => void = () => {}
+
     const onChange = (given: typeof listener) => {
       listener = given
       return () => {}
     }
+
     const chain = { view: () => assert.fail(), onChange }
     const records = () => [createRecord({ blocker: 'no proof of the balance' })]
     logStalls(
       { self: 1 as ProducerId, chain, clock: { now: () => now }, spec, parameters, records, log },
       new AbortController().signal,
     )
+
     for (let epoch = TERM_END; epoch < TERM_END + 9 * DAY; epoch++) {
       now = getEpochStartTime(spec, epoch)
+
       const head = { producers: new Map(), pools: new Map([[1 as PoolId, poolIn(epoch)]]) }
       listener({
         head,
@@ -125,8 +129,10 @@ describe('logStalls', () => {
         finalizedTimestamp: finalizedTimestampIn(epoch),
       })
     }
+
     return log.lines
   }
+
   const retired: Pool = { ...serving, clusterStage: 'retired' }
 
   it('warns once a day with the reason, and logs an error when the pool is forced to exit', () => {

@@ -63,9 +63,11 @@ describe('createAttestationStages', () => {
     const good = encodeAttestationData(attestationData())
     assert.equal(decodeAttestationData(good.subarray(1)), undefined)
     assert.equal(decodeAttestationData(Uint8Array.from([...good, 0])), undefined)
+
     const index = Uint8Array.from(good)
     index[8] = 2
     assert.equal(decodeAttestationData(index), undefined)
+
     const huge = Uint8Array.from(good)
     huge.fill(0xff, 0, 8)
     assert.equal(decodeAttestationData(huge), undefined)
@@ -75,6 +77,7 @@ describe('createAttestationStages', () => {
     const own = attestationData()
     const { isValid } = await captureRequest({ own })
     assert.ok(isValid(encodeAttestationData(own), false))
+
     const other = encodeAttestationData({ ...own, beaconBlockRoot: root('another head') })
     assert.ok(!isValid(other, false))
     assert.ok(isValid(other, true))

@@ -34,18 +34,23 @@ it('publishWithRetry retries if the beacon node is unreachable or syncing, but n
     new BeaconError('REFUSED', 'syncing', { status: 503 }),
   ]
   let published = 0
+
   const publish = async (): Promise<void> => {
     const failure = failures.shift()
     if (failure !== undefined) throw failure
     published++
   }
+
   const done = publishWithRetry(publish, time, new AbortController().signal)
+
   for (let times = 0; times < 3; times++) {
     await settle()
     await clock.advanceTo(clock.now() + 100)
   }
+
   await done
   assert.equal(published, 1)
+
   const refused = publishWithRetry(
     () => Promise.reject(new BeaconError('REFUSED', 'no', { status: 400 })),
     time,
@@ -61,6 +66,7 @@ for (const [leftMs, code] of [
   it(`publishWithRetry fails with ${code} if the deadline ends its request after ${leftMs} ms`, async () => {
     const clock = new TestClock()
     const deadline = new AbortController()
+
     const publish = async (): Promise<void> => {
       await clock.advanceTo(clock.now() + leftMs)
       deadline.abort()

@@ -48,6 +48,7 @@ async function propose(block: ProducedBlock, { isKnown = false, refusal = '' } =
   done.catch(() => undefined)
   await clock.advanceTo(clock.now() + 12_000)
   end.abort()
+
   const findLine = (message: string) => lines.find((line) => line.message === message)?.data
   return { round, done, building, published, exported, findLine }
 }
@@ -78,6 +79,7 @@ describe('createProposalStages', () => {
     const { building, exported, findLine } = await propose({ ...OTHERS, bid: { value: ETH / 2n } }, { isKnown: true })
     building.resolve({ value: ETH / 4n })
     await settle()
+
     const origin = { poolId: pool.poolId, slot: duty.slot, builtBy: pool.members[2], valueSource: 'bid' }
     assert.deepEqual(exported, [{ ...origin, value: ETH / 2n, ownValue: ETH / 4n }])
     assert.deepEqual(findLine('block proposed'), {
@@ -93,6 +95,7 @@ describe('createProposalStages', () => {
     const { building, findLine } = await propose(OTHERS, { isKnown: true })
     building.reject(new Error('the beacon node is down'))
     await settle()
+
     const { valueEth, valueSource, ownValueEth } = findLine('block proposed') ?? {}
     assert.deepEqual([valueEth, valueSource, ownValueEth], ['2', 'claim', null])
   })

@@ -30,6 +30,7 @@ describe('DLEQ proofs', () => {
         assert.ok(verifyDleq(statement, proof))
         assert.ok(!verifyDleq({ ...statement, label: 'other' }, proof))
         assert.ok(!verifyDleq({ ...statement, binding: Uint8Array.of(1, 2, 4) }, proof))
+
         const [first, second] = statement.pairs
         assert.ok(first && second)
         assert.ok(!verifyDleq({ ...statement, pairs: [first, [H, first[1]]] }, proof))
@@ -85,6 +86,7 @@ describe('the nonce of proveDleq', () => {
   it('depends on the secret and on each part of the statement, if the random generator is stuck', (test) => {
     recordRandomBytes(test, stuckGenerator)
     assert.equal(recoverNonce(statement), recoverNonce(statement))
+
     const other = multiply(G, scalarFromBigInt(99n))
     const statements = [
       statement,
@@ -101,9 +103,11 @@ describe('the nonce of proveDleq', () => {
 
   it('has no fixed bit, and is no more often small than a uniform scalar', (test) => {
     recordRandomBytes(test, stuckGenerator)
+
     const pairs = statement.pairs.slice(0, 1)
     const nonces = Array.from({ length: 1_000 }, (_, at) => recoverNonce({ ...statement, pairs, label: `${at}` }))
     for (let bit = 0n; bit < 255n; bit++) assert.equal(new Set(nonces.map((nonce) => (nonce >> bit) & 1n)).size, 2)
+
     // Of uniform scalars 21 % are below this bound. After reducing 255 or 256 bits modulo the order it is 28 %.
     const small = nonces.filter((nonce) => nonce < 2n ** 256n % order)
     assert.ok(small.length < 245, `${small.length} small nonces`)

@@ -33,12 +33,14 @@ describe('BLS backend', () => {
 describe('the generator', () => {
   it('is the standard one, and its multiples are those of noble, also zero', () => {
     assert.equal(g1ToCompressed(G), `0x${NobleG1.BASE.toHex(true)}`)
+
     for (const scalar of [1n, 2n ** 200n + 5n, order - 1n]) {
       assert.equal(
         g1ToCompressed(multiply(G, scalarFromBigInt(scalar))),
         `0x${NobleG1.BASE.multiply(scalar).toHex(true)}`,
       )
     }
+
     assert.ok(multiply(G, scalarFromBigInt(0n)).isZero())
   })
 })
@@ -67,6 +69,7 @@ describe('G1 codecs', () => {
     const { x, y, compressed } = outsideSubgroup()
     const base = NobleG1.BASE.toAffine()
     const p = bls12_381.fields.Fp.ORDER
+
     for (const bad of [
       `0x${slot(0n)}${slot(0n)}`,
       `0x${slot(x)}${slot(y)}`,
@@ -80,8 +83,10 @@ describe('G1 codecs', () => {
     ] as const) {
       assert.throws(() => g1FromEip2537(bad), isBadPoint, bad)
     }
+
     const infinity = bytesToHex(NobleG1.ZERO.toBytes(true))
     const generator = NobleG1.BASE.toBytes(false)
+
     for (const bad of [compressed, infinity, bytesToHex(generator), '0x', `0x${'ff'.repeat(48)}`] as const) {
       assert.throws(() => g1FromCompressed(bad), isBadPoint, bad)
     }
@@ -91,6 +96,7 @@ describe('G1 codecs', () => {
 describe('scalars', () => {
   it('refuse values at or above the order and wrong lengths', () => {
     const isBad = (error: unknown) => error instanceof BlsError && error.code === 'BAD_SCALAR'
+
     for (const bytes of [
       secretBytes(order),
       secretBytes(order + 5n),
@@ -99,6 +105,7 @@ describe('scalars', () => {
     ]) {
       assert.throws(() => scalarFromBytes(bytes), isBad)
     }
+
     assert.equal(scalarFromBigInt(-1n).serializeToHexStr(), (order - 1n).toString(16))
   })
 })

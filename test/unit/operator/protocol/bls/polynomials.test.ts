@@ -53,6 +53,7 @@ describe('polynomials in the exponent', () => {
             const shares = Array.from({ length: size }, (_, i) => evaluateCommitments(commit(coefficients), i + 1))
             const values = [multiply(G, scalarFromBigInt(coefficients[0] ?? 0n)), ...shares]
             assert.ok(haveDegreeBelow(threshold, values))
+
             const wrong = values.with(at, multiply(G, scalarFromBigInt(offset)))
             assert.ok(!haveDegreeBelow(threshold, wrong))
           },

@@ -24,6 +24,7 @@ it('combineChecked names the senders of bad partial signatures, and signs only w
     index: info.memberIndex,
     signature: signRootWith(secret, ROOT) as Hex as PartialSignature,
   }))
+
   for (const bad of [
     { ...at(good, 0), index: 1 as MemberIndex },
     { ...at(good, 0), index: 17 as MemberIndex },

@@ -65,6 +65,7 @@ describe('verifyEach', () => {
       infinity,
       toBlsSignature(`0x${'11'.repeat(96)}`),
     ]
+
     for (const signature of wrong) {
       for (const at of good.keys()) {
         assert.equal(
@@ -73,6 +74,7 @@ describe('verifyEach', () => {
         )
       }
     }
+
     assert.equal(verifyEach([], message), false)
   })
 

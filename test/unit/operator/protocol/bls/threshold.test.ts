@@ -68,17 +68,21 @@ describe('threshold signatures', () => {
   it('refuses too few, doubled, zero-index and malformed partials, naming the member', () => {
     const message = createMessage(1)
     const good = [1, 2, 3].map((index) => ({ index, signature: sign(BigInt(index), message) }))
+
     const getErrorCode = (partials: readonly IndexedPartial[]) => {
       try {
         combinePartials(partials, 3)
       } catch (error) {
         return error instanceof BlsError ? [error.code, error.data.index] : error
       }
+
       return 'combined'
     }
+
     assert.deepEqual(getErrorCode(good.slice(1)), ['TOO_FEW_PARTIALS', undefined])
     assert.deepEqual(getErrorCode([...good.slice(1), ...good.slice(2)]), ['BAD_INDEX', undefined])
     assert.deepEqual(getErrorCode([...good.slice(1), { index: 0, signature: sign(5n, message) }]), ['BAD_INDEX', 0])
+
     const infinity = toBlsSignature(`0xc0${'00'.repeat(95)}`)
     assert.deepEqual(getErrorCode([...good.slice(1), { index: 1, signature: infinity }]), ['BAD_PARTIAL', 1])
     assert.deepEqual(
@@ -90,6 +94,7 @@ describe('threshold signatures', () => {
   it('computes Lagrange coefficients as the smallest integers over a common denominator', () => {
     assert.deepEqual(computeLagrangeCoefficients([3, 1, 2]), { coefficients: [1n, 3n, -3n], denominator: 1n })
     assert.deepEqual(computeLagrangeCoefficients([1, 2, 4]), { coefficients: [8n, -6n, 1n], denominator: 3n })
+
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 128 }).chain(clusters), ({ members }) => {
         const { coefficients, denominator } = computeLagrangeCoefficients(members)
@@ -104,6 +109,7 @@ describe('threshold signatures', () => {
           lambdas,
         )
         assert.ok(denominator > 0n)
+
         // They are the smallest if no prime divides them all. A prime above the cluster's size divides no difference of
         // indices.
         for (let divisor = 2n; divisor <= 128n; divisor++) {
@@ -118,6 +124,7 @@ describe('threshold signatures', () => {
     const outside = signatureOutsideSubgroup()
     const point = blst.Signature.fromBytes(hexToBytes(outside))
     assert.throws(() => point.sigValidate(), { code: 'BLST_POINT_NOT_IN_GROUP' })
+
     const of = (members: readonly number[]): IndexedPartial[] =>
       members.map((index) => ({ index, signature: index === 1 ? outside : sign(BigInt(index), message) }))
     assert.ok(!verifySignature(derivePublicKey(1n), message, combinePartials(of([1, 2, 3]), 3)))

@@ -12,10 +12,12 @@ describe('the variable-time multiplication of mcl', () => {
     'a member opens a share': () => open(1, dealing),
     'a member complains': () => complain(1, dealing).complaint.sharedPoint,
   }
+
   for (const [name, step] of Object.entries(steps)) {
     it(`never gets the same scalar twice when ${name} twice with the same secrets`, (test) => {
       const { mock } = test.mock.method(herumi.PublicKey.prototype, 'mul')
       assert.deepEqual(step(), step())
+
       const scalars = mock.calls.map(({ arguments: [scalar] }) => scalar.serializeToHexStr())
       assert.ok(scalars.length > 0)
       assert.equal(new Set(scalars).size, scalars.length)

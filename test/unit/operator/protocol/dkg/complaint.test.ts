@@ -22,10 +22,12 @@ const { context, getJoinSecret } = ceremony
 const honest = ceremony.dealings[DEALER - 1] as Dealing
 const complain = (dealing: Dealing, member: MemberIndex = MEMBER): Complaint =>
   makeComplaint(context, { dealing, member }, { ephemeral: getJoinSecret(member) })
+
 const encrypt = (share: bigint): Hex => {
   const shared = multiply(parseJoinKey(honest.joinKeys[MEMBER - 1] ?? '0x', MEMBER), getJoinSecret(DEALER))
   return bytesToHex(xorShare(bigIntToBytes(share), deriveSharePad(shared, context, DEALER, MEMBER)))
 }
+
 const dealt = (share: bigint): Dealing => ({
   ...honest,
   ciphertexts: honest.ciphertexts.with(MEMBER - 1, encrypt(share)),
@@ -35,6 +37,7 @@ const toNoblePoint = (hex: Hex) => {
   const [x = 0n, y = 0n] = [hex.slice(2, 130), hex.slice(130)].map((digits) => BigInt(`0x${digits}`))
   return NobleG1.fromAffine({ x, y })
 }
+
 const eip2537 = (point: InstanceType<typeof NobleG1>): string => {
   const { x, y } = point.toAffine()
   return [x, y].map((value) => value.toString(16).padStart(128, '0')).join('')
@@ -51,6 +54,7 @@ describe('complaints', () => {
       [{ ...honest, ciphertexts: [...honest.ciphertexts, null] }, 'shape'],
       [{ ...honest, ciphertexts: honest.ciphertexts.with(MEMBER - 1, null) }, null],
     ] as const
+
     for (const [dealing, fault] of faults) {
       const judgement = judgeComplaint(context, dealing, complain(dealing))
       assert.equal(judgement.guilty, 'dealer')
@@ -60,6 +64,7 @@ describe('complaints', () => {
 
   it('A33 convict the complainer if they are false, or if their proof is invalid however bad the dealing is', () => {
     assert.deepEqual(judgeComplaint(context, honest, complain(honest)), { guilty: 'complainer', fault: 'none' })
+
     const bad = dealt(77n)
     const complaint = complain(bad)
     const { proof } = complaint
@@ -83,6 +88,7 @@ describe('complaints', () => {
   it('A18 are invalid in any other ceremony', () => {
     const bad = dealt(77n)
     const complaint = complain(bad)
+
     for (const change of [{ chainId: 2n }, { poolId: 4 as typeof context.poolId }, { drawId: 3 }, { attempt: 2 }]) {
       const otherContext = { ...context, ...change }
       assert.deepEqual(judgeComplaint(otherContext, bad, complaint), { guilty: 'complainer', fault: 'proof' })
@@ -125,6 +131,7 @@ describe('possession of join keys', () => {
   it('is proven only by the holder of the secret, for its own member index and ceremony', () => {
     assert.ok(verifyPossession(context, { member: DEALER, joinKey, proof }))
     assert.ok(verifyDleq(createPossessionStatement(context, DEALER, joinKey), proof))
+
     const others = [{ chainId: 2n }, { drawId: 3 }, { poolId: 4 as typeof context.poolId }, { attempt: 2 }]
     for (const change of others)
       assert.ok(!verifyPossession({ ...context, ...change }, { member: DEALER, joinKey, proof }))
@@ -135,6 +142,7 @@ describe('possession of join keys', () => {
   it('cannot be proven for a copied key, whose bad dealing would make a complaint reveal an honest share', () => {
     // The thief joins as member 4 with the dealer's key and its proof, and deals garbage to member 3.
     assert.ok(!verifyPossession(context, { member: 4 as MemberIndex, joinKey, proof }))
+
     // This is why the join must be rejected: member 3's complaint would reveal the very point that encrypts the honest
     // dealer's share.
     const joinKeys = honest.joinKeys.with(3, joinKey)

@@ -37,6 +37,7 @@ for (const [name, presentSize] of [
         [{ commitments: good.commitments.with(2, outside) }, 'BAD_COMMITMENT'],
         [{ dealer: (5 + presentSize) as MemberIndex }, 'BAD_DEALERS'],
       ]
+
       for (const [change, code] of refused) {
         assert.throws(
           () => checkDealing(context, { ...good, ...change }),
@@ -44,12 +45,14 @@ for (const [name, presentSize] of [
           JSON.stringify(change).slice(0, 80),
         )
       }
+
       assert.equal(checkDealing(context, good).length, context.threshold)
     })
 
     it('A18 proves its constant term for this attempt alone', () => {
       for (const proof of [noProof, deal(2).proof])
         assert.throws(() => checkDealing(context, { ...good, proof }), withCode('BAD_PROOF'))
+
       for (const change of [{ chainId: 2n }, { poolId: 4 as typeof context.poolId }, { drawId: 3 }, { attempt: 2 }]) {
         assert.throws(() => checkDealing({ ...context, ...change }, good), withCode('BAD_PROOF'))
       }
@@ -57,12 +60,15 @@ for (const [name, presentSize] of [
 
     it('A33 convicts its dealer by a complaint about a bad share, and the complainer by one about a good share', () => {
       const member = 2
+
       const withShare = (share: bigint): Dealing => {
         const shared = multiply(parseJoinKey(joinKeys[member - 1] as Hex, member), getJoinSecret(good.dealer))
         const text = bytesToHex(xorShare(bigIntToBytes(share), deriveSharePad(shared, context, good.dealer, member)))
         return { ...good, ciphertexts: good.ciphertexts.with(member - 1, text) }
       }
+
       const judge = (dealing: Dealing) => judgeComplaint(context, dealing, complain(member, dealing).complaint)
+
       for (const [dealing, fault] of [
         [withShare(5n), 'share'],
         [withShare(0n), 'share'],
@@ -72,6 +78,7 @@ for (const [name, presentSize] of [
         assert.equal(open(member, dealing), undefined)
         assert.deepEqual(judge(dealing), { guilty: 'dealer', fault })
       }
+
       assert.ok(open(member, good))
       assert.deepEqual(judge(good), { guilty: 'complainer', fault: 'none' })
     })
@@ -96,8 +103,10 @@ it('A33 a dealer of a key generation cannot pass off another’s polynomial and 
 it('A33 a rotation takes only the dealer’s own share as constant term', () => {
   const { context, deal, polynomial } = createCeremony(8n, 4, 4)
   const [, ...others] = polynomial(2)
+
   for (const coefficients of [[scalarFromBigInt(77n), ...others] as const, polynomial(3)]) {
     assert.throws(() => checkDealing(context, deal(2, { coefficients })), withCode('BAD_CONSTANT_TERM'))
   }
+
   assert.throws(() => checkDealing(context, { ...deal(2), dealer: 2 as MemberIndex }), withCode('BAD_DEALERS'))
 })

@@ -55,6 +55,7 @@ describe('computeResult', () => {
       const shares = computeShares(dealings.slice(-count))
       assert.deepEqual(shares.map(big), listMembers(size).map(valueAt))
       assert.deepEqual([groupKey, ...publicShares], [0, ...listMembers(size)].map(valueAt).map(toPublicKeyHex))
+
       const partials = createPartials(shares)
       assert.ok(signs(groupKey, partials.slice(0, threshold)) && signs(groupKey, partials.slice(-threshold)))
       assert.ok(!signs(groupKey, partials.slice(0, threshold - 1)), 'fewer than t sign nothing')
@@ -63,6 +64,7 @@ describe('computeResult', () => {
       assert.notDeepEqual(other.publicShares, publicShares)
       if (current === undefined) return assert.notEqual(other.groupKey, groupKey)
       assert.deepEqual([groupKey, other.groupKey], [current.groupKey, current.groupKey])
+
       const mixed = [...createPartials(currentShares).slice(0, 1), ...partials.slice(1, threshold)]
       assert.ok(!signs(groupKey, mixed), 'shares of different terms do not combine')
     })
@@ -108,6 +110,7 @@ describe('a choice', () => {
         SignedDealing,
       ]
       checkChoice(context, [one, two, four], signers)
+
       const refused: readonly (readonly [readonly SignedDealing[], string])[] = [
         [[one, two], 'BAD_DEALERS'],
         [[one, two, three, four], 'BAD_DEALERS'],

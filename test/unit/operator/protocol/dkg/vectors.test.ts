@@ -25,10 +25,12 @@ const word = (value: bigint | number, size = 32): Buffer =>
       .padStart(size * 2, '0'),
     'hex',
   )
+
 const eip2537 = (point: G1): Buffer => {
   const { x, y } = point.toAffine()
   return Buffer.concat([word(x, 64), word(y, 64)])
 }
+
 const point = (text: Hex): G1 =>
   Point.fromAffine({ x: BigInt(`0x${text.slice(2, 130)}`), y: BigInt(`0x${text.slice(130)}`) })
 const times = (base: G1, scalar: bigint): G1 => base.multiplyUnsafe(scalar)
@@ -66,6 +68,7 @@ function check(vector: DkgVector): void {
     const digest = keccak(keccak(Buffer.from(label)), bound, ...pairs.flat().map(eip2537), ...commitments.map(eip2537))
     return BigInt(hex(digest)) % Fr.ORDER === challenge
   }
+
   for (const [at, proof] of vector.possessions.entries()) {
     assert.ok(
       proves('open-pools/dkg/join-key', binding(at + 1), [[G, keys[at] ?? G]], proof),
@@ -79,12 +82,15 @@ function check(vector: DkgVector): void {
       .update(Buffer.concat([shared.toBytes(true), binding(dealer, member)]))
       .digest()
   }
+
   const opened = (dealer: number, member: number): bigint => {
     const text = bytes(vector.dealings[dealer - 1]?.ciphertexts[member - 1] ?? '0x')
     const key = pad(dealer, member)
     return BigInt(hex(text.map((byte, i) => byte ^ (key[i] ?? 0))))
   }
+
   const bad: string[] = []
+
   for (const [at, { dealer, commitments, joinKeys, proof }] of vector.dealings.entries()) {
     assert.equal(dealer, at + 1)
     assert.deepEqual(joinKeys, vector.joinKeys)
@@ -96,10 +102,12 @@ function check(vector: DkgVector): void {
       proves('open-pools/dkg/constant-term', binding(dealer), [[G, point(commitments[0] ?? '0x')]], proof),
       `proof of ${dealer}`,
     )
+
     for (const member of members) {
       if (opened(dealer, member) !== polynomial(getCoefficients(dealer), member)) bad.push(`${dealer} to ${member}`)
     }
   }
+
   assert.deepEqual(
     bad,
     vector.complaints.map(({ dealer, member }) => `${dealer} to ${member}`),
@@ -108,9 +116,11 @@ function check(vector: DkgVector): void {
     qualified,
     members.filter((member) => !vector.complaints.some(({ dealer }) => dealer === member)).slice(0, threshold),
   )
+
   for (const { dealer, member, sharedPoint, proof } of vector.complaints) {
     const shared = times(keys[dealer - 1] ?? G, getSecret(member))
     assert.equal(sharedPoint, hex(eip2537(shared)))
+
     const dealerKey = keys[dealer - 1] ?? G
     const statement = [
       [G, keys[member - 1] ?? G],
@@ -142,6 +152,7 @@ function check(vector: DkgVector): void {
 
   const type =
     'Dealing(uint32 poolId,uint32 drawId,uint32 attempt,uint32 dealer,bytes joinKeys,bytes commitments,bytes proof,bytes ciphertexts)'
+
   const computeHash = (dealer: number): Buffer => {
     const dealing = vector.dealings[dealer - 1]
     const proof = [dealing?.proof.challenge, dealing?.proof.response]
@@ -154,6 +165,7 @@ function check(vector: DkgVector): void {
       ...lists,
     )
   }
+
   const isIn = (member: number): boolean => qualified.some((dealer) => dealer === member)
   const transcript = Buffer.concat(members.map((member) => (isIn(member) ? computeHash(member) : Buffer.alloc(32))))
   assert.equal(vector.transcriptRoot, hex(keccak(contextBytes, transcript)))

@@ -63,6 +63,7 @@ export function makeVector({ about, size, badDealer }: VectorChoice, recorded: D
   const dealings = ceremony.dealings.map((fresh, at) => {
     const dealing = { ...fresh, proof: recorded.dealings[at]?.proof ?? fresh.proof }
     checkDealing(ceremony.context, dealing)
+
     const [cipher] = dealing.ciphertexts
     return dealing.dealer === badDealer && cipher
       ? { ...dealing, ciphertexts: dealing.ciphertexts.with(0, offByABit(cipher)) }

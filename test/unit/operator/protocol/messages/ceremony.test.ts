@@ -48,6 +48,7 @@ const position = [3, 2, 1] as const
 const member = 2 as MemberIndex
 const [, dealing] = ceremony.dealings
 assert.ok(dealing)
+
 const result = computeResult(context, ceremony.dealings.slice(1))
 
 describe('EIP-712', () => {
@@ -169,16 +170,19 @@ describe('ceremony messages', () => {
   it('A33 decode zeros as null only, because both hash alike', () => {
     const honest = ceremony.dealings[0]
     assert.ok(honest)
+
     const zeros = (size: number): Hex => `0x${'00'.repeat(size)}`
     const withText = (text: Hex | null) =>
       ({ kind: 'dealing', dealing: { ...honest, ciphertexts: honest.ciphertexts.with(1, text) } }) as const
     const withKey = (key: Hex | null) =>
       ({ kind: 'dealing', dealing: { ...honest, joinKeys: honest.joinKeys.with(1, key) } }) as const
+
     for (const [none, zero] of [
       [withText(null), withText(zeros(32))],
       [withKey(null), withKey(zeros(128))],
     ] as const) {
       assert.equal(computeCeremonyDigest(context, none), computeCeremonyDigest(context, zero))
+
       const read = decodeCeremony(encodeCeremony(context, { ...zero, signature: noSignature }), context)
       assert.deepEqual(read, { ...none, signature: noSignature })
     }
@@ -192,11 +196,13 @@ describe('ceremony messages', () => {
       signature: `0x${'02'.repeat(96)}` as BlsSignature,
     } as const
     const dealt = [rotation.deal(2), rotation.deal(4, { joined: [1, 2, 4] })].map(rotation.sign)
+
     for (const message of [rotation.join(8), ...dealt, rotation.complain(3, rotation.deal(1)), signature]) {
       const bytes = encodeCeremony(rotation.context, message)
       assert.deepEqual(decodeCeremony(bytes, rotation.context), message)
       assert.throws(() => decodeCeremony(bytes, context), CodecError)
     }
+
     const refused = [ceremony.sign(dealing), { ...rotation.join(8), publicShares: [] }, { ...rotation.join(8), member }]
     for (const message of refused)
       assert.throws(() => decodeCeremony(encodeCeremony(context, message), rotation.context), CodecError)
@@ -205,15 +211,19 @@ describe('ceremony messages', () => {
   it('throw only CodecError for truncated, extended and random bytes', () => {
     for (const message of messages) {
       const bytes = encodeCeremony(context, message)
+
       for (const bad of [bytes.subarray(0, -1), Buffer.concat([bytes, Buffer.of(0)]), bytes.subarray(0, 12)]) {
         assert.throws(() => decodeCeremony(bad, context), CodecError)
       }
     }
+
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), fc.nat(messages.length - 1), fc.nat(100), (noise, index, at) => {
         const message = messages[index]
         assert.ok(message)
+
         const bytes = Buffer.concat([encodeCeremony(context, message).subarray(0, at), noise])
+
         try {
           decodeCeremony(bytes, context)
         } catch (error) {

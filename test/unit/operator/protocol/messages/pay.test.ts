@@ -31,10 +31,13 @@ describe('pay messages', () => {
     const bytes = encodePayMessage(first as PayMessage)
     const cases = [bytes.subarray(0, -1), Uint8Array.from([...bytes, 0]), Uint8Array.from([5, ...bytes.subarray(1)])]
     for (const wrong of cases) assert.throws(() => decodePayMessage(wrong), CodecError)
+
     const twice = encodePayMessage({ term, kind: 'reports', reports: [...reports, ...reports] })
     assert.throws(() => decodePayMessage(twice), { code: 'MALFORMED', message: /ascending order/ })
+
     const doubled = encodePayMessage({ term, kind: 'signed', participation, votes: [...votes, ...votes] })
     assert.throws(() => decodePayMessage(doubled), { code: 'MALFORMED', message: /ascending order/ })
+
     const outOfRange = encodePayMessage({ term, kind: 'signed', participation: [10_001], votes })
     assert.throws(() => decodePayMessage(outOfRange), { code: 'MALFORMED' })
     for (let i = 0; i < 500; i++) assert.throws(() => decodePayMessage(randomBytes(i)), CodecError)
@@ -64,12 +67,15 @@ describe('pay messages', () => {
 
   it('have signatures that EIP-2098 shortens', () => {
     const parities = new Set<number>()
+
     for (let i = 1; i <= 20; i++) {
       const signed = signEcdsa(`0x${'00'.repeat(31)}${i.toString(16).padStart(2, '0')}` as Root, Buffer.alloc(32, 7))
       const { r, yParityAndS, yParity } = Signature.from(signed)
       assert.deepEqual(toCompactSignature(signed), { r, vs: yParityAndS })
+
       parities.add(yParity)
     }
+
     assert.equal(parities.size, 2)
   })
 })

@@ -79,6 +79,7 @@ const toBytes = (view: ArrayBufferView): number[] => [...new Uint8Array(view.buf
 describe('QBFT messages', () => {
   it('have the EIP-712 digest that ethers computes', () => {
     const separator = TypedDataEncoder.hashDomain(domain) as Root
+
     for (const [type, messageType] of Object.entries(STATEMENT_CODES) as [StatementType, number][]) {
       const instance = { poolId: 77, height: 2 ** 40 + 3, duty: 2 }
       const signed = statement({ type, round: 9, preparedRound: 5, preparedValue: root() })
@@ -95,6 +96,7 @@ describe('QBFT messages', () => {
   it('are rejected if they name a round of prepares without any signer', () => {
     const read = (bytes: Uint8Array) => () => decode(bytes)
     assert.throws(read(encode({ kind: 'decided', proof: [], value: randomBytes(9) })), CodecError)
+
     const proposal = encode({
       kind: 'statement',
       signed: by(3, statement()),
@@ -125,8 +127,10 @@ describe('QBFT messages', () => {
     const digest = TypedDataEncoder.hash(domain, { QbftMessage: fields }, message) as Root
     const signature = signEcdsa(digest, key)
     assert.equal(verifyTypedData(domain, { QbftMessage: fields }, message, signature).toLowerCase(), address)
+
     const flipped = signature.endsWith('1b') ? '1c' : '1b'
     const highS = (order - BigInt(`0x${signature.slice(66, 130)}`)).toString(16).padStart(64, '0')
+
     // The result must not depend on earlier calls: a signature that only some members accept could split the cluster.
     for (let attempt = 0; attempt < 2; attempt++) {
       assert.ok(!verify({ digest, signature: `${signature.slice(0, -2)}${flipped}` as EcdsaSignature, address }))
@@ -146,6 +150,7 @@ describe('QBFT messages', () => {
     for (const message of examples()) {
       assert.deepEqual(plain(decode(encode(message))), plain(message))
     }
+
     const prepares = [by(1, statement()), by(2, statement())]
     const certificate = { round: 1, root: prepares[0]?.value ?? ZERO_ROOT, value: randomBytes(50), prepares: [] }
     assert.deepEqual(plain(decodeCertificate(encodeCertificate(certificate), limits)), plain(certificate))
@@ -154,6 +159,7 @@ describe('QBFT messages', () => {
   it('are rejected with an oversized value, an unknown sender or too many signers', () => {
     const [prepare, , , , proposal, , decided] = examples()
     assert.ok(prepare?.kind === 'statement' && proposal?.kind === 'statement' && decided?.kind === 'decided')
+
     const refused = (message: QbftMessage) => assert.throws(() => decode(encode(message)), CodecError)
     refused({ ...proposal, value: randomBytes(1_001) })
     refused({ ...prepare, signed: { ...prepare.signed, sender: 8 as MemberIndex } })

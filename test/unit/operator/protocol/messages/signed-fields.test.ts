@@ -110,6 +110,7 @@ function listCeremonyCases(): Cases<CeremonyMessage['kind']> {
     const members = signers.operators.map((operator, at) =>
       createProducer(at + 1, operator, KEY.publicShares[at % 4] ?? assert.fail()),
     )
+
     function receive(messages: readonly Uint8Array[], addressee: Uint8Array) {
       const ceremony = { context: { ...base, ...decodeCeremonyHeader(addressee) }, members }
       const ports = { ...recordingNetwork(1), clock: new TestClock(), verifyEcdsa, log: silentLog, scheme }
@@ -117,11 +118,13 @@ function listCeremonyCases(): Cases<CeremonyMessage['kind']> {
       const session = new Session(partialMock({ ...ports, beacon, disputes: { async raise() {} } }), ceremony)
       for (const [from, message] of earlier) session.receive(from as ProducerId, encodeCeremony(header, message))
       for (const bytes of messages) session.receive(SENDER as ProducerId, bytes)
+
       const endorsements = new Endorsements({ ports: partialMock(ports), ceremony: partialMock(ceremony), session })
       const stored = (['join', 'dealing'] as const).map((kind) => [...session.board.getFirstStatements(kind).keys()])
       const proven = endorsements.findProvenResult() && endorsements.listHolders()
       return [stored, session.faults.listFaults(), proven, endorsements.aggregateSignatures()]
     }
+
     type Message = { readonly header: typeof header; readonly body: CeremonyMessage }
     return { message: { header, body }, encode: (sent: Message) => encodeCeremony(sent.header, sent.body), receive }
   }
@@ -149,11 +152,13 @@ const ADDRESS = { poolId: 1, height: 100, duty: 1, protocol: 2 }
 /** Returns a message of each kind that the codec has, each with what its receiver needs before. */
 function listQbftMessages(): readonly (readonly [QbftMessage, earlier: readonly QbftMessage[]])[] {
   const value = Uint8Array.of(1, 2, 3)
+
   function sign(sender: number, fields: Pick<Statement, 'type' | 'round'> & Partial<Statement>) {
     const statement = { value: computeValueRoot(value), preparedRound: 0, preparedValue: ZERO_ROOT, ...fields }
     const signature = signEcdsa(computeQbftDigest(DOMAIN, ADDRESS, statement), getOperatorKey(sender))
     return { ...statement, sender: member(sender), signature }
   }
+
   const others = [2, 3, SENDER]
   const prepared = { preparedRound: 1, preparedValue: computeValueRoot(value) }
   const prepare = (by: number) => sign(by, { type: 'prepare', round: 1 })
@@ -172,6 +177,7 @@ function listQbftMessages(): readonly (readonly [QbftMessage, earlier: readonly 
 
 function createQbftCase([body, earlier]: ReturnType<typeof listQbftMessages>[number]): Case {
   const limits = { size: MEMBERS.length, maxValueBytes: 100 }
+
   function receive(messages: readonly Uint8Array[], addressee: Uint8Array) {
     const { instance } = decodeDutyFrame(addressee)
     const identity = { instance, domainSeparator: DOMAIN, members: OPERATORS, verifyEcdsa, limits }
@@ -186,6 +192,7 @@ function createQbftCase([body, earlier]: ReturnType<typeof listQbftMessages>[num
       .flatMap((bytes) => engine.receive(member(SENDER), decodeQbftBody(decodeDutyFrame(bytes).body, limits)))
       .filter(({ kind }) => kind === 'broadcast' || kind === 'decided')
   }
+
   const isProposal = body.kind === 'statement' && body.roundChanges.length > 0
   type Message = { readonly address: typeof ADDRESS; readonly body: QbftMessage }
   return {
@@ -241,6 +248,7 @@ function listDutyCases(): Cases<DutyFrame['kind']> {
     for (const bytes of messages) partials.receive(duty, member(SENDER), decodePartialBody(decodeDutyFrame(bytes).body))
     return getCombined(partials.aggregate(duty, signal))
   }
+
   const message = { ...createPartial(SENDER), wanted: false }
   const unsigned = { '.wanted': 'it only asks for the receiver’s partial signature' }
   return {
@@ -254,13 +262,16 @@ function listDutyCases(): Cases<DutyFrame['kind']> {
 
 function listDepositCases(): Cases<'partial'> {
   const poolId = 1 as PoolId
+
   function receive(messages: readonly Uint8Array[]) {
     const partials = new DepositPartials(scheme, () => {})
     for (const by of [1, 2]) partials.receive(member(by), { poolId, ...createPartial(by) })
+
     const combining = partials.combine(SHARED_KEY, ROOT, new AbortController().signal)
     for (const bytes of messages) partials.receive(member(SENDER), decodeDepositMessage(bytes))
     return getCombined(combining)
   }
+
   const unsigned = { '.poolId': 'it only selects a deposit, whose root covers the pool’s key' }
   return {
     partial: [{ message: { poolId, ...createPartial(SENDER) }, encode: encodeDepositMessage, receive, unsigned }],
@@ -300,12 +311,15 @@ function listPayCases(): Cases<PayBody['kind']> {
       )
       await nextTurn()
       for (const by of voters) termEnd.receive(by as ProducerId, toVote(by))
+
       for (const bytes of messages) {
         termEnd.receive(SENDER as ProducerId, decodePayMessage(bytes))
         await nextTurn()
       }
+
       return [termEnd.signed, sent]
     }
+
     return { message: { term, ...body }, encode: encodePayMessage, receive }
   }
 
@@ -329,11 +343,14 @@ const CASES: Readonly<Record<Channel, Cases<string>>> = {
 async function listUnprotectedFields({ message, encode: toBytes, receive }: Case): Promise<readonly string[]> {
   const original = toBytes(message as never)
   assert.notDeepEqual(await receive([original], original), await receive([], original), 'the original has an effect')
+
   const unprotected = new Set<string>()
+
   for (const [path, changed] of listChanges(message)) {
     const bytes = toBytes(changed as never)
     // Some fields of a decoded message follow from others, and are not sent.
     if (Buffer.compare(bytes, original) === 0) continue
+
     try {
       for (const earlier of [[], [original]]) {
         const isSame = isDeepStrictEqual(await receive([...earlier, bytes], bytes), await receive(earlier, bytes))
@@ -343,6 +360,7 @@ async function listUnprotectedFields({ message, encode: toBytes, receive }: Case
       if (!(error instanceof CodecError)) throw error
     }
   }
+
   return [...unprotected]
 }
 

@@ -172,6 +172,7 @@ describe('QbftEngine, setting timers', () => {
     const cluster = startClusterThatLoses(isProposal)
 
     const timeoutsMs = []
+
     for (let round = 1; round <= 6; round++) {
       timeoutsMs.push(cluster.timers.get(2)?.afterMs)
       cluster.timeoutAll()
@@ -258,6 +259,7 @@ describe('QbftEngine, after a quorum has prepared a value', () => {
 
     const restarted = new SigningEngine(settings(3))
     restarted.start({ round: 1, prepared: saved })
+
     const change = restarted.timeout(1).find(isBroadcastOf('round-change'))
 
     assert.ok(change?.kind === 'broadcast' && change.message.kind === 'statement')
@@ -412,6 +414,7 @@ describe('QbftEngine with a faulty member', () => {
   it('reports an equivocation that a decision reveals, without refusing the decision', () => {
     const engine = startMember(2)
     deliver(engine, commit(3, OTHER_VALUE))
+
     const proof = [commit(1), commit(3), commit(4)]
 
     const [fault, decided] = engine.receive(member(4), { kind: 'decided', proof, value: VALUE })

@@ -52,6 +52,7 @@ describe('QbftEngine with a leaderless round 1', () => {
     it('decides after each member has sent two messages to each other member', () => {
       const cluster = createCluster()
       let messageCount = 0
+
       cluster.passes = () => {
         messageCount++
         return true
@@ -116,6 +117,7 @@ describe('QbftEngine with a leaderless round 1', () => {
         const engine = startMember(2)
         engine.propose(bytes('one'))
         for (const other of [1, 3]) deliverProposal(engine, other, 'one')
+
         const roundChange = signed(from, { type: 'round-change', round: 2, value: ZERO_ROOT })
 
         const effects = engine.receive(member(from), toMessage(roundChange))

@@ -46,6 +46,7 @@ const decided = (proof: readonly SignedStatement[], value = VALUE): QbftMessage 
 function react(...messages: readonly QbftMessage[]): readonly string[] {
   const engine = new SigningEngine(settings(SIZE, SIZE))
   engine.start()
+
   const effects = messages.flatMap((message) =>
     engine.receive(message.kind === 'decided' ? member(1) : message.signed.sender, message),
   )

@@ -42,10 +42,12 @@ function startLeader() {
     onRound: (round) => rounds.push(round),
   })
   session.start({ round: 1, prepared: undefined })
+
   const answerAsSigner = async (given: string | undefined): Promise<void> => {
     signature.resolve(given as EcdsaSignature | undefined)
     await turn()
   }
+
   return { session, sent, rounds, answerAsSigner, countTimers: () => timers }
 }
 

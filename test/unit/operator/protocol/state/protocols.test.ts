@@ -36,11 +36,13 @@ describe('protocol versions', () => {
     const announced = withProtocolVersion(ADDRESS, epoch(100), 4)
     assert.equal(announced, `${ADDRESS}#3,4@${100 + NOTICE_EPOCHS}`)
     assert.equal(withProtocolVersion(announced, epoch(101), 4), announced, 'once is enough')
+
     for (const at of [101, 200]) {
       const reverted = withProtocolVersion(announced, epoch(at), 3)
       assert.equal(getClusterProtocol([reverted], epoch(at), 6), 3)
       assert.equal(getClusterProtocol([reverted], epoch(at + 1_000), 6), 3)
     }
+
     assert.equal(withProtocolVersion(ADDRESS, epoch(100), 3), ADDRESS, 'nothing to say')
     assert.equal(stripProtocolVersion(announced), ADDRESS)
   })

@@ -49,6 +49,7 @@ it('the signer of a ceremony', async (test) => {
   const commitments = await Promise.all(members.map((member) => member.ceremony.commit(KEYGEN, chosen, [])))
   const { result } = at(commitments, 0)
   at(members, 0).signer.close()
+
   const reopened = await openMember(test, chain, at(members, 0))
 
   await test.test(
@@ -58,6 +59,7 @@ it('the signer of a ceremony', async (test) => {
       assert.ok(
         verifySignature(result.groupKey, computeResultDigest(KEYGEN, result), combinePartials(partials.slice(1), 3)),
       )
+
       const { groupKey, publicShares } = result
       assert.deepEqual(reopened.signer.shares.pools(), [
         { poolId: 1, drawId: 1, attempt: 1, members: IDS, memberIndex: 1, groupKey, publicShares },
@@ -74,6 +76,7 @@ it('the signer of a ceremony', async (test) => {
     )
     assert.equal(opened.share, 'bad')
     assert.deepEqual(await reopened.ceremony.open(KEYGEN, bad, at(joins, 3).proof), opened)
+
     await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.commit(KEYGEN, dealt.slice(0, 3), []))
     assert.deepEqual(await reopened.ceremony.commit(KEYGEN, chosen, []), at(commitments, 0))
   })
@@ -82,14 +85,18 @@ it('the signer of a ceremony', async (test) => {
     const dir = join(reopened.dataDir, 'signer')
     const listKeys = () => readdirSync(join(dir, 'ceremonies'))
     assert.equal(listKeys().length, 1)
+
     const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
     assert.ok(files.length > 5)
+
     for (const { parentPath, name } of files) {
       const content = readFileSync(join(parentPath, name)).toString('latin1')
       assert.ok(!content.includes('ephemeral') && !content.includes(at(at(dealt, 0).dealing.commitments, 0)), name)
     }
+
     await reopened.signer.inner.ceremonyStates.erase(KEYGEN)
     assert.deepEqual(listKeys(), [])
+
     await assertRefused('NOT_BEGUN', () => reopened.ceremony.open(KEYGEN, at(dealt, 1), at(joins, 1).proof))
     await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.join(KEYGEN))
   })

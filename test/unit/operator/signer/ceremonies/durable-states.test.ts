@@ -34,14 +34,17 @@ describe('createDurableStates', () => {
       resolved.push(at)
     })
     assert.deepEqual(states.find('x'), { steps: ['a', 'b', 'c'] }, 'seen at once')
+
     waiting[0]?.done.resolve()
     await saves[0]
     assert.deepEqual(resolved, [0])
+
     await new Promise((resolve) => setImmediate(resolve))
     assert.deepEqual(
       waiting.map(({ value }) => value.steps),
       [['a'], ['a', 'b', 'c']],
     )
+
     waiting[1]?.done.resolve()
     await Promise.all(saves)
     assert.deepEqual(resolved.toSorted(), [0, 1, 2])
@@ -53,8 +56,10 @@ describe('createDurableStates', () => {
     const first = states.save('x', { steps: ['a'] })
     waiting[0]?.done.reject(new Error('disk full'))
     await assert.rejects(first, /disk full/)
+
     const secondFlush = states.flush('x')
     assert.equal(waiting.length, 2)
+
     waiting[1]?.done.resolve()
     await secondFlush
     await states.flush('x')
@@ -67,6 +72,7 @@ describe('createDurableStates', () => {
     const saving = states.save('x', { steps: ['a'] })
     const erasing = states.erase('x')
     assert.equal(states.find('x'), undefined)
+
     const late = states.save('x', { steps: ['b'] })
     await Promise.all([
       assert.rejects(saving, withCode('CONFLICTING_STEP')),
@@ -74,6 +80,7 @@ describe('createDurableStates', () => {
       erasing,
     ])
     assert.deepEqual(readdirSync(storage.directory), [])
+
     const reopened = openSealedStates(storage)
     assert.deepEqual(reopened.list(), [])
     assert.equal(reopened.load('x'), undefined)

@@ -49,15 +49,18 @@ function prove(shares = nextShares) {
     .map((share) => ({ member: share.info.memberIndex, partial: signRootWith(share.secret, digest) }))
   return { result, digest, holders }
 }
+
 const { result, digest, holders } = prove()
 
 /** Opens the ceremonies of one producer's signer, in memory. */
 function open(test: TestContext, { self = at(CURRENT, 0), restoredIn = -1, lastSignedEpoch = 0 } = {}) {
   const disk = createDisk()
   test.after(() => disk.close())
+
   const hooks = { isAlive: () => true, afterWrite() {} }
   const chain = new FakeSignerChain({ finalized: [pool] })
   chain.producers.set(self, ADDRESS)
+
   const store = createKnowledgeStore(disk, hooks)
   const chainTracker = createChainTracker({ chain, store, listOwnPools: () => [poolId], throttle: async () => {} })
   const states = createCeremonyStates(createSealedStates(disk, hooks))
@@ -78,6 +81,7 @@ describe('endorse, for a member of the current cluster', () => {
   it('pledges and signs only if t next members prove shares of the same key, with the same threshold', async (test) => {
     const { ceremony, states } = open(test)
     await ceremony.join(ROTATION)
+
     const last = at(holders, THRESHOLD - 1)
     const refused = {
       'too few holders': { result, holders: holders.slice(1) },
@@ -122,6 +126,7 @@ it('endorse, for a next member, signs only its own result, once the share of thi
   await storeShare(0)
   await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'BAD_RESULT' })
   await storeShare(1)
+
   const other = { ...result, transcriptRoot: filledRoot(2) }
   await assert.rejects(ceremony.endorse(ROTATION, other, []), { code: 'BAD_RESULT' })
   assert.equal(await ceremony.endorse(ROTATION, result, []), ENDORSEMENT)
@@ -141,6 +146,7 @@ it('deal refuses to reshare a share whose public shares are not those on the cha
   const { ceremony, shares } = open(test)
   await shares.add(at(createInitialShares(2, { members: CURRENT, threshold: THRESHOLD }), 0))
   await ceremony.join(ROTATION)
+
   const joins = NEXT.map(() => null)
   await assert.rejects(ceremony.deal(ROTATION, joins), { code: 'SHARE_MISSING' })
 })

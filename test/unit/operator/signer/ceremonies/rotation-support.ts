@@ -66,6 +66,7 @@ async function storeShares(to: Next, origin: Share['origin'], online: readonly N
   const publicKeyAt = (at: number) => g1ToCompressed(multiply(G, evaluatePolynomial(coefficients, at)))
   const groupKey = publicKeyAt(0)
   const publicShares = to.nodes.map((_, at) => publicKeyAt(at + 1))
+
   for (const node of online) {
     const memberIndex = (to.nodes.indexOf(node) + 1) as MemberIndex
     const info = {
@@ -83,6 +84,7 @@ async function storeShares(to: Next, origin: Share['origin'], online: readonly N
       secret: toNativeKey(toHex(evaluatePolynomial(coefficients, memberIndex))),
     })
   }
+
   return { drawId, nodes: to.nodes, groupKey, publicShares }
 }
 

@@ -12,6 +12,7 @@ async function open(test: TestContext) {
   const states = openSealedStates(options)
   await states.save('a', VALUE)
   assert.deepEqual(states.load('a'), VALUE)
+
   const sealed = Buffer.from(options.database.prepare('SELECT sealed FROM states').get()?.sealed as Uint8Array)
   return { ...options, states, sealed }
 }
@@ -29,6 +30,7 @@ describe('SealedStates', () => {
     database.prepare("INSERT INTO states VALUES ('b', ?)").run(sealed)
     copyFileSync(join(directory, 'a.key'), join(directory, 'b.key'))
     assert.throws(() => states.load('b'), { code: 'BAD_STATE' })
+
     const other = openSealedStates({ database, directory, storageKey: Buffer.alloc(32, 2) })
     assert.throws(() => other.load('a'), { code: 'BAD_STATE' })
   })

@@ -37,6 +37,7 @@ describe('estimateCurrentSlot', () => {
       const present = estimateCurrentSlot(knownAt(head, lag === undefined ? undefined : Math.max(0, head - lag)), nowMs)
       assert.ok(present >= head && present <= Math.max(head, getSlotAt(SCHEDULE, nowMs)))
     }
+
     fc.assert(
       fc.property(
         fc.nat(8_000),

@@ -28,6 +28,7 @@ function filled(type: ParamType): unknown {
   if (type.type.startsWith('uint')) return BigInt(last)
   return toBeHex(last, { address: 20, bytes: 48, bytes4: 4 }[type.type] ?? 32)
 }
+
 const fillOutputs = (contract: 'registry' | 'views', method: string) =>
   getInterface(contract).getFunction(method)?.outputs.map(filled) ?? []
 const deployment = getInterface('registry').encodeFunctionResult('deployment', fillOutputs('registry', 'deployment'))
@@ -42,6 +43,7 @@ const header = (number: number) => ({
 
 function call({ data }: { readonly data: string }): string {
   if (getInterface('registry').parseTransaction({ data })?.name === 'deployment') return deployment
+
   const parsed = getInterface('views').parseTransaction({ data })
   if (parsed?.name === 'producers') return getInterface('views').encodeFunctionResult('producers', [producers])
   if (parsed?.name !== 'pools') return toBeHex(1, 32)
@@ -68,6 +70,7 @@ describe('createJsonRpcChain', () => {
       { contract: 'clusters', method: 'getDraw', args: [7] },
       { contract: 'producers', method: 'turnout', args: [5, 6, 1, 4_000] },
     ] as const
+
     for (const query of queries) {
       const { contract, method, args } = query
       const outputs = getInterface(contract).getFunction(method)?.outputs ?? []
@@ -76,11 +79,13 @@ describe('createJsonRpcChain', () => {
         {},
         ...outputs.map(({ name }, at) => (name === '' ? values[at] : { [name]: values[at] })),
       )
+
       const eth_call = ({ to, data }: { readonly to: string; readonly data: string }): string => {
         if (to === registry) return deployment
         assert.deepEqual([to, data], [addresses[contract], getInterface(contract).encodeFunctionData(method, args)])
         return getInterface(contract).encodeFunctionResult(method, values)
       }
+
       const chain = createJsonRpcChain({ urls: [await client(test, { eth_call })], registry })
       const { addresses } = await chain.getDeployment()
       assert.deepEqual(await chain.read(query as never), named)
@@ -108,8 +113,10 @@ describe('createJsonRpcChain', () => {
       ...expected,
       attemptLength: parameters.attemptLength,
     })
+
     const { head } = await chain.getBlocks()
     assert.equal(head.slot, Math.floor((10_020 - genesisTime) / secondsPerSlot))
+
     const ids = Array.from({ length: 33 }, (_, at) => (at + 1) as PoolId)
     assert.deepEqual(
       await chain.getPools(ids, head),
@@ -148,6 +155,7 @@ describe('createJsonRpcChain', () => {
 
     chainId = '0x1'
     assert.equal((await chain.getDeployment()).chainId, 2n, 'is still cached')
+
     now.mock.mockImplementation(() => DEPLOYMENT_TTL_MS)
     assert.equal((await chain.getDeployment()).chainId, 1n)
   })
@@ -208,6 +216,7 @@ describe('createJsonRpcChain', () => {
     const chain = createJsonRpcChain({ urls: [url], registry })
     const { head, finalized } = await chain.getBlocks()
     assert.equal(finalized, undefined)
+
     refusal = new RpcRefusal(3, 'execution reverted')
     await assert.rejects(chain.getBlocks(), withCode('REFUSED'))
     await assert.rejects(chain.getPools([1 as PoolId], head), withCode('REFUSED'))
@@ -217,6 +226,7 @@ describe('createJsonRpcChain', () => {
     const withoutClients = createJsonRpcChain({ urls: [], registry })
     await assert.rejects(withoutClients.getDeployment(), withCode('UNREACHABLE'))
     await assert.rejects(withoutClients.getBlocks(), withCode('UNREACHABLE'))
+
     const chain = createJsonRpcChain({ urls: [await client(test)], registry })
     test.mock.method(AbortSignal, 'timeout', () => AbortSignal.abort())
     await assert.rejects(chain.getDeployment(), withCode('TIMEOUT'))
@@ -297,6 +307,7 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
     'is not on the keys’ chain': { eth_chainId: () => '0x5' },
     'is stale, although it claims the higher head': { eth_getBlockByNumber: () => header(200) },
   }
+
   for (const [fault, answers] of Object.entries(FAULTS)) {
     it(`follows the second if the first ${fault}`, async (test) => {
       assert.equal(await (await connect(test, answers)).readHead(), SECOND_HEAD)

@@ -29,6 +29,7 @@ describe('createChainTracker', () => {
     const chain = new FakeSignerChain({ finalized: [serving], finalizedEpoch: 5 })
     const known = await open(chain).sync()
     chain.isDown = true
+
     const reopened = open(chain)
     await assert.rejects(reopened.sync(), withCode('UNREACHABLE'))
     assert.deepEqual(reopened.getState()?.finalized?.pools.get(ONE)?.terms, serving.terms)
@@ -53,9 +54,11 @@ describe('createChainTracker', () => {
     const pause = Promise.withResolvers<void>()
     const tracker = createDataDir()(chain, () => pause.promise)
     await tracker.sync()
+
     const syncs = Array.from({ length: 1_000 }, (_, at) => tracker.sync([(at + 1) as PoolId]))
     await new Promise(setImmediate)
     assert.deepEqual(chain.calls, [[ONE], [ONE]])
+
     pause.resolve()
     assert.equal(new Set(await Promise.all(syncs)).size, 1)
     assert.deepEqual(
@@ -71,12 +74,15 @@ describe('createChainTracker', () => {
   it('infers the finalized state from the head if the client has pruned it', async () => {
     const chain = new FakeSignerChain()
     chain.isPruned = true
+
     const tracker = createDataDir()(chain)
     const head = [{ ...serving, terms: [createTerm(1, 0), createTerm(2, 14)] }]
+
     const getDrawIdsAt = async (finalizedEpoch: number) => {
       chain.show({ finalized: [], head, finalizedEpoch })
       return (await tracker.sync()).finalized?.pools.get(ONE)?.terms.map(({ drawId }) => drawId)
     }
+
     assert.deepEqual([await getDrawIdsAt(10), await getDrawIdsAt(11)], [[1], [1, 2]])
   })
 
@@ -87,6 +93,7 @@ describe('createChainTracker', () => {
     const falseBlocks = { head: { ...head, number: 2 ** 52 }, finalized: { ...finalized, number: 2 ** 52 } }
     test.mock.method(chain, 'getBlocks', async () => falseBlocks, { times: 1 })
     assert.equal((await open(chain).sync()).finalized?.block.number, 2 ** 52)
+
     chain.show({ finalized: [serving], finalizedEpoch: 6 })
     assert.equal(toKnownTerms(await open(chain).sync()).finalizedEpoch, 6)
   })
@@ -98,6 +105,7 @@ describe('createChainTracker', () => {
     await assert.rejects(open(behind).sync(), withCode('BEHIND'))
     await assert.rejects(open(new FakeSignerChain(undefined, { chainId: 2n })).sync(), withCode('OTHER_CHAIN'))
     await assert.rejects(open(new FakeSignerChain(undefined, { genesisTime: 7 })).sync(), withCode('OTHER_CHAIN'))
+
     const empty = createDataDir([])
     await empty(behind).sync()
     assert.equal((await empty(new FakeSignerChain(undefined, { chainId: 2n })).sync()).deployment.chainId, 2n)
@@ -106,6 +114,7 @@ describe('createChainTracker', () => {
   it('refuses to sync without a client, or with one that lacks the state of its head', async (test) => {
     const open = createDataDir()
     await assert.rejects(open().sync(), withCode('UNREACHABLE'))
+
     const chain = new FakeSignerChain({ finalized: [serving] })
     test.mock.method(chain, 'getPools', async () => undefined)
     await assert.rejects(open(chain).sync(), withCode('BEHIND'))

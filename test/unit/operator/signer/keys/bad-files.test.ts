@@ -12,8 +12,10 @@ import { bound, createTempDir, password, scryptCost, withShare } from '#test/sup
 it('openSigner refuses a manifest or a share that is malformed, or does not match its keys and records', async (test) => {
   const dataDir = createTempDir(test)
   await createSigner({ dataDir, password, scryptCost })
+
   const groupKey = await withShare(dataDir)
   const share = join(FILES.shares, 'pool-1-round-0.json')
+
   for (const [file, change, code] of [
     [FILES.manifest, { version: 0 }, 'BAD_FILE'],
     [FILES.manifest, { operatorAddress: `0x${'11'.repeat(20)}` }, 'BAD_FILE'],
@@ -32,6 +34,7 @@ it('openSigner refuses a manifest or a share that is malformed, or does not matc
 it('readAccessKey refuses a file that is missing, or is not 64 hex digits', (test) => {
   const path = join(createTempDir(test), 'key')
   assert.throws(() => readAccessKey(path), { code: 'NO_KEYS' })
+
   for (const text of ['', 'a'.repeat(63), 'a'.repeat(65), 'x'.repeat(64)]) {
     writeFileSync(path, text)
     assert.throws(() => readAccessKey(path), { code: 'BAD_FILE' })

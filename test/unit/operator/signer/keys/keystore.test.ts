@@ -47,6 +47,7 @@ describe('EIP-2335 keystores', () => {
     it(`open the official ${name} vector`, async (test) => {
       const path = join(createTempDir(test), 'key.json')
       writeFileSync(path, text)
+
       const opened = await readKeystore(path, vectorPassword)
       assert.equal(bytesToHex(opened.toBytes()), vectorSecret)
       await assert.rejects(readKeystore(path, 'testpassword'), withCode('WRONG_PASSWORD'))
@@ -79,6 +80,7 @@ describe('EIP-2335 keystores', () => {
     writeFileSync(path, '{}')
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
     await writeKeystore({ path, secret, password: await deriveKey(password, scryptCost), description: '' })
+
     const other = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(8)).toPublicKey().toHex().slice(2)
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), pubkey: other }))
     await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
@@ -92,8 +94,10 @@ describe('EIP-2335 keystores', () => {
       password: await deriveKey(password, 16),
       description: '',
     })
+
     const text = readFileSync(path, 'utf8')
     const endless = [text.replace('"p":1', '"p":1000000'), vectors.pbkdf2.replace('262144', '2000000000')]
+
     for (const bad of [
       ...endless,
       text.replace('"n":16', '"n":17'),
@@ -113,6 +117,7 @@ describe('wallet files', () => {
   it('open in ethers, and those of ethers open here', () => {
     const text = encryptWallet({ privateKey, password, cost: scryptCost })
     assert.equal(decryptKeystoreJsonSync(text, password).privateKey, wallet.privateKey)
+
     const ethersKeystore = encryptKeystoreJsonSync(
       { address: wallet.address, privateKey: wallet.privateKey },
       password,
@@ -149,7 +154,9 @@ describe('wallet files', () => {
   it('reject a wrong password, and a file that is not a wallet', () => {
     const text = encryptWallet({ privateKey, password, cost: scryptCost })
     assert.throws(() => decryptWallet({ text, password: 'another one', path: 'x' }), withCode('WRONG_PASSWORD'))
+
     const costs = [2 ** 30, 1_000].map((cost) => text.replace(`"n":${scryptCost}`, `"n":${cost}`))
+
     for (const bad of [
       '',
       '{}',

@@ -24,6 +24,7 @@ describe('createOperatorKey', () => {
     const privateKey = randomOperatorKey()
     const key = openKey(openTestDatabase(test), privateKey)
     assert.equal(key.address, computeAddress(`0x${privateKey.toString('hex')}`).toLowerCase())
+
     let round = 0
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
@@ -40,9 +41,11 @@ describe('createOperatorKey', () => {
     const first = key.signOnce(signOnceKey, filledRoot(1))
     assert.equal(key.signOnce(signOnceKey, filledRoot(1)), first)
     assert.throws(() => key.signOnce(signOnceKey, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
+
     for (const other of [{ domain: 'Dealing' }, { instance: '1/2/4' }, { round: 2 }, { type: 'prepare' }]) {
       key.signOnce({ ...signOnceKey, ...other }, filledRoot(2))
     }
+
     assert.throws(() => key.signOnce(signOnceKey, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
   })
 
@@ -64,6 +67,7 @@ describe('createOperatorKey', () => {
     const signature = signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1), body)
     signer.inner.operatorKey.signOnce({ ...signOnceKey, type: 'prepare' }, filledRoot(3))
     signer.close()
+
     const reopened = await openSigner({ dataDir, password })
     test.after(() => reopened.close())
     assert.throws(
@@ -71,6 +75,7 @@ describe('createOperatorKey', () => {
       withCode('CONFLICTING_MESSAGE'),
     )
     assert.equal(reopened.inner.operatorKey.signOnce(signOnceKey, filledRoot(1)), signature)
+
     const records = reopened.inner.operatorKey.listSigned(signOnceKey).toSorted((a, b) => a.type.localeCompare(b.type))
     assert.deepEqual(
       records.map(({ round, type, digest, body: recorded }) => ({ round, type, digest, body: Buffer.from(recorded) })),
@@ -88,17 +93,23 @@ describe('records without a slot', () => {
     const database = openTestDatabase(test)
     const key = openKey(database)
     assert.equal(key.flush(), undefined)
+
     const sign = (round: number): unknown => key.signOnce({ ...signOnceKey, round }, filledRoot(1))
     sign(1)
+
     const first = key.flush()
     sign(2)
+
     const second = key.flush()
     assert.ok(first !== undefined && second !== undefined)
+
     await first
     await second
     assert.equal(key.flush(), undefined)
+
     sign(1)
     assert.equal(key.flush(), undefined)
+
     sign(4)
     key.reserveSlots({ slot: 7 as Slot })
     assert.equal(key.flush(), undefined)
@@ -118,10 +129,12 @@ describe('reserved slots', () => {
     const privateKey = randomOperatorKey()
     const key = openKey(database, privateKey)
     key.reserveSlots({ slot: 7 as Slot })
+
     const signature = key.signOnce(keyInSlot(7), filledRoot(1))
     const reopened = openKey(database, privateKey)
     assert.equal(reopened.signOnce(keyInSlot(7), filledRoot(1)), signature)
     assert.throws(() => reopened.signOnce(keyInSlot(7), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
+
     reopened.signOnce(keyInSlot(7, 2), filledRoot(2))
   })
 
@@ -130,18 +143,23 @@ describe('reserved slots', () => {
     const privateKey = randomOperatorKey()
     const key = openKey(database, privateKey)
     key.reserveSlots({ slot: 7 as Slot })
+
     const signature = key.signOnce(keyInSlot(7), filledRoot(1))
+
     for (const boot of ['second', 'second', 'third']) {
       const after = openKey(database, privateKey, boot)
       for (const slot of [3, 7])
         assert.throws(() => after.signOnce(keyInSlot(slot, 2), filledRoot(1)), withCode('RECORDS_LOST'))
       assert.equal(after.signOnce(keyInSlot(7), filledRoot(1)), signature)
+
       after.reserveSlots({ slot: 9 as Slot })
     }
+
     assert.throws(
       () => openKey(database, privateKey, 'third').signOnce(keyInSlot(9), filledRoot(1)),
       withCode('RECORDS_LOST'),
     )
+
     openKey(database, privateKey, 'third').signOnce(keyInSlot(10), filledRoot(1))
     openKey(database, privateKey, 'third').signOnce({ ...signOnceKey, instance: '1/7/5' }, filledRoot(1))
   })
@@ -153,6 +171,7 @@ describe('reserved slots', () => {
     key.reserveSlots({ slot: 90_000 as Slot, vote: { sourceEpoch: 900 as Epoch, targetEpoch: 901 as Epoch } })
     key.signOnce(keyInSlot(80_000), filledRoot(1))
     key.reserveSlots({ slot: 7 as Slot, vote: { sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch } })
+
     const after = openKey(database, privateKey, 'second')
     after.signOnce(keyInSlot(8), filledRoot(1))
     assert.throws(() => after.signOnce(keyInSlot(7), filledRoot(1)), withCode('RECORDS_LOST'))
@@ -168,12 +187,16 @@ describe('reserved slots', () => {
     openReservations(database, 'first').restore({ slot: 20 as Slot })
     // Again, by a clock that is slow.
     openReservations(database, 'first').restore({ slot: 6 as Slot })
+
     const key = openKey(database, privateKey)
     assert.equal(key.signOnce(keyInSlot(7), filledRoot(1)), signature)
+
     key.reserveSlots({ slot: 23 as Slot })
+
     for (const instance of [key, openKey(database, privateKey), openKey(database, privateKey, 'later')]) {
       assert.throws(() => instance.signOnce(keyInSlot(20), filledRoot(1)), withCode('RECORDS_LOST'))
     }
+
     key.signOnce(keyInSlot(21), filledRoot(1))
   })
 
@@ -183,6 +206,7 @@ describe('reserved slots', () => {
     const reservations = openReservations(database, undefined)
     reservations.reserveSlots({ slot: 7 as Slot })
     assert.equal(reservations.coversSlot(7 as Slot), false)
+
     openKey(database, privateKey, 'once known').reserveSlots({ slot: 7 as Slot })
     assert.equal(openReservations(database, undefined).lost.slot, 7)
   })
@@ -193,8 +217,10 @@ describe('reserved slots', () => {
     const isSynced = (): boolean => key.flush() === undefined
     key.reserveSlots({ slot: 7 as Slot })
     assert.ok(isSynced())
+
     key.signOnce(keyInSlot(7), filledRoot(1))
     assert.ok(!isSynced())
+
     key.signOnce(keyInSlot(8), filledRoot(1))
     assert.ok(isSynced())
   })

@@ -22,6 +22,7 @@ it('a phrase gives the same keys in every release', () => {
 it('parsePhrase reads a phrase as it was shown, and no error repeats one of its words', () => {
   const numbered = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
   assert.equal(parsePhrase(numbered.join('')).words, WORDS)
+
   for (const [text, why] of [
     [WORDS.slice(8), /23 words/],
     [WORDS.replace('art', 'abandom'), /word 24 is not/],

@@ -62,12 +62,14 @@ describe('createTransactionSigner', () => {
     const upTo = (bits: bigint) => fc.oneof(fc.bigInt(0n, 300n), fc.bigInt(0n, 2n ** bits - 1n))
     const numbers = { gasLimit: upTo(64n), maxPriorityFeePerGas: upTo(37n), value: upTo(59n), nonce: fc.nat() }
     const length = fc.oneof(fc.nat(300), fc.constant(70_000))
+
     const agrees = async (fields: Pick<UnsignedTransaction, keyof typeof numbers>, bytes: number): Promise<void> => {
       const call = createCall('poolWithdrawals', 'exitAll')
       const data: Hex = `${call.data}${'07'.repeat(bytes)}`
       const transaction = { ...call, ...fields, maxFeePerGas: 2n * fields.maxPriorityFeePerGas, data }
       assert.equal(await signer.signTransaction(transaction), await wallet.signTransaction({ type: 2, ...transaction }))
     }
+
     return fc.assert(fc.asyncProperty(fc.record(numbers), length, agrees), { numRuns: 40 })
   })
 
@@ -90,6 +92,7 @@ describe('createTransactionSigner', () => {
         to: DEPLOYMENT.addresses[contractFunction.contract],
         data: contractFunction.selector as Hex,
       }
+
       if (!isListed(contractFunction)) await refuses(call, `${contractFunction.contract}.${contractFunction.name}`)
       else if (contractFunction.isPayable) await signer.signTransaction({ ...call, value: MAX_CALL_VALUE })
       else {
@@ -97,6 +100,7 @@ describe('createTransactionSigner', () => {
         await refuses({ ...call, value: 1n })
       }
     }
+
     const owners = [
       'leaveNetwork',
       'proposeOwner',
@@ -125,6 +129,7 @@ describe('createTransactionSigner', () => {
   it('signs only a few nonces beyond the chain’s, and does not cache a false nonce', async () => {
     let next = 1_000_000
     const synced = createTransactionSigner(key, { ...sources, getNonce: async () => next })
+
     const countSigned = async (method: string): Promise<number> => {
       const calls = Array.from({ length: 100 }, (_, at) =>
         synced.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
@@ -133,7 +138,9 @@ describe('createTransactionSigner', () => {
       assert.ok(ends.every((end) => end.status === 'fulfilled' || withCode('NONCE_TOO_HIGH')(end.reason)))
       return ends.filter(({ status }) => status === 'fulfilled').length
     }
+
     assert.equal(await countSigned('checkIn'), 100)
+
     next = 7
     assert.deepEqual(
       [await countSigned('checkIn'), await countSigned('setPeerAddress')],
@@ -144,6 +151,7 @@ describe('createTransactionSigner', () => {
   it('refuses another chain, too much ETH, too high a priority fee, and everything before the first sync', async () => {
     const call = createCall('poolWithdrawals', 'exitPool')
     await signer.signTransaction({ ...call, maxPriorityFeePerGas: MAX_PRIORITY_FEE })
+
     for (const change of [
       { chainId: 0n },
       { chainId: 10n },
@@ -152,6 +160,7 @@ describe('createTransactionSigner', () => {
     ]) {
       await refuses({ ...call, ...change })
     }
+
     const offline = createTransactionSigner(key, {
       getDeployment: () => undefined,
       isOwn: () => true,

@@ -6,13 +6,17 @@ it('watchClockJumps detects a jump, also after the clock was ahead for a while',
   let ahead = 0
   const now = Date.now
   test.mock.method(Date, 'now', () => now() + ahead)
+
   const clockJumps = watchClockJumps()
+
   const isOverAt = (ms: number): boolean => {
     ahead = ms
     return clockJumps.hasJumped()
   }
+
   assert.equal(isOverAt(59_000), false)
   assert.equal(isOverAt(90_000), true)
+
   clockJumps.accept()
   assert.equal(isOverAt(90_000), false)
   assert.equal(isOverAt(0), false)

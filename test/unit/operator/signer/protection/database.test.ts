@@ -44,6 +44,7 @@ function withFs<T>(
 ): T {
   const { mock } = test.mock.method(fs, name, fake)
   syncBuiltinESMExports()
+
   try {
     return run()
   } finally {
@@ -67,6 +68,7 @@ describe('the slashing protection records after one disk error', () => {
   it('fail a flush that was already running', async (test) => {
     const database = openTestDatabase(test)
     database.record(() => {}, 'written')
+
     const flushing = database.flush()
     assert.throws(() => withFs(test, 'fdatasyncSync', fail, () => database.record(() => {})))
     await assert.rejects(async () => flushing, { code: 'CANNOT_WRITE' })

@@ -25,10 +25,12 @@ const createGate = (database: ProtectionDatabase) => openGate(database, nothingL
 /** Signs one message in each of the slots, and prunes after each as a node does. */
 function runGate(database: ProtectionDatabase, slots: readonly number[]) {
   const gate = createGate(database)
+
   for (const slot of slots) {
     gate.checkAndRecord(at(slot), filledRoot(1))
     gate.prune(slot as Slot)
   }
+
   return gate
 }
 
@@ -54,8 +56,10 @@ describe('openGate', () => {
   it('loads the existing records when it opens, also after a failed write', (test) => {
     const database = openTestDatabase(test)
     createGate(database).checkAndRecord(at(9), filledRoot(1))
+
     const gate = createGate(database)
     assert.throws(() => gate.checkAndRecord(at(9), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
+
     const failing = (): unknown =>
       database.record(() => {
         gate.checkAndRecord(at(12), filledRoot(1))
@@ -63,6 +67,7 @@ describe('openGate', () => {
       })
     assert.throws(failing, { code: 'CANNOT_WRITE', message: /the step failed/ })
     assert.deepEqual(gate.listSigned(at(12)), [])
+
     gate.checkAndRecord(at(12), filledRoot(2))
     gate.checkAndRecord(at(11), filledRoot(2))
   })
@@ -71,11 +76,13 @@ describe('openGate', () => {
     const database = openTestDatabase(test)
     createGate(database).checkAndRecord(ceremony, filledRoot(1))
     runGate(database, [...range(10, 60), DAY + 20])
+
     for (const gate of [createGate(database), createGate(database)]) {
       for (const slot of [1, 10, 20]) {
         assert.deepEqual(gate.listSigned(at(slot)), [])
         assert.throws(() => gate.checkAndRecord(at(slot), filledRoot(1)), withCode('RECORDS_LOST'))
       }
+
       gate.checkAndRecord(at(21), filledRoot(1))
       assert.throws(() => gate.checkAndRecord(at(21), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
       assert.throws(() => gate.checkAndRecord(ceremony, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
@@ -84,6 +91,7 @@ describe('openGate', () => {
 
   it('never prunes future slots, even if a wrong clock made it sign far ahead', (test) => {
     const gate = runGate(openTestDatabase(test), [...range(10, 40), 3 * DAY])
+
     for (const slot of range(41, 200)) {
       gate.prune(slot as Slot)
       gate.checkAndRecord(at(slot), filledRoot(1))
@@ -121,10 +129,12 @@ describe('the database of slashing protection records', () => {
     const path = createDatabaseFile(test)
     const database = openDatabase(path, 'test')
     test.after(() => database.close())
+
     const gate = createGate(database)
     const size = statSync(path).size
     for (const slot of range(1, 2_000)) gate.checkAndRecord(at(slot), filledRoot(1))
     assert.equal(statSync(path).size, size)
+
     const logged = statSync(`${path}-wal`).size
     database.checkpointIfDue()
     assert.ok(statSync(path).size > size)
@@ -138,6 +148,7 @@ describe('the database of slashing protection records', () => {
     const gate = createGate(failing)
     gate.checkAndRecord(at(9), filledRoot(1))
     assert.throws(() => gate.checkAndRecord(at(9), filledRoot(1)), /the disk has failed/)
+
     const protection = createSlashingProtection(failing, { coversAttestation: () => true })
     const attestation = {
       publicKey: '0xaa' as PublicKey,

@@ -51,6 +51,7 @@ function findRule(change: Partial<typeof DEFAULTS>): string | undefined {
     slotsPerEpoch: 32,
   })
   if (hasReadChain) terms.updateTerms(view)
+
   const share = partialMock<Share>({
     info: { poolId: serving.id, drawId },
     origin: drawId === 1 ? 'generated' : 'rotated',
@@ -73,6 +74,7 @@ describe('ShareTerms.findRefusal', () => {
     assert.equal(findRule({ restoredIn: 0, hasReadChain: false }), 'FINALITY_BEHIND')
     assert.equal(findRule({ restoredIn: 90 * 32 }), 'FINALITY_BEHIND')
     assert.equal(findRule({ restoredIn: 90 * 32 - 1 }), undefined)
+
     const recent = { restoredIn: FINALIZED_SLOT, finalized: serving }
     assert.equal(findRule(recent), 'FINALITY_BEHIND')
     assert.equal(findRule({ ...recent, head: rotated }), 'FINALITY_BEHIND')

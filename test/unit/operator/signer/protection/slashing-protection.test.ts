@@ -58,6 +58,7 @@ describe('slashing protection of attestations', () => {
       ['a target before the first signed one', attestation(10, 10), 'TARGET_TOO_OLD'],
       ['a source after its target', attestation(22, 21), 'SOURCE_AFTER_TARGET'],
     ] as const
+
     for (const [name, request, rule] of refused) {
       it(`refuses ${name}`, (test) => {
         const protection = setUpSigned(test)
@@ -99,6 +100,7 @@ describe('slashing protection of attestations', () => {
         const publicKey = `0x${(++run).toString(16).padStart(96, '0')}` as PublicKey
 
         const signed: SignedAttestation[] = []
+
         for (const [source, target, root] of requests) {
           const request = { ...attestation(source, target, root), publicKey }
           if (protection.checkAttestation(request).kind === 'refused') continue
@@ -107,6 +109,7 @@ describe('slashing protection of attestations', () => {
         }
 
         assert.ok(signed.length > 0)
+
         for (const a of signed) {
           for (const b of signed) {
             const isDouble = a.targetEpoch === b.targetEpoch && a.signingRoot !== b.signingRoot
@@ -476,6 +479,7 @@ describe('interchange (EIP-3076)', () => {
   it('imports records up to the end of the next epoch, because the local clock may be slow', (test) => {
     const { protection, interchange } = setUp(test)
     protection.recordAttestation(attestation(1, 2))
+
     const file = createFile([{ signed_blocks: [{ slot: '3263' }], signed_attestations: [vote('100', '101')] }])
 
     interchange.import(file, NOW)
