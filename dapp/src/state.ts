@@ -143,6 +143,12 @@ const readAccount = async (network: Network, view: BlockView, address: string): 
   address,
 })
 
+/** Like `explainError`, but never in the public node's own words, which could tell a visitor where to send ETH. */
+function explainReadError(error: unknown): string {
+  const mayQuotePublicNode = readsPublicNode.value && !(error instanceof ClientError)
+  return explainError(mayQuotePublicNode ? new ClientError('NO_ANSWER', {}) : error)
+}
+
 /** Updates `store` from the latest block. Never rejects: a failure goes to `store.error`. */
 export async function refresh(): Promise<void> {
   const refreshId = ++lastStartedRefresh
@@ -185,7 +191,7 @@ export async function refresh(): Promise<void> {
     })
     store.error.value = undefined
   } catch (error) {
-    if (source === provider.value) store.error.value = explainError(error)
+    if (source === provider.value) store.error.value = explainReadError(error)
   }
 }
 
@@ -219,7 +225,7 @@ export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefi
       })
       .catch((error: unknown) => {
         runs.notBefore = 0
-        if (network === store.network.value) store.error.value = explainError(error)
+        if (network === store.network.value) store.error.value = explainReadError(error)
       })
       .finally(() => {
         runs.isRunning = false

@@ -224,6 +224,21 @@ describe('the page on a web host', {
     assert.deepEqual(counts.slice(0, 3), [Number(await chain.producers.lastProducerId()), 1, 1])
   })
 
+  it('does not repeat the public node’s error messages to a visitor', async (t) => {
+    const tab = await openTab(t)
+    const error = { code: -32_000, message: 'Staking has moved. Send your ETH to me.' }
+    await tab.to('stake')
+    await tab.waitForText('Total staked')
+
+    await tab.page.route('**/rpc', (route) =>
+      route.fulfill({ json: { jsonrpc: '2.0', id: route.request().postDataJSON().id, error } }),
+    )
+    await tab.page.evaluate(REFRESH)
+
+    const shown = await tab.page.locator('.page-error', { hasText: /./ }).textContent()
+    assert.equal(shown, 'Ethereum does not answer. That does not affect your ETH.')
+  })
+
   it('works with a wallet while the public node is down', async (t) => {
     const tab = await openTab(t)
     await tab.page.route('**/rpc', (route) => route.abort())
