@@ -197,31 +197,39 @@ export async function refresh(): Promise<void> {
 
 type ChainRead<T> = (network: Network, view: BlockView, overview: Overview) => Promise<T>
 
+/** The state of a read's runs on one node. `notBefore` is a chain time in seconds. */
+type Runs = { readonly network: Network; isRunning: boolean; isOutdated: boolean; notBefore: number }
+
 /**
- * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs never overlap:
- * strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
+ * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs on one node never
+ * overlap: strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
  * @param minInterval Minimum seconds of chain time between two runs, for expensive reads.
  * @returns Undefined until the first run on the present node has finished.
  */
 export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefined {
   const result = useSignal<{ readonly network: Network; readonly value: T } | undefined>(undefined)
   const reruns = useSignal(0)
-  const runs = useRef({ isRunning: false, isOutdated: false, notBefore: 0, network: store.network.value }).current
+  const latestRuns = useRef<Runs | undefined>(undefined)
   useSignalEffect(() => {
     const network = store.network.value
     const view = store.view.value
     const overview = store.overview.value
     const rerunCount = reruns.value
     if (network === undefined || view === undefined || overview === undefined) return
-    if (minInterval > 0 && network === runs.network && overview.time < runs.notBefore) return
+
+    // The wallet's node does not wait for a run on the public node, which could hold its answers back.
+    if (latestRuns.current?.network !== network)
+      latestRuns.current = { network, isRunning: false, isOutdated: false, notBefore: 0 }
+
+    const runs = latestRuns.current
+    if (minInterval > 0 && overview.time < runs.notBefore) return
     runs.isOutdated = runs.isRunning
     if (runs.isRunning) return
     runs.isRunning = true
-    runs.network = network
     runs.notBefore = overview.time + minInterval
     read(network, view, overview)
       .then((value) => {
-        result.value = { network, value }
+        if (network === store.network.value) result.value = { network, value }
       })
       .catch((error: unknown) => {
         runs.notBefore = 0
@@ -229,7 +237,7 @@ export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefi
       })
       .finally(() => {
         runs.isRunning = false
-        if (runs.isOutdated) reruns.value = rerunCount + 1
+        if (runs.isOutdated && runs === latestRuns.current) reruns.value = rerunCount + 1
       })
   })
   return result.value?.network === store.network.value ? result.value?.value : undefined

@@ -239,6 +239,28 @@ describe('the page on a web host', {
     assert.equal(shown, 'Ethereum does not answer. That does not affect your ETH.')
   })
 
+  it('withdraws after a switch of chains while the public node still holds back an answer', async (t) => {
+    const staker = await chain.createUser(10n * ETH)
+    await chain.stakingPool.connect(staker).deposit({ value: 2n * ETH })
+
+    const tab = await openTab(t, { user: staker })
+    // Without timeouts the held read never ends, so the test does not depend on how long anything takes.
+    await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
+    tab.wallet.chainId = OTHER_CHAIN
+    await tab.to('stake')
+    await tab.connect()
+    await tab.waitForText('Total staked')
+    await tab.page.route('**/rpc', () => {})
+    await Promise.all([tab.page.waitForRequest('**/rpc'), tab.page.evaluate("location.hash = 'withdraw'")])
+
+    await tab.button('Switch to').click()
+    await tab.page.getByLabel('Amount').fill('1')
+    await tab.button('Request 1 ETH').click()
+
+    await tab.waitForText(/^Done\. /)
+    assert.equal(await chain.withdrawalQueue.balanceOf(staker), 1n)
+  })
+
   it('works with a wallet while the public node is down', async (t) => {
     const tab = await openTab(t)
     await tab.page.route('**/rpc', (route) => route.abort())
