@@ -17,6 +17,8 @@ const ETH = parseEther('1')
 const NO_LOGS = 'The node does not serve old logs.'
 const NOTICE = 'this screen reads them from the public node 127.0.0.1'
 const CONSENT = 'Ask the public node'
+/** The ways in which a wallet serves no logs. */
+const MISSING_LOGS = ['refused', 'empty'] as const
 
 /** What each screen shows in the end. A new screen does not compile without its row. */
 const SCREEN_TEXTS: Readonly<Record<ScreenName, { readonly wallet: string | RegExp; readonly public?: string }>> = {
@@ -123,7 +125,7 @@ describe('the hosted page with a wallet that serves no history', {
     assert.equal(await chain.withdrawalQueue.balanceOf(user), 0n)
   }
 
-  for (const logs of ['refused', 'empty'] as const) {
+  for (const logs of MISSING_LOGS) {
     for (const hosting of ['wallet', 'public'] as const) {
       it(`works with ${logs} logs, ${hosting === 'public' ? 'with' : 'without'} a public node`, async (t) => {
         const tab = await openConnected(t, 'stake', { logs, hosting })
@@ -225,5 +227,40 @@ describe('the hosted page with a wallet that serves no history', {
       await stakeWithdrawAndClaim(tab)
       assert.deepEqual(tab.requests, [])
     })
+  })
+
+  // A wind-down is final, so these tests come last.
+  describe('after a wind-down', () => {
+    const holders = new Map<string, BaseWallet>()
+
+    before(async () => {
+      for (const logs of MISSING_LOGS) {
+        const holder = await chain.createUser(10n * ETH)
+        await chain.stakingPool.connect(holder).deposit({ value: 2n * ETH })
+        await chain.wrappedBondEther.connect(holder).depositEth(holder, { value: ETH })
+        await chain.withdrawalQueue.connect(holder).requestWithdrawal(ETH)
+        holders.set(logs, holder)
+      }
+
+      await chain.wait({ epochs: chain.parameters.windDownAfter + 1n })
+      await chain.windDown.declare()
+    })
+
+    for (const logs of MISSING_LOGS) {
+      it(`redeems bETH, wbETH and an open request with ${logs} logs, without the public node`, async (t) => {
+        const holder = holders.get(logs) ?? assert.fail('no holder')
+        const tab = await openConnected(t, 'withdraw', { logs, user: holder })
+        const balance = await chain.provider.getBalance(holder)
+
+        await tab.button('Redeem my ETH').click()
+
+        await tab.waitForText('Done. The ETH is in your account.')
+        for (const token of [chain.stakingPool, chain.wrappedBondEther, chain.withdrawalQueue])
+          assert.equal(await token.balanceOf(holder), 0n)
+        assert.ok((await chain.provider.getBalance(holder)) > balance)
+        assert.ok(!tab.hasRevealed(holder))
+        assert.doesNotMatch(tab.requests.join(), /eth_gettransactionreceipt/)
+      })
+    }
   })
 })
