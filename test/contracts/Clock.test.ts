@@ -53,6 +53,23 @@ describe('Clock', () => {
     await assert.rejects(before.provider.call({ to: await unforked.probe() }), /invalid opcode/)
   })
 
+  it('A82 falls behind shorter slots without SLOTNUM, so that a draw’s seed is known at its request', async () => {
+    const net = await tenPools()
+    const { beacon, clusters } = net
+    await net.register(14)
+    await net.stake(490n * ETH)
+    beacon.change({ slotSchedule: [...beacon.rules.slotSchedule, { epoch: beacon.epoch + 1, seconds: 10 }] })
+    // These epochs take four hours.
+    await net.toEpoch(BigInt(beacon.epoch + 45))
+
+    const requestEpoch = beacon.epoch
+    await net.requestPool()
+
+    const seedEpoch = await clusters.getSeedEpoch(await clusters.nextDrawId())
+    assert.ok(seedEpoch < requestEpoch, `the seed is of epoch ${seedEpoch}, and the request of ${requestEpoch}`)
+    await assert.doesNotReject(net.draw())
+  })
+
   it('A82 takes one deployment through slots of 12, 10 and 8 s: no balance proof, request, pool or term is lost', async () => {
     const net = await tenPools()
     const { clock, beacon, ethereum, stakingPool, withdrawalQueue, windDown, parameters } = net
