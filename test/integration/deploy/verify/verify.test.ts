@@ -140,6 +140,16 @@ describe('openpools deploy and verify on a real chain', () => {
     assert.equal(stdout.trim().split('\n').length, CONTRACT_NAMES.length)
   })
 
+  it('deploy --print writes the constructor arguments once the contracts exist', async () => {
+    const folder = mkdtempSync(join(dir, 'printed-'))
+    const flags = ['--print', '--from', wallet(0).address, '--network', 'devnet', ...clients]
+
+    const { status, stderr } = await openpoolsShared(['deploy', ...flags, '--standard-json', join(folder, 'input')])
+
+    assert.equal(status, 0, stderr)
+    assert.ok(readFileSync(join(folder, 'constructor-arguments.json'), 'utf8').includes(addresses.registry))
+  })
+
   it('verify prints every contract and every parameter', async () => {
     const flags = [...clients, '--registry', addresses.registry]
     const { status, stdout, stderr } = await openpoolsShared(['verify', ...flags])
