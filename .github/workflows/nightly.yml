@@ -29,7 +29,7 @@ jobs:
     uses: ./.github/workflows/step.yml
     with:
       step: long
-      timeout-minutes: 300
+      timeout-minutes: 360
 
   clients:
     runs-on: ubuntu-latest
