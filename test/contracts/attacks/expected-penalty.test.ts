@@ -4,7 +4,7 @@ import { MAX_CALL_BYTES, MAX_CALL_GAS } from '#client/batch.ts'
 import { SLASHINGS_PROOF_GAS } from '#client/gas.ts'
 import { at } from '#test/support/at.ts'
 import { assertGasBelow } from '#test/support/contracts/gas-bounds.ts'
-import { assertAtMost, assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
+import { assertAtMost, assertNear, assertReverts, ETH, GWEI } from '#test/support/network/checks.ts'
 import { finalizeRequests, getSharePrice, shared, slash, tenPools } from '#test/support/network/fixtures.ts'
 import { getEvents, getReceipt, type Network, NO_QUEUE, SMALL } from '#test/support/network/network.ts'
 import { createUpkeep } from '#test/support/network/upkeep.ts'
@@ -72,6 +72,33 @@ for (const [layout, load] of [
     })
   })
 }
+
+describe('The expected penalty counts 1 ETH more than the slashed stake', () => {
+  // With mainnet's threshold, the rewards of a few slots would move the result by more than this 1 ETH does.
+  const totalLossThreshold = 10_000n * ETH
+  const load = shared({ parameters: { ...SMALL, totalLossThreshold }, rules: NO_QUEUE }, async (net) => {
+    await net.launch({ pools: 1, producers: 20 })
+    await slashAndReport(net, [1])
+    await net.proveBalances()
+  })
+
+  for (const [behaviour, margin, isPaused] of [
+    ['so it pauses at the last whole ETH of slashed stake that the bonds cover', 0n, true],
+    ['and no more, so it does not pause 1 ETH below the last whole ETH that the bonds cover', ETH, false],
+  ] as const) {
+    it(behaviour, async () => {
+      const net = await load()
+      const atRisk = BigInt((await net.getValidator(1)).balance) * GWEI
+      const covered = (totalLossThreshold * (await net.stakingPool.balanceOf(net.producers))) / atRisk
+      const slashedGwei = (covered - (covered % ETH) - margin) / GWEI
+      const { state } = await net.ethereum.stateAt()
+
+      net.beacon.addSlashings([{ epoch: net.beacon.epoch, amount: Number(slashedGwei - state.slashedStake) }])
+
+      assert.equal(await proveAndReadPause(net), isPaused)
+    })
+  }
+})
 
 describe('The expected penalty, with mainnet.json', () => {
   it('adds up a full vector, in one transaction', async () => {
