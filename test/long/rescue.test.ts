@@ -38,10 +38,25 @@ const MIN_PART = 0.98
 
 type Ended = { readonly code: number | null; readonly stdout: string; readonly stderr: string }
 
+/** Returns a function that plays a stage of the story on its first call, and gives every caller the same outcome. */
+function playOnce<Outcome>(play: () => Promise<Outcome>): () => Promise<Outcome> {
+  let outcome: Promise<Outcome> | undefined
+  return () => (outcome ??= play())
+}
+
+/** Returns the wei that `rescue --json` has paid, and the calls that it sent. Fails if the command has failed. */
+function parseRescue({ code, stdout, stderr }: Ended): { readonly paid: number; readonly calls: readonly string[] } {
+  assert.equal(code, 0, stdout + stderr)
+
+  const { paid, steps } = JSON.parse(stdout) as { paid: string; steps: { call: string }[] }
+  return { paid: Number(paid), calls: steps.map(({ call }) => call) }
+}
+
 describe('openpools rescue, on a real chain whose operators are all gone', { timeout: 1_200_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'open-pools-rescue-'))
   const staker = Wallet.createRandom()
   const running = new Set<ChildProcess>()
+  const servers: TestServer[] = []
   const ended = new AbortController()
   let chain: ForkingChain
   let provider: JsonRpcProvider
@@ -87,6 +102,13 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
         response.end(new Uint8Array(await answer.arrayBuffer()))
       })
       .catch(() => response.destroy())
+  }
+
+  async function startServer(handler: Handler): Promise<TestServer> {
+    const server = new TestServer(handler)
+    await server.start()
+    servers.push(server)
+    return server
   }
 
   /** Proves a call and sends it, as soon as the contract takes it. */
@@ -161,12 +183,14 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
   after(async () => {
     ended.abort()
     for (const child of running) child.kill('SIGKILL')
+    for (const server of servers) await server.stop()
     provider?.destroy()
     await chain?.stop()
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('gets a part out of a living pool, also for wbETH, though it is stopped and started again', async (t) => {
+  // A real chain cannot go back. So each stage plays the stage before it, and records what its tests look at.
+  const rescuePart = playOnce(async () => {
     const { withdrawalQueue, poolWithdrawals, pools, stakingPool } = network
     chain.paceMs = WATCHED_MS
 
@@ -175,12 +199,10 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
 
     // The beacon node is first asked after the approval. A request that appears then must not replace the approved one.
     let otherRequest: Promise<Ended> | undefined
-    const node = new TestServer((...args) => {
+    const node = await startServer((...args) => {
       otherRequest ??= stake('withdraw', '0.5').end
       void otherRequest.then(() => forwardToBeaconNode(...args))
     })
-    await node.start()
-    t.after(() => node.stop())
 
     const first = stake('rescue', '--beacon-url', node.url, '59.5')
     const countRequests = async () => (await withdrawalQueue.requestsOf(staker.address, 1, 9)).length
@@ -188,39 +210,35 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
     first.child.kill('SIGTERM')
 
     const interrupted = await first.end
-    assert.equal(await countRequests(), 2, interrupted.stdout + interrupted.stderr)
+    const requests = await countRequests()
 
     const before = await provider.getBalance(staker.address)
     const { code, stdout, stderr } = await rescue('59.5').end
     assert.equal(code, 0, stdout + stderr)
-    assert.match(stdout, /requested withdrawals from the validators \(gas: .*\n(.*\n)*claimed \S+ ETH/)
-    assert.ok((await provider.getBalance(staker.address)) - before > parseEther('59'))
-    assert.ok(
-      (await stakingPool.balanceOf(staker.address)) < parseEther('0.01'),
-      'what the request does not need stays wrapped',
-    )
-    assert.equal(POOL_STAGES[Number((await pools.pool(POOL)).stage)], 'indexed')
-    assert.equal((await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit, false)
-  })
 
-  it('gets all the rest, and the validator exits for it', async () => {
-    const { poolWithdrawals } = network
-    const { code, stdout, stderr } = await rescue('--json').end
-    assert.equal(code, 0, stdout + stderr)
-
-    const { paid, steps } = JSON.parse(stdout) as {
-      readonly paid: string
-      readonly steps: readonly { readonly call: string }[]
+    return {
+      interrupted,
+      requests,
+      stdout,
+      received: (await provider.getBalance(staker.address)) - before,
+      unwrapped: await stakingPool.balanceOf(staker.address),
+      stage: POOL_STAGES[Number((await pools.pool(POOL)).stage)],
+      isExit: (await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit,
     }
-    assert.ok(Number(paid) > MIN_PART * Number(parseEther('37')), paid)
-    assert.ok(steps.some(({ call }) => call === 'accounting.proveBalances'))
-    assert.equal((await poolWithdrawals.lastBeaconWithdrawal(POOL)).isExit, true)
-
-    const left = await stake('balance', '--json').end
-    assert.equal((JSON.parse(left.stdout) as { readonly balance: string }).balance, '0')
   })
 
-  it('gets a part of all ETH after the end of the network, and an open request back', async () => {
+  const rescueRest = playOnce(async () => {
+    await rescuePart()
+
+    const result = parseRescue(await rescue('--json').end)
+    const { isExit } = await network.poolWithdrawals.lastBeaconWithdrawal(POOL)
+    const { balance } = JSON.parse((await stake('balance', '--json').end).stdout) as { balance: string }
+    return { ...result, isExit, balance }
+  })
+
+  const rescueWithoutStates = playOnce(async () => {
+    await rescueRest()
+
     const { stakingPool, windDown } = network
 
     for (const args of [
@@ -241,36 +259,104 @@ describe('openpools rescue, on a real chain whose operators are all gone', { tim
       )
     while (!(await mayEnd())) await sleep(WATCHED_MS)
     // This node gives no states, so nothing can be counted.
-    const node = new TestServer((request, response, body) => {
+    const node = await startServer((request, response, body) => {
       if (request.url?.includes('/debug/')) return sendJson(response, { code: 404, message: 'state not found' }, 404)
       forwardToBeaconNode(request, response, body)
     })
-    await node.start()
 
     const stuck = stake('rescue', '--beacon-url', node.url)
     stuck.child.stdout?.on('data', (text: string) => /--declare-wind-down/.test(text) && stuck.child.kill())
-    assert.match((await stuck.end).stdout, /asked for .*took a snapshot.*is stuck: no proof/s)
-    assert.equal(await stakingPool.isWoundDown(), false)
 
-    const { code, stdout, stderr } = await stake('rescue', '--beacon-url', node.url, '--json', '--declare-wind-down')
-      .end
-    await node.stop()
-    assert.equal(code, 0, stdout + stderr)
+    const { stdout } = await stuck.end
+    const withoutFlag = { stdout, isWoundDown: await stakingPool.isWoundDown() }
 
-    const { paid, steps } = JSON.parse(stdout) as {
-      readonly paid: string
-      readonly steps: readonly { readonly call: string }[]
-    }
-    // Only the proof of a snapshot shows that the node gives no states.
-    assert.deepEqual(
-      steps
-        .map(({ call }) => call)
-        .filter((call) => call !== 'accounting.takeSnapshot')
-        .slice(0, 3),
-      ['windDown.declare', 'withdrawalQueue.reclaimShares', 'withdrawalQueue.reclaimShares'],
-    )
-    assert.equal(steps.at(-1)?.call, 'windDown.redeem')
-    assert.ok(Number(paid) > MIN_PART * Number(held), `${paid} of ${held}`)
-    assert.equal(await stakingPool.sharesOf(staker.address), 0n)
+    const result = parseRescue(await stake('rescue', '--beacon-url', node.url, '--json', '--declare-wind-down').end)
+    return { ...result, withoutFlag, held, shares: await stakingPool.sharesOf(staker.address) }
+  })
+
+  describe('for 59.5 of 97 ETH, of which 50 are wrapped', () => {
+    it('makes the approved request, although another request appears meanwhile', async () => {
+      const { requests, interrupted } = await rescuePart()
+
+      assert.equal(requests, 2, interrupted.stdout + interrupted.stderr)
+    })
+
+    it('pays the staker after it was stopped and started again', async () => {
+      const { received } = await rescuePart()
+
+      assert.ok(received > parseEther('59'), `${received} wei`)
+    })
+
+    it('reports the withdrawal from the validator, and then the claim', async () => {
+      const { stdout } = await rescuePart()
+
+      assert.match(stdout, /requested withdrawals from the validators \(gas: .*\n(.*\n)*claimed \S+ ETH/)
+    })
+
+    it('unwraps only what the request needs', async () => {
+      const { unwrapped } = await rescuePart()
+
+      assert.ok(unwrapped < parseEther('0.01'), `${unwrapped} wei`)
+    })
+
+    it('keeps the validator running', async () => {
+      const { stage, isExit } = await rescuePart()
+
+      assert.deepEqual({ stage, isExit }, { stage: 'indexed', isExit: false })
+    })
+  })
+
+  describe('for all the rest', () => {
+    it('pays out the whole balance', async () => {
+      const { paid, balance } = await rescueRest()
+
+      assert.ok(paid > MIN_PART * Number(parseEther('37')), `${paid} wei`)
+      assert.equal(balance, '0')
+    })
+
+    it('proves the balances itself', async () => {
+      const { calls } = await rescueRest()
+
+      assert.ok(calls.includes('accounting.proveBalances'), calls.join())
+    })
+
+    it('makes the validator exit', async () => {
+      const { isExit } = await rescueRest()
+
+      assert.equal(isExit, true)
+    })
+  })
+
+  describe('with a beacon node that gives no states, when a wind-down is allowed', () => {
+    it('says that it is stuck without a proof', async () => {
+      const { withoutFlag } = await rescueWithoutStates()
+
+      assert.match(withoutFlag.stdout, /asked for .*took a snapshot.*is stuck: no proof/s)
+    })
+
+    it('declares no wind-down without --declare-wind-down', async () => {
+      const { withoutFlag } = await rescueWithoutStates()
+
+      assert.equal(withoutFlag.isWoundDown, false)
+    })
+
+    it('takes both open requests back after it has declared the wind-down', async () => {
+      const { calls } = await rescueWithoutStates()
+
+      // Only the proof of a snapshot shows that the node gives no states.
+      assert.deepEqual(calls.filter((call) => call !== 'accounting.takeSnapshot').slice(0, 3), [
+        'windDown.declare',
+        'withdrawalQueue.reclaimShares',
+        'withdrawalQueue.reclaimShares',
+      ])
+    })
+
+    it('redeems all shares for their ETH in the end', async () => {
+      const { calls, paid, held, shares } = await rescueWithoutStates()
+
+      assert.equal(calls.at(-1), 'windDown.redeem')
+      assert.ok(paid > MIN_PART * Number(held), `${paid} of ${held} wei`)
+      assert.equal(shares, 0n)
+    })
   })
 })
