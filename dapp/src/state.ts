@@ -275,12 +275,20 @@ export async function startPolling(): Promise<void> {
     void refresh()
   })
 
-  const poll = async () => {
-    if (!document.hidden) await refresh()
-    setTimeout(() => void poll(), POLL_MS)
-  }
+  // Each node gets a loop of its own, so that polling the wallet never waits for an answer of the public node.
+  let latestLoop = 0
+  provider.subscribe(() => {
+    const loop = ++latestLoop
 
-  setTimeout(() => void poll(), POLL_MS)
+    const poll = async () => {
+      if (loop !== latestLoop) return
+      if (!document.hidden) await refresh()
+      setTimeout(() => void poll(), POLL_MS)
+    }
+
+    setTimeout(() => void poll(), POLL_MS)
+  })
+
   document.addEventListener('visibilitychange', () => {
     if (!document.hidden) void refresh()
   })

@@ -261,6 +261,24 @@ describe('the page on a web host', {
     assert.equal(await chain.withdrawalQueue.balanceOf(staker), 1n)
   })
 
+  it('keeps the wallet’s balance up to date while the public node holds back the answer to a poll', async (t) => {
+    const staker = await chain.createUser(10n * ETH)
+    await chain.stakingPool.connect(staker).deposit({ value: parseEther('1.2345') })
+
+    const tab = await openTab(t, { user: staker })
+    await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
+    await tab.to('stake')
+    await tab.waitForText('Total staked')
+    await tab.page.route('**/rpc', () => {})
+    await tab.page.waitForRequest((request) => /eth_getBlockByNumber/.test(request.postData() ?? ''))
+    await tab.connect()
+    await tab.waitForText(/1\.234/)
+
+    await chain.stakingPool.connect(staker).deposit({ value: 2n * ETH })
+
+    await tab.waitForText(/3\.234/)
+  })
+
   it('works with a wallet while the public node is down', async (t) => {
     const tab = await openTab(t)
     await tab.page.route('**/rpc', (route) => route.abort())
