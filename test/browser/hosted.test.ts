@@ -21,6 +21,8 @@ import { openpools } from '../support/processes/operator-process.ts'
 const ETH = parseEther('1')
 const API_KEY = 'my-secret-key'
 const NEEDS_WALLET = 'This page needs a wallet to read the chain.'
+/** Without timeouts a held read never ends, so a test does not depend on how long anything takes. */
+const DISABLE_TIMEOUTS = 'AbortSignal.timeout = () => new AbortController().signal'
 
 describe('the page on a web host', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
@@ -244,8 +246,7 @@ describe('the page on a web host', {
     await chain.stakingPool.connect(staker).deposit({ value: 2n * ETH })
 
     const tab = await openTab(t, { user: staker })
-    // Without timeouts the held read never ends, so the test does not depend on how long anything takes.
-    await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
+    await tab.page.addInitScript(DISABLE_TIMEOUTS)
     tab.wallet.chainId = OTHER_CHAIN
     await tab.to('stake')
     await tab.connect()
@@ -266,7 +267,7 @@ describe('the page on a web host', {
     await chain.stakingPool.connect(staker).deposit({ value: parseEther('1.2345') })
 
     const tab = await openTab(t, { user: staker })
-    await tab.page.addInitScript('AbortSignal.timeout = () => new AbortController().signal')
+    await tab.page.addInitScript(DISABLE_TIMEOUTS)
     await tab.to('stake')
     await tab.waitForText('Total staked')
     await tab.page.route('**/rpc', () => {})
@@ -277,6 +278,29 @@ describe('the page on a web host', {
     await chain.stakingPool.connect(staker).deposit({ value: 2n * ETH })
 
     await tab.waitForText(/3\.234/)
+  })
+
+  it('polls only once per slot after a wallet has taken over from the public node', async (t) => {
+    const tab = await openTab(t)
+    await tab.page.clock.install({ time: 0 })
+    await tab.page.clock.pauseAt(Date.now())
+    await tab.to('stake')
+    await tab.waitForText('Total staked')
+    await tab.connect()
+    await tab.waitForText('Total staked')
+
+    let polls = 0
+
+    tab.wallet.nodeError = (method, [block]) => {
+      if (method === 'eth_getBlockByNumber' && block === 'latest') polls += 1
+      return undefined
+    }
+
+    await tab.page.clock.fastForward('00:12')
+    // The wallet gets requests in order, so it has seen all polls when it answers this one.
+    await tab.page.evaluate("ethereum.request({ method: 'eth_chainId' })")
+
+    assert.equal(polls, 1)
   })
 
   it('works with a wallet while the public node is down', async (t) => {
