@@ -161,7 +161,11 @@ export async function refresh(): Promise<void> {
     if (!hadSettings && refreshId !== lastStartedRefresh) return
 
     source = provider.value
-    if (source === undefined) return
+    if (source === undefined) {
+      // Without a node only the settings can have failed, and they have loaded now.
+      store.error.value = undefined
+      return
+    }
 
     const isPublic = readsPublicNode.value
     const opened = store.network.value ?? (await openNetwork(source, registry, { addresses }))

@@ -303,6 +303,21 @@ describe('the page on a web host', {
     assert.equal(polls, 1)
   })
 
+  it('removes the error about network.json once the file loads, even with no node to read', async (t) => {
+    const { url } = await writeAndHost(t, [])
+    const page = await newPage(visit.browser)
+    t.after(() => page.close())
+    await page.route('**/network.json', (route) => route.abort())
+    await page.goto(`${url}/stake/`)
+    await page.locator('.page-error', { hasText: /\w/ }).waitFor()
+
+    await page.unroute('**/network.json')
+    await page.evaluate(REFRESH)
+    await page.getByText(NEEDS_WALLET).waitFor()
+
+    assert.equal(await page.locator('.page-error').textContent(), '')
+  })
+
   it('works with a wallet while the public node is down', async (t) => {
     const tab = await openTab(t)
     await tab.page.route('**/rpc', (route) => route.abort())
