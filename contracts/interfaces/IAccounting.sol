@@ -59,6 +59,7 @@ interface IAccounting {
     /// @notice The range of pools does not include `nextPoolId`, the first unproven one.
     error NothingToProve(uint256 nextPoolId);
     /// @notice The snapshot's parent beacon block has no execution payload (from Gloas on). Take another snapshot.
+    ///         If every snapshot fails this way, a fork has changed the meaning of `latest_block_hash`.
     error PayloadMissing(bytes32 blockHash);
     /// @notice `Proof.payload` must have exactly one entry for a state from Gloas on, and should be empty before that.
     error BlockHashProofNeeded(bool isNeeded);

@@ -49,14 +49,14 @@ interface IStakingPool is IERC20, IERC20Permit {
     /// @return shares The bETH shares minted.
     function deposit() external payable returns (uint256 shares);
     /// @notice Stakes the sent ETH, and mints bETH to `receiver`.
-    /// @dev Caller: Anybody. Reverts: as `deposit`, and for address 0 or the withdrawal queue as receiver. Shares round
-    ///      down.
+    /// @dev Caller: Anybody. Reverts: as `deposit`, and for address 0, this contract or the withdrawal queue as
+    ///      receiver. Shares round down.
     /// @param receiver The account that receives the minted bETH.
     /// @return shares The bETH shares minted.
     function depositFor(address receiver) external payable returns (uint256 shares);
     /// @notice Transfers an exact number of the caller's shares.
-    /// @dev Caller: Anybody, for its own shares. Reverts: `NotEnoughShares`, and for address 0 or the withdrawal queue
-    ///      as receiver. The returned value rounds down.
+    /// @dev Caller: Anybody, for its own shares. Reverts: `NotEnoughShares`, and for address 0, this contract or the
+    ///      withdrawal queue as receiver. The returned value rounds down.
     /// @param to The account that receives the shares.
     /// @param shares The number of bETH shares to transfer.
     /// @return amount The value (wei) of the transferred shares.

@@ -48,8 +48,8 @@ interface IWithdrawalQueue is IERC721 {
     /// @return requestId The id of the new request.
     function requestWithdrawal(uint256 amount) external returns (uint256 requestId);
     /// @notice Makes several requests. Their tokens go to `receiver`, who can claim them.
-    /// @dev Caller: Anybody, for its own bETH. Reverts: as `requestWithdrawal`, and for address 0 as receiver. Rounds
-    ///      as `requestWithdrawal`.
+    /// @dev Caller: Anybody, for its own bETH. Reverts: as `requestWithdrawal`, and for address 0 or this contract as
+    ///      receiver. Rounds as `requestWithdrawal`.
     /// @param amounts The bETH to withdraw (wei) in each request. `type(uint256).max` takes all that is left.
     /// @param receiver The account that receives the tokens. `onERC721Received` is not called.
     /// @return requestIds The ids of the new requests.

@@ -9,7 +9,8 @@ import {IERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/IERC2
 ///         its price and not its balances.
 interface IWrappedBondEther is IERC4626, IERC20Permit {
     /// @notice Stakes the sent ETH, and wraps the bETH for `receiver`.
-    /// @dev Caller: Anybody. Reverts: as `StakingPool.deposit`, and for address 0 as receiver. Shares round down.
+    /// @dev Caller: Anybody. Reverts: as `StakingPool.deposit`, and for address 0 or this contract as receiver. Shares
+    ///      round down.
     /// @param receiver The account that receives the minted wbETH.
     /// @return shares The wbETH minted (18 decimals).
     function depositEth(address receiver) external payable returns (uint256 shares);

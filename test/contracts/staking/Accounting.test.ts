@@ -185,6 +185,37 @@ describe('Accounting', () => {
       assert.equal(await proveAssets(net), 1_440n * ETH)
     })
 
+    for (const missing of [2, 5, 40]) {
+      it(`A57 refuses a snapshot after ${missing} missing payloads in a row, and accepts the next one`, async () => {
+        const net = await withdrawalInFlight()
+        for (let i = 1; i < missing; i++) await net.ethereum.missPayload()
+
+        await assertReverts(net.proveBalances(), 'PayloadMissing')
+
+        assert.equal(await proveAssets(net), 1_440n * ETH)
+      })
+    }
+
+    it('A57 keeps the bonds if a payload is missing after a fork has blanked latest_block_hash', async () => {
+      const net = await withdrawalInFlight()
+
+      net.beacon.blankBlockHash()
+
+      await assertReverts(net.proveBalances(), 'PayloadMissing', ZeroHash)
+      assert.equal(await net.stakingPool.balanceOf(net.producers), 80n * ETH)
+    })
+
+    it('A57 refuses every snapshot once latest_block_hash is blank, which leads to a wind-down', async () => {
+      const net = await running()
+      net.beacon.blankBlockHash()
+      await net.wait({ days: 28 })
+
+      await assertReverts(net.proveBalances(), 'PayloadMissing', ZeroHash)
+      await net.windDown.declare()
+
+      assert.equal(await net.stakingPool.isWoundDown(), true)
+    })
+
     it('A57 refuses a proof that leaves the payload hash out', async () => {
       const { proveWith } = await readyToProve()
 

@@ -271,7 +271,7 @@ decodeFunctionResult(functionFragment: 'withdraw', data: BytesLike): Result;
 
     
     maxDeposit: TypedContractMethod<
-      [arg0: AddressLike, ],
+      [receiver: AddressLike, ],
       [bigint],
       'view'
     >
@@ -279,7 +279,7 @@ decodeFunctionResult(functionFragment: 'withdraw', data: BytesLike): Result;
 
     
     maxMint: TypedContractMethod<
-      [arg0: AddressLike, ],
+      [receiver: AddressLike, ],
       [bigint],
       'view'
     >
@@ -485,12 +485,12 @@ getFunction(nameOrSignature: 'eip712Domain'): TypedContractMethod<
       'view'
     >;
 getFunction(nameOrSignature: 'maxDeposit'): TypedContractMethod<
-      [arg0: AddressLike, ],
+      [receiver: AddressLike, ],
       [bigint],
       'view'
     >;
 getFunction(nameOrSignature: 'maxMint'): TypedContractMethod<
-      [arg0: AddressLike, ],
+      [receiver: AddressLike, ],
       [bigint],
       'view'
     >;
