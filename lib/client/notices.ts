@@ -12,6 +12,12 @@ export type TextStyle = { readonly ether: (wei: bigint) => string; readonly peri
 /** A short heading and its text. */
 export type Notice = readonly [name: string, text: string]
 
+/** Is shown wherever ETH is paid in. The integrator guide and the package README quote it, and a test compares them. */
+export const END_DATE_NOTICE: Notice = [
+  'End date',
+  'This network ends when Ethereum replaces BLS signatures. The Ethereum Foundation’s target is December 2028, but the fork could come sooner. Withdraw before then: ETH left in the contracts can be lost.',
+]
+
 export const SLASHING_PAUSE_NOTICE =
   'A slashing pause is active: slashed pools may lose more ETH than the bonds cover, and Ethereum has not applied their penalties yet. That takes at least 18 days, and can last for months.'
 
@@ -60,6 +66,7 @@ export function getDepositNotices(network: Network, { maxDeposit }: Overview, { 
       `That normally takes up to ${formatRoughDuration(2 * network.balanceProofInterval)} if ETH is free. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
     ],
     ['Capacity', `${ether(maxDeposit)} can be staked now. ${explainDepositLimit(network)}`],
+    END_DATE_NOTICE,
   ]
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
-import { keccak256, toQuantity } from 'ethers'
+import { keccak256, Transaction, toQuantity } from 'ethers'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { ACTION_NAMES, type ActionName } from '#dapp/src/actions.ts'
 import { TestServer } from '#test/support/adapters/http.ts'
 import { ACTION_CASES, type Scene } from '#test/support/browser/action-cases.ts'
@@ -75,6 +76,11 @@ describe('a transaction on the page', {
     )
 
     const signed = held ?? assert.fail()
+    const { value, data } = Transaction.from(signed[0])
+    // Every action passes through here, so a new way to pay ETH into the contracts cannot forget the notice.
+    if (value > 0n && data !== '0x')
+      await tab.page.getByText(END_DATE_NOTICE[1]).locator('visible=true').first().waitFor()
+
     return { hash: keccak256(signed[0]), include: () => broadcast(...signed) }
   }
 

@@ -1,4 +1,5 @@
 import type { TestChainFlag } from '#cli/support/flags.ts'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { ProducerId, Root } from '#common/ids.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
@@ -57,6 +58,7 @@ export function addBond(
 
     const summary = [
       `Pay ${formatEth(missing)} into the bond of producer ${producerId}. The bond belongs to its owner.`,
+      END_DATE_NOTICE.join(': '),
     ]
     return {
       producerId,

@@ -5,6 +5,7 @@ import { toVerificationRecord } from '#cli/support/trust.ts'
 import { decodeEvent, getEventTopic } from '#client/events.ts'
 import { formatError } from '#client/format-error.ts'
 import { REGISTRATION_GAS } from '#client/gas.ts'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { formatEth, formatShortfall } from '#common/amounts.ts'
 import { OpenPoolsError } from '#common/errors.ts'
 import type { Address, ProducerId, PublicKey, Root } from '#common/ids.ts'
@@ -154,6 +155,7 @@ export async function register(
             '  node     Your beacon node will store blob data for the whole balance of your pools, and does not lower that again',
             `           ${describeExpectedCustody(parameters, context.operators.length)}`,
           ]),
+      `  end date ${END_DATE_NOTICE[1]}`,
       `  owner    ${owner}`,
     ]
     const summary = [

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { canAnnualize, computeNetRate } from '#client/history.ts'
 import type { Network } from '#client/network.ts'
-import type { Notice } from '#client/notices.ts'
+import { END_DATE_NOTICE, type Notice } from '#client/notices.ts'
 import { computeLossCover, convertToAssets, type Overview } from '#client/queries.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { formatAmount, formatPercent } from '../format.ts'
@@ -37,6 +37,7 @@ const RISKS: readonly Notice[] = [
     'More than a third of a cluster can halt its validator or get it slashed, and two thirds can take its key. Stakers bear what the reserve and the producers’ bonds do not cover.',
   ],
   ['Long waits', 'A withdrawal can take months: in Ethereum’s queues, or during the pause after a mass slashing.'],
+  END_DATE_NOTICE,
 ]
 
 function getRateTile(network: Network, overview: Overview): Tile {

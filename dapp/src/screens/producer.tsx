@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals'
 import { getAddress } from 'ethers'
 import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
 import { getStanding, type Pool } from '#client/network-state.ts'
+import { END_DATE_NOTICE } from '#client/notices.ts'
 import { type BondedProducer, getSeats } from '#client/pool-lifecycle.ts'
 import {
   computeMissingBond,
@@ -161,6 +162,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
               Top up with {formatAmount(missing)} ETH
             </Action>
             <Recipient address={network.addresses.producers} />
+            <p class="note">{END_DATE_NOTICE[1]}</p>
           </>
         )}
         <Leaving producer={producer} seats={seats ?? []} />
@@ -250,6 +252,7 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
           ),
       )}
       {printed?.some(({ call }) => call.data !== '0x') && <Recipient address={network.addresses.producers} />}
+      {printed?.some(({ call }) => call.data !== '0x' && call.value > 0n) && <p class="note">{END_DATE_NOTICE[1]}</p>}
       <Action
         name={getActionName(printed ?? [])}
         inputError={validate()}

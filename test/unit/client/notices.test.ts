@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { it } from 'node:test'
+import { END_DATE_NOTICE } from '#client/notices.ts'
+
+for (const file of ['docs/integrators.md', 'sdk/README.md']) {
+  it(`${file} quotes the end date as the page and the commands show it`, () => {
+    const [name, text] = END_DATE_NOTICE
+
+    assert.ok(readFileSync(file, 'utf8').includes(`**${name}.** ${text}`), `${file} should say: ${text}`)
+  })
+}
