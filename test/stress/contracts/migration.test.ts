@@ -1,7 +1,7 @@
 // The end of a network whose stakers and producers move to a new deployment (docs/network.md).
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { assertNear, ETH } from '#test/support/network/checks.ts'
+import { assertNear, assertReverts, ETH } from '#test/support/network/checks.ts'
 import {
   assertRepaid,
   describeDepartures,
@@ -9,9 +9,9 @@ import {
   letProducersLeave,
   threeHolders,
 } from '#test/support/network/departure.ts'
-import { slash } from '#test/support/network/fixtures.ts'
-import { type Network, STAGE } from '#test/support/network/network.ts'
-import { createUpkeep } from '#test/support/network/upkeep.ts'
+import { derive, slash } from '#test/support/network/fixtures.ts'
+import { getEvents, type Network, STAGE } from '#test/support/network/network.ts'
+import { createUpkeep, type Upkeep } from '#test/support/network/upkeep.ts'
 
 /** What a slashed pool of 480 ETH loses if few others are slashed, rounded up. */
 const SLASHING_LOSS = (12n * ETH) / 10n
@@ -30,29 +30,105 @@ async function stopProofs(net: Network): Promise<void> {
   await net.windDown.declare()
 }
 
-describe('A migration by the documented procedure, with mainnet.json', () => {
-  it('exits the last pool while 15 bonds still count as cover, and repays everybody', async () => {
-    const net = await threeHolders()
-    const upkeep = await createUpkeep(net)
-    const countRunningPools = async () =>
-      (await net.views.pools([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])).filter(({ pool }) => pool.stage === STAGE.indexed).length
-    for (const staker of [net.staker, net.thief]) await net.request(undefined, staker)
+const countPoolsIn = async (net: Network, stage: bigint): Promise<number> =>
+  (await net.views.pools([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])).filter(({ pool }) => pool.stage === stage).length
+
+/** Lets the operators work, a week at a time, until `isDone`. */
+async function runOperatorsUntil(net: Network, upkeep: Upkeep, isDone: () => Promise<boolean>): Promise<void> {
+  for (let weeks = 0; !(await isDone()); weeks++) {
+    assert.ok(weeks < 12, 'the pools do not exit')
+
+    await net.advance({ days: 7 })
     await upkeep.settle()
-    assert.equal(await countRunningPools(), 1, 'the bonds stay in the last pool')
+  }
+}
 
-    await letProducersLeave(net, net.members.slice(0, -15))
+/** Steps 1 to 5: the stakers have asked for all their ETH, all producers have left, and a proof shows every pool closed. */
+const allPoolsClosed = derive(threeHolders, async (net) => {
+  const upkeep = await createUpkeep(net)
+  const holders = [net.staker, net.thief, net.producers]
+  const [staker = 0n, thief = 0n, bonds = 0n] = await Promise.all(
+    holders.map((each) => net.stakingPool.balanceOf(each)),
+  )
+  for (const holder of [net.staker, net.thief]) await net.request(undefined, holder)
+  await upkeep.settle()
+  const poolsAfterStakers = await countPoolsIn(net, STAGE.indexed)
 
-    for (let weeks = 0; (await countRunningPools()) > 0; weeks++) {
-      assert.ok(weeks < 10, 'the last pool does not exit')
+  await letProducersLeave(net, net.members.slice(0, -15))
+  await runOperatorsUntil(net, upkeep, async () => (await countPoolsIn(net, STAGE.indexed)) === 0)
+  const coverAtLastExit = await net.stakingPool.getPooledEthByShares(await net.producers.activeBondShares())
 
-      await net.advance({ days: 7 })
-      await upkeep.settle()
-    }
+  await letProducersLeave(net, net.members.slice(-15))
+  await runOperatorsUntil(net, upkeep, async () => (await countPoolsIn(net, STAGE.closed)) === 10)
+  await net.proveBalances()
+  return { had: { staker, thief, bonds }, poolsAfterStakers, coverAtLastExit }
+})
 
-    assertNear(await net.stakingPool.getPooledEthByShares(await net.producers.activeBondShares()), 60n * ETH, ETH)
+/** Steps 6 and 7. */
+async function waitAndDeclare(net: Network): Promise<void> {
+  await net.wait({ days: 28 })
+  await net.windDown.declare()
+}
 
-    await letProducersLeave(net, net.members.slice(-15))
-    assertRepaid((await letEverybodyLeave(net, 'upkeep')).producers)
+describe('A migration by the documented procedure, with mainnet.json', () => {
+  it('exits the last pool while 15 bonds still count as cover', async () => {
+    const { poolsAfterStakers, coverAtLastExit } = await allPoolsClosed()
+
+    assert.equal(poolsAfterStakers, 1, 'the bonds stay in the last pool')
+    assertNear(coverAtLastExit, 60n * ETH, ETH)
+  })
+
+  it('pays the stakers before the wind-down', async () => {
+    const net = await allPoolsClosed()
+
+    assertRepaid({ had: net.had.staker, got: (await net.withdrawalQueue.request(1)).claimable })
+    assertRepaid({ had: net.had.thief, got: (await net.withdrawalQueue.request(2)).claimable })
+  })
+
+  it('returns all bonds by redemption, without a proof or the unbonding period', async () => {
+    const net = await allPoolsClosed()
+    const { windDown, stranger: owner } = net
+    await waitAndDeclare(net)
+
+    for (const { id } of net.members) await net.producers.withdrawBond(id)
+    const [redeemed] = await getEvents(windDown.connect(owner).redeem(), windDown, 'Redeemed')
+
+    assertRepaid({ had: net.had.bonds, got: redeemed?.amount })
+  })
+
+  it('leaves the free ETH to the pools of 32 new producers until the wind-down', async () => {
+    const net = await allPoolsClosed()
+    await net.register(32)
+    await net.advance({ days: 14 })
+
+    assert.equal(await net.requestPool(), 11)
+  })
+
+  it('gives those producers no pool after the wind-down', async () => {
+    const net = await allPoolsClosed()
+    await net.register(32)
+
+    await waitAndDeclare(net)
+
+    await assertReverts(net.requestPool(), 'WoundDown')
+  })
+
+  it('can be postponed by one balance proof of a stranger', async () => {
+    const net = await allPoolsClosed()
+    await net.wait({ days: 27 })
+
+    await net.proveBalances(net.thief)
+
+    await net.wait({ days: 27 })
+    await assertReverts(net.windDown.declare(), 'TooEarly')
+  })
+
+  it('repays everyone through rescues if the wind-down never comes', async () => {
+    const net = await allPoolsClosed()
+
+    const { producers } = await letEverybodyLeave(net, 'upkeep')
+
+    assertRepaid(producers)
     assert.equal(await net.pools.lastPoolId(), 10n)
   })
 })

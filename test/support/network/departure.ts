@@ -115,7 +115,7 @@ async function readPayments({ withdrawalQueue, windDown }: Network, holder: Sign
 }
 
 /** Asserts that a holder has lost at most the exit fee of 0.05 %, and `loss` wei. */
-export function assertRepaid({ had, got }: Departure, loss = 0n): void {
+export function assertRepaid({ had, got }: Pick<Departure, 'had' | 'got'>, loss = 0n): void {
   const minimum = (had * 9_995n) / 10_000n - loss - 10n ** 9n
   assert.ok(got >= minimum, `a holder of ${Number(had) / 1e18} ETH got only ${Number(got) / 1e18}`)
 }
