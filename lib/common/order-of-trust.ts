@@ -1,7 +1,10 @@
-// The order of the execution clients is the user's order of trust. The commands and the signer leave a client only for
-// its own faults, and never for what a later client claims. These are the rules that they share.
+// The order of the nodes is the user's order of trust. The commands and the signer leave a node only for its own faults,
+// and never for what a later node claims. These are the rules that they share.
 
-/** Fifty slots in a row have to be empty before a synced client's head is this old. */
+/** A longer gap than this is an outage, and not a restart or a run of empty slots. Ten minutes on mainnet. */
+export const OUTAGE_SLOTS = 50
+
+/** `OUTAGE_SLOTS` on mainnet. An execution client does not report the slot duration. */
 const MAX_HEAD_AGE_MS = 600_000
 
 /** The pause before each further try. A client keeps failing only if it fails all tries. */

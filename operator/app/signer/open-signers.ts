@@ -50,10 +50,14 @@ export async function openSigners(
     if (keysNetwork !== undefined) assertNetworkMatches({ dir: dataDir, network: keysNetwork }, found, flags)
   }
 
+  /** The keys, by producer number. */
+  const producers = new Map<number, Signer>()
   const chain = createJsonRpcChain({
     urls: rpcUrls,
     registry,
     log,
+    getFallbackWaitMs: () =>
+      Math.max(...[...producers.values()].map(({ chainTracker }) => chainTracker.getFallbackWaitMs())),
     assertNetwork: (deployment) => assertKeysNetwork(getDeploymentNetwork(deployment), 'the signer’s --rpc-url'),
   })
   const unboundDirs = new Set(producerDirs.filter((dir) => readKeysNetwork(dir) === undefined))
@@ -81,8 +85,6 @@ export async function openSigners(
     onBound()
   }
 
-  /** The keys, by producer number. */
-  const producers = new Map<number, Signer>()
   const isOwn = (account: string): boolean =>
     [...producers.values()].some(({ operatorKey }) => operatorKey.address === account)
   const lost: string[] = []

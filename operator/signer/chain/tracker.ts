@@ -8,6 +8,7 @@ import { inferFinalizedState } from '#operator/protocol/state/finalized-state.ts
 import { ChainError } from '#rpc/errors.ts'
 import { getNextEpoch } from './current-slot.ts'
 import type { SignerBlock, SignerChain, SignerDeployment } from './port.ts'
+import { computeFallbackWaitMs } from './trust-order.ts'
 
 /** The signer's pools at one block. */
 export type PoolsAtBlock = { readonly block: SignerBlock; readonly pools: ReadonlyMap<PoolId, Pool> }
@@ -210,6 +211,12 @@ export function createChainTracker(sources: {
       for (const id of named.slice(0, MAX_EXTRA_POOLS - queued.named.size)) queued.named.add(id)
       return queued.reading
     },
+    /**
+     * Returns how long a fallback client must wait. Without a share or a ceremony there is nothing to erase. The slot
+     * duration comes from the stored state, so that a fallback cannot shorten its own wait.
+     */
+    getFallbackWaitMs: (): number =>
+      listOwnPools().length === 0 ? 0 : computeFallbackWaitMs(state?.deployment.secondsPerSlot),
     /** Registers a listener that is awaited after each sync. */
     onSync: (listener: (state: ChainState) => Promise<void>): void => void listeners.push(listener),
     /**

@@ -167,10 +167,9 @@ describe('createJsonRpcChain', () => {
       code: 'MALFORMED',
       message: /clock/,
     })
-    assert.equal(
-      (await createJsonRpcChain({ urls: [wrong, await client(test)], registry }).getBlocks()).finalized?.number,
-      10,
-    )
+
+    const chain = createJsonRpcChain({ urls: [wrong, await client(test)], registry, getFallbackWaitMs: () => 0 })
+    assert.equal((await chain.getBlocks()).finalized?.number, 10)
   })
 
   it('reads the nonce of an account at the head', async (test) => {
@@ -254,14 +253,19 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
       ]),
     )
 
-  async function connect(test: TestContext, first: Answers, secondChainId = '0x1') {
+  async function connect(test: TestContext, first: Answers, { secondChainId = '0x1', waitMs = 0 } = {}) {
     const secondRequests: string[] = []
     const second = intercept((method) => {
       secondRequests.push(method)
       return { eth_getBlockByNumber: syncedHeader(SECOND_HEAD), eth_chainId: secondChainId }[method]
     })
     const urls = [await client(test, { ...HEALTHY, ...first }), await client(test, second)]
-    const chain = createJsonRpcChain({ urls, registry, assertNetwork: ({ chainId }) => assert.notEqual(chainId, 5n) })
+    const chain = createJsonRpcChain({
+      urls,
+      registry,
+      getFallbackWaitMs: () => waitMs,
+      assertNetwork: ({ chainId }) => assert.notEqual(chainId, 5n),
+    })
     return { chain, secondRequests, readHead: async () => (await chain.getBlocks()).head.number }
   }
 
@@ -312,6 +316,27 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
     it(`follows the second if the first ${fault}`, async (test) => {
       assert.equal(await (await connect(test, answers)).readHead(), SECOND_HEAD)
     })
+
+    it(`does not ask the second during the wait if the first ${fault}`, async (test) => {
+      const { readHead, secondRequests } = await connect(test, answers, { waitMs: Number.POSITIVE_INFINITY })
+
+      await readHead().catch(() => undefined)
+
+      assert.deepEqual(secondRequests, [])
+    })
+  }
+
+  for (const [name, read] of Object.entries(READINGS)) {
+    const isHarmless = name === 'getNonce'
+
+    it(`${isHarmless ? 'asks' : 'does not ask'} the second for ${name} during the wait`, async (test) => {
+      const first = intercept((...request) => (name !== 'getPools' || isViewCall(...request) ? BUSY : undefined))
+      const { chain, secondRequests } = await connect(test, first, { waitMs: Number.POSITIVE_INFINITY })
+
+      await (isHarmless ? read(chain) : assert.rejects(read(chain), /busy/))
+
+      assert.equal(secondRequests.length > 0, isHarmless)
+    })
   }
 
   it('returns to the first after its outage, even if the second has claimed another chain', async (test) => {
@@ -319,7 +344,7 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
     const { readHead } = await connect(
       test,
       intercept(() => (isDown ? BUSY : undefined)),
-      '0x2',
+      { secondChainId: '0x2' },
     )
     assert.equal(await readHead(), SECOND_HEAD)
 
@@ -329,7 +354,7 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
   })
 
   it('stays with a stale first client if the second is on another chain', async (test) => {
-    const { readHead } = await connect(test, { eth_getBlockByNumber: () => header(20) }, '0x2')
+    const { readHead } = await connect(test, { eth_getBlockByNumber: () => header(20) }, { secondChainId: '0x2' })
     assert.equal(await readHead(), 20)
   })
 })
