@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { Command } from 'commander'
 import { createProgram } from '#cli/program.ts'
+import { OUTAGE_SLOTS } from '#common/order-of-trust.ts'
 import { reserveFreePorts } from '#ethereum/endpoints/free-ports.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
@@ -77,6 +78,8 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
       spec: await read('/eth/v1/config/spec'),
       genesis: await read('/eth/v1/beacon/genesis'),
     }
+    // A beacon node at genesis is stale only once the chain is old enough.
+    await cluster.eventually(async () => cluster.slotNow() > OUTAGE_SLOTS || undefined)
     badNodes.set('behind', await startNodes(chain, 0))
     badNodes.set(
       'on another chain',

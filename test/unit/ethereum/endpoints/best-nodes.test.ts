@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { PUBLISHED_DEPLOYMENTS } from '#client/registries.ts'
 import { rankNodes } from '#contracts/best-nodes.ts'
 import { sendJson, TestServer } from '#test/support/adapters/http.ts'
+import { MAINNET_GENESIS, MAINNET_SPEC, slotNow } from '#test/support/chain/spec-server.ts'
 import '#test/support/steady-time.ts'
 
 const HASH = `0x${'11'.repeat(32)}`
@@ -30,6 +31,22 @@ async function startClient(
     }
     const result = answers[method] ?? assert.fail(method)
     setTimeout(() => sendJson(response, { jsonrpc: '2.0', id, result }), params[0] === 'latest' ? delayMs : 0)
+  })
+  await server.start()
+  t.after(() => server.stop())
+  return server.url
+}
+
+/** Starts a beacon node of mainnet whose head is `lag` slots old. Returns its URL. */
+async function startBeaconNode(t: TestContext, { lag = 0, status = {}, delayMs = 0, failures = 0 }): Promise<string> {
+  let requests = 0
+  const server = new TestServer(({ url = '' }, response) => {
+    if (url.endsWith('/spec')) return sendJson(response, { data: MAINNET_SPEC })
+    if (url.endsWith('/genesis')) return sendJson(response, { data: MAINNET_GENESIS })
+    if (++requests <= failures) return void response.destroy()
+
+    const data = { head_slot: String(slotNow() - lag), is_syncing: false, ...status }
+    setTimeout(() => sendJson(response, { data }), delayMs)
   })
   await server.start()
   t.after(() => server.stop())
@@ -67,6 +84,30 @@ describe('rankNodes', { concurrency: true }, () => {
       const ranked = await rankNodes({ rpcUrls, beaconUrls: [], testChain: 1n })
 
       assert.deepEqual(ranked.rpcUrls, verdict === 'keeps' ? rpcUrls : rpcUrls.toReversed())
+    })
+  }
+})
+
+describe('rankNodes, among beacon nodes,', { concurrency: true }, () => {
+  const cases = [
+    ['keeps', 'the second claims a higher head', {}, { lag: -1_000_000 }],
+    ['keeps', 'its head is 40 slots old', { lag: 40 }, {}],
+    ['keeps', 'the second is much faster', { delayMs: 4_000 }, {}],
+    ['keeps', 'it fails once', { failures: 1 }, {}],
+    ['keeps', 'both are stale', { lag: 900 }, { lag: 90 }],
+    ['leaves', 'it keeps failing', { failures: 100 }, {}],
+    ['leaves', 'its head is 51 slots old', { lag: 51 }, {}],
+    ['leaves', 'it is syncing', { status: { is_syncing: true } }, {}],
+    ['leaves', 'its head is not verified', { status: { is_optimistic: true } }, {}],
+  ] as const
+
+  for (const [verdict, condition, first, second] of cases) {
+    it(`${verdict} the first if ${condition}`, async (t) => {
+      const beaconUrls = [await startBeaconNode(t, first), await startBeaconNode(t, second)]
+
+      const ranked = await rankNodes({ rpcUrls: [], beaconUrls })
+
+      assert.deepEqual(ranked.beaconUrls, verdict === 'keeps' ? beaconUrls : beaconUrls.toReversed())
     })
   }
 })

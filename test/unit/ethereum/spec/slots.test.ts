@@ -80,7 +80,8 @@ describe('chooseSlotChanges', () => {
     assert.deepEqual(chooseSlotChanges([[TEN, EIGHT], [TEN], [TEN]]), [TEN])
   })
 
-  it('prefers the longer schedule in a tie', () => {
-    assert.deepEqual(chooseSlotChanges([[], [TEN]]), [TEN])
+  it('follows the first node in a tie, whichever schedule is longer', () => {
+    assert.deepEqual(chooseSlotChanges([[], [TEN]]), [])
+    assert.deepEqual(chooseSlotChanges([[TEN], []]), [TEN])
   })
 })
