@@ -8,11 +8,13 @@ import type { DutyPools, SyncMessageDuty } from './types.ts'
 type CachedPeriod = SyncPeriod & {
   /** The validator indices of the request, joined. If they change, the period is requested again. */
   readonly validators: string
+  readonly requestedIn: Epoch
 }
 
 /**
- * Caches which pools are in the sync committee. A period lasts 27 hours on mainnet and is known one period ahead, so it
- * is requested once, and again only when this node's pools change.
+ * Caches which pools are in the sync committee. A period lasts 27 hours on mainnet and never changes, but a beacon
+ * node may wrongly answer with an empty list. So the period is requested again in every epoch, and when this node's pools
+ * change. A known duty is kept even if a later answer lacks it.
  */
 export class SyncPeriods {
   readonly #beacon: BeaconNode
@@ -48,7 +50,7 @@ export class SyncPeriods {
   }
 
   /**
-   * Requests the periods of this epoch and the next, unless they are cached. Never rejects: a failure is logged, and
+   * Requests the periods of this epoch and the next, once per epoch. Never rejects: a failure is logged, and
    * the next call tries again.
    */
   ensure(epoch: Epoch, signal: AbortSignal): Promise<void> {
@@ -68,13 +70,16 @@ export class SyncPeriods {
     const validators = indices.sort((a, b) => a - b).join(',')
 
     for (const dutyEpoch of epochs) {
-      if (this.#findPeriod(dutyEpoch)?.validators === validators) continue
+      const cached = this.#findPeriod(dutyEpoch)
+      if (cached?.validators === validators && cached.requestedIn === epoch) continue
 
       try {
         const task = { log: this.#log, name: 'fetching sync committee duties', signal }
         const period = await trackTask(task, () => this.#beacon.getSyncPeriod(dutyEpoch, indices, signal))
         const others = this.#periods.filter(({ from, until }) => from !== period.from && until >= epoch)
-        this.#periods = [...others, { ...period, validators }]
+        const known = [...period.duties, ...(cached?.duties ?? [])]
+        const duties = indices.flatMap((index) => known.find(({ validatorIndex }) => validatorIndex === index) ?? [])
+        this.#periods = [...others, { ...period, duties, validators, requestedIn: epoch }]
       } catch (failure) {
         if (!signal.aborted)
           this.#log.warn('cannot fetch sync committee duties from the beacon node, and will try again', {

@@ -16,7 +16,7 @@ function setUp() {
   const { pool } = testPool()
   const pools = [pool]
   const requests: number[] = []
-  const answer = { fails: false }
+  const answer = { fails: false, isEmpty: false }
   const beacon = partialMock<BeaconNode>({
     spec: { slotsPerEpoch: 32 },
     getSyncPeriod: async (of: Epoch, indices: readonly ValidatorIndex[]) => {
@@ -24,7 +24,8 @@ function setUp() {
       if (answer.fails) throw new Error('no answer')
 
       const from = of - (of % PERIOD)
-      const duties = from === PERIOD ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
+      const duties =
+        from === PERIOD && !answer.isEmpty ? indices.map((validatorIndex) => ({ validatorIndex, positions: [7] })) : []
       return { from: epoch(from), until: epoch(from + PERIOD - 1), duties }
     },
   })
@@ -33,11 +34,45 @@ function setUp() {
 }
 
 describe('SyncPeriods', () => {
-  it('requests each period once, one epoch ahead, although it is called in each slot', async () => {
+  it('requests a period once per epoch, starting one epoch ahead, although it is called in each slot', async () => {
     const { periods, requests } = setUp()
-    for (let at = 0; at < 3 * PERIOD; at++)
+    for (let at = PERIOD - 2; at <= PERIOD; at++)
       for (let times = 0; times < 3; times++) await periods.ensure(epoch(at), signal)
-    assert.deepEqual(requests, [0, PERIOD, 2 * PERIOD, 3 * PERIOD])
+    assert.deepEqual(requests, [PERIOD - 2, PERIOD - 1, PERIOD, PERIOD])
+  })
+
+  it('finds a duty one epoch after a wrongly empty answer', async () => {
+    const { periods, answer } = setUp()
+    answer.isEmpty = true
+    await periods.ensure(epoch(PERIOD), signal)
+
+    answer.isEmpty = false
+    await periods.ensure(epoch(PERIOD + 1), signal)
+
+    assert.equal(periods.getMessageDuties(slot((PERIOD + 1) * 32)).length, 1)
+  })
+
+  it('keeps a known duty after an empty answer, even if the pools have changed', async () => {
+    const { periods, pool, pools, answer } = setUp()
+    await periods.ensure(epoch(PERIOD), signal)
+
+    answer.isEmpty = true
+    await periods.ensure(epoch(PERIOD + 1), signal)
+    pools.push({ ...pool, validatorIndex: 78 as ValidatorIndex })
+    await periods.ensure(epoch(PERIOD + 1), signal)
+
+    assert.equal(periods.getMessageDuties(slot((PERIOD + 1) * 32)).length, 1)
+  })
+
+  it('stops subscribing for a pool that this node no longer serves', async () => {
+    const { periods, pool, pools, answer } = setUp()
+    await periods.ensure(epoch(PERIOD), signal)
+
+    answer.isEmpty = true
+    pools[0] = { ...pool, validatorIndex: 78 as ValidatorIndex }
+    await periods.ensure(epoch(PERIOD), signal)
+
+    assert.deepEqual(periods.getActivePeriods(epoch(PERIOD)), [])
   })
 
   it('starts and ends a period one slot early, because the next block carries the signatures', async () => {
