@@ -16,7 +16,8 @@ function createZeroStruct(type: ParamType | null | undefined): object {
   return Object.fromEntries(fields.map(({ name }, at) => [name, zeros[at]]))
 }
 
-function deployment(): string {
+/** Returns the registry's answer to `deployment()`. */
+export function encodeDeployment(): string {
   const [, chain, parameters] = registry.getFunction('deployment')?.outputs.map(createZeroStruct) ?? []
   const structs = [DEPLOYMENT.addresses, { ...chain, ...DEPLOYMENT }, { ...parameters, ...DEPLOYMENT }]
   return registry.encodeFunctionResult('deployment', structs)
@@ -56,7 +57,7 @@ export function executionClient(pools: () => readonly Pool[]): TestServer {
     },
     eth_call: ({ data }: { readonly data: string }) => {
       const ids = views.parseTransaction({ data })?.args[0] as readonly bigint[] | undefined
-      if (ids === undefined) return deployment()
+      if (ids === undefined) return encodeDeployment()
 
       const getPool = (id: bigint) => pools().find((pool) => BigInt(pool.id) === id)
       return views.encodeFunctionResult('pools', [[...ids].map((id) => getView(id, getPool(id)))])
