@@ -319,9 +319,10 @@ export const walletKeyFile = (): Option =>
 export const walletPasswordFile = (): Option => setting('--key-password-file <file>', KEY_PASSWORD).argParser(parsePath)
 /** It has no variable, because OPENPOOLS_MAX_GAS_PRICE is the limit of the operator. */
 export const maxGasPrice = (): Option =>
-  new Option('--max-gas-price <gwei>', 'maximum gas price; by default the one that the confirmation shows').argParser(
-    parseGwei,
-  )
+  new Option(
+    '--max-gas-price <gwei>',
+    'maximum gas price; by default the one that the confirmation shows, so set it if you use --yes with someone else’s node',
+  ).argParser(parseGwei)
 export const logLevel = (): Option =>
   setting('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info')
 export const logFormat = (): Option =>
