@@ -1,6 +1,6 @@
 import { effect } from '@preact/signals'
 import type { Network } from '#client/network.ts'
-import { type InclusionResult, type Outcome, waitForOutcome } from '#rpc/inclusion.ts'
+import { type Doubt, type InclusionResult, type Outcome, waitForOutcome } from '#rpc/inclusion.ts'
 import { readsPublicNode, refresh, store } from './state.ts'
 import {
   INTERRUPTED,
@@ -18,8 +18,14 @@ const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
   replaced: 'This transaction was cancelled, or replaced by another. Check your wallet before you try again.',
 }
 
-const POSSIBLY_REPLACED =
-  'Another transaction of your account may have replaced this transaction. If you have sped it up, it may be done. Check your wallet before you dismiss it and try again.'
+const DOUBT_MESSAGES: Readonly<Record<Doubt, string>> = {
+  failed:
+    'Your wallet reports that this failed, but the page cannot confirm that on chain. It may have succeeded. Check your balance and requests before you dismiss it and try again.',
+  replaced:
+    'Your wallet reports that this was cancelled, but the page cannot confirm that on chain. Check your balance and requests before you dismiss it and try again.',
+  nonceUsed:
+    'Another transaction of your account may have replaced this transaction. If you have sped it up, it may be done. Check your wallet before you dismiss it and try again.',
+}
 
 /** Returns the record of an action after the chain has decided its open call. */
 function applyOutcome(transaction: Transaction, { outcome, hash }: InclusionResult): Transaction {
@@ -46,9 +52,9 @@ async function follow(transaction: Transaction, sent: Sent, { network, wallet }:
       before: { block, nonce },
       ...(hash === undefined ? {} : { hash }),
       ...(canAskWallet ? { getWalletOutcome: () => readBatchOutcome(wallet, batchId) } : {}),
-      onPossiblyReplaced: () => {
+      onUncertain: (doubt) => {
         if (signal.aborted || transaction.stage === 'unknown') return
-        updateTransaction(transaction.id, { stage: 'unknown', error: POSSIBLY_REPLACED })
+        updateTransaction(transaction.id, { stage: 'unknown', error: DOUBT_MESSAGES[doubt] })
       },
     },
     signal,

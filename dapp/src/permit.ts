@@ -1,14 +1,12 @@
-import { isHexString, Signature, TypedDataEncoder } from 'ethers'
+import { Signature, TypedDataEncoder, verifyTypedData } from 'ethers'
 import type { Permit } from '#client/actions.ts'
 import { getLatestView, type Network } from '#client/network.ts'
 import { assertSameDeployment, isContractCode } from './send.ts'
 import { type Connection, canBatch } from './wallet.ts'
-import { isUnsupported } from './wallet-errors.ts'
+import { isDeclined } from './wallet-errors.ts'
 
 /** Seconds for which a permit is valid. That leaves time for a hardware wallet and for a slow transaction. */
 const PERMIT_LIFETIME = 3_600
-/** The length of an ECDSA signature: r, s and v. */
-const SIGNATURE_BYTES = 65
 
 const PERMIT_TYPES = {
   Permit: [
@@ -22,8 +20,10 @@ const PERMIT_TYPES = {
 
 /**
  * Asks the wallet to sign an EIP-2612 permit that lets the wbETH contract take `amount` (wei) of the account's bETH.
- * @returns Undefined if the caller has to use `approve` instead: the account is a contract, the wallet cannot sign
- * typed data, or it batches calls, which takes one confirmation instead of two.
+ * @returns Undefined if the caller has to use `approve` instead: the account is a contract, the wallet returns no
+ * valid signature, or it batches calls, which takes one confirmation instead of two. A permit moves nothing by itself,
+ * so this is safe after any error.
+ * @throws The wallet's error only if the user declines.
  */
 export async function requestWrapPermit(
   network: Network,
@@ -42,24 +42,23 @@ export async function requestWrapPermit(
   // A local chain's last block can be hours old.
   const deadline = BigInt(Math.max(block.timestamp, Math.floor(Date.now() / 1_000)) + PERMIT_LIFETIME)
   const domain = { name: 'Open Pools Ether', version: '1', chainId, verifyingContract: addresses.stakingPool }
-  const typedData = TypedDataEncoder.getPayload(domain, PERMIT_TYPES, {
+  const permit = {
     owner: wallet.account,
     spender: addresses.wrappedBondEther,
     value: amount,
     nonce: await read('stakingPool', 'nonces', wallet.account),
     deadline,
-  })
+  }
 
   try {
-    const params = [wallet.account, JSON.stringify(typedData)]
-    const signature: unknown = await wallet.provider.request({ method: 'eth_signTypedData_v4', params })
-    // A smart account that is not deployed yet has no code, and returns a longer signature (ERC-6492).
-    if (!isHexString(signature, SIGNATURE_BYTES)) return undefined
-
-    const { v, r, s } = Signature.from(signature)
-    return { deadline, v, r, s }
+    const params = [wallet.account, JSON.stringify(TypedDataEncoder.getPayload(domain, PERMIT_TYPES, permit))]
+    const { v, r, s } = Signature.from(await wallet.provider.request({ method: 'eth_signTypedData_v4', params }))
+    // For example, a smart account that is not deployed yet has no code, and signs with its owner's key.
+    return verifyTypedData(domain, PERMIT_TYPES, permit, { v, r, s }) === wallet.account
+      ? { deadline, v, r, s }
+      : undefined
   } catch (error) {
-    if (isUnsupported(error)) return undefined
-    throw error
+    if (isDeclined(error)) throw error
+    return undefined
   }
 }

@@ -41,11 +41,11 @@ export function getErrorCode(error: unknown): unknown {
 }
 
 /** Whether the user said no. Some wallets report that only in the message. */
-const isDeclined = (error: unknown): boolean =>
+export const isDeclined = (error: unknown): boolean =>
   getErrorCode(error) === WALLET_ERROR.userRejected || /user (denied|rejected)/i.test(String(Object(error).message))
 
 /** Whether the wallet does not implement the method that was called. */
-export function isUnsupported(error: unknown): boolean {
+function isUnsupported(error: unknown): boolean {
   const { unsupportedMethod, methodNotSupported, methodNotFound } = WALLET_ERROR
   return [unsupportedMethod, methodNotSupported, methodNotFound].some((code) => code === getErrorCode(error))
 }

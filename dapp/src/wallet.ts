@@ -8,7 +8,7 @@ import { createWalletTransport, NodeProvider, withTimeout } from '#rpc/provider.
 import { sleep } from '#rpc/sleep.ts'
 import { getChainName } from './format.ts'
 import { withStorage } from './storage.ts'
-import { getErrorCode, isUnsupported, WALLET_ERROR } from './wallet-errors.ts'
+import { getErrorCode, isDeclined, isRefusedUnsigned, WALLET_ERROR } from './wallet-errors.ts'
 
 /** The events of EIP-1193 after which the account or the chain may be another. */
 const EVENTS = ['connect', 'disconnect', 'accountsChanged', 'chainChanged'] as const
@@ -171,8 +171,10 @@ export async function switchChain({ provider }: Connection, chainId: bigint, rpc
   try {
     await requestSwitch()
   } catch (error) {
-    if (isUnsupported(error)) throw new Error(`This page cannot switch your wallet. Select ${name} in the wallet.`)
-    if (getErrorCode(error) !== WALLET_ERROR.unrecognizedChain) throw error
+    const code = getErrorCode(error)
+    if (isDeclined(error) || code === WALLET_ERROR.requestPending) throw error
+    if (code !== WALLET_ERROR.unrecognizedChain)
+      throw new Error(`This page cannot switch your wallet. Select ${name} in the wallet.`)
 
     if (rpcUrl === undefined) {
       throw new Error(`Your wallet does not know ${name}. Add a network with chain ID ${chainId} in its settings.`)
@@ -228,6 +230,9 @@ export async function sendTransaction(
   return hash
 }
 
+/** Some wallets never answer `wallet_getCapabilities`. Plain transactions work with them too. */
+const CAPABILITIES_TIMEOUT_MS = 3_000
+
 /** The result of `wallet_getCapabilities`, by chain id. */
 type Capabilities = Readonly<Record<string, { readonly atomic?: { readonly status?: string } }>>
 
@@ -239,7 +244,8 @@ export async function canBatch({ provider, account, chainId }: Connection): Prom
   const id = toQuantity(chainId)
 
   try {
-    const byChain: Capabilities = await provider.request({ method: 'wallet_getCapabilities', params: [account, [id]] })
+    const transport = withTimeout(createWalletTransport(provider), CAPABILITIES_TIMEOUT_MS)
+    const byChain = (await transport.request('wallet_getCapabilities', [account, [id]])) as Capabilities
     return byChain[id]?.atomic?.status === 'supported'
   } catch {
     return false
@@ -247,12 +253,15 @@ export async function canBatch({ provider, account, chainId }: Connection): Prom
 }
 
 /**
- * Errors after which separate transactions may still work. Those of EIP-5792 are: unsupported capability, unsupported
+ * The errors of EIP-5792 that prove that nothing was sent: unsupported capability, unsupported
  * chain, batch too large, upgrade rejected, and atomicity not supported.
  */
-const BATCH_REFUSALS = new Set<unknown>([5700, 5710, 5740, 5750, 5760, WALLET_ERROR.invalidParams])
+const BATCH_REFUSALS = new Set<unknown>([5700, 5710, 5740, 5750, 5760])
 
-/** Sends calls as one atomic batch, and returns its id. Undefined if the wallet refuses batches. */
+/**
+ * Sends calls as one atomic batch, and returns its id. Undefined if the wallet has refused it and sent nothing, so that
+ * plain transactions can follow. After any other failure they could do the same thing twice.
+ */
 export async function sendBatch(
   { provider, account, chainId }: Connection,
   calls: readonly Call[],
@@ -268,13 +277,17 @@ export async function sendBatch(
   try {
     const result = await provider.request({ method: 'wallet_sendCalls', params: [batch] })
     // Version 1 of EIP-5792 returns the bare id.
-    return String(result?.id ?? result)
+    const id: unknown = result?.id ?? result
+    if (typeof id !== 'string' || id === '') throw new Error(INVALID_RESPONSE)
+    return id
   } catch (error) {
-    if (isUnsupported(error) || BATCH_REFUSALS.has(getErrorCode(error))) return undefined
+    if (BATCH_REFUSALS.has(getErrorCode(error)) || (isRefusedUnsigned(error) && !isDeclined(error))) return undefined
     throw error
   }
 }
 
+/** The wallet may have to ask its bundler. Meanwhile the page does not check the chain. */
+const STATUS_TIMEOUT_MS = 10_000
 const PENDING_CATEGORY = 1
 /** Outcomes by the first digit of an EIP-5792 status code. */
 const OUTCOMES: Readonly<Record<number, Outcome>> = { 2: 'done', 4: 'replaced', 5: 'failed', 6: 'failed' }
@@ -284,7 +297,7 @@ const OUTCOMES: Readonly<Record<number, Outcome>> = { 2: 'done', 4: 'replaced', 
  * @throws Error if the wallet does not know the batch, or answers with no status code of EIP-5792.
  */
 export async function readBatchOutcome({ provider }: Connection, id: string): Promise<Outcome | undefined> {
-  const transport = withTimeout(createWalletTransport(provider), READ_TIMEOUT_MS)
+  const transport = withTimeout(createWalletTransport(provider), STATUS_TIMEOUT_MS)
   const { status } = (await transport.request('wallet_getCallsStatus', [id])) as { readonly status: number }
   const category = Math.floor(status / 100)
   if (category !== PENDING_CATEGORY && !(category in OUTCOMES)) throw new Error(`Unknown status: ${status}`)
@@ -299,7 +312,7 @@ export async function watchAsset({ provider }: Connection, token: Token): Promis
     const params = { type: 'ERC20', options: { ...token, decimals: 18 } }
     await provider.request({ method: 'wallet_watchAsset', params })
   } catch (error) {
-    if (!isUnsupported(error)) throw error
+    if (isDeclined(error)) throw error
     throw new Error(`Add ${token.symbol} in your wallet by hand. Its address is ${token.address}.`)
   }
 }

@@ -9,6 +9,14 @@ import { ignoreIndexingError, waitUntilIncluded } from './receipt.ts'
 /** What became of a call. It is `replaced` if another transaction has used its nonce. */
 export type Outcome = 'done' | 'failed' | 'replaced'
 
+/**
+ * Why a call's outcome is uncertain.
+ * - failed, replaced: only the wallet says so. Wallets have reported errors for calls that had succeeded.
+ * - nonceUsed: the account has sent a transaction since, but the node has never seen the call's nonce, or does not show
+ *   that transaction
+ */
+export type Doubt = Exclude<Outcome, 'done'> | 'nonceUsed'
+
 /** The outcome, and the hash of the mined transaction if it is known. */
 export type InclusionResult = { readonly outcome: Outcome; readonly hash?: string | undefined }
 
@@ -32,18 +40,17 @@ export type SentCall = {
   /** Asks the wallet for the outcome. Undefined while the call is pending. Rejects if the wallet cannot tell. */
   readonly getWalletOutcome?: () => Promise<Outcome | undefined>
   /**
-   * Is called at each poll while the call may have been replaced. The account has sent a transaction since, but the node
-   * has never seen the call's nonce, or does not show that transaction. So the call may also still wait in a private
-   * relay, or be done under another hash.
+   * Is called at each poll while something seems to have gone wrong, but the chain does not confirm it. The call may
+   * still be waiting, or be done under another hash, so the user must not simply send it again.
    */
-  readonly onPossiblyReplaced?: () => void
+  readonly onUncertain?: (doubt: Doubt) => void
 }
 
 const POLL_MS = 2_000
 /** Blocks whose logs are read again at each poll. A node behind a load balancer may not have had them yet. */
 const OVERLAP_BLOCKS = 8
-/** Consecutive polls that must find the nonce used, and the call nowhere, before it counts as replaced. */
-const POLLS_UNTIL_REPLACED = 3
+/** Consecutive polls that must find a sign of trouble, and the call nowhere, before the user is told. */
+const POLLS_UNTIL_DOUBT = 3
 
 const toHexDigits = (hex: string): string => hex.slice(2).toLowerCase()
 const isSameHex = (a: string | null, b: string): boolean => a?.toLowerCase() === b.toLowerCase()
@@ -62,19 +69,32 @@ function containsCall({ from, to, data, value }: TransactionResponse, { account,
 }
 
 /**
- * Returns the outcome of a call whose own hash is mined. Undefined while the wallet still calls it pending.
+ * Returns the outcome of a call whose transaction is mined. Undefined while that is not settled.
  *
  * A smart account's transaction can succeed although the nested call has failed, and in a bundle the target's logs may
- * then be a stranger's. So the wallet decides on a nested call. The logs decide only if the wallet cannot tell.
+ * then be a stranger's. So a relayed call is done only if the wallet says so, or cannot tell.
  */
 async function readMinedOutcome(
-  { status, to, logs }: TransactionReceipt,
-  { call, getWalletOutcome }: SentCall,
-): Promise<Outcome | undefined> {
-  if (status === 0) return 'failed'
-  if (isSameHex(to, call.to)) return 'done'
-  if (!logs.some(({ address }) => isSameHex(address, call.to))) return 'failed'
-  return getWalletOutcome === undefined ? 'done' : getWalletOutcome().catch(() => 'done')
+  provider: Provider,
+  { hash, status, to, logs }: TransactionReceipt,
+  sent: SentCall,
+): Promise<InclusionResult | undefined> {
+  const { call, getWalletOutcome } = sent
+  if (status === 0) return { outcome: 'failed', hash }
+  if (isSameHex(to, call.to)) return { outcome: 'done', hash }
+
+  // A plain transfer leaves no log even if it succeeds.
+  if (call.data !== '0x') {
+    if (!logs.some(({ address }) => isSameHex(address, call.to))) return { outcome: 'failed', hash }
+
+    const transaction = await provider.getTransaction(hash).catch(() => null)
+    if (transaction !== null && containsCall(transaction, sent)) return { outcome: 'done', hash }
+  }
+
+  const walletOutcome = getWalletOutcome === undefined ? 'done' : await getWalletOutcome().catch(() => 'done' as const)
+  if (walletOutcome === 'done') return { outcome: 'done', hash }
+  if (walletOutcome !== undefined) sent.onUncertain?.(walletOutcome)
+  return undefined
 }
 
 /**
@@ -99,7 +119,7 @@ async function findByNonce(provider: Provider, account: string, nonce: number, b
 
 /**
  * Waits until the call is mined, under whatever hash, or until it can no longer be. That can take days while a Safe
- * collects signatures.
+ * collects signatures. Only the chain can prove a failure: the wallet's word never does.
  * @throws Only the signal's reason.
  */
 export async function waitForOutcome(
@@ -110,7 +130,7 @@ export async function waitForOutcome(
   const { account, call, before, hash, getWalletOutcome } = sent
   const checkedHashes = new Set<string>()
   let readUntil = before.block
-  let replacedPolls = 0
+  let doubtfulPolls = 0
   let uncheckedNonce = before.nonce
   /** The nonce of the transaction, once the node has seen it. */
   let nonce: number | undefined
@@ -169,14 +189,9 @@ export async function waitForOutcome(
 
   const poll = async (): Promise<InclusionResult | undefined> => {
     const receipt = await pollReceipt()
-
-    if (receipt !== null) {
-      const outcome = await readMinedOutcome(receipt, sent)
-      return outcome && { outcome, hash }
-    }
+    if (receipt !== null) return readMinedOutcome(provider, receipt, sent)
 
     const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
-    if (walletOutcome === 'failed') return { outcome: walletOutcome }
 
     if (walletOutcome === 'done') {
       const finding = readHead().then(findHashInLogs)
@@ -189,24 +204,19 @@ export async function waitForOutcome(
 
     const usedNonces = await provider.getTransactionCount(account, head)
     const ownReceipt = await findReceiptByNonce(usedNonces, head).catch(() => null)
-
-    if (ownReceipt !== null) {
-      const outcome = await readMinedOutcome(ownReceipt, sent)
-      return outcome && { outcome, hash: ownReceipt.hash }
-    }
+    if (ownReceipt !== null) return readMinedOutcome(provider, ownReceipt, sent)
 
     // Without a hash the call's nonce is unknown. The wallet may still be asking the user, or this is a batch, whose
     // account upgrade (EIP-7702) uses a nonce too.
     const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
-    replacedPolls = isNonceUsed || walletOutcome === 'replaced' ? replacedPolls + 1 : 0
-    if (replacedPolls < POLLS_UNTIL_REPLACED) return undefined
+    doubtfulPolls = isNonceUsed || walletOutcome !== undefined ? doubtfulPolls + 1 : 0
+    if (doubtfulPolls < POLLS_UNTIL_DOUBT) return undefined
 
     // Missing logs prove nothing, as some wallets serve none. A transaction that could not be read may be the call
     // itself, sped up. If that were reported as replaced, the user would pay again.
     const isNonceTakenByOther = nonce !== undefined && uncheckedNonce > nonce
-    const hasCheckedAll = uncheckedNonce >= usedNonces
-    if (isNonceTakenByOther || (walletOutcome === 'replaced' && hasCheckedAll)) return { outcome: 'replaced' }
-    sent.onPossiblyReplaced?.()
+    if (isNonceTakenByOther) return { outcome: 'replaced' }
+    sent.onUncertain?.(walletOutcome ?? 'nonceUsed')
     return undefined
   }
 

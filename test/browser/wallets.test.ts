@@ -202,7 +202,7 @@ describe('the page with real wallets', {
     // As in a bundle, the relayer's transaction goes to another contract, and the pool logs a deposit in it.
     const send = async () => (await wrapper().depositEth(otherUser.address, { value: ETH })).hash
     const cases: readonly (readonly [statuses: unknown[], amount: string, text: string])[] = [
-      [[100, 100, 500], '0.1', 'The transaction was included, but it failed'],
+      [[100, 100, 500], '0.1', 'Your wallet reports that this failed, but the page cannot confirm'],
       [[100, 200], '0.2', 'Done. 0.2 ETH is staked'],
       [['CONFIRMED'], '0.3', 'Done. 0.3 ETH is staked'],
     ]
@@ -211,6 +211,7 @@ describe('the page with real wallets', {
       tab.wallet.relayer = { send, getStatus: () => (statuses.length > 1 ? statuses.shift() : statuses[0]) }
       await stake(tab, amount)
       await tab.waitForTextFast(text)
+      await tab.button('Dismiss').click()
     }
   })
 
@@ -262,9 +263,10 @@ describe('the page with real wallets', {
     await app.getByRole('link', { name: 'Withdraw' }).click()
     await app.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await app.getByLabel('Amount').fill('0.5')
-    await submit('Request 0.5 ETH', 'This transaction was cancelled', () =>
+    await submit('Request 0.5 ETH', 'Your wallet reports that this was cancelled', () =>
       Object.assign(safe.proposals.at(-1) ?? {}, { status: 'CANCELLED' }),
     )
+    await app.getByRole('button', { name: 'Dismiss' }).click()
     await submit('Request 0.5 ETH', 'Done. Your request')
     assert.equal(await chain.withdrawalQueue.balanceOf(safe.address), 1n)
 

@@ -9,7 +9,7 @@ import { findCreations } from '#client/creations.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
 import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { getOverview } from '#client/queries.ts'
-import { type Outcome, waitForOutcome } from '#rpc/inclusion.ts'
+import { type Doubt, type Outcome, type SentCall, waitForOutcome } from '#rpc/inclusion.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
@@ -59,6 +59,16 @@ describe('a stranger’s transactions', () => {
         ({ outcome }) => outcome,
         () => 'pending',
       )
+  }
+
+  /** Returns a call's outcome, or the first doubt that the user would be told. */
+  function follow(sent: SentCall): Promise<unknown> {
+    const stop = new AbortController()
+    const onUncertain = (doubt: Doubt) => stop.abort(`uncertain: ${doubt}`)
+    return waitForOutcome(network.provider, { ...sent, onUncertain }, stop.signal).then(
+      ({ outcome }) => outcome,
+      () => stop.signal.reason,
+    )
   }
 
   /** Proves the first pool, and returns the call for the second. It ends with `payload`, which only a first call reads. */
@@ -119,15 +129,15 @@ describe('a stranger’s transactions', () => {
     assert.equal(await poll(), 'done')
   })
 
-  const walletAnswers: readonly (readonly [answers: readonly (Outcome | 'pending')[], expected: Outcome])[] = [
-    [['failed'], 'failed'],
-    [['replaced'], 'replaced'],
-    [['pending', 'pending', 'failed'], 'failed'],
+  const walletAnswers: readonly (readonly [answers: readonly (Outcome | 'pending')[], expected: string])[] = [
+    [['failed'], 'uncertain: failed'],
+    [['replaced'], 'uncertain: replaced'],
+    [['pending', 'pending', 'failed'], 'uncertain: failed'],
     [['pending', 'pending', 'pending', 'done'], 'done'],
   ]
 
   for (const [answers, expected] of walletAnswers) {
-    it(`waitForOutcome believes a wallet that says ${answers.join(', ')}, if a stranger’s call shares its transaction`, async () => {
+    it(`waitForOutcome is "${expected}" if the wallet says ${answers.join(', ')}, and a stranger’s call shares its transaction`, async () => {
       const user = await chain.createUser(ETH)
       const before = { block: await chain.provider.getBlockNumber(), nonce: 0 }
       // A relayed upgrade (EIP-7702) uses the account's nonce, which must not pass for a replacement.
@@ -137,14 +147,34 @@ describe('a stranger’s transactions', () => {
       const remaining = [...answers]
 
       const getWalletOutcome = async () => {
-        const answer = remaining.shift() ?? expected
+        const answer = remaining.shift()
         return answer === 'pending' ? undefined : answer
       }
 
       const sent = { account: user.address, call: deposit(network, ETH), before, hash, getWalletOutcome }
-      assert.deepEqual([await waitForOutcome(network.provider, sent), remaining], [{ outcome: expected, hash }, []])
+      assert.equal(await follow(sent), expected)
+      assert.deepEqual(remaining, [])
     })
   }
+
+  /** Has a new Safe execute a call. Returns what the page would know about it. */
+  async function executeInSafe(call: SentCall['call']): Promise<SentCall> {
+    const owner = await chain.createUser(2n * ETH)
+    const safe = await (await deploySafes(owner))(owner)
+    const before = { block: await chain.provider.getBlockNumber(), nonce: 1 }
+    await safe.propose([{ ...call, value: String(call.value) }])
+    return { account: safe.address, call, before, hash: await safe.execute() }
+  }
+
+  it('waitForOutcome overrules a wallet that calls a smart account’s mined deposit failed', async () => {
+    const sent = await executeInSafe(deposit(network, ETH))
+    assert.equal(await follow({ ...sent, getWalletOutcome: async () => 'failed' }), 'done')
+  })
+
+  it('waitForOutcome does not call a smart account’s plain transfer failed for its lack of logs', async () => {
+    const sent = await executeInSafe({ to: stranger.address, data: '0x', value: ETH })
+    assert.equal(await follow({ ...sent, getWalletOutcome: async () => 'done' }), 'done')
+  })
 
   it('waitForOutcome goes by the logs of a relayed call’s receipt, if the wallet cannot report on it', async () => {
     const { address: account } = await chain.createUser(ETH)

@@ -16,6 +16,8 @@ export type TestWallet = {
   signatures: number
   /** The error with which it rejects each of these methods. */
   readonly errors: Record<string, RpcError>
+  /** Replaces its answer to each of these methods. */
+  readonly results: Record<string, () => unknown>
   /** The chains that it was asked to add (EIP-3085). */
   readonly addedChains: { readonly chainId: string; readonly rpcUrls: readonly string[] }[]
   /** Whether the page has given up its access to the account. */
@@ -103,6 +105,7 @@ export async function installWallet(
     transactionRequests: 0,
     signatures: 0,
     errors: {},
+    results: {},
     addedChains: [],
     isRevoked: false,
     // Hardhat throws if a transaction reverts in its block. A real wallet does not learn that when it sends.
@@ -135,6 +138,9 @@ export async function installWallet(
 
     const failure = wallet.errors[method]
     if (failure !== undefined) return { error: failure }
+
+    const getResult = wallet.results[method]
+    if (getResult !== undefined) return { result: await getResult() }
 
     switch (method) {
       case 'wallet_addEthereumChain':

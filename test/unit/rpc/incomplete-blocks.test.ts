@@ -27,13 +27,13 @@ const MISSING_LOGS = {
 }
 
 /** Returns a wallet's provider. Its latest block has these fields, and has used the nonce of `ORIGINAL`. */
-function createProvider(block: object, getLogs: () => unknown = MISSING_LOGS.empty): NodeProvider {
+function createProvider(block: object, getLogs: () => unknown = MISSING_LOGS.empty, original = ORIGINAL): NodeProvider {
   const answers: Record<string, (first: unknown) => unknown> = {
     eth_blockNumber: () => toQuantity(HEADER.number),
     eth_getBlockByNumber: () => ({ ...HEADER, gasLimit: 1, gasUsed: 1, ...block }),
     eth_getLogs: getLogs,
     eth_getTransactionCount: () => '0x1',
-    eth_getTransactionByHash: (hash) => (hash === ORIGINAL.hash ? ORIGINAL : null),
+    eth_getTransactionByHash: (hash) => (hash === ORIGINAL.hash ? original : null),
     eth_getTransactionReceipt: (hash) =>
       hash === SPED_UP.hash ? { ...RECEIPT, gasPrice: 1, status: 1, logs: [] } : null,
   }
@@ -46,8 +46,8 @@ function createProvider(block: object, getLogs: () => unknown = MISSING_LOGS.emp
 /** Returns the call's outcome, or "unknown" as soon as the user would be told to check the wallet. */
 function follow(provider: NodeProvider, answer: Partial<SentCall> = { hash: ORIGINAL.hash }): Promise<unknown> {
   const stop = new AbortController()
-  const onPossiblyReplaced = () => stop.abort('unknown')
-  const sent = { account, call, before: { block: 0, nonce: 0 }, onPossiblyReplaced, ...answer }
+  const onUncertain = () => stop.abort('unknown')
+  const sent = { account, call, before: { block: 0, nonce: 0 }, onUncertain, ...answer }
   return waitForOutcome(provider, sent, stop.signal).then(
     ({ outcome }) => outcome,
     () => stop.signal.reason,
@@ -87,6 +87,25 @@ describe('a wallet with incomplete answers', { concurrency: true }, () => {
 
     it(`shows a cancelled call as replaced, with ${kind} logs and whole blocks`, async () => {
       assert.equal(await follow(createProvider({ transactions: [CANCELLATION] }, getLogs)), 'replaced')
+    })
+  }
+
+  it('does not take the nonce of a relayer’s transaction for the account’s', async () => {
+    const relayed = { ...ORIGINAL, from: toBeHex(0xc, 20) }
+    assert.equal(await follow(createProvider({ transactions: [CANCELLATION] }, MISSING_LOGS.empty, relayed)), 'unknown')
+  })
+})
+
+describe('a wallet’s report of a failure', { concurrency: true }, () => {
+  for (const reported of ['failed', 'replaced'] as const) {
+    const answer = { getWalletOutcome: async () => reported }
+
+    it(`is overruled by the chain: ${reported}`, async () => {
+      assert.equal(await follow(createProvider({ transactions: [SPED_UP] }), answer), 'done')
+    })
+
+    it(`leaves the call open if the chain does not show it: ${reported}`, async () => {
+      assert.equal(await follow(createProvider({ transactions: [CANCELLATION] }), answer), 'unknown')
     })
   }
 })
