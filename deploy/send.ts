@@ -4,7 +4,7 @@ import { formatShortfall } from '#common/amounts.ts'
 import { broadcast, sign } from '#ethereum/transactions/broadcast.ts'
 import { chooseFees, type GasCeiling } from '#ethereum/transactions/quote.ts'
 import { computeGasLimit } from '#rpc/gas-limit.ts'
-import { waitForReceipt } from '#rpc/receipt.ts'
+import { ReceiptError, waitForReceipt } from '#rpc/receipt.ts'
 import { isRevert } from '#rpc/revert.ts'
 import { DeployError } from './errors.ts'
 import type { ContractName, Creation, NetworkAddresses } from './plan.ts'
@@ -160,9 +160,10 @@ async function wrapFailure<T>(name: string, sending: Promise<T>, advice = ''): P
   try {
     return await sending
   } catch (cause) {
+    const isOpen = cause instanceof ReceiptError && cause.code === 'NOT_INCLUDED'
     throw new DeployError(
       'DEPLOYMENT_FAILED',
-      `deploying ${name} failed: ${formatError(cause)}${isRevert(cause) ? '' : advice}`,
+      `deploying ${name} ${isOpen ? 'is not confirmed' : 'failed'}: ${formatError(cause)}${isRevert(cause) ? '' : advice}`,
       { name },
       { cause },
     )

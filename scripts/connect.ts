@@ -8,6 +8,7 @@ import { openWallet } from '#ethereum/keys/wallet.ts'
 import { IRegistry__factory, StakingPool__factory, WithdrawalQueue__factory } from '#typechain/index.ts'
 
 const POLL_MS = 500
+const POSSIBLY_SENT = 'A transaction may have gone through despite this error. Check the account before you try again.'
 
 const {
   OPENPOOLS_REGISTRY: registry,
@@ -17,7 +18,19 @@ const {
 
 /** Runs a script with the connected contracts, and reports its failure. */
 export function runScript(script: (connection: Awaited<ReturnType<typeof connect>>) => Promise<void>): Promise<void> {
-  return reportFailure(async () => script(await connect()))
+  return reportFailure(async () => {
+    const connection = await connect()
+    const readNonce = () => connection.staker.getNonce('pending')
+    const nonce = await readNonce()
+
+    try {
+      await script(connection)
+    } catch (cause) {
+      // The error may have come after the node accepted a transaction.
+      if ((await readNonce().catch(() => undefined)) !== nonce) console.error(POSSIBLY_SENT)
+      throw cause
+    }
+  })
 }
 
 /** Runs a script. If it fails, prints the reason in one line and sets the exit status. */

@@ -59,7 +59,8 @@ export function checkWithdrawal(
 
 /**
  * Returns a sentence for the user about an error from ethers, a wallet or this package. It decodes the contracts'
- * custom errors, and tells a revert from an outage of the node.
+ * custom errors, and tells a revert from an outage of the node. An outage does not mean that a transaction has failed:
+ * the node may have accepted it, so check the account before you send it again.
  * @example
  * await signer.sendTransaction(deposit(network, 1n)).catch((error: unknown) => {
  *   console.log(explainError(error)) // The smallest deposit is 0.01 ETH.
@@ -85,7 +86,7 @@ export function explainRefusal(thrown: unknown): string | undefined {
   if (isDelegationLimit(thrown))
     return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
   if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED'))
-    return 'Another transaction of this account came in between. Try again when it is included.'
+    return 'A transaction with the same nonce is already pending or included. It may be this one, so check your account before you try again.'
   return explainRevert(thrown)
 }
 
@@ -104,5 +105,5 @@ function extractMessage(thrown: unknown): string {
   const text = findRpcError(thrown)?.message ?? shortMessage ?? message
   return typeof text === 'string' && text !== ''
     ? escapeControls(text.slice(0, MAX_MESSAGE_LENGTH))
-    : 'That did not work, for an unknown reason. Try again.'
+    : 'An unknown error occurred.'
 }

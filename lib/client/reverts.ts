@@ -111,7 +111,7 @@ export const REVERT_MESSAGES = {
   PartlyClaimed: ({ requestId }) =>
     `A part of request ${requestId} was claimed, so it cannot be transferred. Claim the rest when it is paid.`,
   PaymentRefused: ({ receiver }) =>
-    `${receiver} does not take ETH. Name another receiver, or transfer the request to an account that does.`,
+    `${receiver} does not accept ETH. Use your wallet to transfer the withdrawal request (an NFT), or the bETH that you want to redeem, to an account that does. Then try again from that account.`,
 
   LockTooSmall: ({ minimum }) => `The smallest amount to lock is ${formatExactEth(minimum)} CDT.`,
   NotPositionOwner: ({ positionId, owner }) =>

@@ -58,6 +58,9 @@ export function isRevert(thrown: unknown): boolean {
   return code === 'CALL_EXCEPTION' && (data !== null || rpcError === undefined || indicatesRevert(rpcError))
 }
 
+/** How clients refuse a transaction that they already have. */
+export const ALREADY_KNOWN = /already ?(known|in)|\bknown transaction/i
+
 /** Returns whether a node is overloaded. Its answer then says nothing about what it has. */
 function isBusy({ code, message }: RpcError): boolean {
   // The same code is used for too many logs and too much gas, and a retry does not help with those.

@@ -36,7 +36,9 @@ type Flags = Omit<RegisterRequest, 'wallet'> & {
 /** An operator without ETH does its duties, but its transactions fail. */
 function formatFunding({ payer, isPayerLow, funding, fundingFailure }: RegistrationResult): readonly string[] {
   if (fundingFailure !== null)
-    return [`Sending ETH for gas failed: ${fundingFailure}. Call this command again, or send some to ${payer}.`]
+    return [
+      `The ETH for gas is not confirmed: ${fundingFailure}. Check the balance of ${payer}, and send it some ETH if needed.`,
+    ]
   if (funding > 0n) return [`${payer} got ${formatEth(funding)} for gas.`]
   return isPayerLow ? [`Send some ETH to ${payer}: it pays for gas.`] : []
 }

@@ -24,6 +24,7 @@ import { ChainError } from '#rpc/errors.ts'
 import { computeGasLimit } from '#rpc/gas-limit.ts'
 import { parseQuantity, parseSafeQuantity, toQuantity } from '#rpc/quantity.ts'
 import { findReceipt, type ReceiptWatch, waitUntilIncluded } from '#rpc/receipt.ts'
+import { ALREADY_KNOWN } from '#rpc/revert.ts'
 import type { FollowUp, TransactionOutcome } from '../ports.ts'
 import type { GasBudget } from './gas-budget.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending.ts'
@@ -356,7 +357,7 @@ export class TransactionSender {
     try {
       await this.#options.rpc.request('eth_sendRawTransaction', [raw], signal)
     } catch (error) {
-      if (!(error instanceof ChainError) || !/already ?(known|in)|known transaction/i.test(error.message)) throw error
+      if (!(error instanceof ChainError) || !ALREADY_KNOWN.test(error.message)) throw error
     }
   }
 

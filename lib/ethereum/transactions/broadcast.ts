@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BaseWallet, type JsonRpcProvider, Transaction, type TransactionRequest } from 'ethers'
-import { TIMEOUT_MS } from '#rpc/receipt.ts'
-import { findRpcError, isDelegationLimit } from '#rpc/revert.ts'
+import { getErrorMessage } from '#common/errors.ts'
+import { ignoreIndexingError, ReceiptError, TIMEOUT_MS } from '#rpc/receipt.ts'
+import { ALREADY_KNOWN, findRpcError, isDelegationLimit } from '#rpc/revert.ts'
 import { createStuckError } from '../execution/provider.ts'
 import { keccak256 } from '../spec/keccak.ts'
 import { isOutbid } from './fees.ts'
@@ -17,7 +18,8 @@ export async function sign(wallet: BaseWallet, request: TransactionRequest): Pro
 /**
  * Broadcasts a signed transaction, and returns its hash. It retries after an error, which is harmless. For an EIP-7702
  * account, it waits until the client accepts a further transaction.
- * @throws The client's error, only if it rejected every attempt.
+ * @throws The client's error, only if it rejected every attempt and does not have the transaction.
+ * @throws ReceiptError NOT_INCLUDED if it rejected every attempt, but cannot tell whether it has the transaction.
  * @throws WalletError STUCK if the client holds another transaction of the same nonce.
  */
 export async function broadcast(provider: JsonRpcProvider, signed: string): Promise<string> {
@@ -31,7 +33,8 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
       return hash
     } catch (error) {
       // A repeated transaction is refused as "already known", or for its nonce.
-      if (await isKnown(provider, hash)) return hash
+      const isKnown = ALREADY_KNOWN.test(String(findRpcError(error)?.message)) || (await lookUp(provider, hash))
+      if (isKnown) return hash
       // If there was no response, the client may have accepted the transaction.
       isRefused &&= findRpcError(error) !== undefined
 
@@ -47,8 +50,8 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
           throw createStuckError(String(from), oldest, ['an EIP-7702 account may have only one pending'])
         }
       } else if (++failures === ATTEMPTS) {
-        if (isRefused) throw error
-        return hash
+        if (!isRefused) return hash
+        throw isKnown === false ? error : createUncertainError(hash, error)
       }
     }
 
@@ -56,9 +59,20 @@ export async function broadcast(provider: JsonRpcProvider, signed: string): Prom
   }
 }
 
-async function isKnown(provider: JsonRpcProvider, hash: string): Promise<boolean> {
-  return provider.getTransaction(hash).then(
-    (transaction) => transaction !== null,
-    () => false,
-  )
+/** Returns whether the client has a transaction. Undefined if it cannot tell. */
+async function lookUp(provider: JsonRpcProvider, hash: string): Promise<boolean | undefined> {
+  return provider
+    .getTransaction(hash)
+    .catch(ignoreIndexingError)
+    .then(
+      (transaction) => transaction !== null,
+      () => undefined,
+    )
+}
+
+/** A gateway can answer with an error after its node has accepted the transaction. */
+function createUncertainError(hash: string, cause: unknown): ReceiptError {
+  const found = `the execution client answered transaction ${hash} with an error (${getErrorMessage(cause)}), and cannot look it up`
+  const message = `${found}: it may still be included, so look for it before you try again`
+  return new ReceiptError('NOT_INCLUDED', message, { hash }, { cause })
 }

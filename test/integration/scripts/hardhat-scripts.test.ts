@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { computeAddress } from 'ethers'
 import { TEST_KEY } from '#common/local-chain.ts'
+import { createFaultyProxy } from '#test/support/adapters/faulty-proxy.ts'
 import { type ServedTestNetwork, serveTestNetwork } from '#test/support/network/served-test-network.ts'
 
 const HARDHAT_CHAIN_ID = 31_337
@@ -63,6 +64,18 @@ describe('scripts for Hardhat', () => {
 
     await network.payRequests()
     assert.match(await runScript('claim'), /Claimed 1\.999 ETH of request 1/)
+  })
+
+  it('withdraw.ts warns against a retry if the node fails after it has accepted the request', async (t) => {
+    await runScript('stake', { AMOUNT: '2' })
+
+    const proxy = createFaultyProxy(network.url, (method) =>
+      method === 'eth_getLogs' ? { code: -32_000, message: 'no logs' } : undefined,
+    )
+    await proxy.start()
+    t.after(() => proxy.stop())
+
+    await assert.rejects(runScript('withdraw', { OPENPOOLS_RPC_URL: proxy.url }), { stderr: /may have gone through/ })
   })
 
   it('stake.ts on the network "fork" sends nothing to the forked chain', async () => {

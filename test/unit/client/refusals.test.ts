@@ -65,7 +65,7 @@ it('explainError returns a wallet’s own message, without the wrapping of ether
     /^bad address$/,
   )
   for (const empty of [undefined, null, {}, { message: { a: 1 } }, 7])
-    assert.match(explainError(empty), /^That did not work/)
+    assert.match(explainError(empty), /^An unknown error/)
   assert.equal(explainError(new Error('x'.repeat(10_000))).length, 200)
 })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { computeAddress, HDNodeWallet, type JsonRpcProvider, type Provider, parseEther } from 'ethers'
+import { computeAddress, HDNodeWallet, type JsonRpcProvider, keccak256, type Provider, parseEther } from 'ethers'
 import { formatError } from '#client/format-error.ts'
 import { TEST_KEY } from '#common/local-chain.ts'
 import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
@@ -99,6 +99,23 @@ describe('transact on a real execution client, over an unreliable connection', (
       assert.equal(await provider.getBalance(to), value)
     })
   }
+
+  it('does not call a transaction refused if the client cannot look it up', async () => {
+    const errors = Array(3).fill({ code: -32_603, message: 'upstream error' })
+    faults = { eth_sendRawTransaction: [...errors], eth_getTransactionByHash: [...errors] }
+
+    await assert.rejects(transact(wallet, { to: wallet.address, value }), {
+      code: 'NOT_INCLUDED',
+      message: /upstream error.*may still be included/,
+    })
+  })
+
+  it('follows a transaction that is "already known", although the client does not show it', async () => {
+    const signed = await sign(wallet, { to: wallet.address, value })
+    faults = { eth_sendRawTransaction: Array(3).fill({ code: -32_000, message: 'already known' }) }
+
+    assert.equal(await broadcast(provider, signed), keccak256(signed))
+  })
 
   it('throws the client’s message if it rejects the transaction', async () => {
     const rejection = { code: -32_000, message: 'txpool is full' }
