@@ -19,8 +19,16 @@ import { withdrawalTasks } from './tasks/withdrawals.ts'
  */
 const STATE_TASK_TURNS_PER_EPOCH = 4
 
-/** The current turn of a task: whether it is this operator's, and whether the operator has sent its transaction. */
-export type Turn = { readonly number: number; readonly isOwn: boolean; hasSent: boolean }
+/** The current turn of a task. */
+export type Turn = {
+  readonly number: number
+  readonly lastBlock: number
+  /** Whether it is this operator's turn. */
+  readonly isOwn: boolean
+  hasSent: boolean
+  /** Whether the head has reached `lastBlock`. A call that is built from then on could collide with the next turn. */
+  isEnding: boolean
+}
 
 export type UpkeepRun = {
   readonly view: ChainView
@@ -38,11 +46,14 @@ export type UpkeepRun = {
  * task is assigned to one operator for a few blocks, a turn, so that operators do not pay for the same call twice.
  *
  * The steps: find the newest beacon state that the contracts can verify → list the tasks → keep those whose turn this
- * operator has → run them. A task reads whether it is due, proves its call and sends it. It sends only one transaction
- * per turn, or it would still be sending when the next operator starts.
+ * operator has → run them. A task reads whether it is due, proves its call and sends it. It stops after one
+ * transaction, or before the end of its turn (`fillsTurn`), so that it is done when the next operator starts.
  */
 export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signal: AbortSignal): Promise<void> {
   const { view, backoff, snapshots, stability, turns, run } = upkeep
+  // This comes first, so that a task that is still running stops in time even if a node fails below.
+  for (const turn of turns.values()) turn.isEnding ||= view.headBlock >= turn.lastBlock
+
   const provable = await getProvableSlot(ports.beacon, signal)
   if (provable === undefined || signal.aborted) return
 
@@ -51,7 +62,9 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
   const due: (readonly [Task, Turn])[] = []
 
   for (const task of listTasks(networkReader, ports)) {
-    const number = Math.floor(view.headBlock / getTurnBlocks(task, ports))
+    const blocks = getTurnBlocks(task, ports)
+    const number = Math.floor(view.headBlock / blocks)
+    const lastBlock = (number + 1) * blocks - 1
     const isNew = (): boolean => (turns.get(task.id)?.number ?? -1) < number
 
     if (isNew()) {
@@ -59,7 +72,8 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
         task.isExemptFromTurns ??
         (await isOwnTurn(listTurnCandidates(task.id, number, networkReader.lastIds.producerId), ports, networkReader))
       // Check again after the await: a run for a newer block may have stored this turn meanwhile.
-      if (isNew()) turns.set(task.id, { number, isOwn, hasSent: false })
+      if (isNew())
+        turns.set(task.id, { number, lastBlock, isOwn, hasSent: false, isEnding: view.headBlock >= lastBlock })
     }
 
     const turn = turns.get(task.id)
@@ -81,7 +95,7 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
       stableEpochs,
       networkReader,
       signal,
-      hasSent: () => turn.hasSent,
+      hasSent: () => turn.hasSent && (turn.isEnding || !task.fillsTurn),
       send: sendInTurn,
     })
   }

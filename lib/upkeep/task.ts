@@ -67,7 +67,7 @@ export type TaskContext = ProvableSlot &
     readonly signal: AbortSignal
     /** Simulates and sends a call, and waits for its inclusion. */
     readonly send: (call: Call) => Promise<TransactionOutcome>
-    /** Returns whether the task has sent the one transaction of its turn. Undefined in a rescue, which has no turns. */
+    /** Returns whether the task has sent all that its turn allows. Undefined in a rescue, which has no turns. */
     readonly hasSent?: () => boolean
   }
 
@@ -82,6 +82,8 @@ export type Task = {
   readonly id: string
   /** The task builds proofs from a full beacon state. Opening one is slow, so the task gets longer turns. */
   readonly needsBeaconState?: boolean
+  /** The task may keep sending until the last block of its turn. Any other task sends one transaction per turn. */
+  readonly fillsTurn?: boolean
   /** The task concerns only this operator, so it runs in every turn. */
   readonly isExemptFromTurns?: boolean
   /** The factor by which the task's calls may exceed the operator's gas limits. Set only if they have a deadline. */

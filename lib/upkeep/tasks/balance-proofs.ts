@@ -1,6 +1,7 @@
 import { MAX_CALL_GAS } from '#client/batch.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '#client/gas.ts'
 import { MAX_IDS } from '#client/network-state.ts'
+import { formatEth } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '#common/parse.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
@@ -35,6 +36,8 @@ const MIN_COVERAGE = 0.9
  * turn has ended, because the beacon nodes of the next operators may have pruned the snapshot's state.
  */
 const OVERDUE_INTERVALS = 3
+/** Wei that a balance proof leaves in an operator's account: six check-ins at the default ceiling of 30 gwei. */
+export const CHECK_IN_RESERVE = 10n ** 16n
 /** An attempt at a balance proof ends after abandoning this many snapshots. */
 export const MAX_ABANDONED_SNAPSHOTS = 3
 /** Pool ids that are read for one call of `proveBalances`. The call includes as many of them as fit. */
@@ -59,11 +62,13 @@ export type ProverContext = Pick<TaskContext, 'beacon' | 'proofs' | 'snapshots' 
 /**
  * Sends a balance proof when one is due. A balance proof takes the place of an oracle report: it sets the price of
  * bETH, and pays withdrawal requests. `takeSnapshot` fixes a block, and then one or more calls of `proveBalances` prove
- * all pools' validator balances at that block. If an operator stops halfway, the next one continues.
+ * all pools' validator balances at that block. If an operator stops halfway, the next one continues. Each sends as much
+ * as fits into its turn, because beacon nodes may prune the snapshot's state once it is final, after about 13 minutes.
  */
 export const balanceProofTask: Task = {
   id: 'proveBalances',
   needsBeaconState: true,
+  fillsTurn: true,
   async run(context) {
     if (await isWoundDown(context)) return
 
@@ -84,8 +89,22 @@ export const balanceProofTask: Task = {
     const minUrgency = changesPause ? DEADLINE_URGENCY : 1
     // While a mass slashing unfolds, each further report voids the snapshot. So do not wait for the next turn.
     const prover = changesPause && !isPaused ? { ...context, hasSent: () => false } : context
-    await proveAllBalances(await withUrgency(prover, { age, minUrgency }), target)
+    await proveAllBalances(await withUrgency(prover, { age, minUrgency }), target, (call) => canAfford(context, call))
   },
+}
+
+/** Returns whether the operator can pay for a call, and still keep `CHECK_IN_RESERVE`. */
+async function canAfford({ contracts, payer, getGasPrice, log }: TaskContext, call: Call): Promise<boolean> {
+  // A call without an estimate reverts in the simulation, which costs nothing.
+  const cost = ((await contracts.estimate(call, payer)) ?? 0n) * (await getGasPrice())
+  const balance = await contracts.getBalance(payer)
+  if (balance - cost >= CHECK_IN_RESERVE) return true
+
+  log.warn('leaving the balance proof to other operators, to keep ETH for check-ins: top up the gas account', {
+    account: payer,
+    balance: formatEth(balance),
+  })
+  return false
 }
 
 /**
@@ -139,8 +158,13 @@ async function withUrgency(
 /**
  * Proves the balances of all pools, reusing an existing snapshot if one meets `target`. Each attempt may cost the gas
  * of a snapshot, so a failed attempt backs off for some epochs.
+ * @param mayPay The attempt ends at the first call for which this returns false.
  */
-export async function proveAllBalances(context: TaskContext, target: ProofTarget): Promise<void> {
+export async function proveAllBalances(
+  context: TaskContext,
+  target: ProofTarget,
+  mayPay: (call: Call) => Promise<boolean> = async () => true,
+): Promise<void> {
   // A report that voids a snapshot resets the backoff. Otherwise each staggered report would double the delay.
   const backoffId = `proveBalances/${await read(context, 'pools', 'lastSlashingSerial')}`
   if (context.backoff.isDelayed(backoffId, context.epoch)) return
@@ -152,7 +176,7 @@ export async function proveAllBalances(context: TaskContext, target: ProofTarget
 
   while (snapshots.abandonedCount - abandonedBefore < MAX_ABANDONED_SNAPSHOTS) {
     const { abandonedCount } = snapshots
-    // Normally an operator sends one call per turn, and leaves the rest to the next operator. It continues if the next
+    // Normally an operator stops with its turn, and leaves the rest to the next operator. It continues if the next
     // operator might select a snapshot that this one has just abandoned, or if the snapshot is so old that the next
     // operator might not find it or its beacon state.
     const mustContinue =
@@ -168,6 +192,7 @@ export async function proveAllBalances(context: TaskContext, target: ProofTarget
     // Never pay for a second snapshot in one attempt.
     if (isSnapshot && hasSnapshot) return
     hasSnapshot ||= isSnapshot
+    if (!(await mayPay(call))) return
     // After a refusal, go on only if the snapshot was abandoned, so that the next call uses another one.
     if ((await context.send(call)).status === 'refused' && snapshots.abandonedCount === abandonedCount) return
   }
@@ -207,17 +232,21 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   const lastProvenId = await read(context, 'accounting', 'lastProvenSnapshotId')
   if ((await source.getSnapshot(lastProvenId)).timestamp >= since) return undefined
 
-  const report = await findSlashingReport(context).catch((error: unknown) => {
-    if (!isBeaconFailure(error)) throw error
-    // The snapshot's state may still be provable, and the tasks of the pools report slashings too.
-    context.log?.warn('cannot look for unreported slashings', { reason: getErrorMessage(error) })
-    return undefined
-  })
-  if (report !== undefined) return report
-
   const lastVoidedId = await read(context, 'pools', 'lastSlashingSerial')
   const lastClosedId = lastVoidedId > lastProvenId ? lastVoidedId : lastProvenId
   const snapshot = await context.snapshots.choose(source, { since, lastClosedId })
+
+  // The search reads every validator, so it runs only before the first call and before the last ones.
+  if (snapshot === undefined || !isMidway(snapshot)) {
+    const report = await findSlashingReport(context).catch((error: unknown) => {
+      if (!isBeaconFailure(error)) throw error
+      // The snapshot's state may still be provable, and the tasks of the pools report slashings too.
+      context.log?.warn('cannot look for unreported slashings', { reason: getErrorMessage(error) })
+      return undefined
+    })
+    if (report !== undefined) return report
+  }
+
   if (snapshot === undefined) return { contract: 'accounting', method: 'takeSnapshot', args: [] }
 
   const call = await proveNext(context, snapshot).catch((error: unknown) => {
@@ -227,6 +256,10 @@ export async function getNextProofCall(context: ProverContext, { since }: ProofT
   if (await isUnprovable(context, snapshot, call)) context.snapshots.abandon(source, snapshot)
   return call
 }
+
+/** Returns whether a snapshot's proof has begun, and its next call cannot complete it. */
+const isMidway = ({ nextPoolId, lastPoolId }: Snapshot): boolean =>
+  nextPoolId > 1n && lastPoolId - nextPoolId >= MAX_POOLS_PER_PROOF
 
 /**
  * Returns the report of a slashed pool that the contracts do not know of yet. Reports come first, because each voids

@@ -3,6 +3,7 @@ import { afterEach, describe, it } from 'node:test'
 import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT, SLASHINGS_PROOF_GAS } from '#client/gas.ts'
 import type { Epoch } from '#common/ids.ts'
 import { type Call, DEADLINE_URGENCY } from '#contracts/ports.ts'
+import { CHECK_IN_RESERVE, proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 import {
   type Answers,
   createNetworkState,
@@ -110,13 +111,62 @@ describe('balanceProofTask', () => {
     assert.equal(fixture.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
   })
 
-  it('sends only one call per turn to end a pause', async () => {
+  it('ends a pause within one turn', async () => {
     begin({ 'stakingPool.isSlashingPaused': true })
     at(1_100)
 
     await fixture.blocks(1)
 
+    assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
+  })
+
+  it('sends only one call in the last block of its turn', async () => {
+    begin({ 'stakingPool.isSlashingPaused': true })
+    await fixture.blocks(6)
+    at(1_100)
+
+    await fixture.blocks(1)
+
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+  })
+
+  for (const { kind, epoch } of [
+    { kind: 'regular', epoch: 1_450 },
+    { kind: 'overdue', epoch: 5_000 },
+  ]) {
+    it(`stops a ${kind} proof before the call that would spend the ETH for check-ins`, async () => {
+      begin()
+      const costPerCall = 120_000n * GWEI
+      fixture.wallet = CHECK_IN_RESERVE + costPerCall
+      const takeSnapshot = fixture.due.get('accounting.takeSnapshot')
+      fixture.due.set('accounting.takeSnapshot', (call) => {
+        takeSnapshot?.(call)
+        fixture.wallet -= costPerCall
+      })
+      at(epoch)
+
+      await fixture.turns(2)
+
+      assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot'])
+      assert.match(fixture.log.lines.join('\n'), /keep ETH for check-ins/)
+    })
+  }
+
+  it('reports a slashing that happens during a large proof before the call that would complete it', async () => {
+    const snapshots = begin()
+    const snapshot = { timestamp: BigInt(1_450 * SECONDS_PER_EPOCH), lastPoolId: 1_500n, nextPoolId: 1n }
+    snapshots.set(6n, snapshot)
+    fixture.due.set('accounting.proveBalances', (call) => {
+      const { first, size } = getProofCall('proveBalances', call)
+      snapshots.set(6n, { ...snapshot, nextPoolId: BigInt(first + size) })
+      fixture.validators = [createValidator(1, { slashed: true })]
+    })
+    fixture.due.set('pools.report', () => undefined)
+    const context = { ...fixture.createRescueContext(), hasSent: () => fixture.labels().length === 3 }
+
+    await proveAllBalances(context, { since: Number(snapshot.timestamp) })
+
+    assert.deepEqual(fixture.labels(), ['accounting.proveBalances', 'accounting.proveBalances', 'pools.report'])
   })
 
   it('takes its snapshot although the report of a slashing cannot be proven', async () => {

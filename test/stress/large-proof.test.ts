@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { listIds } from '#client/network-state.ts'
+import { type LargeProofOptions, simulateLargeProof } from '#test/support/simulation/large-proof.ts'
+
+const GWEI = 10n ** 9n
+const RUNS = 20
+
+async function simulateRuns(options: Omit<LargeProofOptions, 'seed'>) {
+  const results = []
+  for (const seed of listIds<number>(RUNS)) results.push(await simulateLargeProof({ ...options, seed }))
+  return results
+}
+
+const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length
+
+describe('A balance proof, while beacon nodes prune each state that is final,', () => {
+  for (const pools of [10, 1_250, 6_000, 18_750]) {
+    it(`completes for ${pools} pools with at most 1.2 times the necessary gas`, async (t) => {
+      const results = await simulateRuns({ pools })
+
+      const minutes = mean(results.map((result) => result.minutes ?? Number.POSITIVE_INFINITY))
+      const gasFactor = mean(results.map((result) => result.gasFactor))
+      const gas = mean(results.map((result) => result.gas))
+      t.diagnostic(
+        `${minutes.toFixed(1)} minutes, ${(gas / 1e6).toFixed(1)} million gas, factor ${gasFactor.toFixed(2)}`,
+      )
+      assert.ok(Number.isFinite(minutes), 'a proof did not complete')
+      assert.ok(gasFactor <= 1.2, `it took ${gasFactor} times the necessary gas`)
+    })
+  }
+
+  it('leaves each operator 0.01 ETH for check-ins when gas is too expensive to complete it', async () => {
+    const { minutes, lowestWallet } = await simulateLargeProof({ pools: 18_750, seed: 1, gasPrice: 5n * GWEI })
+
+    assert.equal(minutes, undefined)
+    assert.ok(lowestWallet >= 10n ** 16n, `an operator has only ${lowestWallet} wei left`)
+  })
+})
