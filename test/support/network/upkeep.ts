@@ -38,8 +38,13 @@ const MAX_GAS = 2n ** 24n
 /** Blocks of the longest turn. */
 const TURN = 8
 const GAS_PRICE = 10n ** 9n
+/** Bytes of one validator in an answer of the Beacon API. */
+const VALIDATOR_BYTES = 480
 
 export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
+/** The reads from both nodes: how many, and the bytes of their answers. */
+export type Traffic = { requests: number; bytes: number }
+type RunTask = (task: Task, context: TaskContext) => Promise<unknown>
 export type Upkeep = Awaited<ReturnType<typeof createUpkeep>>
 
 /**
@@ -48,11 +53,13 @@ export type Upkeep = Awaited<ReturnType<typeof createUpkeep>>
  */
 export async function createUpkeep(
   net: Network,
-  { mayDeposit = () => allowsDeposits([net.beacon.forkSchedule]) } = {},
+  { mayDeposit = () => allowsDeposits([net.beacon.forkSchedule]), maxExitFee = REQUEST_FEE, signerIndex = 5 } = {},
 ) {
   const { ethereum, beacon } = net
   const { signal } = new AbortController()
   const sent: Sent[] = []
+  const traffic: Traffic = { requests: 0, bytes: 0 }
+  const signer = at(net.signers, signerIndex)
   const backoff = new Backoff()
   const snapshots = new SnapshotSelector()
   const turns = new Map<string, Turn>()
@@ -63,9 +70,9 @@ export async function createUpkeep(
   let newest = await ethereum.stateAt()
   const isInStep = new AsyncLocalStorage<true>()
   const ports = {
-    payer: toAddress(at(net.signers, 5).address),
-    contracts: await connectContracts(net, sent),
-    beacon: createBeaconNode(net, () => newest),
+    payer: toAddress(signer.address),
+    contracts: await connectContracts(net, { signer, sent, traffic }),
+    beacon: createBeaconNode(net, () => newest, traffic),
     proofs: {
       async prove(call: ProofCall) {
         // Outside a step, each try at a call's size could download a state. A report has only one size.
@@ -80,7 +87,7 @@ export async function createUpkeep(
       proveValidatorBalance: () => assert.fail('upkeep needs no such proof'),
     },
     getGasPrice: async () => GAS_PRICE,
-    maxExitFee: REQUEST_FEE,
+    maxExitFee,
     mayDeposit,
     log: silentLog,
   }
@@ -111,17 +118,30 @@ export async function createUpkeep(
     }
   }
 
-  /** Gives each task one turn. The operator has followed the chain since the last turn. */
-  async function turn(): Promise<void> {
+  /** Gives each task one turn. */
+  async function turn(runTask: RunTask = (task, context) => task.run(context)): Promise<void> {
     await refreshState()
+    headBlock += TURN
+    await handleHead(runTask)
+  }
+
+  /** Makes one block, and runs a task if that block begins its next turn, as on a real chain. */
+  async function followBlock(taskId: string): Promise<void> {
+    await ethereum.mine()
+    newest = await ethereum.stateAt()
+    headBlock = beacon.slot
+    await handleHead(async (task, context) => task.id === taskId && task.run(context))
+  }
+
+  /** Does the upkeep for `headBlock`. The operator has followed the chain since the last call. */
+  async function handleHead(runTask: RunTask): Promise<void> {
     for (; recordedEpoch < beacon.epoch; recordedEpoch++)
       stability.recordHead({ epoch: recordedEpoch, finalizedEpoch: beacon.finalizedEpoch })
-    headBlock += TURN
 
     let queue: Promise<unknown> = Promise.resolve()
 
     const run = async (task: Task, context: TaskContext): Promise<void> => {
-      queue = queue.then(() => task.run(context))
+      queue = queue.then(() => runTask(task, context))
       await queue
     }
 
@@ -153,17 +173,23 @@ export async function createUpkeep(
     ;[stability, recordedEpoch] = [new StabilityTracker(), beacon.epoch]
   }
 
-  return { contracts: ports.contracts, sent, work, settle, restart }
+  return { contracts: ports.contracts, sent, traffic, work, turn, followBlock, settle, restart }
 }
 
-async function connectContracts({ ethers, signers, addresses, chainId }: Network, sent: Sent[]) {
-  const signer = at(signers, 5)
-  const request = (method: string, params: unknown[]) =>
-    ethers.provider
+type Connection = { readonly signer: Network['staker']; readonly sent: Sent[]; readonly traffic: Traffic }
+
+async function connectContracts({ ethers, addresses, chainId }: Network, { signer, sent, traffic }: Connection) {
+  async function request(method: string, params: unknown[]) {
+    traffic.requests++
+    const answer = await ethers.provider
       .send(method, params)
       .catch((cause: { readonly data?: Hex }) =>
         Promise.reject(new ChainError('REFUSED', String(cause), { revert: cause.data })),
       )
+    traffic.bytes += JSON.stringify(answer).length
+    return answer
+  }
+
   const deployment = await readDeployment(
     (to, data) => request('eth_call', [{ to, data }, 'latest']),
     toAddress(addresses.registry),
@@ -213,7 +239,7 @@ async function connectContracts({ ethers, signers, addresses, chainId }: Network
 }
 
 /** Returns a beacon node whose headers all lead to the newest provable state. */
-function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored): BeaconNode {
+function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored, traffic: Traffic): BeaconNode {
   const { slotSchedule, preset } = beacon.rules
   const [first, ...slotChanges] = slotSchedule.map(({ epoch, seconds }) => ({ epoch, slotMs: seconds * 1_000 }))
   const spec = {
@@ -234,7 +260,11 @@ function createBeaconNode({ beacon, ethereum }: Network, newest: () => Anchored)
     spec,
     getHeader: async () => ({ slot: Number(newest().state.state.header.slot) }) as BeaconHeaderInfo,
     getFinality: async () => ({ finalized: { epoch: beacon.finalizedEpoch } }),
-    getValidators: async (ids: readonly (number | PublicKey)[]) => ids.flatMap(getInfo),
+    async getValidators(ids: readonly (number | PublicKey)[]) {
+      traffic.requests++
+      traffic.bytes += ids.length * VALIDATOR_BYTES
+      return ids.flatMap(getInfo)
+    },
   } satisfies Partial<Record<keyof BeaconNode, unknown>> as unknown as BeaconNode
 }
 
