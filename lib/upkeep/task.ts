@@ -28,6 +28,14 @@ import { GOLDEN_RATIO_CONJUGATE } from './state/turns.ts'
  */
 const GRACE_ATTEMPTS = 3
 
+/**
+ * The target of EIP-7002. Its fee grows exponentially while blocks have more requests than this. Sending faster brings no
+ * ETH back sooner, because the beacon chain's exit queue is far slower.
+ */
+export const EXIT_REQUESTS_PER_BLOCK = 2
+/** The most EIP-7002 requests in one call: those of eight blocks, the length of a turn that needs a beacon state. */
+export const MAX_EXIT_REQUESTS = 8 * EXIT_REQUESTS_PER_BLOCK
+
 export type UpkeepPorts = {
   /** The producers (registrations with a bond) that this operator runs. It does the upkeep in the turns of each. */
   readonly ownProducerIds: readonly ProducerId[]

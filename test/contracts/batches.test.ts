@@ -5,7 +5,6 @@ import { claimInBatches } from '#client/actions.ts'
 import type { Network as ClientNetwork } from '#client/network.ts'
 import { proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 import { withdraw } from '#upkeep/tasks/withdrawals.ts'
-import { at } from '../support/at.ts'
 import type { Validator } from '../support/ethereum/beacon-epoch.ts'
 import { NEVER } from '../support/ethereum/beacon-rules.ts'
 import { type Network, SMALL, STAGE, startNetwork } from '../support/network/network.ts'
@@ -108,11 +107,11 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     assert.ok((await net.stakingPool.totalSupply()) - before < ETH && (await net.stakingPool.totalSupply()) >= before)
   })
 
-  it('withdraws from 80 of them in several transactions, because one would be too large', async () => {
+  it('withdraws from 80 of them in transactions of 16, which keep the fee of EIP-7002 down', async () => {
     await forgePools()
     await net.request(80n * 480n * ETH)
-    for (let turn = 0; turn < 3; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
-    assert.ok(upkeep.sent.length > 1 && at(upkeep.sent, 0).bytes > 60_000)
+    for (let turn = 0; turn < 6; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
+    assert.equal(upkeep.sent.length, 5)
     assert.ok((await net.poolWithdrawals.pendingEther()) + (await net.stakingPool.freeEther()) >= 0n)
   })
 

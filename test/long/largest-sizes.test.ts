@@ -65,6 +65,8 @@ describe('a network of 19,000 pools, 200 of them in the entry queue', { timeout:
       const records = indices.map((index) => state.validator(index))
       const fees = { value: REQUEST_FEE * 20n }
       await add(net.poolWithdrawals.withdrawFromPools(timestamp, state.state, records, state.balances(indices), fees))
+      // Two requests per block keep their fee down (EIP-7002).
+      await net.ethereum.mine(net.beacon.slot + 9)
     }
 
     await net.ethereum.mine()

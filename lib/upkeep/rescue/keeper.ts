@@ -18,6 +18,7 @@ import {
   readWithdrawalRequest,
   withdraw,
 } from '../tasks/withdrawals.ts'
+import { ExitPacer } from './exit-pacer.ts'
 import type { LastResort } from './last-resort.ts'
 import { describeWait } from './waiting-reason.ts'
 
@@ -36,6 +37,8 @@ type Requests = { readonly first: bigint; readonly last: bigint }
  * fund older requests of other users, but no newer ones.
  */
 export class Keeper {
+  /** Paces this rescue's requests to validators, also after a wind-down. */
+  readonly pacer = new ExitPacer()
   /** Caches the value in wei of open requests, by id. Only the oldest one can change, by a partial payment. */
   readonly #values = new Map<bigint, bigint>()
   /** The time (seconds) at which all pools were first seen empty. */
@@ -111,7 +114,7 @@ export class Keeper {
       return outcome
     }
 
-    await withdraw({ ...context, send }, free)
+    await this.pacer.run({ ...context, send }, staked, (paced) => withdraw(paced, free))
     await confirmWithdrawals(context)
   }
 

@@ -161,7 +161,11 @@ type AdvanceOptions = {
   readonly progress: Progress
 }
 
-type RoundOptions = AdvanceOptions & { readonly amount: Amount; readonly lastResort: LastResort }
+type RoundOptions = AdvanceOptions & {
+  readonly amount: Amount
+  readonly keeper: Pick<Keeper, 'pacer'>
+  readonly lastResort: LastResort
+}
 
 /**
  * Runs one round of a rescue, before or after the wind-down.
@@ -169,7 +173,7 @@ type RoundOptions = AdvanceOptions & { readonly amount: Amount; readonly lastRes
  */
 export async function runRound(account: Account, context: PoolTaskContext, options: RoundOptions): Promise<Round> {
   if (await isWoundDown(context)) {
-    if (options.amount === 'all') return redeemAfterWindDown(account, context, options.progress)
+    if (options.amount === 'all') return redeemAfterWindDown(account, context, options.keeper.pacer, options.progress)
 
     const open = await readOpenRequests(account, options.ids)
     const paid = await claimAll(account, open, options.progress)

@@ -8,6 +8,7 @@ import { claimAll, readOpenRequests } from '../staker/requests.ts'
 import type { PoolTaskContext } from '../task.ts'
 import { filterLivePools, withValidators } from '../tasks/pools.ts'
 import { exitAll } from '../tasks/wind-down.ts'
+import type { ExitPacer } from './exit-pacer.ts'
 
 /** In wei. While more ETH is expected, a smaller amount is left for a later redemption, to save gas. */
 const MIN_PAYMENT = 10n ** 17n
@@ -18,7 +19,12 @@ const MIN_PAYMENT = 10n ** 17n
  * requests the validators' exits, and redeems the user's part of the ETH that has arrived. Returns the wei that were
  * paid, and whether all ETH has arrived.
  */
-export async function redeemAfterWindDown(account: Account, context: PoolTaskContext, progress: Progress) {
+export async function redeemAfterWindDown(
+  account: Account,
+  context: PoolTaskContext,
+  pacer: ExitPacer,
+  progress: Progress,
+) {
   const { network, address, send } = account
   // Each request costs a transaction here, so dust is left to the page.
   const open = (await readOpenRequests(account)).filter((request) => !isDust(network, request))
@@ -33,9 +39,12 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
       )
   }
 
-  await exitAll(context)
+  const live = filterLivePools(context)
+  const staked = await withValidators(context, live)
+  await pacer.run(context, staked, exitAll)
 
-  const isComplete = await isEmpty(context)
+  // A deposit in the entry queue has no validator yet, and its ETH is still to come.
+  const isComplete = staked.length === live.length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
   const due = await (await getLatestView(network)).read('windDown', 'redeemable', address)
 
   if (due >= MIN_PAYMENT || (isComplete && due > 0n)) {
@@ -52,11 +61,4 @@ export async function redeemAfterWindDown(account: Account, context: PoolTaskCon
       "the network has ended: its validators exit, and their ETH comes through Ethereum's queues, in days or months",
     )
   return { paid, isOver: isComplete }
-}
-
-/** Returns whether all ETH has come back. A deposit in the entry queue has not. */
-async function isEmpty(context: PoolTaskContext): Promise<boolean> {
-  const live = filterLivePools(context)
-  const staked = await withValidators(context, live)
-  return staked.length === live.length && staked.every(({ validator }) => validator.balance < EMPTY_BALANCE)
 }

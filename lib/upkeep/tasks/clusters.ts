@@ -27,6 +27,9 @@ const NO_OPEN_DRAW = 2n ** 256n - 1n
  */
 const MAX_DRAW_CANDIDATES = 128
 
+/** `withdrawFromPools` asks no further pool while this many owe ETH (PoolWithdrawals.sol). */
+const MAX_PENDING_POOLS = 1_024n
+
 /** The task that creates pools. */
 export const requestPoolTask: Task = { id: 'requestPool', run: requestPool }
 
@@ -116,6 +119,10 @@ export async function exitPools(context: PoolTaskContext): Promise<void> {
     pool.clusterStage === 'retired' || (isOverdue(pool) && isGracePeriodOver(context))
   const due = filterLivePools(context).filter((pool) => pool.stage === 'indexed' && hasFailed(pool))
   if (due.length === 0 || (await isWoundDown(context))) return
+  // Unlike `withdrawFromPools`, `exitPool` does not bound the list of pools that owe ETH. Both calls loop over that list,
+  // and a few thousand entries would take more gas than a transaction may have.
+  const maxPendingEther = MAX_PENDING_POOLS * context.contracts.parameters.maxPoolSize
+  if ((await read(context, 'poolWithdrawals', 'pendingEther')) >= maxPendingEther) return
 
   for (const { pool, validator } of await withValidators(context, due)) {
     if (context.hasSent?.()) return

@@ -1,6 +1,6 @@
 import { listIds } from '#client/network-state.ts'
 import type { PoolId } from '#common/ids.ts'
-import { type Task, type TaskContext, withDeadlineUrgency } from '../task.ts'
+import { MAX_EXIT_REQUESTS, type Task, type TaskContext, withDeadlineUrgency } from '../task.ts'
 import { returnPay } from './chores.ts'
 import { exitPools, requestDraw } from './clusters.ts'
 import { expirePools, reportChanges } from './pools.ts'
@@ -18,10 +18,14 @@ export const MAX_POOLS_PER_LANE = 64
  */
 export function createLaneTasks(lastPoolId: number): readonly Task[] {
   const lanes = Math.max(MIN_LANES, Math.ceil(lastPoolId / MAX_POOLS_PER_LANE))
+  // A lane can request one exit per turn. With many lanes that would raise the fee of EIP-7002, so groups of them
+  // alternate by epoch.
+  const groups = Math.ceil(lanes / MAX_EXIT_REQUESTS)
   return listIds(Math.min(lanes, lastPoolId)).map((lane) => ({
     id: `pools/${lane}`,
     needsBeaconState: true,
-    run: (context) => maintainPools(context, listIds(lastPoolId, lane, lanes)),
+    run: (context) =>
+      maintainPools(context, listIds(lastPoolId, lane, lanes), context.epoch % groups === lane % groups),
   }))
 }
 
@@ -29,14 +33,14 @@ export function createLaneTasks(lastPoolId: number): readonly Task[] {
  * Runs all steps concurrently, so that one that fails or is held back does not block the others.
  * @throws The error of a step, only after all have settled.
  */
-async function maintainPools(taskContext: TaskContext, ids: readonly PoolId[]): Promise<void> {
+async function maintainPools(taskContext: TaskContext, ids: readonly PoolId[], mayExit: boolean): Promise<void> {
   const context = { ...taskContext, pools: await taskContext.networkReader.getPools(ids) }
   const steps = [
     reportChanges(context),
     confirmWithdrawals(withDeadlineUrgency(context)),
     expirePools(withDeadlineUrgency(context)),
     requestDraw(context),
-    exitPools(context),
+    ...(mayExit ? [exitPools(context)] : []),
     returnPay(context),
   ]
   await Promise.allSettled(steps)

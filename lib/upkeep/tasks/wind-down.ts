@@ -1,10 +1,13 @@
 import type { Call } from '#contracts/ports.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
+import { sortForTask, TURN_BLOCKS } from '../state/turns.ts'
 import {
+  EXIT_REQUESTS_PER_BLOCK,
   fitBatch,
   getSlotTimestamp,
   isGracePeriodOver,
   isWoundDown,
+  MAX_EXIT_REQUESTS,
   type PoolTaskContext,
   pickIdRange,
   quoteRequestFee,
@@ -16,8 +19,6 @@ import {
 import { filterLivePools, withValidators } from './pools.ts'
 import { canWithdrawFrom } from './withdrawals.ts'
 
-/** Each exit request raises the fee of later ones (EIP-7002), so they are sent in limited batches. */
-const MAX_EXITS_PER_CALL = 32
 /** Pools that are examined per block after the wind-down. */
 const POOLS_PER_BLOCK = 128
 
@@ -33,7 +34,7 @@ export const windDownTask: Task = {
       const pools = await context.networkReader.getPools(
         pickIdRange(context, context.networkReader.lastIds.poolId, POOLS_PER_BLOCK),
       )
-      return exitAll(withDeadlineUrgency({ ...context, pools }))
+      return exitAll(withDeadlineUrgency({ ...context, pools }), TURN_BLOCKS * EXIT_REQUESTS_PER_BLOCK)
     }
 
     if (!isGracePeriodOver(context)) return
@@ -78,16 +79,21 @@ export async function declareWindDown(context: TaskContext): Promise<void> {
 }
 
 /**
- * After the wind-down, requests exits for the next batch of `context.pools` whose validators can exit. Repeated calls
+ * After the wind-down, requests exits for up to `limit` of `context.pools` whose validators can exit. Repeated calls
  * reach all of them. The contracts need no validator index for that.
  */
-export async function exitAll(context: PoolTaskContext): Promise<void> {
-  const active = (await withValidators(context, filterLivePools(context))).filter(({ validator }) =>
+export async function exitAll(context: PoolTaskContext, limit = MAX_EXIT_REQUESTS): Promise<void> {
+  // No proof is needed, so use the head, which shows the previous sender's requests first.
+  const active = (await withValidators(context, filterLivePools(context), 'head')).filter(({ validator }) =>
     canWithdrawFrom(validator, context),
   )
-  const ids = active.map(({ pool }) => pool.id)
+  // Each sender has its own order, so that two who send at the same time rarely ask the same pools.
+  const ids = sortForTask(
+    context.payer,
+    active.map(({ pool }) => pool.id),
+  )
   // A request takes a block or two to show in the beacon state. The backoff keeps it from being sent twice.
-  const due = ids.filter((id) => !context.backoff.isDelayed(`exit/${id}`, context.epoch)).slice(0, MAX_EXITS_PER_CALL)
+  const due = ids.filter((id) => !context.backoff.isDelayed(`exit/${id}`, context.epoch)).slice(0, limit)
   if (due.length === 0) return
 
   const fee = await quoteRequestFee(context)

@@ -5,6 +5,7 @@ import { type CallResult, DEADLINE_URGENCY } from '#contracts/ports.ts'
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import {
   isWoundDown,
+  MAX_EXIT_REQUESTS,
   type PoolTaskContext,
   proveCall,
   quoteRequestFee,
@@ -19,7 +20,7 @@ import { filterLivePools, type LivePool, withValidators } from './pools.ts'
 
 /** The minimum balance of a pool in wei. It gives an upper estimate of how many pools a shortfall needs. */
 const MIN_POOL_BALANCE = 32n * 10n ** 18n
-/** Candidates that are read for one call. The call includes as many of them as fit. */
+/** Candidates that are read for one call. Some may be too young or exiting, so this exceeds `MAX_EXIT_REQUESTS`. */
 const MAX_CANDIDATES = 64
 /** A confirmed partial withdrawal may be late by this part of `confirmationWindow` (PoolWithdrawals.sol). */
 const PARTIAL_GRACE_DIVISOR = 16
@@ -81,15 +82,18 @@ export async function withdraw(context: TaskContext, free: bigint): Promise<void
   if (candidates.length < ids.length || ids.length === 0) return
 
   const staked = await withValidators(context, filterLivePools({ pools }))
-  if (!staked.some(({ validator }) => canWithdrawFrom(validator, context))) return
+  const asked = staked.filter(({ validator }) => canWithdrawFrom(validator, context)).slice(0, MAX_EXIT_REQUESTS)
+  if (asked.length === 0) return
 
+  // The call has to name the candidates without gaps, so it includes those that the contract will skip.
+  const items = Math.max(...asked.map(({ pool }) => ids.indexOf(pool.id))) + 1
   const { shardCommitteePeriod } = context.contracts.chain
   const base = { kind: 'withdraw', shortfall, shardCommitteePeriod } as const
   const fee = await quoteRequestFee(context)
   const buildCall = (size: number) =>
     proveCall(context, { ...base, candidates: candidates.slice(0, size) }, fee * BigInt(size))
   // The epoch in the key limits the backoff to one epoch, because users are waiting.
-  await sendBatch(context, `withdraw/${context.epoch}`, { items: candidates.length, buildCall })
+  await sendBatch(context, `withdraw/${context.epoch}`, { items, buildCall })
 }
 
 /**

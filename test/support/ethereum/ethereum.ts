@@ -23,6 +23,10 @@ const STORED_WORD_CODE = '0x5f545f5260205ff3'
 /** Slots for which EIP-4788 knows a root. */
 const RING = 8_191
 const GWEI = 10n ** 9n
+/** EIP-7002: the requests per block that do not raise the fee, and the storage slots of its contract. */
+const TARGET_REQUESTS = 2
+const EXCESS_SLOT = 0
+const COUNT_SLOT = 1
 
 /** A beacon state, and the time under which EIP-4788 knows its block. */
 export type Anchored = { readonly timestamp: number; readonly state: ProvableState }
@@ -45,6 +49,8 @@ export class Ethereum {
   #open: number | undefined
   /** The contract that stands for SLOTNUM. */
   #probe: string | undefined
+  /** The requests of EIP-7002 above its target, from which its fee follows. */
+  #excess = 0
 
   private constructor(
     connection: NetworkConnection,
@@ -169,6 +175,7 @@ export class Ethereum {
     const parents = new Map(this.#parents)
     const seen = this.#seen
     const probe = this.#probe
+    const excess = this.#excess
 
     return async () => {
       await snapshot.restore()
@@ -176,6 +183,7 @@ export class Ethereum {
       this.#parents = new Map(parents)
       this.#seen = seen
       this.#probe = probe
+      this.#excess = excess
     }
   }
 
@@ -194,6 +202,8 @@ export class Ethereum {
       this.#parents.delete(time)
     }
 
+    // Skipped slots stand for blocks without requests.
+    await this.#countRequests(0, slot - this.beacon.slot - 1)
     this.#parents.set(timestamp, { slot, open: this.beacon.capture(), isPublished: false })
     this.beacon.block(slot)
     if (this.#probe !== undefined) await this.connection.networkHelpers.setStorageAt(this.#probe, 0, slot)
@@ -221,11 +231,21 @@ export class Ethereum {
     const deposits = logs.filter(isDeposit).map(({ data }) => getDeposit(data))
     const requests = logs.filter((log) => !isDeposit(log)).map(({ data }) => parseWithdrawalRequest(data))
     this.#seen = { number: block.number, timestamp }
+    await this.#countRequests(requests.length, 1)
     await networkHelpers.setStorageAt(history.address, toBeHex(block.number, 32), block.hash)
 
     for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests })) {
       await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + BigInt(gwei) * GWEI)
     }
+  }
+
+  /** Updates the fee of EIP-7002, as its system call does after each block. Hardhat's chain makes no such call. */
+  async #countRequests(requests: number, blocks: number): Promise<void> {
+    const { networkHelpers } = this.connection
+    const excess = Math.max(0, this.#excess + requests - TARGET_REQUESTS * blocks)
+    if (requests > 0) await networkHelpers.setStorageAt(withdrawalRequests.address, COUNT_SLOT, 0)
+    if (excess !== this.#excess) await networkHelpers.setStorageAt(withdrawalRequests.address, EXCESS_SLOT, excess)
+    this.#excess = excess
   }
 
   #setRoot(timestamp: number, root: string): Promise<void> {

@@ -24,6 +24,7 @@ export const RULES = {
   ...MAINNET.epochs,
   ...MAINNET.basisPoints,
   ...MAINNET.genesisEpochs,
+  maxPoolSize: BigInt(MAINNET.wei.maxPoolSize),
   clusterSize: 1,
   minProducers: 1,
 }

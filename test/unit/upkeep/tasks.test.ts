@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import type { Pool } from '#client/network-state.ts'
+import { listIds, type Pool } from '#client/network-state.ts'
 import type { Epoch } from '#common/ids.ts'
 import type { Call } from '#contracts/ports.ts'
 import { partialMock } from '#test/support/mock.ts'
+import { MAX_POOLS_PER_LANE } from '#upkeep/tasks/lanes.ts'
 import { reportChanges } from '#upkeep/tasks/pools.ts'
 import {
   type Answers,
@@ -195,20 +196,87 @@ describe('windDownTask', () => {
     assert.deepEqual(fixture.labels(), ['windDown.declare'])
   })
 
-  it('exits as many pools per call as the gas allows, and the rest in the next', async () => {
-    const ids = Array.from({ length: 32 }, (_, at) => at + 1)
+  /** Starts a wound-down network of 32 active pools. Returns a function that lists the pools of each call so far. */
+  function beginExits(): () => readonly (readonly number[])[] {
+    const ids = listIds<number>(32)
     const pools = ids.map((id) => createPool(id))
     fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), {
       'stakingPool.isWoundDown': true,
     }).start(1)
     fixture.validators = ids.map((id) => createValidator(id))
-    fixture.estimateGas = ({ args }) => 600_000n * BigInt((args[0] as readonly number[]).length)
     fixture.due.set('poolWithdrawals.exitAll', () => undefined)
-    await fixture.blocks(3)
+    return () => fixture.sent.map(({ call }) => call.args[0] as readonly number[])
+  }
 
-    const requests = fixture.sent.map(({ call }) => call.args[0])
-    assert.deepEqual(requests, [ids.slice(0, 22), ids.slice(22)])
+  it('exits each pool once, at four per turn of two blocks', async () => {
+    const listCalls = beginExits()
+
+    await fixture.blocks(20)
+
+    assert.deepEqual(
+      listCalls().map(({ length }) => length),
+      Array(8).fill(4),
+    )
+    assert.deepEqual(new Set(listCalls().flat()), new Set(listIds(32)))
   })
+
+  it('exits only as many pools per call as the gas allows', async () => {
+    const listCalls = beginExits()
+    fixture.estimateGas = ({ args }) => 4_000_000n * BigInt((args[0] as readonly number[]).length)
+
+    await fixture.blocks(1)
+
+    assert.equal(listCalls()[0]?.length, 3)
+  })
+})
+
+describe('Exits of retired pools', () => {
+  /** Starts a network in which every pool is retired, and due to exit. */
+  function beginRetired(count: number, answers: Answers = {}): void {
+    const ids = listIds<number>(count)
+    const pools = ids.map((id) => createPool(id, { clusterStage: 'retired' }))
+    fixture = new UpkeepFixture(createNetworkState([createProducer(1)], pools), {
+      'poolWithdrawals.lastBeaconWithdrawal': { amount: 0n, epoch: 0n, dueEpoch: 0n, isExit: false },
+      ...answers,
+    }).start(1)
+    fixture.validators = ids.map((id) => createValidator(id))
+    fixture.due.set('poolWithdrawals.exitPool', () => undefined)
+  }
+
+  const listExitedPools = () => fixture.sent.map(({ call }) => getProofCall('exit', call).pool.id)
+
+  it('come at two per block, although 48 lanes could each send one per turn', async () => {
+    beginRetired(48 * MAX_POOLS_PER_LANE)
+
+    await fixture.blocks(7)
+
+    assert.equal(listExitedPools().length, 16)
+  })
+
+  it('reach each of 48 lanes within three epochs', async () => {
+    beginRetired(48 * MAX_POOLS_PER_LANE)
+    await fixture.blocks(7)
+
+    for (let epochs = 1; epochs < 3; epochs++) {
+      fixture.epoch = (fixture.epoch + 1) as Epoch
+      await fixture.turns(1)
+    }
+
+    assert.equal(new Set(listExitedPools().map((id) => id % 48)).size, 48)
+  })
+
+  for (const { pending, exits } of [
+    { pending: 1_023n, exits: 1 },
+    { pending: 1_024n, exits: 0 },
+  ]) {
+    it(`${exits === 0 ? 'wait' : 'continue'} while the ETH of ${pending} full pools is on its way`, async () => {
+      beginRetired(1, { 'poolWithdrawals.pendingEther': pending * RULES.maxPoolSize })
+
+      await fixture.blocks(1)
+
+      assert.equal(listExitedPools().length, exits)
+    })
+  }
 })
 
 describe('createUpkeepPayTask', () => {
