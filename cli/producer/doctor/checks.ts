@@ -65,8 +65,8 @@ type Lines = Line | readonly Line[]
 
 const SLOW_FSYNC_MS = 20
 const MIN_DISK_BYTES = 2 ** 30
-/** Enough for an operator, including the 0.7 GB that a balance proof takes. */
-const MIN_MEMORY_BYTES = 1.2 * 2 ** 30
+/** Enough for an operator, including the 1 GB that a balance proof adds. */
+const MIN_MEMORY_BYTES = 1.4 * 2 ** 30
 const FSYNC_SAMPLES = 21
 const FAILOVER_DELAY_MS = 5_000
 const GIB = 2 ** 30
