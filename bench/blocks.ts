@@ -15,9 +15,9 @@ import {
 } from '#test/support/simulation/lines/proposing.ts'
 import { type BenchResult, figure, upperBound } from './support/figures.ts'
 
-/** The search measures many strategies roughly. Its worst one is measured again, with another seed. */
+/** The search measures many strategies roughly. Its worst one is measured again as a row, with another seed. */
 const SEARCH = { steps: 60, blocks: 32, seed: 1 }
-const CONFIRMATION = { blocks: 512, seed: 2 }
+const CONFIRMATION_SEED = 2
 const BLOCKS_PER_ROW = 512
 const SOLO_BLOCKS = 100_000
 /** Milliseconds from publication until attesters have a block. Limits and rewards assume `PROPAGATION_MS`. */
@@ -35,7 +35,7 @@ const ATTACKERS = [
 const RELAY_DELAY_MS = 3_000
 
 /** Five faulty members have all seats that a cluster can spare. So nobody is down beside them. */
-function withFaulty(faultyCount: number): Clusters {
+function withFaulty(faultyCount: number, blocks: number): Clusters {
   const links = faultyCount === 5 ? { ...HOME_LINKS, down: 0 } : HOME_LINKS
   const producerShare = ATTACKERS.find((attacker) => attacker.faultyCount === faultyCount)?.producerShare ?? 0
   return {
@@ -45,7 +45,7 @@ function withFaulty(faultyCount: number): Clusters {
     faultyCount,
     producerShare,
     relayDelayMs: RELAY_DELAY_MS,
-    blocks: BLOCKS_PER_ROW,
+    blocks,
   }
 }
 
@@ -81,8 +81,8 @@ const toResult = (title: string, notes: readonly string[]): BenchResult => ({
   notes,
 })
 
-async function benchHonest(what: string, change: Partial<Clusters>): Promise<BenchResult> {
-  const setting = { ...withFaulty(0), ...change }
+async function benchHonest(blocks: number, what: string, change: Partial<Clusters>): Promise<BenchResult> {
+  const setting = { ...withFaulty(0, blocks), ...change }
   const outcomes = await proposeInClusters(setting)
   const times = outcomes.map(({ ms }) => Math.min(ms, SLOT_MS))
   const bound = formatPercent(upperBound(countLost(outcomes, setting.fork), outcomes.length))
@@ -94,42 +94,43 @@ async function benchHonest(what: string, change: Partial<Clusters>): Promise<Ben
   }
 }
 
-/** @throws Error if the worst attack that the search finds costs more than the limit. */
-async function benchSearch(faultyCount: number, maxLost: number): Promise<BenchResult> {
-  const setting = withFaulty(faultyCount)
+/** @throws Error if the worst attack that the search finds costs more than the limit, judged by a full row. */
+async function benchSearch(blocks: number, faultyCount: number, maxLost: number): Promise<BenchResult> {
+  const setting = withFaulty(faultyCount, blocks)
   const [worst] = await search({
     space: BLOCK_SPACE,
     known: Object.values({ ...KNOWN_BLOCK_ATTACKS, ...COPY_ATTACKS }),
-    steps: SEARCH.steps,
+    steps: Math.min(SEARCH.steps, blocks),
     seed: SEARCH.seed,
     measure: async (strategy) =>
-      (await measure('', { ...setting, strategy, blocks: SEARCH.blocks, seed: SEARCH.seed })).lostFraction,
+      (await measure('', { ...setting, strategy, blocks: Math.min(SEARCH.blocks, blocks), seed: SEARCH.seed }))
+        .lostFraction,
   })
   if (worst === undefined) throw new Error('the search has tried nothing')
 
   const { lostFraction, note } = await measure(describeStrategy(worst.strategy), {
     ...setting,
-    ...CONFIRMATION,
+    seed: CONFIRMATION_SEED,
     strategy: worst.strategy,
   })
-  if (lostFraction > maxLost)
+  if (blocks >= BLOCKS_PER_ROW && lostFraction > maxLost)
     throw new Error(`expected ${faultyCount} faulty members to cost at most ${100 * maxLost} %, got ${note}`)
   return toResult(`The worst attack found for ${faultyCount} of ${SIZE} members`, [note])
 }
 
 async function benchSolo(): Promise<BenchResult> {
   const notes = [HOME_LINKS.down, 0].map((down) => {
-    const setting = { ...withFaulty(0), links: { ...HOME_LINKS, down }, blocks: SOLO_BLOCKS }
+    const setting = { ...withFaulty(0, SOLO_BLOCKS), links: { ...HOME_LINKS, down } }
     return `down ${formatPercent(down)} of the time: ${describeLosses(proposeAlone(setting), setting)}`
   })
   return toResult('A solo validator', notes)
 }
 
 /** Measures one row for each attacker. */
-async function benchAttack(what: string, change: Partial<Clusters>): Promise<BenchResult> {
+async function benchAttack(blocks: number, what: string, change: Partial<Clusters>): Promise<BenchResult> {
   const notes = []
   for (const { faultyCount } of ATTACKERS)
-    notes.push((await measure(what, { ...withFaulty(faultyCount), ...change })).note)
+    notes.push((await measure(what, { ...withFaulty(faultyCount, blocks), ...change })).note)
   return toResult('A known attack', notes)
 }
 
@@ -142,8 +143,8 @@ const OTHER_CONDITIONS: Readonly<Record<string, Partial<Clusters>>> = {
 }
 
 /** The limits do not hold for these. */
-async function benchOtherFaults(): Promise<BenchResult> {
-  const withOutages = { ...withFaulty(5), links: HOME_LINKS, strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK] }
+async function benchOtherFaults(blocks: number): Promise<BenchResult> {
+  const withOutages = { ...withFaulty(5, blocks), links: HOME_LINKS, strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK] }
   const notes = [(await measure(REFERENCE_ATTACK, withOutages)).note]
 
   for (const parents of [
@@ -151,39 +152,42 @@ async function benchOtherFaults(): Promise<BenchResult> {
     'mostly after the deadline of attestations',
     'near the end of its slot',
   ] as const) {
-    notes.push((await measure(`each parent comes ${parents}`, { ...withFaulty(0), parents })).note)
+    notes.push((await measure(`each parent comes ${parents}`, { ...withFaulty(0, blocks), parents })).note)
   }
 
   return toResult('Other conditions', notes)
 }
 
 /** How many blocks a cluster on home connections loses, and what faulty members add. The clock is simulated. */
-export const BLOCKS_RUNS = [
+export const listBlockRuns = (blocks = BLOCKS_PER_ROW) => [
   ...(Object.keys(BUILD_TIMES) as Builds[]).map(
-    (builds) => () => benchHonest(`after Gloas, built ${builds}`, { builds }),
+    (builds) => () => benchHonest(blocks, `after Gloas, built ${builds}`, { builds }),
   ),
-  () => benchHonest('after Gloas, first leader down', { absent: 1 }),
-  () => benchHonest('before Gloas', { fork: 'fulu', hasBids: false }),
+  () => benchHonest(blocks, 'after Gloas, first leader down', { absent: 1 }),
+  () => benchHonest(blocks, 'before Gloas', { fork: 'fulu', hasBids: false }),
   benchSolo,
   ...Object.entries(KNOWN_BLOCK_ATTACKS).map(
     ([name, strategy]) =>
       () =>
-        benchAttack(name, { strategy }),
+        benchAttack(blocks, name, { strategy }),
   ),
   ...ATTACKERS.map(
     ({ faultyCount, maxLost }) =>
       () =>
-        benchSearch(faultyCount, maxLost),
+        benchSearch(blocks, faultyCount, maxLost),
   ),
   ...Object.entries(OTHER_CONDITIONS).map(
     ([what, change]) =>
       () =>
-        benchAttack(`${REFERENCE_ATTACK}, ${what}`, { strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK], ...change }),
+        benchAttack(blocks, `${REFERENCE_ATTACK}, ${what}`, {
+          strategy: KNOWN_BLOCK_ATTACKS[REFERENCE_ATTACK],
+          ...change,
+        }),
   ),
-  benchOtherFaults,
+  () => benchOtherFaults(blocks),
   ...Object.entries(COPY_ATTACKS).map(
     ([what, strategy]) =>
       () =>
-        benchAttack(`${REFERENCE_ATTACK}, and send ${what}`, { strategy }),
+        benchAttack(blocks, `${REFERENCE_ATTACK}, and send ${what}`, { strategy }),
   ),
 ]

@@ -50,7 +50,7 @@ function listOwnProducerIds(chain: BenchChain): readonly ProducerId[] {
 }
 
 /** Measures one operator among 10,000 producers. It is the shipped program, with its signer. */
-export async function benchCrowd(): Promise<BenchResult> {
+export async function benchCrowd(slots = SLOTS): Promise<BenchResult> {
   const files = new OperatorFiles()
   const { dataDir, passwordFile } = files
   const chain = benchChain(Math.floor(Date.now() / 1_000) * 1_000 - EPOCHS * SLOTS_PER_EPOCH * SLOT_MS, systemClock)
@@ -102,7 +102,7 @@ export async function benchCrowd(): Promise<BenchResult> {
   })
 
   try {
-    const { figures, notes } = await measure({ operator, execution, chain, members })
+    const { figures, notes } = await measure({ operator, execution, chain, members, slots })
     const commands = await runCommands(execution, [
       ['status', '--url', operator.url],
       ['doctor', ...flags, '--url', operator.url],
@@ -145,6 +145,8 @@ type Running = {
   readonly execution: CrowdExecution
   readonly chain: BenchChain
   readonly members: readonly ProducerId[]
+  /** The slots to measure at least. It continues until the operator has had its turns. */
+  readonly slots: number
 }
 
 type Logged = { readonly level: string; readonly time: string; readonly msg: string; readonly detail?: string }
@@ -158,6 +160,7 @@ async function measure({
   execution,
   chain,
   members,
+  slots,
 }: Running): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   const { requests } = execution
   // Each request for the status would cost the operator time.
@@ -177,7 +180,7 @@ async function measure({
   const strangers = listIds<ProducerId>(PRODUCERS).filter((id) => !members.includes(id))
   const hasHadTurns = (): boolean => requests.includes('pools.pools') && requests.includes('payroll.claimableUpkeep')
 
-  for (let nth = 0; nth < SLOTS || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
+  for (let nth = 0; nth < slots || (nth < 2 * SLOTS && !hasHadTurns()); nth++) {
     // Under load the bench may be late. A block that is there stays as it is.
     const slot = Math.max(first + nth, chain.head() + 1)
     await delay(chain.genesisTimeMs + slot * SLOT_MS - 2_000 - Date.now())

@@ -38,7 +38,10 @@ function readTrafficKb(pid: number, ignoredUrls: readonly string[]): number {
  * Measures what a slot with one duty costs two operators, with and without forwarding. Needs Linux with iproute2.
  * @throws Error if an operator misses a duty, because it would look cheap.
  */
-export async function benchForwarding(duty: 'attestation' | 'sync-message' | 'none'): Promise<BenchResult> {
+export async function benchForwarding(
+  duty: 'attestation' | 'sync-message' | 'none',
+  measured = SLOTS.measured,
+): Promise<BenchResult> {
   const genesisTimeMs = Math.ceil(Date.now() / 1_000) * 1_000 - (FIRST_SLOT - SLOTS.start) * SLOT_MS
   const chain = benchChain(genesisTimeMs, systemClock, { slotMs: SLOT_MS, dutyOfEachSlot: duty })
   const cluster = await startCluster(chain, SLOTS_PER_EPOCH)
@@ -66,7 +69,7 @@ export async function benchForwarding(duty: 'attestation' | 'sync-message' | 'no
     await cluster.connect()
 
     const first = FIRST_SLOT + SLOTS.warmUp
-    const slots = Array.from({ length: duty === 'none' ? SLOTS.measured / 2 : SLOTS.measured }, (_, at) => first + at)
+    const slots = Array.from({ length: duty === 'none' ? measured / 2 : measured }, (_, at) => first + at)
     const usage = [await readUsageAt(first)]
     assertDone([first - 1])
     for (const slot of slots) usage.push(await readUsageAt(slot + 1))

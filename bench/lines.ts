@@ -11,7 +11,7 @@ type Row = {
   readonly runs: number
   /** A duty that is published after so many milliseconds of its slot has failed. */
   readonly dueMs: number
-  live(seed: number): Promise<readonly number[]>
+  live(seed: number, slots: number): Promise<readonly number[]>
 }
 
 const NAMES = { fulu: 'before Gloas', gloas: 'after Gloas' } as const
@@ -22,7 +22,7 @@ function attestations(
   runs: number,
   setting: Pick<AttestationScenario, 'fork'> & Partial<AttestationScenario>,
 ): Row {
-  const live = (seed: number) => attest({ links: HOME_LINKS, ...setting, slots: SLOTS, seed })
+  const live = (seed: number, slots: number) => attest({ links: HOME_LINKS, ...setting, slots, seed })
   return { what: `attestations ${NAMES[setting.fork]}${what}`, runs, dueMs: DUE_MS[setting.fork].aggregate, live }
 }
 
@@ -60,14 +60,15 @@ function describeFailures({ what, dueMs }: Row, runs: readonly (readonly number[
 }
 
 /** When a cluster publishes its attestations. The clock is simulated, so the machine does not matter. */
-async function benchRow(row: Row): Promise<BenchResult> {
+async function benchRow(row: Row, slots: number): Promise<BenchResult> {
   const runs: (readonly number[])[] = []
-  for (let seed = 1; seed <= row.runs; seed++) runs.push(await row.live(seed))
+  for (let seed = 1; seed <= row.runs; seed++) runs.push(await row.live(seed, slots))
 
   const times = runs.flat().map((ms) => Math.min(ms, SLOT_MS))
   const title = `A cluster of ${SIZE}: the slot's beginning → published`
   return { name: 'lines', title, figures: [figure(row.what, times)], notes: [describeFailures(row, runs)] }
 }
 
-/** Has a run for each row, so that each row is printed when it is done. */
-export const LINES_RUNS = ROWS.map((row) => () => benchRow(row))
+/** Returns a run for each row. `runs` replaces each row's own number of seeds. */
+export const listLineRuns = ({ runs, slots = SLOTS }: { readonly runs?: number; readonly slots?: number }) =>
+  ROWS.map((row) => () => benchRow({ ...row, runs: runs ?? row.runs }, slots))

@@ -1,39 +1,10 @@
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { configureOutput, runProgram } from '#cli/support/run-program.ts'
-import { BLOCKS_RUNS } from './blocks.ts'
-import { benchCeremonies } from './ceremonies.ts'
-import { LINES_RUNS } from './lines.ts'
-import { benchState } from './state.ts'
+import { type Amounts, BENCHES } from './benches.ts'
 import { type BenchResult, formatTable } from './support/figures.ts'
 import { describeMachine } from './support/machine.ts'
 
-type Amounts = {
-  readonly epochs: number
-  readonly peers: number
-}
-
-const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
-  // This plants 10,000 producers, and follows them for an epoch: 10 minutes.
-  crowd: () => [async () => (await import('./crowd.ts')).benchCrowd()],
-  // This starts a chain, and lives through two years on it.
-  page: () => [async () => (await import('./page.ts')).benchPage()],
-  // This measures for 3 minutes, once all peers are connected.
-  peers: ({ peers }) => [async () => (await import('./peers.ts')).benchPeers({ peers })],
-  // This takes about an hour.
-  lines: () => LINES_RUNS,
-  blocks: () => BLOCKS_RUNS,
-  // This takes 9 minutes.
-  forwarding: () =>
-    (['attestation', 'sync-message', 'none'] as const).map(
-      (duty) => async () => (await import('./forwarding.ts')).benchForwarding(duty),
-    ),
-  ceremonies: () => [benchCeremonies],
-  // This takes 8 minutes for each epoch, and 2 minutes to start.
-  seats: ({ epochs }) => [async () => (await import('./seats.ts')).benchSeats({ epochs })],
-  state: () => [() => benchState()],
-}
-
-const ON_REQUEST: readonly string[] = ['blocks', 'crowd', 'forwarding', 'lines', 'page', 'peers', 'seats']
+const ON_REQUEST: readonly string[] = ['blocks', 'crowd', 'forwarding', 'lines', 'peers', 'seats']
 
 function parseCount(text: string): number {
   const count = Number(text)
@@ -44,7 +15,7 @@ function parseCount(text: string): number {
 const program = configureOutput(new Command('bench'))
   .description(
     [
-      'Measures clusters of 16 on simulated lines, and what an operator and the web page need of this machine.',
+      'Measures clusters of 16 on simulated lines, and what an operator needs of this machine.',
       'Nothing else should run meanwhile: the load when it began is printed with the figures.',
       'docs/bench.md says what each name measures. "seats" takes 10 minutes, and "lines" and "blocks" an hour or more.',
     ].join('\n'),

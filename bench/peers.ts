@@ -44,11 +44,11 @@ function planPools(peers: number) {
   return { own, others, pools }
 }
 
-/** Returns the CPU time of an operator and its signer in each of the next `SLOTS` slots, in ms. */
-async function measureSlots(operator: OperatorProcess): Promise<readonly number[]> {
+/** Returns the CPU time of an operator and its signer in each of the next `slots` slots, in ms. */
+async function measureSlots(operator: OperatorProcess, slots: number): Promise<readonly number[]> {
   const samples: number[] = []
 
-  for (let slot = 0; slot < SLOTS; slot++) {
+  for (let slot = 0; slot < slots; slot++) {
     const [cpuMs, startMs] = [operator.cpuMs(), performance.now()]
     await delay(SLOT_MS)
     // The timer is late on a busy machine.
@@ -63,7 +63,13 @@ async function measureSlots(operator: OperatorProcess): Promise<readonly number[
  * its signer, and with the producers and seats that lead to so many peers. This process simulates everything else.
  * `peers` must be from 15 to 9,999.
  */
-export async function benchPeers({ peers }: { readonly peers: number }): Promise<BenchResult> {
+export async function benchPeers({
+  peers,
+  slots = SLOTS,
+}: {
+  readonly peers: number
+  readonly slots?: number
+}): Promise<BenchResult> {
   if (peers < OTHER_MEMBERS || peers >= NETWORK_PRODUCERS)
     throw new Error(`expected ${OTHER_MEMBERS} to ${NETWORK_PRODUCERS - 1} peers, got ${peers}`)
 
@@ -99,7 +105,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
   })
 
   try {
-    const measured = await measure(operator, members)
+    const measured = await measure(operator, members, slots)
     execution.assertAllAnswered()
     return {
       name: 'peers',
@@ -120,6 +126,7 @@ export async function benchPeers({ peers }: { readonly peers: number }): Promise
 async function measure(
   operator: OperatorProcess,
   members: readonly Member[],
+  slots: number,
 ): Promise<Pick<BenchResult, 'figures' | 'notes'>> {
   // Each request for the status costs the operator time, so the bench asks only once the sockets are there.
   await until('the start', () => operator.output.includes('operator runs'), START_TIMEOUT_MS)
@@ -138,13 +145,13 @@ async function measure(
   const countConnected = async () => (await operator.until('the status', () => true)).peersConnected
   await delay(SLOT_MS)
 
-  const online = await measureSlots(operator)
+  const online = await measureSlots(operator, slots)
   const connected = [await countConnected()]
   const offline = members.filter((_, index) => index % OFFLINE_ONE_IN === 0)
   await Promise.all(offline.map(({ stop }) => stop()))
   await delay(SLOT_MS)
 
-  const someOffline = await measureSlots(operator)
+  const someOffline = await measureSlots(operator, slots)
   connected.push(await countConnected())
 
   const peaks = takePeaks(operator.pid)

@@ -53,7 +53,13 @@ async function assertFollowed(
  * Measures one operator with 200 seats on mainnet's times. It is the shipped program, with its
  * disk, connections and nodes. This process simulates both nodes, and replays all other members.
  */
-export async function benchSeats({ epochs }: { readonly epochs: number }): Promise<BenchResult> {
+export async function benchSeats({
+  epochs,
+  slots = epochs * SLOTS_PER_EPOCH,
+}: {
+  readonly epochs: number
+  readonly slots?: number
+}): Promise<BenchResult> {
   const files = new OperatorFiles()
   const { dataDir, passwordFile } = files
   const pools = createPools()
@@ -62,7 +68,6 @@ export async function benchSeats({ epochs }: { readonly epochs: number }): Promi
   files.bind(1, ADDRESSES.registry)
   await recordVerification(files, { chainId: '1', registry: ADDRESSES.registry })
 
-  const slots = epochs * SLOTS_PER_EPOCH
   // The attestations of the last slot are in the next block.
   const untilMs = FIRST_MS + (slots + 1) * SLOT_MS
   const startMs = Math.ceil((Date.now() + ((untilMs - RECORDED_FROM_MS) / SLOT_MS) * RECORD_MS) / 1_000) * 1_000

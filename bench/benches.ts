@@ -1,0 +1,39 @@
+import { listBlockRuns } from './blocks.ts'
+import { benchCeremonies } from './ceremonies.ts'
+import { listLineRuns } from './lines.ts'
+import { benchState } from './state.ts'
+import type { BenchResult } from './support/figures.ts'
+
+export type Amounts = {
+  readonly epochs: number
+  readonly peers: number
+  /** Takes so few samples that the figures mean nothing. A test uses this to check that each benchmark still runs. */
+  readonly isSmoke?: boolean
+}
+
+const FORWARDED_DUTIES = ['attestation', 'sync-message', 'none'] as const
+const SMOKE_SLOTS = 2
+
+/** Each benchmark as a list of runs, so that a result can be printed as soon as it is known. */
+export const BENCHES: Readonly<Record<string, (amounts: Amounts) => readonly (() => Promise<BenchResult>)[]>> = {
+  // This plants 10,000 producers, and follows them for an epoch: 10 minutes.
+  crowd: ({ isSmoke }) => [async () => (await import('./crowd.ts')).benchCrowd(isSmoke ? SMOKE_SLOTS : undefined)],
+  // This measures for 3 minutes, once all peers are connected.
+  peers: ({ peers, isSmoke }) => [
+    async () => (await import('./peers.ts')).benchPeers(isSmoke ? { peers, slots: 1 } : { peers }),
+  ],
+  // These take an hour or more.
+  lines: ({ isSmoke }) => listLineRuns(isSmoke ? { runs: 1, slots: SMOKE_SLOTS } : {}),
+  blocks: ({ isSmoke }) => listBlockRuns(isSmoke ? 1 : undefined),
+  // This takes 9 minutes.
+  forwarding: ({ isSmoke }) =>
+    FORWARDED_DUTIES.slice(0, isSmoke ? 1 : undefined).map(
+      (duty) => async () => (await import('./forwarding.ts')).benchForwarding(duty, isSmoke ? SMOKE_SLOTS : undefined),
+    ),
+  ceremonies: () => [benchCeremonies],
+  // This takes 8 minutes for each epoch, and 2 minutes to start.
+  seats: ({ epochs, isSmoke }) => [
+    async () => (await import('./seats.ts')).benchSeats(isSmoke ? { epochs, slots: SMOKE_SLOTS } : { epochs }),
+  ],
+  state: ({ isSmoke }) => [() => benchState(isSmoke ? { validators: 10_000, deposits: 1_000 } : {})],
+}
