@@ -104,8 +104,8 @@ describe('The shipped upkeep', function () {
     assert.deepEqual(await later({ days: 0.2 }), [], 'the pay has only begun to rise')
 
     await net.addRewards(10n * ETH)
-    assert.deepEqual(await later({ days: 1 }), ['takeSnapshot', 'proveBalances'])
-    assert.deepEqual(await later({ days: 1.1 }), ['takeSnapshot', 'claimUpkeep', 'proveBalances'])
+    assert.deepEqual(await later({ days: 1 }), ROUTINE)
+    assert.deepEqual(await later({ days: 1.1 }), ROUTINE)
   })
 
   it('pays a request with the next regular balance proof, and makes no earlier one', async () => {
@@ -114,7 +114,7 @@ describe('The shipped upkeep', function () {
 
     const requestId = await net.request(10n * ETH)
     assert.deepEqual(await later({ epochs: 20 }), [])
-    assert.deepEqual(await later({ days: 2 }), ['takeSnapshot', 'proveBalances'])
+    assert.deepEqual(await later({ days: 2 }), ROUTINE)
     assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
   })
 
