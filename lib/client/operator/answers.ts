@@ -32,9 +32,16 @@ export const listProblems = ({ findings }: Pick<OperatorSummary, 'findings'>): r
     .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
 
 /** Says whether all is well, and whose fault the worst findings are. */
-export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready'>): string {
+export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready' | 'clusters'>): string {
   const problems = listProblems(summary)
-  if (problems.length === 0) return 'All is well'
+
+  if (problems.length === 0) {
+    // After a restart, a pool that has stopped causes no finding until its next attestation is due.
+    const unseen = summary.clusters.flatMap(({ state, poolId }) => (state === 'unknown' ? poolId : []))
+    if (unseen.length === 0) return 'All is well'
+    return `Ready, but has not seen ${unseen.length === 1 ? `pool ${unseen[0]}` : `${unseen.length} of its pools`} sign yet`
+  }
+
   if (problems.some(({ code }) => code === 'STARTING')) return 'Not ready yet'
 
   const worst = problems.filter(({ severity }) => severity === problems[0]?.severity)

@@ -28,6 +28,8 @@ export class DialBack {
   #nextRoundAt: number | undefined
   /** When this node last dialed back each peer. */
   readonly #dialed = new Map<string, number>()
+  /** What this node has found at the ports of peers, by the connection that they have dialed. */
+  readonly #probes = new WeakMap<Connection, { readonly at: number; isOpen: boolean }>()
 
   /**
    * Returns how many peers have reached the port, out of how many tried. A peer with a direct inbound connection has
@@ -68,23 +70,37 @@ export class DialBack {
    * Dials the requesting peer and sends it the result. Only its registered endpoints are dialed, so it cannot direct
    * this node at a third party.
    */
-  async serve(stream: Stream, { peerId, endpoints }: PeerNode, localAddresses: readonly Multiaddr[]): Promise<void> {
-    if (!this.tryAdmit(peerId, monotonicClock.now())) throw new Error('asked too often')
+  async serve(stream: Stream, node: PeerNode, localAddresses: readonly Multiaddr[]): Promise<void> {
+    if (!this.tryAdmit(node.peerId, monotonicClock.now())) throw new Error('asked too often')
     stream.addEventListener('message', () =>
       stream.abort(new Error('the peer sent bytes on a stream that carries none')),
     )
 
-    const targets = (
-      await Promise.all(endpoints.map((endpoint) => new DialFilter().targets(endpoint, localAddresses)))
-    ).flat()
-    // Send no result if `DialFilter` forbids the dial: a 0 would wrongly report the port as closed.
-    if (targets.length === 0) throw new Error('nothing to dial')
-
-    const results = await Promise.all(
-      targets.slice(0, MAX_TARGETS).map((address) => probePeer({ peerId, address }, DIAL_TIMEOUT_MS, localAddresses)),
-    )
-    stream.send(Uint8Array.of(results.includes(true) ? 1 : 0))
+    stream.send(Uint8Array.of((await probeNode(node, localAddresses)) ? 1 : 0))
     await stream.close()
+  }
+
+  /**
+   * Returns whether this node has reached a connected peer at its registered port. A connection that the peer has dialed
+   * does not show that: many producers register an address, and then do not forward the port.
+   */
+  hasReached({ direct, node }: Pick<Peer, 'direct' | 'node'>): boolean {
+    if (direct === undefined || node.endpoints.length === 0) return false
+    return direct.direction === 'outbound' || this.#probes.get(direct)?.isOpen === true
+  }
+
+  /** Probes the port of one wanted peer that this node has neither reached nor probed recently. */
+  async probeNext(peers: readonly Peer[], localAddresses: readonly Multiaddr[], now: number): Promise<void> {
+    const isDue = ({ direct }: Peer): boolean =>
+      direct !== undefined && now - (this.#probes.get(direct)?.at ?? Number.NEGATIVE_INFINITY) >= ROUND_INTERVAL_MS
+    const peer = peers.find(
+      (other) => other.isWanted && other.node.endpoints.length > 0 && isDue(other) && !this.hasReached(other),
+    )
+    if (peer?.direct === undefined) return
+
+    const probe = { at: now, isOpen: false }
+    this.#probes.set(peer.direct, probe)
+    probe.isOpen = await probeNode(peer.node, localAddresses)
   }
 
   /** Returns whether the rate limit allows a dial-back for this peer, and records it if so. */
@@ -94,6 +110,22 @@ export class DialBack {
     this.#dialed.set(peerId, now)
     return true
   }
+}
+
+/**
+ * Returns whether a node answers at one of its endpoints.
+ * @throws Error if `DialFilter` forbids all of them, because that does not show that the port is closed.
+ */
+async function probeNode({ peerId, endpoints }: PeerNode, localAddresses: readonly Multiaddr[]): Promise<boolean> {
+  const targets = (
+    await Promise.all(endpoints.map((endpoint) => new DialFilter().targets(endpoint, localAddresses)))
+  ).flat()
+  if (targets.length === 0) throw new Error('nothing to dial')
+
+  const results = await Promise.all(
+    targets.slice(0, MAX_TARGETS).map((address) => probePeer({ peerId, address }, DIAL_TIMEOUT_MS, localAddresses)),
+  )
+  return results.includes(true)
 }
 
 async function requestDialBack(connection: Connection): Promise<boolean> {

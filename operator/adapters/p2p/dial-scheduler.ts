@@ -4,6 +4,7 @@ import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
 import { RELAY_LIMITS } from './limits.ts'
 import { getRelayId } from './link.ts'
+import { isRefusal } from './patches/relay.ts'
 import type { Peer } from './peer.ts'
 import { TokenBucket } from './token-bucket.ts'
 import type { Connection } from './types.ts'
@@ -166,7 +167,10 @@ export class DialScheduler {
     this.#pending.set(relay, now)
 
     const onSettled = () => this.#pending.delete(relay)
-    dialViaRelay(relay, node).then(onSettled, onSettled)
+    dialViaRelay(relay, node).then(onSettled, (error: unknown) => {
+      if (isRefusal(error)) this.#peer.refusedAt = monotonicClock.now()
+      onSettled()
+    })
     return true
   }
 

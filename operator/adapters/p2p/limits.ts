@@ -109,14 +109,22 @@ export const UNKNOWN_PEER_LIMITS: ConnectionLimits = {
 /** Only packets below this size count as pieces. Large messages fill their packets, and are limited by bytes. */
 export const SMALL_PACKET_BYTES = 512
 
+/** How long a refusal by a full relay counts as current. A refused node asks again about once a minute. */
+export const REFUSAL_TTL_MS = 120_000
+
 /**
  * The limits of circuits, which are connections that one node relays between two others. Circuit traffic counts against
  * the `CONNECTION_LIMITS` of the connection that carries it, and these limits keep it below them. Otherwise an attacker
  * could flood through an honest relay, and the recipient would ban the relay.
  */
 export const RELAY_LIMITS = {
-  /** Circuits in total. Half of them are reserved for members of the relay's own clusters. */
-  circuits: 256,
+  /** Circuits in total. A full network needs several hundred of each relay (docs/decisions/0066-peers-and-relays.md). */
+  circuits: 1_024,
+  /**
+   * Circuits for peers outside the relay's own clusters. Their traffic draws on `INBOUND_PEER_LIMITS`, so with more of
+   * them the relay would disconnect honest peers.
+   */
+  circuitsForOthers: 128,
   /** Circuits to one peer. A third of them are reserved for cluster members. */
   circuitsPerPeer: 24,
   /**

@@ -23,9 +23,10 @@ import { CHALLENGE, HEARTBEAT, type HeartbeatReport, type Heartbeats, serveHeart
 import { CONNECT_MS, createHost, type Host } from './host.ts'
 import { privateKeyFromSeed } from './identity.ts'
 import { type Admission, createConnectionGater, InboundLimiter } from './inbound-limiter.ts'
+import { REFUSAL_TTL_MS } from './limits.ts'
 import { PING, TICK_MS } from './link.ts'
 import { MessageScheduler } from './message-scheduler.ts'
-import { createCircuitTransport, Relay } from './patches/relay.ts'
+import { createCircuitTransport, Relay, type RelayClients } from './patches/relay.ts'
 import type { Peer, PeerHost, PeerStatus } from './peer.ts'
 import { InboundPeerBudget } from './peer-budget.ts'
 import { PeerSet, type PeerView } from './peer-set.ts'
@@ -41,6 +42,10 @@ import type { Components, Connection, Stream } from './types.ts'
 const HEARTBEAT_MEMBERS = 4
 /** The bounds of the exponential backoff for listening on a registered port that is in use. */
 const LISTEN_BACKOFF_MS = { first: 1_000, max: 600_000 }
+/** A relay probes the port of at most one peer in this time. */
+const PROBE_INTERVAL_MS = 5_000
+/** A full relay refuses requests all the time, so it logs that only once in this time. */
+const FULL_LOG_INTERVAL_MS = 3_600_000
 
 /**
  * Says why the peer network cannot start.
@@ -56,6 +61,16 @@ export type NetworkOptions = ListenConfig & {
   readonly producerLookup?: ProducerLookup
   readonly heartbeats?: Heartbeats
   readonly log: Log
+}
+
+/** What a node knows about its part in relaying. */
+export type Relaying = {
+  /** The circuits that pass through this node. */
+  readonly circuits: number
+  /** The producers of each other node that could relay instead, as far as this node has checked. */
+  readonly otherRelays: readonly (readonly ProducerId[])[]
+  /** To whom this node has recently refused a circuit or a connection, for lack of room. */
+  readonly refused: readonly RelayClients[]
 }
 
 export type P2pNetwork = Awaited<ReturnType<typeof startNetwork>>
@@ -77,6 +92,17 @@ export async function startNetwork(options: NetworkOptions) {
   let ownEndpoints: readonly Multiaddr[] = []
   let helloProducer = chooseHelloProducer(ownProducerIds, [], peerId)
   const getLocalAddresses = (): readonly Multiaddr[] => listLocalAddresses(options, ownEndpoints)
+
+  const refusedAt = new Map<RelayClients, number>()
+  const loggedAt = new Map<RelayClients, number>()
+
+  const noteRefusal = (clients: RelayClients): void => {
+    const now = monotonicClock.now()
+    refusedAt.set(clients, now)
+    if (now - (loggedAt.get(clients) ?? Number.NEGATIVE_INFINITY) < FULL_LOG_INTERVAL_MS) return
+    loggedAt.set(clients, now)
+    log.warn('this relay is full, so the network may need more operators with an open port', { refuses: clients })
+  }
 
   const dialFilter = new DialFilter()
   const warnedEndpoints = new WeakSet<Multiaddr>()
@@ -128,6 +154,7 @@ export async function startNetwork(options: NetworkOptions) {
     host: peerHost,
     dialer,
     secret: privateKey.raw,
+    onFull: () => noteRefusal('others'),
   })
   const pendingPeers = new PendingPeers((id, producer) => peers.admit(id, producer))
 
@@ -137,7 +164,7 @@ export async function startNetwork(options: NetworkOptions) {
     return peers.hasCapacityFor(peer) ? 'allowed' : 'denied'
   }
 
-  const relay = new Relay((id) => peers.get(id))
+  const relay = new Relay((id) => peers.get(id), noteRefusal)
   const host: Host = await createHost(
     {
       privateKey,
@@ -222,6 +249,13 @@ export async function startNetwork(options: NetworkOptions) {
   }, TICK_MS)
   tickTimer.unref()
 
+  // Only a node that carries circuits needs to know who else could.
+  const probeTimer = setInterval(() => {
+    if (relay.circuits > 0)
+      dialBack.probeNext(peers.all, getLocalAddresses(), monotonicClock.now()).catch(() => undefined)
+  }, PROBE_INTERVAL_MS)
+  probeTimer.unref()
+
   const send = (envelope: Envelope, channel: Channel, sendOptions?: SendOptions): void => {
     // A message to one of this node's own producers is delivered locally, and asynchronously like any other.
     if (handlers.has(envelope.to)) setImmediate(() => peerHost.onEnvelope(channel, envelope))
@@ -249,6 +283,19 @@ export async function startNetwork(options: NetworkOptions) {
     hasEndpoint: dialer.hasEndpoint,
     /** Whether a directly connected peer has an open port, and so can relay for this node. */
     hasRelay: (): boolean => peers.all.some((peer) => peer.direct !== undefined && peer.node.endpoints.length > 0),
+
+    /** Returns the members that are not connected, and to which a relay has recently refused a circuit. */
+    listRefusedMembers: (): readonly ProducerId[] =>
+      peers.all.flatMap((peer) => (peer.isMember && peer.isRefused ? peer.node.producers : [])),
+
+    relaying: (): Relaying => ({
+      circuits: relay.circuits,
+      // A peer that needs a circuit itself has a port that not everyone can reach.
+      otherRelays: peers.all
+        .filter((peer) => dialBack.hasReached(peer) && relay.countCircuitsOf(peer) === 0)
+        .map(({ node }) => node.producers),
+      refused: [...refusedAt].flatMap(([clients, at]) => (monotonicClock.now() - at < REFUSAL_TTL_MS ? clients : [])),
+    }),
 
     /** Returns how many peers have reached this node's port. Undefined if none has tried. */
     reached(): DialBackCount | undefined {
@@ -295,6 +342,7 @@ export async function startNetwork(options: NetworkOptions) {
     async close(): Promise<void> {
       closing.abort()
       clearInterval(tickTimer)
+      clearInterval(probeTimer)
       peers.close()
       await node.stop()
     },

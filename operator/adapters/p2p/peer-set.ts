@@ -15,7 +15,7 @@ type ClusterMembers = { readonly pool: PoolId; readonly members: readonly Produc
 export type PeerView = { readonly clusters: readonly ClusterMembers[]; readonly registered: readonly RegisteredPeer[] }
 
 /** Inbound peers are accepted only while they and the connections of wanted peers stay below this total. */
-const MAX_CONNECTIONS = 200
+export const MAX_CONNECTIONS = 200
 /**
  * Witnesses are nodes that store this node's heartbeats, so that it can detect a second process with its keys (see
  * heartbeats.ts). This node draws `drawn` candidates, and uses the first `wanted` of them that are reachable.
@@ -70,6 +70,8 @@ type Options = {
   readonly host: PeerHost
   readonly dialer: Dialer
   readonly secret: Uint8Array
+  /** Called each time that an inbound peer is turned away for lack of room. */
+  readonly onFull: () => void
 }
 
 /** Returns whether a peer is a connected cluster member, for which `advance` has nothing to do. */
@@ -158,7 +160,9 @@ export class PeerSet {
 
     const { inbound, capacity } = this.#listInboundPeers()
     const rank = this.#entries.get(peer.node.peerId)?.rank ?? Number.POSITIVE_INFINITY
-    return inbound.filter((entry) => entry.rank < rank).length < capacity
+    const hasCapacity = inbound.filter((entry) => entry.rank < rank).length < capacity
+    if (!hasCapacity) this.#options.onFull()
+    return hasCapacity
   }
 
   /**

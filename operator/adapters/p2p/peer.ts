@@ -5,8 +5,8 @@ import { monotonicClock } from '../clock.ts'
 import type { PeerNode } from './address-book.ts'
 import { decodeEnvelope, type Envelope } from './envelopes.ts'
 import { Inbox } from './inbox.ts'
-import { CHANNEL_LIMITS, CONNECTION_LIMITS, COPY_LIMITS } from './limits.ts'
-import { getRelayId, Link, SLOW_MS } from './link.ts'
+import { CHANNEL_LIMITS, CONNECTION_LIMITS, COPY_LIMITS, REFUSAL_TTL_MS } from './limits.ts'
+import { getRelayId, Link, SLOW_MS, TICK_MS } from './link.ts'
 import { Outbox } from './outbox.ts'
 import { createSpender, FloodError, type InboundPeerBudget, PeerBudget } from './peer-budget.ts'
 import { TokenBucket } from './token-bucket.ts'
@@ -31,6 +31,8 @@ export type PeerStatus = {
   readonly producers: readonly ProducerId[]
   readonly peerId: string
   readonly connected: boolean
+  /** The age of its oldest connection, so the peer has been connected for at least this long. 0 without one. */
+  readonly connectedMs: number
   /** The transport that carries messages to the peer. Undefined without a connection. */
   readonly by: 'tcp' | 'relay' | undefined
   /** The peer ids of the relays that carry its connections. The one that is used comes first. */
@@ -64,6 +66,8 @@ export class Peer {
    * a relay. Any other peer is an "inbound peer", and has much lower rate limits. `PeerSet` sets both flags.
    */
   isWanted = false
+  /** When a relay last refused a circuit to this peer. It only explains a finding, because a relay can lie. */
+  refusedAt = Number.NEGATIVE_INFINITY
   readonly #host: PeerHost
   readonly #outboxes = new Map<Channel, Outbox>()
   /** Sends urgent duty messages a second time, over the spare circuit. */
@@ -121,6 +125,8 @@ export class Peer {
       producers: this.node.producers,
       peerId: this.node.peerId,
       connected: active !== undefined,
+      // The first tick counts in full, however soon it comes.
+      connectedMs: Math.max(0, ...this.links.map(({ readyMs = 0 }) => readyMs - TICK_MS)),
       by: active && (active.direct ? 'tcp' : 'relay'),
       relays: this.relays,
       sent: outboxes.reduce((sum, { sent }) => sum + sent, 0),
@@ -160,6 +166,11 @@ export class Peer {
     return [
       ...new Set([this.active ?? [], this.connections].flat().flatMap((connection) => getRelayId(connection) ?? [])),
     ]
+  }
+
+  /** Whether the peer has no connection, and a relay has recently refused a circuit to it. */
+  get isRefused(): boolean {
+    return this.active === undefined && monotonicClock.now() - this.refusedAt < REFUSAL_TTL_MS
   }
 
   /** Whether the peer is banned. The backoff of an inbound peer ends as soon as this node wants the peer. */

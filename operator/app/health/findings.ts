@@ -7,7 +7,7 @@ import { formatEth } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { TaskState } from '#common/tasks.ts'
-import { formatDuration, formatTime } from '#common/text.ts'
+import { formatDuration, formatIds, formatTime } from '#common/text.ts'
 import type { ChainView } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
@@ -58,6 +58,8 @@ export type Facts = {
   readonly peerId: string | undefined
   /** Set while no other operator can reach this one. */
   readonly isolation: { readonly ms: number; readonly needsRelay: boolean; readonly hasIpv4: boolean } | undefined
+  /** The members that are not connected, and to which a relay has recently refused a circuit. */
+  readonly refusedMembers: readonly ProducerId[] | undefined
   /** How many peers could dial the registered port. Null before the first try, and undefined without a port. */
   readonly reached: DialBackCount | null | undefined
   readonly producers: readonly (Attesting & { readonly self: ProducerId; readonly hasHighPenalties: boolean })[]
@@ -75,6 +77,8 @@ type Row = Pick<Finding, 'subject' | 'title' | 'blame' | 'stops' | 'advice'> & {
   readonly isUnproven?: true
   /** It is critical although it stops nothing. */
   readonly isCritical?: true
+  /** It is about members that are not heard, so full relays can be its cause. */
+  readonly isAboutSilence?: true
   readonly find: (facts: Facts) => readonly Case[] | Case | undefined | false
 }
 
@@ -269,6 +273,7 @@ export const FINDINGS = {
     subject: 'cluster',
     stops: NOTHING,
     isCritical: true,
+    isAboutSilence: true,
     meaning: 'So many other members of a pool are silent that its validator signs nothing.',
     advice: TELL_MEMBERS,
     find: ({ pools }) => findSilentMembers(pools, 'no quorum', (names) => `${names} cannot sign, for lack of members`),
@@ -279,6 +284,7 @@ export const FINDINGS = {
     subject: 'cluster',
     stops: NOTHING,
     isCritical: true,
+    isAboutSilence: true,
     meaning: 'A pool has signed none of its last three attestations, and silent members alone do not explain that.',
     advice: 'keep this operator running, and see the missed duties in "openpools status --verbose"',
     find: ({ pools }) => findStoppedPools(pools),
@@ -288,6 +294,7 @@ export const FINDINGS = {
     blame: 'unknown',
     subject: 'cluster',
     stops: NOTHING,
+    isAboutSilence: true,
     meaning: 'This operator has heard no other member in any pool, or a pool has attested without being heard.',
     advice: 'check this machine’s connection and clock. A block explorer shows whether the validators still attest',
     find: ({ pools }) => findCutOff(pools),
@@ -306,6 +313,7 @@ export const FINDINGS = {
     blame: 'cluster',
     subject: 'cluster',
     stops: NOTHING,
+    isAboutSilence: true,
     meaning: 'A pool signs, but would lose its quorum with one more silent member.',
     advice: TELL_MEMBERS,
     find: ({ pools }) => findSilentMembers(pools, 'no spare', (names) => `one more silent member would stop ${names}`),
@@ -426,6 +434,7 @@ export const FINDINGS = {
     blame: 'unknown',
     subject: 'duties',
     stops: NOTHING,
+    isAboutSilence: true,
     meaning: 'A key generation or a rotation is late.',
     advice: 'keep the operator running, as the clusters try again by themselves',
     find: ({ pools }) => findStalledCeremonies(pools),
@@ -435,6 +444,7 @@ export const FINDINGS = {
     blame: 'cluster',
     subject: 'cluster',
     stops: NOTHING,
+    isAboutSilence: true,
     meaning: 'Too few members have signed the deposit of a new pool, when it was this operator’s turn to send it.',
     advice: 'keep this operator running, and ask those producers to run "openpools doctor"',
     find: ({ pools }) => findStalledDeposits(pools),
@@ -528,6 +538,11 @@ const POOL_OUTAGES: readonly FindingCode[] = ['CUT_OFF', 'NO_QUORUM', 'POOL_STOP
  * node and an execution client need each other, so either falls behind when the other is down.
  */
 export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly FindingCode[]>>> = {
+  // Other operators hang up on a producer that has withdrawn its bond.
+  SEEKING_RELAY: ['PRODUCER_LEFT'],
+  SEEKING_PEERS: ['PRODUCER_LEFT'],
+  NO_RELAY: ['PRODUCER_LEFT'],
+  NO_PEERS: ['PRODUCER_LEFT'],
   NOT_SYNCED: ['BEACON_NODE', 'EXECUTION_CLIENT'],
   NO_NEW_BLOCK: ['EXECUTION_CLIENT', 'BEACON_NODE', 'NOT_SYNCED'],
   SIGNER_REFUSES: ['DISK_FULL', 'DISK', 'EXECUTION_CLIENT'],
@@ -561,7 +576,7 @@ export function getSeverity({
 /** Returns everything that is wrong or unproven, in the order of the table. Consequences are folded under their cause. */
 export function listFindings(facts: Facts): readonly Finding[] {
   const all = Object.entries<Row>(FINDINGS).flatMap(([code, row]) =>
-    [row.find(facts) || []].flat().map((found) => toFinding(code, row, found)),
+    [row.find(facts) || []].flat().map((found) => addFullRelays(toFinding(code, row, found), row, facts)),
   )
 
   const findRoot = (finding: Finding): Finding => {
@@ -595,6 +610,18 @@ function toFinding(code: string, row: Row, found: Case): Finding {
   const { subject, stops, isUnproven = false } = row
   const severity = getSeverity(row)
   return { code, subject, title, cause, advice, blame, severity, stops, isUnproven, producerId, consequences: [] }
+}
+
+/** Names full relays as a cause of silence. Otherwise the finding would blame members that are running. */
+function addFullRelays(finding: Finding, { isAboutSilence }: Row, { refusedMembers = [] }: Facts): Finding {
+  if (!isAboutSilence || refusedMembers.length === 0) return finding
+
+  const members = formatIds('producer', refusedMembers, MAX_LISTED)
+  return {
+    ...finding,
+    cause: `${finding.cause}. Relays refuse to connect this operator to ${members}, probably because they are full`,
+    advice: `${finding.advice}. With an open port and --address, this operator would need no relay`,
+  }
 }
 
 const getEpochMs = (spec: SlotSchedule, now: number): number => spec.slotsPerEpoch * getSlotDurationMs(spec, now)
@@ -691,7 +718,10 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
       .map(({ address }) => `producer ${producer.id} at ${String(address).split('/p2p/')[0]}`),
   )
   if (silent.length === 0) return `${problem}, and no other producer that it knows has an open port`
-  return `${problem}, and there is no answer from ${silent.slice(0, MAX_LISTED).join(', ')}${silent.length > MAX_LISTED ? ' and others' : ''}`
+
+  // A full relay hangs up, which looks the same from here.
+  const relays = `${silent.slice(0, MAX_LISTED).join(', ')}${silent.length > MAX_LISTED ? ' and others' : ''}`
+  return `${problem}, and the relays that it knows are unreachable or full: ${relays}`
 }
 
 /**

@@ -171,6 +171,7 @@ export class Health {
       assumedSignedEpoch: sources.assumedSignedEpoch?.(),
       peerId: network?.peerId,
       isolation: this.#measureIsolation(),
+      refusedMembers: network?.listRefusedMembers(),
       reached: network?.hasEndpoint() ? (network.reached() ?? null) : undefined,
       producers:
         sources.producers?.map(({ self, attesting, checkInObstacle }) => ({

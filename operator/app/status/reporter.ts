@@ -5,7 +5,7 @@ import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { ClusterSummary, NextDuty, PoolPhase, StopAdvice } from '#client/operator/status.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
 import type { GasStatus } from '#contracts/ports.ts'
-import { getEpochAt, getEpochStartTime, getSlotAt } from '#ethereum/spec/slots.ts'
+import { getEpochAt, getEpochStartTime, getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { DepositService } from '#operator/deposit/service.ts'
 import type { DutyOutlook } from '#operator/duties/service.ts'
@@ -26,7 +26,7 @@ import { toCeremonyStatus } from './ceremony-status.ts'
 import { summarizeClusters } from './clusters.ts'
 import type { DutyStatistics } from './duty-statistics.ts'
 import { describeLateFinality, findStall } from './stalls.ts'
-import { adviseOnStop } from './stop-advice.ts'
+import { adviseOnStop, type StopFacts } from './stop-advice.ts'
 
 /** The sources of one producer's status. */
 export type ProducerSources = {
@@ -243,10 +243,33 @@ const collectPoolFacts = (sources: StatusSources): PoolFacts => ({
   ),
 })
 
+/**
+ * Returns, by pool, the members that have not been connected the whole time since its latest attestation. A member that
+ * is back counts too, because a restarted operator connects long before it signs again.
+ */
+function findDisconnected(
+  { beacon, clock, network }: StatusSources,
+  clusters: readonly ClusterSummary[],
+): StopFacts['disconnected'] {
+  if (beacon === undefined || network === undefined) return new Map()
+
+  const peers = network.status().filter(({ connected }) => connected)
+  const connectedMs = new Map<number, number>(
+    peers.flatMap((peer) => peer.producers.map((id) => [id, peer.connectedMs] as const)),
+  )
+  return new Map(
+    clusters.map(({ poolId, heard, own, recent }) => {
+      const sinceMs = clock.now() - getSlotStartTime(beacon.spec, recent.at(-1)?.slot ?? 0)
+      return [poolId, heard.filter((id) => !own.includes(id) && (connectedMs.get(id) ?? -1) < sinceMs)]
+    }),
+  )
+}
+
 function buildStopAdvice(
-  { producers, chain, beacon, clock }: StatusSources,
+  sources: StatusSources,
   { state, findings, clusters }: Pick<OperatorStatus, 'state' | 'findings' | 'clusters'>,
 ): StopAdvice {
+  const { producers, chain, beacon, clock, network } = sources
   const now = clock.now()
   const epoch = beacon ? getEpochAt(beacon.spec, now) : 0
   const pools = producers.flatMap(({ self }) => (chain ? listProducerPools(chain.view().head, self) : []))
@@ -260,6 +283,8 @@ function buildStopAdvice(
     clusters,
     outlooks: producers.map(({ outlook }) => outlook()),
     ceremonyPoolIds: pools.filter(isInCeremony).map(({ id }) => id),
+    disconnected: findDisconnected(sources, clusters),
+    relaying: network && { ...network.relaying(), isOnlyOpenPort: network.hasEndpoint() && !network.hasRelay() },
   })
 }
 

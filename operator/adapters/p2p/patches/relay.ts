@@ -7,6 +7,7 @@ import {
   RELAY_V2_HOP_CODEC,
   RELAY_V2_STOP_CODEC,
 } from '@libp2p/circuit-relay-v2'
+import { getErrorMessage } from '#common/errors.ts'
 import { monotonicClock } from '#operator/adapters/clock.ts'
 import { RELAY_LIMITS } from '../limits.ts'
 import { TokenBucket } from '../token-bucket.ts'
@@ -21,6 +22,9 @@ const MAX_REQUEST_BYTES = 1_024
 export const isCircuit = ({ protocol }: Stream): boolean =>
   protocol === RELAY_V2_HOP_CODEC || protocol === RELAY_V2_STOP_CODEC
 
+/** Returns whether a dial has failed at a relay that is connected to the target, but has refused the circuit. */
+export const isRefusal = (error: unknown): boolean => getErrorMessage(error).endsWith('status PERMISSION_DENIED')
+
 /** What a relay needs to know of a peer. */
 export type RelayedPeer = {
   /** The best connection that is not relayed itself. */
@@ -28,6 +32,8 @@ export type RelayedPeer = {
   readonly isMember: boolean
   readonly isWanted: boolean
 }
+/** Whom a relay serves: members of its own clusters, or other operators. It has less room for the others. */
+export type RelayClients = 'members' | 'others'
 type FindPeer = (peerId: string) => RelayedPeer | undefined
 type Handler = Parameters<Components['registrar']['handle']>
 
@@ -159,20 +165,46 @@ type RequestLimits = {
   readonly requestsBy: WeakMap<RelayedPeer, TokenBucket>
 }
 
+/** What a relay carries when it gets a request. `from` and `to` count the circuits of the request's two ends. */
+type RelayLoad = Readonly<Record<'circuits' | 'from' | 'to', number>>
+type Role = Pick<RelayedPeer, 'isMember'>
+
+/** Returns whether a relay has room for one more circuit between two peers. */
+export function hasRoomForCircuit(load: RelayLoad, from: Role, to: Role): boolean {
+  const { circuits, circuitsForOthers, circuitsPerPeer } = RELAY_LIMITS
+  // Only circuits between two members of this node's clusters may use the whole capacity. Other peers get a small part
+  // of the total, and two thirds of the circuits to one peer, so that they cannot lock those members out.
+  if (load.circuits >= (from.isMember && to.isMember ? circuits : circuitsForOthers)) return false
+  if (load.to >= (from.isMember ? circuitsPerPeer : (circuitsPerPeer * 2) / 3)) return false
+  // Limit the circuits of the requester too, so that five Byzantine members cannot hold all circuits that are reserved
+  // for members.
+  return load.from < circuitsPerPeer
+}
+
 /** Relays between the peers that are connected to this node, within `RELAY_LIMITS`. */
 export class Relay {
   readonly #find: FindPeer
   readonly #requestLimits = new WeakMap<RelayedPeer, RequestLimits>()
   /** Both ends of all circuits. */
   readonly #ends = new Map<Stream, RelayedPeer>()
+  /** The ends that may have buffered bytes. Each write to a slow peer sums these, which is cheaper than all ends. */
+  readonly #backedUp = new Map<Stream, RelayedPeer>()
+  readonly #onFull: (refused: RelayClients) => void
 
-  constructor(find: FindPeer) {
+  /** `onFull` is called for each request that is refused for lack of room. */
+  constructor(find: FindPeer, onFull: (refused: RelayClients) => void) {
     this.#find = find
+    this.#onFull = onFull
   }
 
   /** The number of circuits that pass through this node. */
   get circuits(): number {
     return [...this.#ends.keys()].filter(({ direction }) => direction === 'outbound').length
+  }
+
+  /** Returns how many of the circuits end at this peer. */
+  countCircuitsOf(peer: RelayedPeer): number {
+    return [...this.#ends.values()].filter((end) => end === peer).length
   }
 
   /** Returns the relay service for libp2p. Each directly connected peer implicitly has a reservation. */
@@ -203,20 +235,16 @@ export class Relay {
     const now = monotonicClock.now()
     if (from === undefined || to === undefined || from === to) return false
 
-    const { circuits: max, circuitsPerPeer, requestsPerPair } = RELAY_LIMITS
-    // Only circuits between two members of this node's clusters may use the whole capacity. Other peers get half of the
-    // total, and two thirds of the circuits to one peer, so that they cannot lock those members out.
-    if (this.circuits >= (from.isMember && to.isMember ? max : max / 2)) return false
+    // `#ends` already includes the stream of this request.
+    const load = { circuits: this.circuits, from: this.countCircuitsOf(from) - 1, to: this.countCircuitsOf(to) }
 
-    const ends = [...this.#ends.values()]
-    if (ends.filter((peer) => peer === to).length >= (from.isMember ? circuitsPerPeer : (circuitsPerPeer * 2) / 3))
+    if (!hasRoomForCircuit(load, from, to)) {
+      this.#onFull(from.isMember && to.isMember ? 'members' : 'others')
       return false
-    // Limit the circuits of the requester too, so that five Byzantine members cannot hold all circuits that are
-    // reserved for members. `ends` already includes the stream of this request, hence `>` instead of `>=`.
-    if (ends.filter((peer) => peer === from).length > circuitsPerPeer) return false
+    }
 
     const { requests, inboundPeerRequests, requestsBy } = this.#getRequestLimits(to)
-    const pairRequests = requestsBy.get(from) ?? new TokenBucket(requestsPerPair, now)
+    const pairRequests = requestsBy.get(from) ?? new TokenBucket(RELAY_LIMITS.requestsPerPair, now)
     requestsBy.set(from, pairRequests)
     return pairRequests.take(1, now) && (from.isMember || inboundPeerRequests.take(1, now)) && requests.take(1, now)
   }
@@ -236,12 +264,15 @@ export class Relay {
     const peer = this.#find(id.toString())
     if (peer === undefined || stream.status !== 'open') return false
     this.#ends.set(stream, peer)
-    stream.addEventListener('close', () => this.#ends.delete(stream))
+    stream.addEventListener('close', () => {
+      this.#ends.delete(stream)
+      this.#backedUp.delete(stream)
+    })
     limitSending(stream, peer)
     stream.maxWriteBufferLength = RELAY_LIMITS.waiting.perCircuit
     override<Stream['send']>(stream, 'send', (send) => (data) => {
       send(data)
-      if (stream.writeBufferLength > 0) this.#limitBuffers(peer)
+      if (stream.writeBufferLength > 0) this.#limitBuffers(stream, peer)
       // Never signal backpressure: the library would wait, and buffer without limit what arrives meanwhile.
       return true
     })
@@ -253,8 +284,12 @@ export class Relay {
    * Aborts the circuit with the largest buffer if the total is above its limit. Cluster members and other peers are
    * counted separately, so a slow inbound peer cannot end a member's circuit.
    */
-  #limitBuffers({ isMember }: RelayedPeer): void {
-    const ends = [...this.#ends].flatMap(([end, peer]) => (peer.isMember === isMember ? [end] : []))
+  #limitBuffers(stream: Stream, receiver: RelayedPeer): void {
+    if (this.#ends.has(stream)) this.#backedUp.set(stream, receiver)
+    for (const end of this.#backedUp.keys()) if (end.writeBufferLength === 0) this.#backedUp.delete(end)
+
+    const { isMember } = receiver
+    const ends = [...this.#backedUp].flatMap(([end, peer]) => (peer.isMember === isMember ? [end] : []))
     const max = RELAY_LIMITS.waiting[isMember ? 'forMembers' : 'forOthers']
     if (ends.reduce((sum, { writeBufferLength }) => sum + writeBufferLength, 0) <= max) return
 

@@ -80,3 +80,32 @@ it('Agreement takes a decision before it has started, but only for the value tha
   agreement.receive(5 as MemberIndex, { kind: 'decided', proof, value })
   assert.deepEqual(agreement.decision, { kind: 'decided', proof, value })
 })
+
+it('Agreement stops naming a member as silent as soon as its statement arrives', async () => {
+  const scheduler = new Scheduler(GENESIS_MS)
+  const members = Array.from({ length: 4 }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
+  const operatorKey = { sign: async () => hashToLength(65, 1), listSigned: async () => [] }
+  const clock = new ProcessClock(scheduler)
+  const ports = { clock, beacon: { spec: SPEC }, operatorKey, verifyEcdsa: () => true, ...recordingLog() }
+  const ceremony = { members, context: { ...FIRST_ATTEMPT, size: 4, threshold: 3, self: 1 } }
+  let silent: readonly number[] = []
+  const agreement = new Agreement(
+    partialMock<AgreementOptions>({
+      run: { ports, ceremony },
+      input: () => undefined,
+      send() {},
+      onSilent(awaited: readonly number[]) {
+        silent = awaited
+      },
+    }),
+  )
+  agreement.start()
+  await scheduler.run(GENESIS_MS, () => false)
+  assert.deepEqual(silent, [2, 3, 4])
+
+  const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
+  const signed = { ...prepare, sender: 3, signature: hashToLength(65, 3) }
+  agreement.receive(3 as MemberIndex, partialMock({ kind: 'statement', signed }))
+
+  assert.deepEqual(silent, [2, 4])
+})

@@ -43,7 +43,16 @@ function createStatus(
     })),
     ceremonies: [],
     clusters,
-    stop: adviseOnStop({ now, role: 'active', seesChain: true, clusters, outlooks: [], ceremonyPoolIds: [] }),
+    stop: adviseOnStop({
+      now,
+      role: 'active',
+      seesChain: true,
+      clusters,
+      outlooks: [],
+      ceremonyPoolIds: [],
+      disconnected: new Map(),
+      relaying: undefined,
+    }),
     ...change,
   })
 }
@@ -87,6 +96,40 @@ describe('formatSummary', () => {
     const findings = [mockFinding({ code: 'POOL_STOPPED', blame: 'unknown', stops: [] })]
     assert.match(toText(createStatus([], { findings })), /^A pool has stopped, and the fault may be here or elsewhere/)
   })
+
+  for (const [count, headline] of [
+    [1, 'Ready, but has not seen pool 2 sign yet.'],
+    [3, 'Ready, but has not seen 3 of its pools sign yet.'],
+  ] as const) {
+    it(`does not say that all is well while it has seen no attestation of ${count} of its pools`, () => {
+      const unseen = listIds(count).map((at) => ({ ...mockSeat([], { poolId: at + 1 }), recent: [] }))
+
+      const [firstLine] = formatSummary(createStatus([[]], { clusters: toClusters([SEATS.signing, ...unseen]) }))
+
+      assert.equal(firstLine, headline)
+    })
+  }
+
+  it('says of several producers that all can be drawn', () => {
+    const producers = [PRODUCER, { ...PRODUCER, producerId: 2 }]
+    assert.match(toText(createStatus([], { producers })), /New seats all producers can be drawn$/)
+  })
+
+  it('names the first of several producers that cannot be drawn, and counts the others', () => {
+    const producers = [PRODUCER, ...[2, 3].map((producerId) => ({ ...PRODUCER, producerId, drawable: null }))]
+    assert.match(toText(createStatus([], { producers })), /New seats producer 2 .*\. 1 more cannot be drawn now$/)
+  })
+
+  for (const [codes, state] of [
+    [[], 'running'],
+    [['NO_BACKUP'], 'running'],
+    [['STARTING', 'NO_BACKUP'], 'starting'],
+  ] as const) {
+    it(`shows the state "${state}" with the findings [${codes}]`, () => {
+      const findings = codes.map((code) => mockFinding({ code }))
+      assert.match(toText(createStatus([], { findings })), new RegExp(` State ${state}\\. `))
+    })
+  }
 
   it('says that an operator which hears nobody may be cut off', () => {
     assert.match(toText(createStatus([[]], { clusters: toClusters([SEATS['cut off']]) })), /may be cut off itself/)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { CONNECTION_LIMITS, COPY_LIMITS, RELAY_LIMITS } from '#operator/adapters/p2p/limits.ts'
-import { limitSending, Relay, type RelayedPeer } from '#operator/adapters/p2p/patches/relay.ts'
+import { hasRoomForCircuit, limitSending, Relay, type RelayedPeer } from '#operator/adapters/p2p/patches/relay.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { stopClock } from '#test/support/p2p/mock-clock.ts'
 
@@ -62,10 +62,35 @@ describe('limitSending', () => {
   })
 })
 
+describe('hasRoomForCircuit', () => {
+  const [member, other] = [createPeer(true), createPeer(false)]
+  const { circuits, circuitsForOthers } = RELAY_LIMITS
+
+  for (const [name, from, to, counted, limit] of [
+    ['two members', member, member, 'circuits', circuits],
+    ['a member and another peer', member, other, 'circuits', circuitsForOthers],
+    ['another peer and a member', other, member, 'circuits', circuitsForOthers],
+    ['two members', member, member, 'from', circuitsPerPeer],
+    ['two members', member, member, 'to', circuitsPerPeer],
+    ['another peer and a member', other, member, 'to', (circuitsPerPeer * 2) / 3],
+  ] as const) {
+    it(`admits ${name} until the count "${counted}" reaches ${limit}`, () => {
+      const hasRoomAt = (count: number) =>
+        hasRoomForCircuit({ circuits: 0, from: 0, to: 0, [counted]: count }, from, to)
+
+      assert.equal(hasRoomAt(limit - 1), true)
+      assert.equal(hasRoomAt(limit), false)
+    })
+  }
+})
+
 it('Relay.tryAdmit reserves requests for members, whatever 128 inbound peers and five Byzantine members request', (t) => {
   stopClock(t)
 
-  const relay = new Relay(() => undefined)
+  const relay = new Relay(
+    () => undefined,
+    () => {},
+  )
   const hidden = createPeer(true)
   const honest = createPeer(true)
   const others = Array.from({ length: 128 + 5 }, (_, at) => createPeer(at >= 128))

@@ -3,14 +3,17 @@ import { describe, it, type TestContext } from 'node:test'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
+import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { toProducerId } from '#common/parse.ts'
 import { DIAL_BACK, DialBack } from '#operator/adapters/p2p/dial-back.ts'
 import { privateKeyFromSeed } from '#operator/adapters/p2p/identity.ts'
 import { type P2pNetwork, startNetwork } from '#operator/adapters/p2p/network.ts'
+import type { Peer } from '#operator/adapters/p2p/peer.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { getPeerSeed, oneCluster, registeredAt } from '#test/support/adapters/peers.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { partialMock } from '#test/support/mock.ts'
 import { answerPings } from '#test/support/p2p/test-nodes.ts'
 
 const getEndpoint = (address: unknown): string => String(address).replace(/\/p2p\/.*/, '')
@@ -90,6 +93,21 @@ describe('DialBack', () => {
     assert.ok((node.status()[0]?.bannedUntil ?? 0) > Date.now())
     assert.equal(dials - before, 1)
   })
+
+  for (const isForwarded of [true, false]) {
+    it(`counts a peer that has dialed this node ${isForwarded ? 'as open after a probe of its port' : 'as closed if its port does not answer'}`, async (t) => {
+      const network = await start(t, 2)
+      const endpoint = multiaddr(isForwarded ? network.addresses()[0] : `/ip4/127.0.0.1/tcp/1/p2p/${network.peerId}`)
+      const node = { peerId: network.peerId, producers: [], endpoints: [endpoint] }
+      const peer = Object.assign(partialMock<Peer>({ isWanted: true, direct: { direction: 'inbound' } }), { node })
+      const dialBack = new DialBack()
+      assert.equal(dialBack.hasReached(peer), false, 'before the probe')
+
+      await dialBack.probeNext([peer], [endpoint], 0)
+
+      assert.equal(dialBack.hasReached(peer), isForwarded)
+    })
+  }
 
   it('limits the dial-backs of all peers together', () => {
     const dialBack = new DialBack()

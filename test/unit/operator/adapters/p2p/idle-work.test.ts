@@ -78,6 +78,7 @@ function createNode(t: TestContext) {
   const book = new AddressBook({ ownProducerIds: [SELF], peerId: '', log: silentLog })
   const peers = new PeerSet({
     book,
+    onFull: ignore,
     host: {
       onEnvelope: ignore,
       onOffence: ignore,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it, type TestContext } from 'node:test'
+import { describe, it, mock, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { ProducerId } from '#common/ids.ts'
 import { toProducerId } from '#common/parse.ts'
@@ -82,7 +82,8 @@ function createPeerSet(last: number, fail = false) {
     dial,
     dialViaRelay: () => assert.fail('no relay is connected'),
   }
-  return { calls, dialed, peers: new PeerSet({ book, host, dialer, secret: createSeed(1) }) }
+  const onFull = mock.fn()
+  return { calls, dialed, onFull, peers: new PeerSet({ book, host, dialer, secret: createSeed(1), onFull }) }
 }
 
 describe('PeerSet among 10,000 producers', () => {
@@ -194,6 +195,21 @@ describe('PeerSet among 10,000 producers', () => {
       monotonicClock.now(),
     )
     assert.ok((await admit(refused))?.isMember)
+  })
+
+  it('reports that it is full only when it turns an inbound peer away', async () => {
+    const { peers, onFull } = createPeerSet(10_000)
+
+    const connectAll = async (ids: readonly number[]): Promise<void> => {
+      const admit = async (id: number) => peers.admit(await derivePeerId(createSeed(id)), toProducerId(id))
+      for (const peer of await Promise.all(ids.map(admit))) if (peer !== undefined) peer.links = [partialMock<Link>({})]
+    }
+
+    await connectAll(upTo(MAX_INBOUND_PEERS + 64, 5_000))
+    assert.equal(onFull.mock.callCount(), 0)
+
+    await connectAll(upTo(32, 6_000))
+    assert.ok(onFull.mock.callCount() > 0)
   })
 })
 

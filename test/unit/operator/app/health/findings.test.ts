@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { listIds } from '#client/network-state.ts'
 import { silentLog } from '#common/log.ts'
 import { toAddress } from '#common/parse.ts'
 import { type TaskInfo, TaskMonitor } from '#common/tasks.ts'
@@ -102,7 +103,7 @@ const CASES: Readonly<
   NOT_ATTESTING: [{ producers: [stalled] }, /^producer 1 .*: why$/, 'others'],
   SEEKING_RELAY: [{ isolation: { ...isolation, ms: 0 } }, /looking for a relay/],
   SEEKING_PEERS: [{ isolation: { ...isolation, ms: 0, needsRelay: false } }, /looking for peers/],
-  NO_RELAY: [{ isolation }, /no answer from producer 2 at \/ip4\/203\.0\.113\.2\/tcp\/8640$/],
+  NO_RELAY: [{ isolation }, /unreachable or full: producer 2 at \/ip4\/203\.0\.113\.2\/tcp\/8640$/],
   NO_PEERS: [{ isolation: { ...isolation, needsRelay: false, hasIpv4: false } }, /has no IPv4 address/],
   TASK_FAILS: [{ tasks: [hanging] }, /^work hangs/, 'others'],
   OPTIONAL_TASK_FAILS: [{ tasks: [{ ...hanging, isOptional: true }] }, /^work hangs/, 'others'],
@@ -173,6 +174,37 @@ describe('listFindings', () => {
       [codes],
     )
   })
+
+  for (const [code, { subject }] of Object.entries(FINDINGS)) {
+    if (subject !== 'peers') continue
+
+    it(`folds ${code} under the finding that the producer has left`, () => {
+      const view = viewOf([{ ...own, isBondWithdrawn: true }, other])
+      assert.deepEqual(findCodes({ ...CASES[code as FindingCode][0], view }), ['PRODUCER_LEFT'])
+    })
+  }
+
+  for (const [code, row] of Object.entries(FINDINGS)) {
+    const isAboutSilence = 'isAboutSilence' in row
+
+    it(`${isAboutSilence ? 'names' : 'does not name'} full relays as a cause of ${code}`, () => {
+      const [finding] = find({ ...CASES[code as FindingCode][0], refusedMembers: [2, 3] })
+      assert.equal(/to producers 2, 3, probably because they are full$/.test(finding?.cause ?? ''), isAboutSilence)
+    })
+  }
+
+  for (const [isOnChain, cause] of [
+    [true, /^the latest attestation of pool 1 is on the chain/],
+    [false, /^it hears no other member/],
+  ] as const) {
+    it(`tells an operator that is cut off ${isOnChain ? 'that its pool still attests' : 'only that it hears no one'}`, () => {
+      const unheard = mockSeat(listIds(16, 2), { isOnChain })
+
+      const [finding] = find(withPools({ clusters: toClusters([mockChange(SEATS.signing, unheard, 1)]) }))
+
+      assert.match(finding?.cause ?? '', cause)
+    })
+  }
 
   it('blames only the cluster if the only pool has no quorum', () => {
     const findings = find({ ...withCluster('no quorum'), producers: [stalled] })

@@ -13,6 +13,7 @@ import type { BeaconHub } from '#operator/app/node/beacon-hub.ts'
 import type { Attesting } from '#operator/app/status/attesting.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { recordingLog, slot, TestClock } from '#test/support/operator/duties.ts'
+import { SEATS, toClusters } from '#test/support/operator/status.ts'
 
 const FIRST = toProducerId(1)
 const SLOT_MS = 12_000
@@ -67,7 +68,7 @@ describe('Health', () => {
         },
       },
       execution: { health: () => [up] },
-      network: { hasEndpoint: () => true, reached: () => undefined },
+      network: { hasEndpoint: () => true, listRefusedMembers: () => [], reached: () => undefined },
     })
     health.add(parts)
     health.state = RUNNING
@@ -106,7 +107,9 @@ describe('Health', () => {
     ] as const) {
       const { health, codes } = await running({ beacon: node })
       health.state = STANDING_BY
-      health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
+      health.add({
+        network: partialMock({ hasEndpoint: () => false, listRefusedMembers: () => [], hasRelay: () => false }),
+      })
       assert.deepEqual(codes(), expected)
     }
   })
@@ -114,9 +117,23 @@ describe('Health', () => {
   it('requires a relay if the operator has registered no endpoint', async () => {
     for (const hasRelay of [true, false]) {
       const { health, codes } = await running({})
-      health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
+      health.add({
+        network: partialMock({ hasEndpoint: () => false, listRefusedMembers: () => [], hasRelay: () => hasRelay }),
+      })
       assert.deepEqual(codes(), hasRelay ? [] : ['SEEKING_RELAY'])
     }
+  })
+
+  it('names the members to which relays refuse circuits', async () => {
+    const { health } = await running()
+    health.add(
+      partialMock({
+        network: { hasEndpoint: () => false, hasRelay: () => true, listRefusedMembers: () => [2] },
+        pools: () => ({ seats: [], blocks: [], clusters: toClusters([SEATS['no quorum']]) }),
+      }),
+    )
+
+    assert.match(health.list().find(({ code }) => code === 'NO_QUORUM')?.cause ?? '', /Relays refuse .* producer 2,/)
   })
 
   it('is not ready after a while without any peer, unless it is the only operator', async () => {
@@ -126,7 +143,13 @@ describe('Health', () => {
     health.add(
       partialMock({
         ownProducerIds: [1],
-        network: { peerId: 'own', hasEndpoint: () => true, reached: () => undefined, load: () => ({ connections }) },
+        network: {
+          peerId: 'own',
+          hasEndpoint: () => true,
+          listRefusedMembers: () => [],
+          reached: () => undefined,
+          load: () => ({ connections }),
+        },
         chain: { view: () => ({ head: { producers } }), onChange: () => () => {} },
       }),
     )
@@ -159,7 +182,9 @@ describe('Health', () => {
 
   it('times missing blocks and relays by the monotonic clock, whatever the wall clock is set to', async () => {
     const { health, clock, stepClock, codes } = await running()
-    health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => false }) })
+    health.add({
+      network: partialMock({ hasEndpoint: () => false, listRefusedMembers: () => [], hasRelay: () => false }),
+    })
 
     const relayReason = () => listIssues(health).find(({ code }) => code.endsWith('_RELAY'))?.reason
     const initialReason = relayReason()
@@ -176,7 +201,9 @@ describe('Health', () => {
     const { health, arrive } = await running()
     const { log, lines } = recordingLog()
     let hasRelay = false
-    health.add({ network: partialMock({ hasEndpoint: () => false, hasRelay: () => hasRelay }) })
+    health.add({
+      network: partialMock({ hasEndpoint: () => false, listRefusedMembers: () => [], hasRelay: () => hasRelay }),
+    })
     health.report(log, () => {})
 
     for (let at = 110; at < 116; at++) {

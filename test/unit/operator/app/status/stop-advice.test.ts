@@ -15,12 +15,20 @@ const advise = (change: DeepPartial<StopFacts>): StopAdvice =>
       clusters: toClusters([SEATS.signing]),
       outlooks: [outlook],
       ceremonyPoolIds: [],
+      disconnected: new Map(),
       ...change,
     }),
   )
 
 const afterOutage = (attestations: number) => ({
   clusters: toClusters([mockChange(SEATS['no agreement'], SEATS.signing, attestations)]),
+})
+
+/** Pool 1 has twelve other signers, and needs eleven. */
+const withDisconnected = (...ids: number[]) => ({ disconnected: new Map([[1, ids]]) })
+/** Four open ports outside pool 1, and so many circuits that they could just take them over. */
+const withRelaying = (change: DeepPartial<StopFacts['relaying']>) => ({
+  relaying: { circuits: 512, otherRelays: [[21], [22], [23], [24]], refused: [], isOnlyOpenPort: false, ...change },
 })
 
 const VERDICTS: Readonly<Record<ClusterSummary['state'], StopAdvice['verdict']>> = {
@@ -75,6 +83,43 @@ const CASES: readonly (readonly [StopAdvice['verdict'], condition: string, DeepP
     ['unknown', 'it is starting', { role: 'starting', clusters: [] }, /start/],
     ['yes', 'it is a standby', { role: 'standby' }, /needs the signer/],
     ['yes', 'it has no seat', { clusters: [] }, /no pool/],
+    ['better not', 'its spare signer has disconnected', withDisconnected(2), /no member to spare/],
+    ['no', 'two of twelve other signers have disconnected', withDisconnected(2, 3), /pool 1 have disconnected/],
+    ['yes', 'a member that does not sign has disconnected', withDisconnected(6), /enough members/],
+    [
+      'no',
+      'it is the only relay',
+      { clusters: [], ...withRelaying({ circuits: 1, otherRelays: [] }) },
+      /no other open port/,
+    ],
+    [
+      'better not',
+      'it has the only open port, and no circuit yet',
+      withRelaying({ circuits: 0, otherRelays: [], isOnlyOpenPort: true }),
+      /may need it as a relay/,
+    ],
+    ['yes', 'it has no open port', withRelaying({ circuits: 0, otherRelays: [] }), /enough members/],
+    ['yes', 'other relays have room for its circuits', withRelaying({}), /enough members/],
+    ['better not', 'it has more circuits than other relays would take', withRelaying({ circuits: 513 }), /busy relay/],
+    ['better not', 'it has no room for its own members', withRelaying({ refused: ['members'] }), /busy relay/],
+    [
+      'better not',
+      'it is one of few relays, and full',
+      withRelaying({ circuits: 128, otherRelays: [[2], [3], [4]], refused: ['others'] }),
+      /busy relay/,
+    ],
+    [
+      'better not',
+      'it is full, and its pool has no other open port',
+      withRelaying({ refused: ['others'] }),
+      /only open port in pool 1,/,
+    ],
+    [
+      'yes',
+      'it is full, but its pool has another open port',
+      withRelaying({ otherRelays: [[2], [22], [23], [24]], refused: ['others'] }),
+      /enough members/,
+    ],
   ]
 
 describe('adviseOnStop', () => {
