@@ -1,16 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { claimInBatches } from '#client/actions.ts'
-import { getLatestView } from '#client/network.ts'
+import { type BlockView, getLatestView, type Network } from '#client/network.ts'
 import { getWithdrawalNotices, SLASHING_PAUSE_NOTICE } from '#client/notices.ts'
 import {
   computeStakeValue,
   dropDust,
   getOverview,
   getWithdrawalRequests,
+  type Overview,
   type WithdrawalRequest,
 } from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
-import { estimateClaimPeriod, estimateWaits } from '#client/wait-times.ts'
+import { estimateClaimPeriod, estimateWaits, type WaitEstimate } from '#client/wait-times.ts'
 import { formatEth } from '#common/amounts.ts'
 import type { Address } from '#common/ids.ts'
 import { StakerError } from '#upkeep/staker/account.ts'
@@ -35,6 +36,17 @@ import {
 } from './connection.ts'
 import { formatNotice, formatPeriod, formatRequest, TEXT_STYLE } from './format.ts'
 
+/** How long a command waits for the estimate of the wait times before it continues without one. */
+const ESTIMATE_TIMEOUT_MS = 10_000
+
+/** Returns undefined if the node fails or is too slow, because a missing wait time must never block a withdrawal. */
+function tryEstimateWaits(network: Network, view: BlockView, overview: Overview): Promise<WaitEstimate | undefined> {
+  return Promise.race([
+    estimateWaits(network, view, overview).catch(() => undefined),
+    sleep(ESTIMATE_TIMEOUT_MS, undefined, { ref: false }),
+  ])
+}
+
 export async function showRequests(owner: Address | undefined, flags: ReadFlags): Promise<void> {
   const address = await resolveAddress(owner, flags)
   const network = await connect(flags)
@@ -42,16 +54,17 @@ export async function showRequests(owner: Address | undefined, flags: ReadFlags)
   const overview = await getOverview(network, view)
   const [open, waits] = await Promise.all([
     getWithdrawalRequests(view, overview, address),
-    estimateWaits(network, view, overview),
+    tryEstimateWaits(network, view, overview),
   ])
   const dated = open.map((request) => ({
     ...request,
-    ...(request.stage !== 'ready' && { ready: estimateClaimPeriod(network, overview, waits, request) }),
+    ...(request.stage !== 'ready' &&
+      waits !== undefined && { ready: estimateClaimPeriod(network, overview, waits, request) }),
   }))
-  const texts = dated.map(
-    (request) =>
-      `${formatRequest(request)}${request.ready === undefined ? '' : `, ready ${formatPeriod(request.ready)}`}`,
-  )
+  const texts = dated.map(({ ready, ...request }) => {
+    if (request.stage === 'ready') return formatRequest(request)
+    return `${formatRequest(request)}, ${ready === undefined ? 'wait time unknown' : `ready ${formatPeriod(ready)}`}`
+  })
   const pauseNotice = overview.isSlashingPaused ? [`${SLASHING_PAUSE_NOTICE} No request is paid until then.`] : []
   const data = { address, requests: dated, isSlashingPaused: overview.isSlashingPaused }
   printResult(
@@ -72,7 +85,7 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
   const notices = getWithdrawalNotices(
     network,
     overview,
-    await estimateWaits(network, view, overview),
+    await tryEstimateWaits(network, view, overview),
     amount,
     TEXT_STYLE,
   )

@@ -70,11 +70,17 @@ export function getDepositNotices(network: Network, { maxDeposit }: Overview, { 
   ]
 }
 
-/** Returns what to know before a request for `amount` (wei) of a stake. */
+/** `MAX_PENDING_POOLS` in PoolWithdrawals.sol. */
+const MAX_PENDING_POOLS = 1_024n
+
+/**
+ * Returns what to know before a request for `amount` (wei) of a stake.
+ * @param waits Undefined if the estimate is missing. That must never keep a staker from withdrawing.
+ */
 export function getWithdrawalNotices(
   network: Network,
   overview: Overview,
-  waits: WaitEstimate,
+  waits: WaitEstimate | undefined,
   amount: bigint,
   style: TextStyle,
 ): readonly Notice[] {
@@ -90,7 +96,7 @@ export function getWithdrawalNotices(
 function describeWait(
   network: Network,
   overview: Overview,
-  { reachable }: WaitEstimate,
+  waits: WaitEstimate | undefined,
   payout: bigint,
   { ether, period }: TextStyle,
 ): string {
@@ -106,9 +112,16 @@ function describeWait(
     overview.allocatedEther > 0n
       ? ` No withdrawal takes the ${ether(overview.allocatedEther)} that are allocated to new pools.`
       : ''
-  const queues =
-    reachable !== undefined && payout > reachable
-      ? 'Some of your ETH has to pass Ethereum’s entry queue first, and then its exit queue. That can take months.'
-      : 'Validators give ETH back through Ethereum’s exit queue. That takes days, or months when many leave.'
-  return `${free}${allocated} ${queues} New deposits can pay you sooner.`
+  const waves =
+    payout - overview.freeEther > MAX_PENDING_POOLS * network.parameters.maxPoolSize
+      ? ' At most 1,024 pools return ETH at a time, so the open requests are paid in several waves.'
+      : ''
+  return `${free}${allocated} ${describeQueues(waits, payout)}${waves} New deposits can pay you sooner.`
+}
+
+function describeQueues(waits: WaitEstimate | undefined, payout: bigint): string {
+  if (waits === undefined) return 'The wait is unknown: your ETH has to pass Ethereum’s queues, which can take months.'
+  return waits.reachable !== undefined && payout > waits.reachable
+    ? 'Some of your ETH has to pass Ethereum’s entry queue first, and then its exit queue. That can take months.'
+    : 'Validators give ETH back through Ethereum’s exit queue. That takes days, or months when many leave.'
 }

@@ -6,7 +6,7 @@
 import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas } from './gas.ts'
-import { type BlockView, type Network, toBoundedCount } from './network.ts'
+import { type BlockView, type Network, readEach, toBoundedCount } from './network.ts'
 import { isClosed, listIds, type Pool, type ProducerRecord, splitIntoPages } from './network-state.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 import { decodeStage, POOL_STAGES, type PoolStage } from './stages.ts'
@@ -68,11 +68,23 @@ export const unpackPool = (word: bigint, id: number): PackedPool => ({
   penaltyEpoch: Number(BigInt.asUintN(32, word >> 176n)),
 })
 
-/** Reads the storage word of every pool, in the order of their ids. */
-export async function getPackedPools({ read, readWords }: BlockView): Promise<readonly PackedPool[]> {
-  const pages = paginateIds(await read('pools', 'lastPoolId'), PACKED_POOLS_PER_CALL)
+/**
+ * Reads the storage words of the pools from `firstId` to `lastId`, in the order of their ids.
+ * @throws ClientError NO_ANSWER if no real network has that many.
+ */
+export async function getPackedRange(
+  { readWords }: BlockView,
+  firstId: number,
+  lastId: number,
+): Promise<readonly PackedPool[]> {
+  const pages = splitIntoPages(listIds(toBoundedCount(BigInt(lastId), MAX_LISTED_IDS), firstId), PACKED_POOLS_PER_CALL)
   const words = await Promise.all(pages.map((ids) => readWords('pools', 'pools', ids[0] ?? 1, ids.length)))
-  return words.flat().map((word, index) => unpackPool(word, index + 1))
+  return words.flat().map((word, index) => unpackPool(word, firstId + index))
+}
+
+/** Reads the storage word of every pool, in the order of their ids. */
+export async function getPackedPools(view: BlockView): Promise<readonly PackedPool[]> {
+  return getPackedRange(view, 1, Number(await view.read('pools', 'lastPoolId')))
 }
 
 /** Reads the stage and the deposit of every pool. That is much cheaper than `getPools`. */
@@ -112,16 +124,16 @@ export type Seats = ReadonlyMap<number, readonly Pool[]>
 const POOLS_PER_SEARCH = 250
 
 /**
- * Reads the seats of `producerIds` (ascending). The contracts have no index of seats, so the node examines every open
- * pool.
+ * Reads the seats of `producerIds` (ascending). The contracts have no index of seats, so the node examines every pool.
  */
 export async function getSeats(view: BlockView, producerIds: readonly number[]): Promise<Seats> {
-  const openPoolIds = (await getPackedPools(view)).filter((pool) => !isClosed(pool)).map(({ id }) => id)
-  const search = (poolIds: readonly number[]) => view.read('views', 'poolsFor', producerIds, poolIds)
-  const found = await Promise.all(splitIntoPages(openPoolIds, POOLS_PER_SEARCH).map(search))
+  const pages = paginateIds(await view.read('pools', 'lastPoolId'), POOLS_PER_SEARCH)
+  const found = await readEach(pages, (poolIds) => view.read('views', 'poolsFor', producerIds, poolIds))
+  const pools = await getPools(view, found.flat().map(Number))
   const seats = new Map<number, readonly Pool[]>()
 
-  for (const pool of await getPools(view, found.flat().map(Number))) {
+  // A closed pool still lists its last cluster.
+  for (const pool of pools.filter((candidate) => !isClosed(candidate))) {
     for (const id of new Set([...pool.members, ...(pool.ceremony?.members ?? [])])) {
       if (producerIds.includes(id)) seats.set(id, [...(seats.get(id) ?? []), pool])
     }
@@ -140,7 +152,7 @@ export async function getProducers(
   producerIds?: readonly number[],
 ): Promise<readonly BondedProducer[]> {
   const ids = producerIds ?? listAllIds(await read('producers', 'lastProducerId'))
-  const pages = await Promise.all(splitIntoPages(ids, IDS_PER_CALL).map((page) => read('views', 'producers', page)))
+  const pages = await readEach(splitIntoPages(ids, IDS_PER_CALL), (page) => read('views', 'producers', page))
   const views = pages.flat()
   return ids.flatMap((id, index) => {
     const view = views[index]

@@ -2,11 +2,15 @@ import { WEI_PER_GWEI } from '#common/amounts.ts'
 import { getEpochStartTime } from './epochs.ts'
 import type { BlockView, Network } from './network.ts'
 import { isClosed } from './network-state.ts'
-import { getPackedPools, type PackedPool, sumSentInStage } from './pool-lifecycle.ts'
+import { getPackedRange, type PackedPool, paginateIds, sumSentInStage } from './pool-lifecycle.ts'
 import type { Overview, WithdrawalRequest } from './queries.ts'
 
 /** Estimates allow operators `balanceProofInterval / MARGIN_DIVISOR` to send a call that is due. */
 const MARGIN_DIVISOR = 8
+/** The pools in one read. An estimate needs only the oldest and the newest open pools, so one page is usually enough. */
+const POOLS_PER_PAGE = 1_000
+/** How many active pools, and how many exiting ones, an estimate examines for their last withdrawal. */
+const EXAMINED_POOLS = 12
 
 /** The earliest and the latest expected time, in seconds since 1970. `to` is undefined if it cannot be estimated. */
 export type Period = { readonly from: number; readonly to: number | undefined }
@@ -28,36 +32,74 @@ export type WaitEstimate = {
 
 /**
  * Estimates how long withdrawals take. A validator withdrawal has a known epoch as soon as somebody has confirmed it
- * with a proof.
+ * with a proof. Only the oldest pools are examined, so if many pools have to return ETH, the period has no end.
  * @example
  * const waits = await estimateWaits(network, view, overview)
  * console.log(waits.ether === undefined ? 'All open requests are covered' : 'Validators have to return ETH')
  */
 export async function estimateWaits(network: Network, view: BlockView, overview: Overview): Promise<WaitEstimate> {
-  const [pools, { balance }] = await Promise.all([getPackedPools(view), view.read('stakingPool', 'cashPosition')])
-  const queued = sumSentInStage(pools, 'deposited')
+  const [lastPoolId, { balance }] = await Promise.all([
+    view.read('pools', 'lastPoolId'),
+    view.read('stakingPool', 'cashPosition'),
+  ])
+  const pages = paginateIds(lastPoolId, POOLS_PER_PAGE)
+  const queued = await sumEntryQueue(view, pages)
   const inValidators = overview.totalAssets + overview.reserve - balance - queued
   return {
-    ether: overview.freeEther >= 0n ? undefined : await estimateEtherPeriod(network, view, overview, pools),
+    ether: overview.freeEther >= 0n ? undefined : await estimateEtherPeriod(network, view, overview, pages),
     reachable:
       queued + overview.allocatedEther > 0n ? overview.freeEther + (inValidators > 0n ? inValidators : 0n) : undefined,
   }
+}
+
+/** The ids of all pools, in ascending pages. */
+type Pages = readonly (readonly number[])[]
+
+const readPage = (view: BlockView, ids: readonly number[]) => getPackedRange(view, ids[0] ?? 1, ids.at(-1) ?? 0)
+
+/** Returns the wei in Ethereum's entry queue. That queue keeps its order, so it holds the newest pools. */
+async function sumEntryQueue(view: BlockView, pages: Pages): Promise<bigint> {
+  let queued = 0n
+
+  for (const ids of pages.toReversed()) {
+    const pools = await readPage(view, ids)
+    queued += sumSentInStage(pools, 'deposited')
+    if (pools.some(({ stage, deposited }) => deposited !== 0n && stage !== 'deposited')) break
+  }
+
+  return queued
+}
+
+/** Reads open pools, the oldest first, until enough active ones are found. The contracts ask them for ETH in this order. */
+async function readOldestPools(view: BlockView, pages: Pages): Promise<readonly PackedPool[]> {
+  const open: PackedPool[] = []
+
+  for (const ids of pages) {
+    open.push(...(await readPage(view, ids)).filter((pool) => !isClosed(pool)))
+    if (open.filter(({ stage }) => stage === 'indexed').length >= EXAMINED_POOLS) break
+  }
+
+  return open
 }
 
 async function estimateEtherPeriod(
   network: Network,
   view: BlockView,
   { anchor, time, freeEther }: Overview,
-  pools: readonly PackedPool[],
+  pages: Pages,
 ): Promise<Period> {
+  const pools = await readOldestPools(view, pages)
+  // The contracts do not wait for a slashed pool, and ask another one instead.
+  const unslashed = pools.filter(({ penaltyEpoch }) => penaltyEpoch === 0)
+  const examined = [
+    ...unslashed.filter(({ stage }) => stage === 'exiting' || stage === 'stopped').slice(0, EXAMINED_POOLS),
+    ...unslashed.filter(({ stage }) => stage === 'indexed').slice(0, EXAMINED_POOLS),
+  ]
   const lastRequests = await Promise.all(
-    pools
-      .filter(({ stage }) => stage === 'indexed' || stage === 'exiting' || stage === 'stopped')
-      .map(({ id }) => view.read('poolWithdrawals', 'lastBeaconWithdrawal', id)),
+    examined.map(({ id }) => view.read('poolWithdrawals', 'lastBeaconWithdrawal', id)),
   )
   // `dueEpoch` is the epoch in which a pool's last withdrawal from the beacon chain is due. It is 0 until a proof has
-  // confirmed that withdrawal, so the filter drops unconfirmed ones as well as past ones. A slashed pool keeps its
-  // `dueEpoch`, but its amount is 0: the contracts ask another pool instead.
+  // confirmed that withdrawal, so the filter drops unconfirmed ones as well as past ones.
   const withdrawals = lastRequests
     .map(({ dueEpoch, amount, isExit }) => ({
       time: getEpochStartTime(anchor, dueEpoch),
@@ -78,8 +120,7 @@ async function estimateEtherPeriod(
 }
 
 /** Returns the first epoch in which a pool that is asked in `epoch` could give ETH. Slashed pools give it much later. */
-function findEarliestEpoch(network: Network, epoch: number, pools: readonly PackedPool[]): number {
-  const open = pools.filter((pool) => !isClosed(pool))
+function findEarliestEpoch(network: Network, epoch: number, open: readonly PackedPool[]): number {
   if (open.length === 0 || open.some(({ penaltyEpoch }) => penaltyEpoch === 0)) return epoch + network.exitDelay
 
   // States show the correlated penalty from one epoch after the middle of the delay on.

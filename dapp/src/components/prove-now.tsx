@@ -1,4 +1,4 @@
-import { signal } from '@preact/signals'
+import { signal, useSignal } from '@preact/signals'
 import type { Call } from '#client/actions.ts'
 import { estimateCurrentProofGas } from '#client/pool-lifecycle.ts'
 import { dropDust, type WithdrawalRequest } from '#client/queries.ts'
@@ -32,11 +32,14 @@ async function* fetchProofCalls(requestId: bigint): AsyncGenerator<Call> {
   }
 }
 
+/** Seconds between two estimates of the cost, which read every pool. */
+const READ_INTERVAL = 60
+
 function ProofCost() {
   const cost = useChainRead(async ({ provider }, view) => {
     const [gas, { gasPrice }] = await Promise.all([estimateCurrentProofGas(view), provider.getFeeData()])
     return gas * (gasPrice ?? 0n)
-  })
+  }, READ_INTERVAL)
   if (cost === undefined) return null
   return (
     <p>
@@ -50,6 +53,7 @@ function ProofCost() {
  * so without one at the page's server, this shows the command instead.
  */
 export function ProveNow({ requests }: { readonly requests: readonly WithdrawalRequest[] }) {
+  const isOpen = useSignal(false)
   const network = store.network.value
   const overview = store.overview.value
   const request = network && dropDust(network, requests).findLast(({ stage }) => stage === 'awaitingProof')
@@ -58,7 +62,12 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
   const payableAt = request.requestedAt + network.minRequestAge
   const isTooEarly = payableAt > overview.time
   return (
-    <details class="card">
+    <details
+      class="card"
+      onToggle={({ currentTarget }) => {
+        isOpen.value = currentTarget.open
+      }}
+    >
       <summary>Do not wait for the next balance proof</summary>
       <p class="note">Anybody can prove all balances at any time. That pays all requests whose ETH is available.</p>
       {isTooEarly && (
@@ -66,7 +75,7 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
       )}
       {store.settings.value?.canProveBalances === true ? (
         <>
-          <ProofCost />
+          {isOpen.value && <ProofCost />}
           <Action name="proveBalances" isDisabled={isTooEarly} calls={() => fetchProofCalls(request.id)}>
             Prove balances
           </Action>

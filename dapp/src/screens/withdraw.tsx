@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { claimInBatches, withdraw } from '#client/actions.ts'
-import type { Network } from '#client/network.ts'
+import type { BlockView, Network } from '#client/network.ts'
 import { getWithdrawalNotices, type Notice } from '#client/notices.ts'
 import { computeExitFee, dropDust, type Overview, type RequestStage, type WithdrawalRequest } from '#client/queries.ts'
 import { checkWithdrawal } from '#client/refusals.ts'
@@ -12,6 +12,7 @@ import {
   type WaitEstimate,
 } from '#client/wait-times.ts'
 import { ROUNDING_TOLERANCE } from '#common/amounts.ts'
+import { createReadCache } from '../cache.ts'
 import { Action } from '../components/action.tsx'
 import { AmountField } from '../components/amount-field.tsx'
 import { Hero } from '../components/hero.tsx'
@@ -26,6 +27,21 @@ import { parseAmount } from '../typed-amount.ts'
 /** How many of a request's five steps are complete in each stage. */
 const COMPLETED_STEPS: Readonly<Record<RequestStage, number>> = { awaitingProof: 1, awaitingEther: 2, ready: 4 }
 
+/** Undefined while the estimate is being read, and null if that has failed. */
+type Waits = WaitEstimate | null | undefined
+
+/** Seconds for which an estimate is reused. It takes more requests than the rest of a refresh. */
+const ESTIMATE_LIFETIME = 60
+
+const readCachedWaits = createReadCache<WaitEstimate>()
+
+/** Never rejects, because a missing wait time must not block a withdrawal. */
+function readWaits(network: Network, view: BlockView, overview: Overview): Promise<Waits> {
+  // A request that uses up the free ETH changes the estimate immediately.
+  const key = `${Math.floor(overview.time / ESTIMATE_LIFETIME)}/${overview.freeEther < 0n}`
+  return readCachedWaits(network, key, () => estimateWaits(network, view, overview)).catch(() => null)
+}
+
 const describeClaimPeriod = (period: Period): string =>
   period.to === undefined ? `${formatDate(period.from)} at the earliest` : `expected ${formatPeriod(period)}`
 
@@ -35,19 +51,14 @@ function downloadReminder({ amount }: WithdrawalRequest, time: number): void {
 }
 
 /** Shows the progress of a request that is not paid yet. */
-function OpenRequest({
-  request,
-  waits,
-}: {
-  readonly request: WithdrawalRequest
-  readonly waits: WaitEstimate | undefined
-}) {
+function OpenRequest({ request, waits }: { readonly request: WithdrawalRequest; readonly waits: Waits }) {
   const network = store.network.value
   const overview = store.overview.value
   if (network === undefined || overview === undefined) return null
 
   const completed = COMPLETED_STEPS[request.stage]
-  const claimPeriod = waits && estimateClaimPeriod(network, overview, waits, request)
+  const claimPeriod = waits ? estimateClaimPeriod(network, overview, waits, request) : undefined
+  const expectedClaim = waits === null ? 'wait time unknown' : claimPeriod && describeClaimPeriod(claimPeriod)
   const proof = store.history.value.find(({ time }) => time >= request.requestedAt + network.minRequestAge)
   const expectedProof = overview.isSlashingPaused
     ? 'after the slashing pause'
@@ -58,7 +69,7 @@ function OpenRequest({
     ['Requested', formatDate(request.requestedAt)],
     ['Balances proven', completed > 1 ? proof && formatDate(proof.time) : expectedProof],
     ['ETH available', overview.freeEther < 0n ? etherSource : 'no validator has to exit'],
-    ['Claimable', overview.isSlashingPaused ? 'can take months' : claimPeriod && describeClaimPeriod(claimPeriod)],
+    ['Claimable', overview.isSlashingPaused ? 'can take months' : expectedClaim],
     ['Claimed', 'by you'],
   ] as const
   const reminderTime = overview.isSlashingPaused ? undefined : (claimPeriod?.to ?? claimPeriod?.from)
@@ -115,12 +126,13 @@ function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }
   )
 }
 
-function getPreviewRows(network: Network, overview: Overview, amount: bigint): readonly Notice[] {
+function getPreviewRows(network: Network, overview: Overview, waits: Waits, amount: bigint): readonly Notice[] {
   const exitFee = computeExitFee(network, amount)
   const isCovered = amount - exitFee <= overview.freeEther
+  const validatorWait = waits ? 'in days to months' : 'wait time unknown'
   const wait = isCovered
     ? `expected ${formatPeriod(estimateProofPeriod(network, overview, overview.time))}`
-    : 'in days to months'
+    : validatorWait
   return [
     ['You receive', `up to ${TEXT_STYLE.ether(amount - exitFee)}`],
     ['Exit fee', TEXT_STYLE.ether(exitFee)],
@@ -128,7 +140,7 @@ function getPreviewRows(network: Network, overview: Overview, amount: bigint): r
   ]
 }
 
-function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
+function RequestForm({ waits }: { readonly waits: Waits }) {
   const text = useSignal('')
   // The amount that "Max" filled in. The stake keeps growing after that, so this amount means "all of it".
   const maxAmount = useSignal(0n)
@@ -160,10 +172,10 @@ function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
     <form class="card">
       <AmountField label="Amount" unit="bETH" text={text} balance={account && stakeValue.value} getMax={getMax} />
       {!!account?.wrapped && <p class="note">That includes your wbETH, at its value in bETH.</p>}
-      {isValid && waits !== undefined && (
+      {isValid && (
         <Preview
-          rows={getPreviewRows(network, overview, amount)}
-          details={getWithdrawalNotices(network, overview, waits, amount, TEXT_STYLE)}
+          rows={getPreviewRows(network, overview, waits, amount)}
+          details={getWithdrawalNotices(network, overview, waits ?? undefined, amount, TEXT_STYLE)}
           calls={calls}
         />
       )}
@@ -172,7 +184,7 @@ function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
         name="requestWithdrawal"
         figure={formatAmount(amount ?? 0n)}
         inputError={inputError}
-        isDisabled={!isValid || waits === undefined}
+        isDisabled={!isValid}
         calls={() => calls}
         onDone={() => {
           text.value = ''
@@ -185,7 +197,7 @@ function RequestForm({ waits }: { readonly waits: WaitEstimate | undefined }) {
 }
 
 export function Withdraw() {
-  const waits = useChainRead(estimateWaits)
+  const waits = useChainRead(readWaits)
   const requests = useWithdrawalRequests()
   const openRequests = requests?.filter(({ stage }) => stage !== 'ready') ?? []
   const hasNoStake = store.account.value !== undefined && stakeValue.value === 0n

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe, it, mock } from 'node:test'
 import { parseEther } from 'ethers'
 import type { BlockView, Network } from '#client/network.ts'
 import { getWithdrawalNotices } from '#client/notices.ts'
@@ -13,7 +13,13 @@ const HOUR = 3_600
 const DAY = 86_400
 const EPOCH = 384
 const NOW = 1_000 * EPOCH
-const network = partialMock<Network>({ balanceProofInterval: DAY, minRequestAge: HOUR, exitDelay: 256, exitFee: 5 })
+const network = partialMock<Network>({
+  balanceProofInterval: DAY,
+  minRequestAge: HOUR,
+  exitDelay: 256,
+  exitFee: 5,
+  parameters: partialMock<Network['parameters']>({ maxPoolSize: parseEther('480') }),
+})
 const anchor = { epoch: 1_000, time: NOW, secondsPerEpoch: EPOCH }
 const BASE = {
   time: NOW,
@@ -40,8 +46,11 @@ function createView(pools: readonly Entry[], balance = '0'): BlockView {
     return { dueEpoch: BigInt(dueEpoch), amount: BigInt(eth) * 10n ** 9n, isExit }
   }
 
-  const readWords = async () =>
-    pools.map(({ stage = 'indexed' }) => (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | ((100n * 10n ** 9n) << 32n))
+  const readWords = async (_: string, __: string, first: number, count: number) =>
+    pools.slice(first - 1, first - 1 + count).map(({ stage = 'indexed' }) => {
+      const depositSerial = stage === 'requested' || stage === 'expired' ? 0n : 1n
+      return (BigInt(POOL_STAGES.indexOf(stage)) << 240n) | (depositSerial << 80n) | ((100n * 10n ** 9n) << 32n)
+    })
   return partialMock<BlockView>({ read, readWords })
 }
 
@@ -102,15 +111,52 @@ describe('the estimated wait of a withdrawal', () => {
   })
 })
 
+describe('estimateWaits in a large network', () => {
+  const repeat = (length: number, entry: Entry): readonly Entry[] => Array.from({ length }, () => entry)
+
+  async function countReads(pools: readonly Entry[]): Promise<number> {
+    const view = createView(pools)
+    const [read, readWords] = [mock.fn(view.read), mock.fn(view.readWords)]
+    await estimateWaits(network, partialMock<BlockView>({ read, readWords }), createOverview('-50'))
+    return read.mock.callCount() + readWords.mock.callCount()
+  }
+
+  for (const size of [1_250, 18_750, 250_000]) {
+    it(`needs at most 30 reads while 1,024 of ${size} pools are exiting`, async () => {
+      const reads = await countReads([...repeat(1_024, { stage: 'exiting' }), ...repeat(size - 1_024, {})])
+      assert.ok(reads <= 30, `${reads} reads`)
+    })
+  }
+
+  it('finds a withdrawal behind thousands of closed pools', async () => {
+    const pools = [...repeat(2_500, { stage: 'closed' }), { dueEpoch: 1_200, eth: 50 }, ...repeat(2_500, {})]
+    const { ether } = await estimateWaits(network, createView(pools), createOverview('-50'))
+    assert.deepEqual(ether, { from: 1_200 * EPOCH, to: 1_200 * EPOCH + 3 * HOUR })
+  })
+
+  it('counts an entry queue of thousands of pools', async () => {
+    const pools = [...repeat(2_500, {}), ...repeat(2_500, { stage: 'deposited' }), { stage: 'requested' } as const]
+    const overview = createOverview('0', { totalAssets: parseEther('500000') })
+    const { reachable } = await estimateWaits(network, createView(pools), overview)
+    assert.equal(reachable, parseEther('250000'))
+  })
+})
+
 describe('getWithdrawalNotices', () => {
   async function getNotices(
     amount: string,
     overview: Overview,
-    chain: BlockView,
+    chain?: BlockView,
   ): Promise<Readonly<Record<string, string>>> {
     const style = { ether: formatEth, period: () => 'then' }
     return Object.fromEntries(
-      getWithdrawalNotices(network, overview, await estimateWaits(network, chain, overview), parseEther(amount), style),
+      getWithdrawalNotices(
+        network,
+        overview,
+        chain && (await estimateWaits(network, chain, overview)),
+        parseEther(amount),
+        style,
+      ),
     )
   }
 
@@ -137,6 +183,25 @@ describe('getWithdrawalNotices', () => {
       createView([{}, { stage: 'requested' }], '100'),
     )
     assert.match(notices.Wait ?? '', /No withdrawal takes the 100 ETH that are allocated.*entry queue first/)
+  })
+
+  it('says that the wait is unknown without an estimate, and still names the payout, the fee and the finality', async () => {
+    const notices = await getNotices('10', createOverview('0'))
+    assert.match(notices.Wait ?? '', /The wait is unknown/)
+    assert.match(notices['You receive'] ?? '', /^9\.995 ETH/)
+    assert.match(notices['Exit fee'] ?? '', /^0\.005 ETH/)
+    assert.match(notices.Final ?? '', /cannot be cancelled/)
+  })
+
+  it('names a slashing pause without an estimate', async () => {
+    const notices = await getNotices('10', createOverview('0', { isSlashingPaused: true }))
+    assert.match(notices.Wait ?? '', /^A slashing pause is active/)
+  })
+
+  it('announces several waves only if 1,024 full pools cannot pay the open requests', async () => {
+    const chain = createView([{}])
+    assert.doesNotMatch((await getNotices('1', createOverview('-491519'), chain)).Wait ?? '', /waves/)
+    assert.match((await getNotices('2', createOverview('-491519'), chain)).Wait ?? '', /several waves/)
   })
 
   it('gives no date during a slashing pause, even if the ETH is there', async () => {
