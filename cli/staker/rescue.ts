@@ -8,7 +8,7 @@ import { computeExitFee, convertToAssets, dropDust, getOverview, sumRequest } fr
 import { formatEth } from '#common/amounts.ts'
 import { formatRoughDuration } from '#common/text.ts'
 import { getNextBalanceProofCall, proveBalancesNow } from '#upkeep/rescue/balance-proof.ts'
-import { MAX_REQUEST_FEE, openContext } from '#upkeep/rescue/context.ts'
+import { MAX_REQUEST_FEE, openProofContext } from '#upkeep/rescue/context.ts'
 import { WIND_DOWN_EFFECT } from '#upkeep/rescue/last-resort.ts'
 import * as upkeep from '#upkeep/rescue/rescue.ts'
 import type { Account, Progress } from '#upkeep/staker/account.ts'
@@ -167,7 +167,7 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
     gas: await estimateProofGas(account),
     minCeiling: UNATTENDED_MAX_GAS_PRICE,
   })
-  await proveBalancesNow(await openContext(account, options), options.progress.onWaiting)
+  await proveBalancesNow(await openProofContext(account, options), options.progress.onWaiting)
 
   const { totalAssets, totalShares, lastProofAt } = await getOverview(network, await getLatestView(network))
   const receipts = options.steps.map(({ receipt }) => receipt)

@@ -11,7 +11,7 @@ import {
   type ProofTarget,
   readLastProofTime,
 } from '../tasks/balance-proofs.ts'
-import { type ContextRequest, openContext } from './context.ts'
+import { type ContextRequest, openProofContext } from './context.ts'
 
 /** Slots between two tries while gas is too expensive. Each try reads all pools, and may build a proof. */
 const RETRY_SLOTS = 5
@@ -40,7 +40,7 @@ export async function proveBalancesNow(
  */
 export const getNextBalanceProofCall = (account: Account, request: ContextRequest): Promise<Call | undefined> =>
   dryRun(account, async (dry) => {
-    const context = await (await openContext(dry, request))()
+    const context = await (await openProofContext(dry, request))()
     await completeBalanceProof(context, { since: (await readLastProofTime(context)) + 1 })
   })
 

@@ -14,7 +14,7 @@ import { Backoff } from '../backoff.ts'
 import { openClients } from '../clients.ts'
 import type { Account, Progress } from '../staker/account.ts'
 import { SnapshotSelector } from '../state/snapshots.ts'
-import { getProvableSlot, type PoolTaskContext } from '../task.ts'
+import { getProvableSlot, type PoolTaskContext, type TaskContext } from '../task.ts'
 
 export type Nodes = { readonly rpcUrl: string; readonly beaconUrl: string }
 export type ContextRequest = { readonly nodes: Nodes; readonly progress: Progress; readonly signal: AbortSignal }
@@ -26,10 +26,20 @@ export const MAX_REQUEST_FEE = 10n ** 16n
  * Lets a single user run the operators' upkeep tasks, paid from the user's wallet. Returns a function that reads the
  * task context at the current head. The signal closes all connections.
  */
-export async function openContext(
+export const openContext = (account: Account, request: ContextRequest): Promise<() => Promise<PoolTaskContext>> =>
+  openContextWith(account, request, createPoolReader)
+
+/** Like `openContext`, but without the pools' records. They take 3.5 kB each, and a balance proof needs none. */
+export const openProofContext = (account: Account, request: ContextRequest): Promise<() => Promise<TaskContext>> =>
+  openContextWith(account, request, (contracts) => async () => ({
+    networkReader: await createNetworkReader(contracts, EMPTY_NETWORK),
+  }))
+
+async function openContextWith<State extends Pick<TaskContext, 'networkReader'>>(
   account: Account,
   { nodes, progress, signal }: ContextRequest,
-): Promise<() => Promise<PoolTaskContext>> {
+  createStateReader: (contracts: Contracts) => () => Promise<State>,
+): Promise<() => Promise<TaskContext & State>> {
   const clients = {
     rpcUrls: [nodes.rpcUrl],
     beaconUrls: [nodes.beaconUrl],
@@ -53,10 +63,10 @@ export async function openContext(
     signal,
     send: contracts.send,
   }
-  const readPools = createPoolReader(contracts)
+  const readState = createStateReader(contracts)
 
   return async () => {
-    const pools = await readPools()
+    const state = await readState()
     // Without a provable state, use epoch 0. A later epoch would make calls due that cannot be proven yet, and their
     // failure would start a backoff.
     const provable = (await getProvableSlot(beacon, signal)) ?? {
@@ -64,7 +74,7 @@ export async function openContext(
       epoch: toEpoch(0),
       finalizedEpoch: 0,
     }
-    return { ...common, ...pools, ...provable }
+    return { ...common, ...state, ...provable }
   }
 }
 
