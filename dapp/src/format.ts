@@ -60,6 +60,9 @@ export function formatPeriod({ from, to }: Period): string {
 export const formatCount = (count: number, noun: string): string =>
   `${GROUPS.format(count)} ${noun}${count === 1 ? '' : 's'}`
 
+/** "about 68 MB", for the estimated size of a download. */
+export const formatMegabytes = (bytes: number): string => `about ${GROUPS.format(Math.ceil(bytes / 1e6))} MB`
+
 /** Some nodes prune old logs, or refuse to search them. */
 export const NO_LOGS_MESSAGE =
   'The node does not serve old logs. If it is your wallet’s node, select another RPC URL there and reload this page, or use another wallet.'

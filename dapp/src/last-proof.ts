@@ -1,15 +1,22 @@
 import type { BlockView, Network } from '#client/network.ts'
-import { type BalanceProof, getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import { type BalanceProof, type OpenedProof, openLastBalanceProof } from '#client/proof-of-reserves.ts'
 import type { Overview } from '#client/queries.ts'
 import { createReadCache } from './cache.ts'
 
-const readCached = createReadCache<BalanceProof | undefined>()
+const readCached = createReadCache<OpenedProof | undefined>()
 
-/** Like `getLastBalanceProof`, but cached for all screens, because a proof's transactions are large. */
-export function readLastBalanceProof(
+/**
+ * Reads the last balance proof with some of its pools, by default all. All screens share the downloads, because a
+ * proof's transactions are large.
+ * @returns Undefined before the first proof.
+ */
+export async function readLastBalanceProof(
   network: Network,
   view: BlockView,
   overview: Overview,
+  poolIds?: readonly number[],
 ): Promise<BalanceProof | undefined> {
-  return readCached(network, overview.lastProvenSnapshotId, () => getLastBalanceProof(network, view, overview))
+  const open = () => openLastBalanceProof(network, view, overview)
+  const proof = await readCached(network, overview.lastProvenSnapshotId, open)
+  return proof && { ...proof, pools: await proof.readPools(view, poolIds) }
 }

@@ -3,6 +3,11 @@ import { type BondedProducer, getProducers, listAllIds } from '#client/pool-life
 import { findProducersOf } from '#client/producers.ts'
 import type { Overview } from '#client/queries.ts'
 
+/** The size of one producer's record in JSON-RPC, with a typical peer address. */
+const BYTES_PER_PRODUCER = 1_500
+/** How many producers the page reads without being asked. */
+const MAX_AUTOMATIC_SCAN = 500
+
 /** What is known from reading the producers up to `lastId`. */
 type Scan = {
   readonly network: Network
@@ -24,20 +29,30 @@ async function scanProducers(network: Network, view: BlockView, overview: Overvi
   return ids
 }
 
-/** Reads the producers of an owner whose bonds are not withdrawn, in ascending order. */
+/**
+ * Reads the producers of an owner whose bonds are not withdrawn, in ascending order. If that takes a large scan which
+ * the user has not allowed, it returns the estimated size of that download instead.
+ */
 export async function getOwnedProducers(
   network: Network,
   view: BlockView,
   overview: Overview,
-  address: string,
-): Promise<readonly BondedProducer[]> {
+  { address, mayScanAll }: { readonly address: string; readonly mayScanAll: boolean },
+): Promise<readonly BondedProducer[] | { readonly scanBytes: number }> {
   const owner = address.toLowerCase()
-  const ids =
-    lastScan?.network === network && lastScan.owner === owner
-      ? await scanProducers(network, view, overview, lastScan)
-      : await findProducersOf(network, view, address).catch(() =>
-          scanProducers(network, view, overview, { network, owner, lastId: 0, ids: [] }),
-        )
-  const producers = await getProducers(view, overview, ids)
-  return producers.filter((producer) => producer.owner === owner && !producer.isBondWithdrawn)
+  const selectOwned = (producers: readonly BondedProducer[]) =>
+    producers.filter((producer) => producer.owner === owner && !producer.isBondWithdrawn)
+
+  let scan = lastScan?.network === network && lastScan.owner === owner ? lastScan : undefined
+
+  if (scan === undefined) {
+    const logged = await findProducersOf(network, view, overview, address).catch(() => undefined)
+    if (logged !== undefined) return selectOwned(logged)
+
+    const count = Number(await view.read('producers', 'lastProducerId'))
+    if (count > MAX_AUTOMATIC_SCAN && !mayScanAll) return { scanBytes: count * BYTES_PER_PRODUCER }
+    scan = { network, owner, lastId: 0, ids: [] }
+  }
+
+  return selectOwned(await getProducers(view, overview, await scanProducers(network, view, overview, scan)))
 }

@@ -1,4 +1,4 @@
-import { batch, computed, signal, useSignal, useSignalEffect } from '@preact/signals'
+import { batch, computed, type ReadonlySignal, signal, useSignal, useSignalEffect } from '@preact/signals'
 import type { AbstractProvider } from 'ethers'
 import { useRef } from 'preact/hooks'
 import type { Addresses } from '#client/contracts.ts'
@@ -202,15 +202,16 @@ export async function refresh(): Promise<void> {
 type ChainRead<T> = (network: Network, view: BlockView, overview: Overview) => Promise<T>
 
 /** The state of a read's runs on one node. `notBefore` is a chain time in seconds. */
-type Runs = { readonly network: Network; isRunning: boolean; isOutdated: boolean; notBefore: number }
+type Runs = { readonly network: Network; isRunning: boolean; isOutdated: boolean; notBefore: number; input: unknown }
 
 /**
  * Runs `read` after each refresh while the component is mounted, and returns its latest result. Runs on one node never
  * overlap: strangers can make a read last longer than a refresh, and its runs would then pile up on the node.
  * @param minInterval Minimum seconds of chain time between two runs, for expensive reads.
+ * @param input A change of this signal starts a run without waiting for `minInterval`.
  * @returns Undefined until the first run on the present node has finished.
  */
-export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefined {
+export function useChainRead<T>(read: ChainRead<T>, minInterval = 0, input?: ReadonlySignal<unknown>): T | undefined {
   const result = useSignal<{ readonly network: Network; readonly value: T } | undefined>(undefined)
   const reruns = useSignal(0)
   const latestRuns = useRef<Runs | undefined>(undefined)
@@ -219,17 +220,19 @@ export function useChainRead<T>(read: ChainRead<T>, minInterval = 0): T | undefi
     const view = store.view.value
     const overview = store.overview.value
     const rerunCount = reruns.value
+    const inputValue = input?.value
     if (network === undefined || view === undefined || overview === undefined) return
 
     // The wallet's node does not wait for a run on the public node, which could hold its answers back.
     if (latestRuns.current?.network !== network)
-      latestRuns.current = { network, isRunning: false, isOutdated: false, notBefore: 0 }
+      latestRuns.current = { network, isRunning: false, isOutdated: false, notBefore: 0, input: inputValue }
 
     const runs = latestRuns.current
-    if (minInterval > 0 && overview.time < runs.notBefore) return
+    if (minInterval > 0 && overview.time < runs.notBefore && inputValue === runs.input) return
     runs.isOutdated = runs.isRunning
     if (runs.isRunning) return
     runs.isRunning = true
+    runs.input = inputValue
     runs.notBefore = overview.time + minInterval
     read(network, view, overview)
       .then((value) => {

@@ -82,13 +82,21 @@ export async function assertServesOldLogs(
 
 type LogFilter = { readonly address: string; readonly topics: ReturnType<Interface['encodeFilterTopics']> }
 
-/** All logs that match a filter, up to and including a block. */
-type CachedLogs = { readonly blockNumber: number; readonly blockHash: string | null; readonly logs: readonly Log[] }
+/** All logs that match a filter, from `fromBlock` up to and including `blockNumber`. */
+type CachedLogs = {
+  readonly fromBlock: number
+  readonly blockNumber: number
+  readonly blockHash: string | null
+  readonly logs: readonly Log[]
+}
 
 /** By network, and then by filter. The entries are promises, so that concurrent reads of one filter take turns. */
 const caches = new WeakMap<Network, Map<string, Promise<CachedLogs | undefined>>>()
 
-/** Extends the cached logs to the view's block. Starts over if a reorganization has dropped the cache's last block. */
+/**
+ * Extends the cached logs back to `fromBlock`, and on to the view's block. Starts over if a reorganization has dropped
+ * the cache's last block.
+ */
 async function syncLogs(
   network: Network,
   view: BlockView,
@@ -99,40 +107,42 @@ async function syncLogs(
   const { provider } = network
   const { block } = view
   const isCanonical = cached !== undefined && (await provider.getBlock(cached.blockNumber))?.hash === cached.blockHash
-  if (isCanonical && cached.blockNumber >= block.number) return cached
   if (!isCanonical) await assertServesOldLogs(network, view)
 
-  const base = isCanonical ? cached : { blockNumber: fromBlock - 1, logs: [] }
-  const newLogs = await getLogsPaged(provider, filter, { from: base.blockNumber + 1, to: block.number })
-  return { blockNumber: block.number, blockHash: block.hash, logs: [...base.logs, ...newLogs] }
+  const base = isCanonical ? cached : { fromBlock, blockNumber: fromBlock - 1, blockHash: null, logs: [] }
+  const olderLogs = await getLogsPaged(provider, filter, { from: fromBlock, to: base.fromBlock - 1 })
+  const newerLogs = await getLogsPaged(provider, filter, { from: base.blockNumber + 1, to: block.number })
+  const { blockNumber, blockHash } =
+    base.blockNumber >= block.number ? base : { blockNumber: block.number, blockHash: block.hash }
+  const logs = [...olderLogs, ...base.logs, ...newerLogs]
+  return { fromBlock: Math.min(fromBlock, base.fromBlock), blockNumber, blockHash, logs }
 }
 
 export type EventQuery<C extends ContractName, E extends EventName<C>> = {
   readonly contract: C
   readonly event: E
-  /** Values that the event's first indexed parameters must have. `null` matches any. */
-  readonly indexed: readonly (number | string | null)[]
-  /** Starts this many blocks before that of the first read, instead of at the deployment. */
-  readonly lookbackBlocks?: number
+  /** Values that the event's first indexed parameters must have. `null` matches any, and a list any of its entries. */
+  readonly indexed: readonly (number | string | null | readonly number[])[]
+  /** The first block to search, by default that of the deployment. */
+  readonly fromBlock?: number
 }
 
 /**
- * Returns the logs of an event from the deployment up to the view's block, the oldest first. They are cached, so a
- * later call reads only the new blocks.
+ * Returns the logs of an event up to the view's block, the oldest first. They are cached, so a later call reads only
+ * the blocks that no earlier one has.
  * @throws Like `assertServesOldLogs`.
  */
 export async function getEventLogs<C extends ContractName, E extends EventName<C>>(
   network: Network,
   view: BlockView,
-  { contract, event, indexed, lookbackBlocks = Number.POSITIVE_INFINITY }: EventQuery<C, E>,
+  { contract, event, indexed, fromBlock = network.deploymentBlock }: EventQuery<C, E>,
 ): Promise<readonly Log[]> {
   const abi = getInterface(contract)
   const filter = { address: network.addresses[contract], topics: abi.encodeFilterTopics(event, indexed) }
   const cache = caches.get(network) ?? new Map<string, Promise<CachedLogs | undefined>>()
   caches.set(network, cache)
 
-  const key = JSON.stringify([filter, lookbackBlocks])
-  const fromBlock = Math.max(network.deploymentBlock, view.block.number - lookbackBlocks)
+  const key = JSON.stringify(filter)
   const previous = cache.get(key) ?? Promise.resolve(undefined)
   const syncing = previous.then((cached) => syncLogs(network, view, filter, fromBlock, cached))
   // After a failed read, the next one continues from the last good state.
@@ -140,7 +150,7 @@ export async function getEventLogs<C extends ContractName, E extends EventName<C
   cache.set(key, next)
 
   const { logs } = await syncing
-  return logs.filter((log) => log.blockNumber <= view.block.number)
+  return logs.filter((log) => log.blockNumber >= fromBlock && log.blockNumber <= view.block.number)
 }
 
 /** Like `getEventLogs`, with the values of each event. */

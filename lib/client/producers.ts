@@ -1,11 +1,12 @@
+import type { Log } from 'ethers'
 import type { Hex } from '#common/ids.ts'
 import { compareLogs } from '#rpc/logs.ts'
 import type { Call } from './actions.ts'
 import { getInterface, splitWords } from './contracts.ts'
-import { type EventQuery, getEventLogs, getEvents } from './events.ts'
+import { getEventLogs, getEvents } from './events.ts'
 import { type BlockView, getBlockTime, type Network } from './network.ts'
 import type { ProducerRecord } from './network-state.ts'
-import type { BondedProducer } from './pool-lifecycle.ts'
+import { type BondedProducer, getProducers } from './pool-lifecycle.ts'
 import { convertToAssets, type Overview } from './queries.ts'
 
 /** What a block producer has earned and not claimed: bETH in wei, and the reward token CDT in its smallest units. */
@@ -65,22 +66,32 @@ export type PaidTerm = {
 
 const BASIS_POINTS = 10_000
 /** Limits the terms that are returned, because each needs a request for its block's timestamp. */
-const MAX_TERMS = 12
+export const MAX_TERMS = 12
 
 /** What a member got for a term. */
 export type MemberPay = Pick<PaidTerm, 'participation' | 'ether'> & { readonly producerId: number }
 type Payment = { readonly block: number; readonly poolId: number; readonly members: readonly MemberPay[] }
 
+/** Returns the members in a `TermBegun` log. The general decoder of ethers would take seconds for thousands of logs. */
+function decodeMembers({ data }: Log): readonly bigint[] {
+  const [_takeover, _offset, _length, ...producerIds] = splitWords(data)
+  return producerIds
+}
+
 /**
- * Returns the term payments of one pool or of all, the oldest first. `TermPaid` lists the participation by member index
- * and names no producers, so they come from the pool's preceding `TermBegun`.
+ * Returns the term payments of some pools, the oldest first. `TermPaid` lists the participation by member index and
+ * names no producers, so they come from the pool's preceding `TermBegun`.
  */
 async function getPayments(
   network: Network,
   view: BlockView,
   overview: Overview,
-  query: Pick<EventQuery<'payroll', 'TermPaid'>, 'indexed' | 'lookbackBlocks'>,
+  { poolIds, fromBlock }: { readonly poolIds: readonly number[]; readonly fromBlock: number },
 ): Promise<Payment[]> {
+  // An empty list in a filter would match every pool.
+  if (poolIds.length === 0) return []
+
+  const query = { indexed: [poolIds], fromBlock }
   const [termsPaid, termsBegun] = await Promise.all([
     getEventLogs(network, view, { contract: 'payroll', event: 'TermPaid', ...query }),
     getEventLogs(network, view, { contract: 'clusters', event: 'TermBegun', ...query }),
@@ -89,13 +100,11 @@ async function getPayments(
   const membersByPool = new Map<number, readonly bigint[]>()
   const payments: Payment[] = []
 
-  // A large network has thousands of these logs, and the general decoder of ethers would block the page for seconds.
   for (const log of [...termsPaid, ...termsBegun].sort(compareLogs)) {
     const poolId = Number(log.topics[1])
 
     if (begun.has(log)) {
-      const [_takeover, _offset, _length, ...producerIds] = splitWords(log.data)
-      membersByPool.set(poolId, producerIds)
+      membersByPool.set(poolId, decodeMembers(log))
       continue
     }
 
@@ -117,14 +126,36 @@ function getLatestWithTimes<T extends { readonly block: number }>(network: Netwo
   return Promise.all(last.map(async ({ block, ...term }) => ({ ...term, time: await getBlockTime(network, block) })))
 }
 
-/** Returns the last terms for which a producer was paid, the latest first. */
+/** Returns the block from which a search covers at least `termLengths` times the length of a term. */
+export function getLookbackStart(network: Network, { block }: Pick<BlockView, 'block'>, termLengths: number): number {
+  // A slot has at most one block.
+  return Math.max(network.deploymentBlock, block.number - termLengths * network.term * network.slotsPerEpoch)
+}
+
+/**
+ * Returns the last terms for which a producer was paid, the latest first. No event indexes terms by producer, so this
+ * downloads one log for every term that any pool has begun since `fromBlock`.
+ * @param fromBlock Terms that began before this block are left out.
+ * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
+ */
 export async function getPaidTerms(
   network: Network,
   view: BlockView,
   overview: Overview,
   producerId: number,
+  fromBlock = network.deploymentBlock,
 ): Promise<readonly PaidTerm[]> {
-  const ownTerms = (await getPayments(network, view, overview, { indexed: [] })).flatMap(({ block, poolId, members }) =>
+  const termsBegun = await getEventLogs(network, view, {
+    contract: 'clusters',
+    event: 'TermBegun',
+    indexed: [],
+    fromBlock,
+  })
+  const served = termsBegun.filter((log) => decodeMembers(log).includes(BigInt(producerId)))
+  const poolIds = [...new Set(served.map(({ topics }) => Number(topics[1])))]
+
+  const payments = await getPayments(network, view, overview, { poolIds, fromBlock })
+  const ownTerms = payments.flatMap(({ block, poolId, members }) =>
     members
       .filter((member) => member.producerId === producerId)
       .map(({ participation, ether }) => ({ block, poolId, participation, ether })),
@@ -132,49 +163,29 @@ export async function getPaidTerms(
   return getLatestWithTimes(network, ownTerms)
 }
 
-/** How many term lengths `getPayByProducer` looks back, so that its cost does not grow with the network's age. */
-const RECENT_TERMS = 3
-
 /**
- * Returns the paid terms of each producer that began within about `RECENT_TERMS` term lengths, by its id.
+ * Returns the producers that an address owns or operates, in ascending order. The contracts have no index of owners, so
+ * they come from the logs.
  * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
  */
-export async function getPayByProducer(
+export async function findProducersOf(
   network: Network,
   view: BlockView,
   overview: Overview,
-): Promise<ReadonlyMap<number, readonly MemberPay[]>> {
-  const terms = new Map<number, readonly MemberPay[]>()
-  // A slot has at most one block.
-  const lookbackBlocks = RECENT_TERMS * network.term * network.slotsPerEpoch
-
-  for (const { members } of await getPayments(network, view, overview, { indexed: [], lookbackBlocks })) {
-    for (const pay of members) terms.set(pay.producerId, [...(terms.get(pay.producerId) ?? []), pay])
-  }
-
-  return terms
-}
-
-/**
- * Returns the ids of the producers that an address owns or operates, in ascending order. The contracts have no index of
- * owners, so they come from the logs.
- * @throws ChainError HISTORY_PRUNED if the node lacks old logs.
- */
-export async function findProducersOf(network: Network, view: BlockView, address: string): Promise<readonly number[]> {
+  address: string,
+): Promise<readonly BondedProducer[]> {
   const [operatedId, registrations, transfers] = await Promise.all([
     view.read('producers', 'getProducerId', address),
     getEvents(network, view, { contract: 'producers', event: 'ProducerRegistered', indexed: [null, address] }),
-    getEvents(network, view, { contract: 'producers', event: 'OwnerChanged', indexed: [] }),
+    getEvents(network, view, { contract: 'producers', event: 'OwnerChanged', indexed: [null, address] }),
   ])
-  const ids = new Set(registrations.map(({ values }) => values.producerId))
+  const ids = new Set([...registrations, ...transfers].map(({ values }) => Number(values.producerId)))
+  if (operatedId !== 0n) ids.add(Number(operatedId))
 
-  for (const { values } of transfers) {
-    if (values.newOwner.toLowerCase() === address.toLowerCase()) ids.add(values.producerId)
-    else ids.delete(values.producerId)
-  }
-
-  if (operatedId !== 0n) ids.add(operatedId)
-  return [...ids].map(Number).sort((a, b) => a - b)
+  // The logs also name the producers that the address has since given away.
+  const ascending = [...ids].sort((a, b) => a - b)
+  const producers = await getProducers(view, overview, ascending)
+  return producers.filter(({ id, owner }) => id === Number(operatedId) || owner === address.toLowerCase())
 }
 
 /** What a pool's cluster got for a term. `time` is when it was paid, in seconds since 1970. */
@@ -187,7 +198,8 @@ export async function getPoolTerms(
   overview: Overview,
   poolId: number,
 ): Promise<readonly PoolTerm[]> {
-  return getLatestWithTimes(network, await getPayments(network, view, overview, { indexed: [poolId] }))
+  const query = { poolIds: [poolId], fromBlock: network.deploymentBlock }
+  return getLatestWithTimes(network, await getPayments(network, view, overview, query))
 }
 
 /**

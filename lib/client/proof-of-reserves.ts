@@ -6,7 +6,7 @@ import { getInterface } from './contracts.ts'
 import { ClientError } from './errors.ts'
 import { decodeEvent, getEventTopic } from './events.ts'
 import { type BlockView, type Network, readEach } from './network.ts'
-import { getPackedPools, type PackedPool } from './pool-lifecycle.ts'
+import { getPackedRange, type PackedPool } from './pool-lifecycle.ts'
 import type { Overview } from './queries.ts'
 
 // Recomputes the total assets independently of the contracts, so that a staker can audit the price of bETH. That price
@@ -22,12 +22,10 @@ export type ProvenPool = { readonly id: number } & (
   | { readonly kind: 'unread'; readonly amount?: undefined; readonly transaction: string }
 )
 
-/** A completed balance proof. Amounts are in wei, as of its snapshot. */
-export type BalanceProof = {
+/** The totals of a completed balance proof. Amounts are in wei, as of its snapshot. */
+type ProofSummary = {
   /** Seconds since 1970. */
   readonly time: number
-  /** The pools that had deposited and were not closed, in the order of ids. */
-  readonly pools: readonly ProvenPool[]
   /** The balance of the staking pool. */
   readonly inContract: bigint
   /** All that the network had, as the contracts have added it up. */
@@ -36,6 +34,18 @@ export type BalanceProof = {
   readonly netDeposits: bigint
   readonly transactions: readonly string[]
 }
+
+/** A completed balance proof. `pools` had deposited and were not closed at its snapshot, and are in the order of ids. */
+export type BalanceProof = ProofSummary & { readonly pools: readonly ProvenPool[] }
+
+/** A completed balance proof whose transactions are downloaded on demand, and only once. Together they can be megabytes. */
+export type OpenedProof = ProofSummary & {
+  /** Reads those of `poolIds` that the proof includes, in the order of ids. Without ids, it reads all. */
+  readPools(view: BlockView, poolIds?: readonly number[]): Promise<readonly ProvenPool[]>
+}
+
+/** One call of `proveBalances`, and the range of ids that it has added. */
+type ProofCall = { readonly transaction: string; readonly firstId: number; readonly lastId: number }
 
 /**
  * A balance proof must complete while EIP-4788 still has its beacon root: within 8,191 timestamps, so at most as many
@@ -97,48 +107,79 @@ function decodeProof(calldata: string): { readonly first: bigint; readonly leave
 }
 
 /**
- * Returns the pools that one call of `proveBalances` has added, with the balances from its calldata.
- * @param log The call's `PoolsProven` event.
- * @param snapshotPools All pools that the snapshot includes.
+ * Returns whether a snapshot includes a pool. `deposited`, `closed` and snapshot ids are serial numbers from one
+ * counter, with 0 for "not yet".
  */
+const isInSnapshot = ({ deposited, closed }: PackedPool, snapshotId: bigint): boolean =>
+  deposited !== 0n && deposited <= snapshotId && (closed === 0n || closed >= snapshotId)
+
+/** Returns the pools that one call of `proveBalances` has added, with the balances from its calldata. */
 async function readProvenPools(
   { provider, addresses }: Network,
-  log: Log,
-  snapshotPools: readonly PackedPool[],
+  view: BlockView,
+  snapshotId: bigint,
+  { transaction, firstId, lastId }: ProofCall,
 ): Promise<readonly ProvenPool[]> {
-  const selectPools = (first: bigint, last: bigint) => snapshotPools.filter(({ id }) => id >= first && id <= last)
-  const { firstPoolId, lastPoolId } = decodeEvent('accounting', 'PoolsProven', log)
-  const addedPools = selectPools(firstPoolId, lastPoolId)
-  const transaction = log.transactionHash
   const sent = await provider.getTransaction(transaction).catch(ignoreIndexingError)
   // If the proof went through another contract, the calldata can hold forged balances next to the verified ones.
   const proof = sent?.to === addresses.accounting ? decodeProof(sent.data) : undefined
+  // The proof can start before `firstId`, with pools that an earlier call has already added.
+  const range = await getPackedRange(view, Number(proof?.first ?? firstId), lastId)
+  const provenPools = range.filter((pool) => isInSnapshot(pool, snapshotId))
+  const addedPools = provenPools.filter(({ id }) => id >= firstId)
   if (proof === undefined) return addedPools.map(({ id }) => ({ id, kind: 'unread', transaction }))
 
-  // The proof can start before `firstPoolId`, with pools that an earlier call has already added.
-  const balances = decodeBalances(proof.leaves, selectPools(proof.first, lastPoolId))
+  const balances = decodeBalances(proof.leaves, provenPools)
   return addedPools.map(({ id, sent: deposit }) => {
     const balance = balances.get(id)
     return { id, kind: balance === undefined ? 'deposit' : 'validator', amount: balance ?? deposit, transaction }
   })
 }
 
+function createProvenPoolReader(
+  network: Network,
+  snapshotId: bigint,
+  calls: readonly ProofCall[],
+): OpenedProof['readPools'] {
+  const cache = new Map<ProofCall, Promise<readonly ProvenPool[]>>()
+
+  const readCall = (view: BlockView, call: ProofCall) => {
+    const pools = cache.get(call) ?? readProvenPools(network, view, snapshotId, call)
+    cache.set(call, pools)
+    pools.catch(() => cache.delete(call))
+    return pools
+  }
+
+  return async (view, poolIds) => {
+    const wanted = calls.filter(({ firstId, lastId }) => poolIds?.some((id) => id >= firstId && id <= lastId) ?? true)
+    const pools = (await readEach(wanted, (call) => readCall(view, call))).flat()
+    return pools.filter(({ id }) => poolIds?.includes(id) ?? true)
+  }
+}
+
+function toProofCall(log: Log): ProofCall {
+  const { firstPoolId, lastPoolId } = decodeEvent('accounting', 'PoolsProven', log)
+  return { transaction: log.transactionHash, firstId: Number(firstPoolId), lastId: Number(lastPoolId) }
+}
+
+/** Returns whether the calls have added the ids from 1 to `lastPoolId`, each once. */
+const coversAllPools = (calls: readonly ProofCall[], lastPoolId: number): boolean =>
+  calls.at(-1)?.lastId === lastPoolId &&
+  calls.every(({ firstId }, index) => firstId === (calls[index - 1]?.lastId ?? 0) + 1)
+
 /**
- * Reads the last completed balance proof with each of its pools. Returns undefined before the first one.
+ * Reads the events of the last completed balance proof, but none of its pools yet. Returns undefined before the first one.
  * @throws ClientError NO_ANSWER if the node does not return the proof's events.
  */
-export async function getLastBalanceProof(
+export async function openLastBalanceProof(
   network: Network,
   view: BlockView,
   { lastProvenSnapshotId }: Overview,
-): Promise<BalanceProof | undefined> {
+): Promise<OpenedProof | undefined> {
   if (lastProvenSnapshotId === 0n) return undefined
 
-  const [snapshot, allPools] = await Promise.all([
-    view.read('accounting', 'getSnapshot', lastProvenSnapshotId),
-    getPackedPools(view),
-  ])
-  const { balance, netDeposits, timestamp, blockNumber } = snapshot
+  const snapshot = await view.read('accounting', 'getSnapshot', lastProvenSnapshotId)
+  const { balance, netDeposits, timestamp, blockNumber, lastPoolId } = snapshot
   const provenTopic = getEventTopic('accounting', 'PoolsProven')
   const completedTopic = getEventTopic('accounting', 'BalanceProofCompleted')
   const filter = {
@@ -151,24 +192,17 @@ export async function getLastBalanceProof(
     to: Math.min(view.block.number, from + MAX_PROOF_BLOCKS),
   })
   const completion = logs.find(({ topics }) => topics[0] === completedTopic)
-  if (completion === undefined) throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
+  const calls = logs.filter(({ topics }) => topics[0] === provenTopic).map(toProofCall)
+  if (completion === undefined || !coversAllPools(calls, Number(lastPoolId)))
+    throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
 
-  // `deposited`, `closed` and snapshot ids are serial numbers from one counter, with 0 for "not yet". Keep the pools
-  // that deposited before the snapshot, and were not closed before it.
-  const snapshotPools = allPools.filter(
-    ({ deposited, closed }) =>
-      deposited !== 0n && deposited <= lastProvenSnapshotId && (closed === 0n || closed >= lastProvenSnapshotId),
-  )
-  const provenLogs = logs.filter(({ topics }) => topics[0] === provenTopic)
-  const pools = (await readEach(provenLogs, (log) => readProvenPools(network, log, snapshotPools))).flat()
-  if (pools.length < snapshotPools.length) throw new ClientError('NO_ANSWER', { snapshotId: lastProvenSnapshotId })
   return {
     time: Number(timestamp),
-    pools,
     inContract: balance,
     assets: decodeEvent('accounting', 'BalanceProofCompleted', completion).assets,
     netDeposits,
-    transactions: [...new Set(provenLogs.map(({ transactionHash }) => transactionHash))],
+    transactions: [...new Set(calls.map(({ transaction }) => transaction))],
+    readPools: createProvenPoolReader(network, lastProvenSnapshotId, calls),
   }
 }
 

@@ -5,7 +5,6 @@ import { BASELINE } from '#client/economics/assumptions.ts'
 import { toModelNetwork } from '#client/economics/network.ts'
 import { computeExcessEarnings } from '#client/economics/producer.ts'
 import { getLatestView, openNetwork } from '#client/network.ts'
-import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { getOverview } from '#client/queries.ts'
 import { formatAmount, formatDate, formatFixed, shortenAddress } from '#dapp/src/format.ts'
 import {
@@ -17,6 +16,7 @@ import {
 } from '#test/support/browser/active-network.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { openVisit, type Visit } from '#test/support/browser/visit.ts'
+import { readWholeProof } from '#test/support/last-proof.ts'
 import { Cdt__factory } from '#typechain/factories/contracts/tokens/Cdt__factory.ts'
 import { WrappedBondEther__factory } from '#typechain/factories/contracts/tokens/WrappedBondEther__factory.ts'
 import { HOSTILE_TEXTS, setRawPeerAddress } from '../support/hostile-text.ts'
@@ -48,7 +48,7 @@ describe('the page of a network with pools', {
   const readProvenPools = async () => {
     const network = await openNetwork(chain.provider, chain.addresses.registry)
     const view = await getLatestView(network)
-    return (await getLastBalanceProof(network, view, await getOverview(network, view)))?.pools ?? []
+    return (await readWholeProof(network, view, await getOverview(network, view)))?.pools ?? []
   }
 
   /** Matches the row's cells, joined by spaces. */
@@ -70,7 +70,7 @@ describe('the page of a network with pools', {
     )
 
     const [member] = await chain.clusters.getMembers(1)
-    await waitForRow('Producers', new RegExp(`^Producer.${member} Can be drawn [1-3] \\d+ \\w+ ago – 4\\.\\d{4}$`))
+    await waitForRow('Producers', new RegExp(`^Producer.${member} Can be drawn \\d+ \\w+ ago 4\\.\\d{4}$`))
     await visit.page.getByRole('link', { name: 'Pool 4' }).click()
     await visit.waitForText('is being drawn')
     await visit.page.goBack()
@@ -307,7 +307,7 @@ describe('the page of a network with pools', {
     await visit.to('network')
 
     const search = visit.page.getByLabel('Search producers')
-    const memberRow = new RegExp(`^Producer.${member} .* 97\\.50 % 1 term`)
+    const memberRow = new RegExp(`^Producer.${member} `)
 
     for (const address of [(await producers.producer(member)).operator, user.address.toLowerCase()]) {
       await search.fill(randomWallet().address)

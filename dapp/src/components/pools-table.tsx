@@ -53,8 +53,8 @@ function PoolRows({ ids }: { readonly ids: readonly number[] }) {
   const rows = useChainRead(async (network, view, overview) => {
     const [pools, proof] = await Promise.all([
       getPools(view, ids),
-      // `ProofNote` tells the user about a failure.
-      readLastBalanceProof(network, view, overview).catch(() => undefined),
+      // `ProofNote` tells the user if the node lacks the proof's logs.
+      readLastBalanceProof(network, view, overview, ids).catch(() => undefined),
     ])
     const readDetails = async (pool: Pool): Promise<Details> => ({
       pool,
@@ -67,7 +67,7 @@ function PoolRows({ ids }: { readonly ids: readonly number[] }) {
 }
 
 function ProofNote() {
-  const proof = useChainRead((...args) => readLastBalanceProof(...args).catch(() => NO_LOGS_MESSAGE), READ_INTERVAL)
+  const proof = useChainRead((...args) => readLastBalanceProof(...args, []).catch(() => NO_LOGS_MESSAGE), READ_INTERVAL)
   return (
     <p class="note">
       A pool is one distributed validator, which a cluster of producers runs for a term.{' '}

@@ -1,20 +1,11 @@
-import { type BondedProducer, getProducers, getSeats } from '#client/pool-lifecycle.ts'
-import {
-  type DrawObstacle,
-  findDrawObstacle,
-  findProducersOf,
-  getPayByProducer,
-  type MemberPay,
-} from '#client/producers.ts'
+import { type BondedProducer, getProducers } from '#client/pool-lifecycle.ts'
+import { type DrawObstacle, findDrawObstacle, findProducersOf } from '#client/producers.ts'
 import { formatRoughDuration } from '#common/text.ts'
-import { averageParticipation, formatCount, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
+import { formatFixed, NO_LOGS_MESSAGE } from '../format.ts'
 import { parseSearchedNumber } from '../search.ts'
 import { store, useChainRead } from '../state.ts'
 import { ProducerLink } from './links.tsx'
 import { createTableState, PagedTable } from './paged-table.tsx'
-
-/** Seconds between two reads of the seats and the past terms, which need all open pools and their logs. */
-const READ_INTERVAL = 300
 
 const OBSTACLES: Readonly<Record<DrawObstacle, string>> = {
   left: 'Has left',
@@ -25,12 +16,6 @@ const OBSTACLES: Readonly<Record<DrawObstacle, string>> = {
 
 /** Outside of the component, so that the user finds the same rows after a look at a producer. */
 const state = createTableState()
-
-type RowsProps = {
-  readonly ids: readonly number[]
-  /** Undefined while they are read, and null if the node has no old logs. */
-  readonly terms: ReadonlyMap<number, readonly MemberPay[]> | null | undefined
-}
 
 function describeProducer(producer: BondedProducer | undefined) {
   const network = store.network.value
@@ -46,27 +31,17 @@ function describeProducer(producer: BondedProducer | undefined) {
   }
 }
 
-function ProducerRows({ ids, terms }: RowsProps) {
-  const seats = useChainRead((_, view) => getSeats(view, ids), READ_INTERVAL)
+function ProducerRows({ ids }: { readonly ids: readonly number[] }) {
   const producers = useChainRead((_, view, overview) => getProducers(view, overview, ids))
   return ids.map((id, index) => {
     const { status, checkIn, bond } = describeProducer(producers?.[index])
-    const paid = terms?.get(id)
-    const seatCount = seats === undefined ? '…' : (seats.get(id)?.length ?? 0)
     return (
       <tr key={id}>
         <td>
           <ProducerLink id={id} /> <small>{status}</small>
         </td>
-        <td>
-          {seatCount} <small class="narrow-only">{checkIn}</small>
-        </td>
-        <td class="wide-only">{checkIn}</td>
-        <td>
-          {terms === undefined ? '…' : paid === undefined ? '–' : formatPercent(averageParticipation(paid))}{' '}
-          {paid !== undefined && <small>{formatCount(paid.length, 'term')}</small>}
-        </td>
-        <td class="wide-only">{bond}</td>
+        <td>{checkIn}</td>
+        <td>{bond}</td>
       </tr>
     )
   })
@@ -78,9 +53,12 @@ const getSearchedAddress = (): string | undefined => /^0x[\da-f]{40}$/.exec(stat
 /** Returns the ids that match the search, or a message for the user. */
 function useSearch(allIds: readonly number[]): readonly number[] | string {
   // `useChainRead` runs again when the query changes, because this reads its signal before the first `await`.
-  const found = useChainRead(async (network, view) => {
+  const found = useChainRead(async (network, view, overview) => {
     const address = getSearchedAddress()
-    return address && { address, ids: await findProducersOf(network, view, address).catch(() => NO_LOGS_MESSAGE) }
+    if (address === undefined) return undefined
+
+    const producers = await findProducersOf(network, view, overview, address).catch(() => undefined)
+    return { address, ids: producers?.map(({ id }) => id) ?? NO_LOGS_MESSAGE }
   })
   const address = getSearchedAddress()
   if (address !== undefined) return found && found.address === address ? found.ids : 'Reading the logs …'
@@ -93,21 +71,19 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
 
 /** Lists the producers with these ids. It reads only those that it shows. */
 export function ProducersTable({ ids }: { readonly ids: readonly number[] }) {
-  const terms = useChainRead((...args) => getPayByProducer(...args).catch(() => null), READ_INTERVAL)
   return (
     <PagedTable
       title="Producers"
       summary={`${ids.length.toLocaleString('en')} registered`}
       searchHint="Number or address"
       state={state}
-      columns={['Producer', ['Seats', 'last check-in'], 'Last check-in', 'Participation', 'Bond, ETH']}
-      wideOnly={['Last check-in', 'Bond, ETH']}
+      columns={['Producer', 'Last check-in', 'Bond, ETH']}
+      wideOnly={[]}
       ids={useSearch(ids)}
-      renderRows={(shown) => <ProducerRows ids={shown} terms={terms} />}
+      renderRows={(shown) => <ProducerRows ids={shown} />}
     >
       <p class="note">
-        A producer helps to run validators, and a seat is its place in a pool’s cluster. Participation is the average of
-        its recent terms, as its fellow members signed it. {terms === null && NO_LOGS_MESSAGE}
+        A producer helps to run validators. Open one to see the pools that it serves, its participation and its pay.
       </p>
     </PagedTable>
   )

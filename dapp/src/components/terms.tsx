@@ -1,16 +1,9 @@
-import type { BlockView, Network } from '#client/network.ts'
 import type { Pool, ProducerRecord } from '#client/network-state.ts'
-import {
-  type DrawObstacle,
-  findDrawObstacle,
-  getPaidTerms,
-  getPenalties,
-  type PaidTerm,
-  type Penalty,
-} from '#client/producers.ts'
-import type { Overview } from '#client/queries.ts'
+import { type DrawObstacle, findDrawObstacle, type PaidTerm, type Penalty } from '#client/producers.ts'
 import type { ProducerId } from '#common/ids.ts'
-import { formatDate, formatDateTime, formatFixed, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
+import { formatRoughDuration } from '#common/text.ts'
+import { formatDate, formatDateTime, formatFixed, formatMegabytes, formatPercent, NO_LOGS_MESSAGE } from '../format.ts'
+import type { TermHistory } from '../producer-history.ts'
 import { store } from '../state.ts'
 import { describeTerm } from '../terms.ts'
 import { Fact } from './fact.tsx'
@@ -83,24 +76,44 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
   )
 }
 
-/** Reads a producer's paid terms and penalties. Each is undefined if the node has no old logs, like many wallets' nodes. */
-export async function readProducerHistory(network: Network, view: BlockView, overview: Overview, id: number) {
-  const [terms, penalties] = await Promise.all([
-    getPaidTerms(network, view, overview, id).catch(() => undefined),
-    getPenalties(network, view, overview, id).catch(() => undefined),
-  ])
-  return { terms, penalties }
+/** Shows the pay of a producer's last terms, and lets the user search further back. */
+export function PaidTerms({ history }: { readonly history: TermHistory | null | undefined }) {
+  if (history === undefined) return <p class="note">Reading the logs …</p>
+  if (history === null) return <p class="note">{NO_LOGS_MESSAGE}</p>
+
+  const { terms, earlier } = history
+  return (
+    <>
+      {terms.length > 0 && <PaidTermsTable terms={terms} />}
+      {terms.length === 0 && earlier === undefined && (
+        <p class="note">
+          No term was paid yet. A term is paid when it ends, by participation and by what its pool has earned.
+        </p>
+      )}
+      {earlier !== undefined && <EarlierTerms {...earlier} />}
+    </>
+  )
 }
 
-/** Shows the pay of a producer's last terms. `terms` is undefined if the node has no old logs. */
-export function PaidTerms({ terms }: { readonly terms: readonly PaidTerm[] | undefined }) {
-  if (terms === undefined) return <p class="note">{NO_LOGS_MESSAGE}</p>
-  if (terms.length === 0)
-    return (
+function EarlierTerms({ searchedSeconds, bytes, isLoading, load }: NonNullable<TermHistory['earlier']>) {
+  const hasSearched = searchedSeconds > 0
+  return (
+    <>
       <p class="note">
-        No term was paid yet. A term is paid when it ends, by participation and by what its pool has earned.
+        {hasSearched
+          ? `Searched: the terms that began in the last ${formatRoughDuration(searchedSeconds)}.`
+          : 'To find its paid terms, the page has to search the logs of all pools.'}
       </p>
-    )
+      <button type="button" class="quiet" aria-disabled={isLoading} onClick={load}>
+        {isLoading
+          ? 'Reading the logs …'
+          : `Load ${hasSearched ? 'earlier' : 'paid'} terms (${formatMegabytes(bytes)})`}
+      </button>
+    </>
+  )
+}
+
+function PaidTermsTable({ terms }: { readonly terms: readonly PaidTerm[] }) {
   return (
     <table>
       <caption>Its last paid terms</caption>

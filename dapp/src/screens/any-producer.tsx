@@ -4,8 +4,9 @@ import { getProducers, getSeats } from '#client/pool-lifecycle.ts'
 import { getClaimablePay } from '#client/producers.ts'
 import { Fact } from '../components/fact.tsx'
 import { Hero, Tiles } from '../components/hero.tsx'
-import { DrawStatus, PaidTerms, Penalties, readProducerHistory, Seats } from '../components/terms.tsx'
+import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'
 import { averageParticipation, formatAmount, formatPercent, parseId, shortenAddress, sumPay } from '../format.ts'
+import { type TermHistory, usePenalties, useTermHistory } from '../producer-history.ts'
 import { useChainRead } from '../state.ts'
 
 const STANDINGS = {
@@ -14,8 +15,13 @@ const STANDINGS = {
   gone: 'It has left, and has withdrawn its bond.',
 } as const
 
-/** Seconds between two reads. The node has to examine every open pool for a producer's seats. */
+/** Seconds between two reads. The node has to examine every pool for a producer's seats. */
 const READ_INTERVAL = 300
+
+function explainMissingTerms(history: TermHistory | null | undefined): string {
+  if (!history) return 'not known'
+  return history.earlier === undefined ? 'no term was paid yet' : 'load its terms below'
+}
 
 /** Shows one producer to everybody. `subject` is its number. */
 export function AnyProducerScreen({ subject }: { readonly subject: string }) {
@@ -31,7 +37,8 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
     return producer === undefined ? null : { producer, seats: seats.get(id) ?? [], pay }
   }, READ_INTERVAL)
   // Logs are read separately: they take longer, and many wallets' nodes have no old ones.
-  const history = useChainRead((...args) => readProducerHistory(...args, id), READ_INTERVAL)
+  const history = useTermHistory(id)
+  const penalties = usePenalties(id)
   if (current === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
   if (current === null) return <Hero title="There is no such producer" />
 
@@ -39,7 +46,7 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   const owner = getAddress(producer.owner)
   const terms = history?.terms ?? []
   const periodNote = terms.length === 1 ? 'in its last paid term' : `in its last ${terms.length} paid terms`
-  const emptyNote = history?.terms === undefined ? 'not known' : 'no term was paid yet'
+  const emptyNote = explainMissingTerms(history)
   return (
     <>
       <Hero title={`Producer ${id}`}>{STANDINGS[getStanding(producer)]}</Hero>
@@ -66,8 +73,8 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
           <Seats producer={producer} seats={seats} />
         </section>
         <section class="card">
-          {history === undefined ? <p class="note">Reading the logs …</p> : <PaidTerms terms={history.terms} />}
-          <Penalties penalties={history?.penalties} />
+          <PaidTerms history={history} />
+          <Penalties penalties={penalties} />
         </section>
       </div>
     </>

@@ -10,13 +10,15 @@ import { formatAmount, formatDateTime, formatFixed } from '../format.ts'
 import { store, useChainRead } from '../state.ts'
 
 const RECENT_PROOFS = 5
+/** Seconds between two reads of the list of pools, which has one storage word for each. */
+const READ_INTERVAL = 60
 
 /** Shows the state of the whole network, which everybody can check. */
 export function NetworkScreen() {
   const lists = useChainRead(async (_, view) => {
     const [pools, lastProducerId] = await Promise.all([getPackedPools(view), view.read('producers', 'lastProducerId')])
     return { pools, producerIds: listAllIds(lastProducerId) }
-  })
+  }, READ_INTERVAL)
   const network = store.network.value
   const overview = store.overview.value
 

@@ -22,7 +22,7 @@ import { useChainRead } from '../state.ts'
 /** Shows a pool's balance in the last balance proof, and that proof's transaction. */
 function ProvenBalance({ id }: { readonly id: number }) {
   const result = useChainRead(async (network, view, overview) => {
-    const proof = await readLastBalanceProof(network, view, overview).catch(() => NO_LOGS_MESSAGE)
+    const proof = await readLastBalanceProof(network, view, overview, [id]).catch(() => NO_LOGS_MESSAGE)
     if (typeof proof === 'string') return proof
 
     const pool = proof?.pools.find((candidate) => candidate.id === id)

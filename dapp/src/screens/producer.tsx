@@ -1,6 +1,7 @@
-import { useSignal } from '@preact/signals'
+import { type Signal, useSignal } from '@preact/signals'
 import { getAddress } from 'ethers'
 import { addBond, claimPay, leaveNetwork, withdrawBond } from '#client/actions.ts'
+import { readEach } from '#client/network.ts'
 import { getStanding, type Pool } from '#client/network-state.ts'
 import { END_DATE_NOTICE } from '#client/notices.ts'
 import { type BondedProducer, getSeats } from '#client/pool-lifecycle.ts'
@@ -23,15 +24,16 @@ import { Hero } from '../components/hero.tsx'
 import { DocumentLink } from '../components/links.tsx'
 import { ProducerOverview } from '../components/producer-overview.tsx'
 import { Recipient } from '../components/recipient.tsx'
-import { DrawStatus, PaidTerms, Penalties, readProducerHistory, Seats } from '../components/terms.tsx'
-import { formatAmount, formatDate } from '../format.ts'
+import { DrawStatus, PaidTerms, Penalties, Seats } from '../components/terms.tsx'
+import { formatAmount, formatDate, formatMegabytes, NO_LOGS_MESSAGE } from '../format.ts'
 import { getOwnedProducers } from '../owned-producers.ts'
+import { usePenalties, useTermHistory } from '../producer-history.ts'
 import { getChainTime, pageChainId, store, useChainRead } from '../state.ts'
 import { connection } from '../wallet.ts'
 
 type OwnedProducer = { readonly producer: BondedProducer; readonly pay: Pay }
 
-/** Seconds between two reads of the seats and of the logs. The node has to examine every open pool for the seats. */
+/** Seconds between two reads of the seats, for which the node has to examine every pool. */
 const READ_INTERVAL = 300
 
 const GWEI = 10n ** 9n
@@ -108,7 +110,8 @@ function Leaving({
 }
 
 function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: readonly Pool[] | undefined }) {
-  const history = useChainRead((...args) => readProducerHistory(...args, producer.id), READ_INTERVAL)
+  const history = useTermHistory(producer.id)
+  const penalties = usePenalties(producer.id)
   const network = store.network.value
   if (network === undefined) return null
 
@@ -138,7 +141,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
         </Action>
         <DrawStatus producer={producer} isOwn={true} />
         {seats !== undefined && <Seats producer={producer} seats={seats} />}
-        {history !== undefined && <PaidTerms terms={history.terms} />}
+        {history !== undefined && <PaidTerms history={history} />}
       </section>
       <section class="card">
         <h2 class="row">
@@ -149,7 +152,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
             <Fact name="Penalties, not topped up">{formatAmount(producer.penalties)} ETH</Fact>
           </dl>
         )}
-        <Penalties penalties={history?.penalties} />
+        <Penalties penalties={penalties} />
         {standing === 'active' && missing > GWEI && store.overview.value?.isWoundDown !== true && (
           <>
             <Action
@@ -293,17 +296,40 @@ function GettingStarted() {
   )
 }
 
+/** Lets an owner search all producers, if its node has no old logs in which to look them up. */
+function ScanOffer({ bytes, isAccepted }: { readonly bytes: number; readonly isAccepted: Signal<boolean> }) {
+  return (
+    <section class="card">
+      <p class="note">{NO_LOGS_MESSAGE} Without them, the page has to read every producer to find yours.</p>
+      <button
+        type="button"
+        class="quiet"
+        aria-disabled={isAccepted.value}
+        onClick={() => {
+          isAccepted.value = true
+        }}
+      >
+        {isAccepted.value ? 'Reading the producers …' : `Find my producers (${formatMegabytes(bytes)})`}
+      </button>
+    </section>
+  )
+}
+
 /** Shows an owner its producers, and everybody else how to run one. */
 export function ProducerScreen() {
-  const owned = useChainRead(async (network, view, overview): Promise<readonly OwnedProducer[] | undefined> => {
+  const mayScanAll = useSignal(false)
+  const found = useChainRead(async (network, view, overview) => {
     const owner = store.account.value?.address
     if (owner === undefined) return undefined
 
-    const producers = await getOwnedProducers(network, view, overview, owner)
-    return Promise.all(
-      producers.map(async (producer) => ({ producer, pay: await getClaimablePay(view, overview, producer.id) })),
-    )
+    const producers = await getOwnedProducers(network, view, overview, { address: owner, mayScanAll: mayScanAll.value })
+    if ('scanBytes' in producers) return producers
+    return readEach(producers, async (producer) => ({
+      producer,
+      pay: await getClaimablePay(view, overview, producer.id),
+    }))
   })
+  const [owned, scanBytes] = found !== undefined && 'scanBytes' in found ? [undefined, found.scanBytes] : [found]
   const ownsNone = owned?.length === 0
   const isWoundDown = store.overview.value?.isWoundDown === true
   return (
@@ -320,7 +346,8 @@ export function ProducerScreen() {
       ) : (
         <Hero title={owned.length === 1 ? 'Your producer' : 'Your producers'} />
       )}
-      {owned === undefined && <ConnectFirst>Connect the wallet that owns your producer, or will.</ConnectFirst>}
+      {scanBytes !== undefined && <ScanOffer bytes={scanBytes} isAccepted={mayScanAll} />}
+      {found === undefined && <ConnectFirst>Connect the wallet that owns your producer, or will.</ConnectFirst>}
       {owned !== undefined && !ownsNone && (
         <MyProducers key={owned.map(({ producer }) => producer.id).join()} owned={owned} />
       )}

@@ -7,13 +7,13 @@ import { deposit, depositWrapped } from '#client/actions.ts'
 import { encodeCall } from '#client/contracts.ts'
 import { findCreations } from '#client/creations.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
-import { getLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { getOverview } from '#client/queries.ts'
 import { type Doubt, type Outcome, type SentCall, waitForOutcome } from '#rpc/inclusion.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { deploySafes } from '#test/support/browser/safe.ts'
+import { readWholeProof } from '#test/support/last-proof.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
 const ETH = parseEther('1')
@@ -84,7 +84,7 @@ describe('a stranger’s transactions', () => {
 
   async function assertProofIsRead() {
     const view = await getLatestView(network)
-    const proof = await getLastBalanceProof(network, view, await getOverview(network, view))
+    const proof = await readWholeProof(network, view, await getOverview(network, view))
     assert.deepEqual(
       proof?.pools.map(({ kind }) => kind),
       ['validator', 'validator'],
@@ -185,12 +185,12 @@ describe('a stranger’s transactions', () => {
     assert.equal((await waitForOutcome(network.provider, sent)).outcome, 'done')
   })
 
-  it('getLastBalanceProof reads a proof with an invalid authorization', async () => {
+  it('openLastBalanceProof reads a proof with an invalid authorization', async () => {
     await sendWithInvalidAuthorization(await buildProof())
     await assertProofIsRead()
   })
 
-  it('getLastBalanceProof does not decode the parts of a proof that the contract ignores', async () => {
+  it('openLastBalanceProof does not decode the parts of a proof that the contract ignores', async () => {
     const { to, data } = await buildProof()
     // All entries of `payload` point to one long branch, so decoding them takes quadratic time. The last word is
     // missing, so that a decoder which tries fails this test without a stopwatch.

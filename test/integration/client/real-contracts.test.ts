@@ -6,12 +6,13 @@ import { computeGains, getMovements, getPriceHistory } from '#client/history.ts'
 import { getLatestView, type Network, openNetwork } from '#client/network.ts'
 import { getPoolStates, getPools, getTermEnd } from '#client/pool-lifecycle.ts'
 import { getClaimablePay, getPaidTerms, getPenalties, getPoolTerms } from '#client/producers.ts'
-import { computeReserves, getLastBalanceProof } from '#client/proof-of-reserves.ts'
+import { computeReserves, openLastBalanceProof } from '#client/proof-of-reserves.ts'
 import { computeExitFee, computeLossCover, getOverview, getWithdrawalRequests } from '#client/queries.ts'
 import { checkDeposit, explainError } from '#client/refusals.ts'
 import { at } from '#test/support/at.ts'
 import { type ServedNetwork, serveNetwork } from '#test/support/browser/network.ts'
 import { deploySafes } from '#test/support/browser/safe.ts'
+import { readWholeProof } from '#test/support/last-proof.ts'
 import { SMALL } from '#test/support/network/network.ts'
 
 const ETH = parseEther('1')
@@ -183,12 +184,12 @@ describe('the client against the real contracts', () => {
 
   async function readReserves() {
     const { view, seen: overview } = await readState()
-    const proof = (await getLastBalanceProof(network, view, overview)) ?? assert.fail('expected a balance proof')
+    const proof = (await readWholeProof(network, view, overview)) ?? assert.fail('expected a balance proof')
     const { netDeposits } = await chain.stakingPool.cashPosition()
     return { count: proof, seen: overview, netDeposits, sums: computeReserves(proof, overview, netDeposits) }
   }
 
-  it('getLastBalanceProof reads each balance from overlapping calls, and computeReserves finds no difference', async () => {
+  it('openLastBalanceProof reads each balance from overlapping calls, and computeReserves finds no difference', async () => {
     await chain.advance({ epochs: 3 })
     await chain.stake(100n * ETH)
     await chain.makePools()
@@ -225,7 +226,33 @@ describe('the client against the real contracts', () => {
     )
   })
 
-  it('getLastBalanceProof ignores calldata that went to another contract', async () => {
+  it('openLastBalanceProof reads a single pool from the later of two overlapping calls', async () => {
+    await chain.ethereum.mine()
+
+    const id = await chain.snapshot()
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 2)))
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 2)))
+
+    const { view, seen: overview } = await readState()
+    const proof = await openLastBalanceProof(network, view, overview)
+    const whole = await readWholeProof(network, view, overview)
+    assert.deepEqual(await proof?.readPools(view, [3, 99]), [whole?.pools[2]])
+  })
+
+  it('openLastBalanceProof refuses a node that leaves out the log of a call', async (t) => {
+    await chain.ethereum.mine()
+
+    const id = await chain.snapshot()
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 1, 1)))
+    await chain.accounting.proveBalances(...(await chain.buildProofArgs(id, 2)))
+
+    const { view, seen: overview } = await readState()
+    const getLogs = network.provider.getLogs.bind(network.provider)
+    t.mock.method(network.provider, 'getLogs', async (filter: Filter) => (await getLogs(filter)).slice(1))
+    await assert.rejects(openLastBalanceProof(network, view, overview), { code: 'NO_ANSWER' })
+  })
+
+  it('openLastBalanceProof ignores calldata that went to another contract', async () => {
     const owner = await chain.createUser(ETH)
     const safe = await (await deploySafes(owner))(owner)
     await chain.ethereum.mine()
@@ -247,7 +274,7 @@ describe('the client against the real contracts', () => {
     assert.deepEqual([sums.unread / ETH, sums.difference], [192n, 0n])
   })
 
-  it('getLastBalanceProof survives calldata that lacks a part which the contract does not read', async () => {
+  it('openLastBalanceProof survives calldata that lacks a part which the contract does not read', async () => {
     await chain.ethereum.mine()
 
     const id = await chain.snapshot()

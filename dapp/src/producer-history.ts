@@ -1,0 +1,82 @@
+import { useSignal } from '@preact/signals'
+import {
+  getLookbackStart,
+  getPaidTerms,
+  getPenalties,
+  MAX_TERMS,
+  type PaidTerm,
+  type Penalty,
+} from '#client/producers.ts'
+import { useChainRead } from './state.ts'
+
+/** Seconds between two reads of the logs. */
+const READ_INTERVAL = 300
+/** The size of a `TermBegun` log with 16 members in JSON-RPC. Each pool emits one per term. */
+const BYTES_PER_TERM = 1_800
+/** How much a screen downloads to search for a producer's terms without being asked. */
+const AUTOMATIC_BYTES = 1_000_000
+/** A term is paid when it ends, so a search has to reach back further than one term to find any. */
+const MIN_TERM_LENGTHS = 2
+
+export type TermHistory = {
+  /** The latest first. */
+  readonly terms: readonly PaidTerm[]
+  /** The next step of the search. Undefined if it has reached the deployment, or found as many terms as are shown. */
+  readonly earlier:
+    | {
+        /** How far back the search has gone. 0 if it has not begun. */
+        readonly searchedSeconds: number
+        /** The estimated download. */
+        readonly bytes: number
+        readonly isLoading: boolean
+        readonly load: () => void
+      }
+    | undefined
+}
+
+/**
+ * Reads a producer's last paid terms. Finding them takes the logs of all pools, so in a large network the search goes
+ * only as far back as the user asks.
+ * @returns Undefined until the first read has ended, and null if the node has no old logs, like many wallets' nodes.
+ */
+export function useTermHistory(producerId: number): TermHistory | null | undefined {
+  const requestedLengths = useSignal(0)
+  const found = useChainRead(
+    async (network, view, overview) => {
+      const requested = requestedLengths.value
+      const bytesPerLength = Math.max(1, Number(await view.read('pools', 'lastPoolId'))) * BYTES_PER_TERM
+      const affordable = Math.floor(AUTOMATIC_BYTES / bytesPerLength)
+      const lengths = Math.max(requested, affordable >= MIN_TERM_LENGTHS ? affordable : 0)
+      const fromBlock = getLookbackStart(network, view, lengths)
+
+      const terms =
+        lengths === 0 ? [] : await getPaidTerms(network, view, overview, producerId, fromBlock).catch(() => null)
+      const nextLengths = lengths + Math.max(MIN_TERM_LENGTHS - lengths, affordable, 1)
+      return {
+        terms,
+        requested,
+        nextLengths,
+        isComplete: fromBlock === network.deploymentBlock || terms?.length === MAX_TERMS,
+        searchedSeconds: lengths * network.term * network.secondsPerEpoch,
+        bytes: (nextLengths - lengths) * bytesPerLength,
+      }
+    },
+    READ_INTERVAL,
+    requestedLengths,
+  )
+  if (found === undefined) return undefined
+  if (found.terms === null) return null
+
+  const { terms, requested, nextLengths, isComplete, searchedSeconds, bytes } = found
+
+  const load = () => {
+    requestedLengths.value = nextLengths
+  }
+
+  const isLoading = requested !== requestedLengths.value
+  return { terms, earlier: isComplete ? undefined : { searchedSeconds, bytes, isLoading, load } }
+}
+
+/** Reads a producer's penalties. Undefined until they are read, and if the node has no old logs. */
+export const usePenalties = (producerId: number): readonly Penalty[] | undefined =>
+  useChainRead((...args) => getPenalties(...args, producerId).catch(() => undefined), READ_INTERVAL)
