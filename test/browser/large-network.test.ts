@@ -1,69 +1,20 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it, type TestContext } from 'node:test'
-import { JsonRpcProvider, parseEther, toBeHex, Wallet } from 'ethers'
-import { network as hardhat } from 'hardhat'
+import { after, describe, it } from 'node:test'
 import { getInterface } from '#client/contracts.ts'
-import type { ScreenName } from '#dapp/src/screen-titles.ts'
-import { deployTestNetwork } from '#sdk/testing.ts'
 import { CHROMIUM } from '#test/support/browser/browser.ts'
 import { assertPageReadable } from '#test/support/browser/checks.ts'
-import { REFRESH, ROUTES } from '#test/support/browser/screens.ts'
-import { openVisit, type Tab, type Visit } from '#test/support/browser/visit.ts'
-import { serveRpc } from '../support/chain/rpc-server.ts'
-import { plantPools, plantProducers } from '../support/network/planted.ts'
-import { randomWallet } from '../support/randomness.ts'
+import {
+  assertWithinBudget,
+  ESTIMATE_VIEWS,
+  getValidator,
+  ROCKET_POOL,
+  startLargeNetwork,
+  USER_PRODUCER,
+} from '#test/support/large-network/network.ts'
+import { getOperator } from '#test/support/large-network/old-logs.ts'
+import { measureLoad, SCREEN_BUDGETS, takePageCost, testScreenBudgets } from '#test/support/large-network/screens.ts'
 
-const POOLS = 1_000
-const PRODUCERS = 10_000
-const CLUSTER_SIZE = 16
 const PAGE_SIZE = 10
-const FIRST_VALIDATOR = 1_500_000
-
-const listIds = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, index) => first + index)
-/** It owns and operates one producer. */
-const OWNER = new Wallet(randomWallet().privateKey)
-const OWNED_PRODUCER = 5_000
-const getOperator = (producerId: number) =>
-  producerId === OWNED_PRODUCER ? OWNER.address : toBeHex(0xabcdef0000 + producerId, 20)
-
-type Cost = readonly [requests: number, kilobytes: number]
-
-/** The most that each screen may ask of the wallet's node when the page loads, and at each refresh after that. */
-const BUDGETS: Readonly<Record<ScreenName, { readonly load: Cost; readonly refresh: Cost }>> = {
-  stake: { load: [35, 25], refresh: [22, 8] },
-  wrap: { load: [35, 25], refresh: [22, 8] },
-  withdraw: { load: [40, 100], refresh: [25, 80] },
-  rewards: { load: [40, 30], refresh: [22, 8] },
-  reserves: { load: [45, 160], refresh: [23, 8] },
-  network: { load: [90, 480], refresh: [27, 100] },
-  contracts: { load: [35, 25], refresh: [22, 8] },
-  pools: { load: [50, 170], refresh: [28, 18] },
-  producers: { load: [55, 200], refresh: [22, 8] },
-  producer: { load: [60, 200], refresh: [30, 16] },
-  cdt: { load: [38, 25], refresh: [24, 8] },
-}
-
-/** Counts the page's requests to the wallet, and their bytes. `takeCost` resolves when the page has stopped asking. */
-const METER = `{
-  const { request } = ethereum
-  let [requests, bytes, open] = [0, 0, 0]
-  ethereum.request = async (question) => {
-    requests++
-    open++
-    const answer = await request(question).finally(() => open--)
-    bytes += JSON.stringify([question, answer]).length
-    return answer
-  }
-  globalThis.takeCost = async () => {
-    // Frames, unlike time, stand still with the page on a busy machine.
-    for (let idleFrames = 0; idleFrames < 20; idleFrames = open === 0 ? idleFrames + 1 : 0) await new Promise(requestAnimationFrame)
-    const cost = [requests, Math.ceil(bytes / 1000)]
-    requests = bytes = 0
-    return cost
-  }
-  // A hidden page does not poll, so the counts do not depend on how long the test takes.
-  Object.defineProperty(document, 'hidden', { value: true, writable: true })
-}`
 
 /** Holds the wallet back until the page asks for its settings, and the settings until the page asks for them again. */
 const SLOW_START = `{
@@ -77,47 +28,17 @@ const SLOW_START = `{
   }
 }`
 
-/** Returns a network with a real balance proof of all its pools. Clusters take the producers in turn. */
-async function startLargeNetwork() {
-  const connection = await hardhat.create()
-  const network = await deployTestNetwork(connection.provider)
-  const target = { connection, addresses: network.addresses }
-  const producers = listIds(1, PRODUCERS).map((id) => ({ id, operator: getOperator(id), peerAddress: '' }))
-  await plantProducers(target, producers, PRODUCERS)
+const chain = await startLargeNetwork(ROCKET_POOL)
+after(() => chain.close())
 
-  const pools = listIds(2, POOLS).map((id) => {
-    const first = (((id - 1) * CLUSTER_SIZE) % PRODUCERS) + 1
-    return { id, members: listIds(first, first + CLUSTER_SIZE - 1), termStart: 0, validator: FIRST_VALIDATOR + id }
-  })
-  await plantPools(target, pools, POOLS)
-  await network.gain(BigInt(POOLS - 1) * parseEther('480'))
-  return { ...network, ...(await serveRpc(connection)) }
-}
-
-describe('the page of a network with 1,000 pools and 10,000 producers', {
+describe('the page of a network with 1,250 pools, a year of logs and no free ETH', {
   skip: CHROMIUM === undefined && 'there is no Chromium here: install the package "chromium"',
 }, () => {
-  let chain: Awaited<ReturnType<typeof startLargeNetwork>>
-  let visit: Visit
-  let provider: JsonRpcProvider
-
-  before(async () => {
-    chain = await startLargeNetwork()
-
-    const { chainId, addresses, url } = chain
-    provider = new JsonRpcProvider(url, chainId, { staticNetwork: true, cacheTimeout: -1, batchMaxCount: 1 })
-    visit = await openVisit({ chainId, registry: addresses.registry, rpcUrl: url, user: OWNER.connect(provider) })
-    await visit.page.close()
-  })
-  after(async () => {
-    await visit?.close()
-    provider?.destroy()
-    chain?.close()
-  })
+  const { openWithWallet, openTab } = testScreenBudgets(chain)
 
   /** Opens a screen. `takeCost` returns what the page has requested since its last call. */
   async function open(screen: string) {
-    const tab = await visit.tab()
+    const tab = await openTab()
     // A hidden page does not poll, so the counts do not depend on how long the test takes.
     await tab.page.addInitScript("Object.defineProperty(document, 'hidden', { value: true })")
     // Without polling nothing is tried again, so no request may time out on a busy machine.
@@ -157,83 +78,46 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
         .waitFor()
         .catch(async () => assert.fail(`no row matches ${name}: ${await page.locator('main').textContent()}`))
 
-    await waitForRow(/^Pool.10 Validating 1500010 480\.0000 /)
-    await waitForRow(/^Producer.10 Can be drawn \d \d+ \w+ ago – /)
-    await waitForText('10,000 registered')
+    await waitForRow(/^Pool.10 Validating 16000 4\d\d\.\d{4} /)
+    await waitForRow(/^Producer.10 Can be drawn \d+ \w+ ago /)
+    await waitForText('6,250 registered')
 
     const { requests, ...records } = takeCost()
     t.diagnostic(`${requests} requests for the first screen`)
     assert.ok(requests < 90, `${requests} requests`)
-    // The producers of this page have seats in two pools.
-    assert.deepEqual(records, { pools: 2 + PAGE_SIZE, producers: PAGE_SIZE })
+    assert.deepEqual(records, { pools: PAGE_SIZE, producers: PAGE_SIZE })
     assert.equal(await page.locator('.paged tbody tr').count(), 2 * PAGE_SIZE)
 
     await pools.getByRole('button', { name: 'Next' }).click()
     await waitForRow(/^Pool.20 Validating/)
-    await pools.getByText('Page 2 of 100').waitFor()
+    await pools.getByText('Page 2 of 125').waitFor()
     assert.deepEqual(takeCost(), { requests: 1 + 2 * PAGE_SIZE, pools: PAGE_SIZE, producers: 0 })
 
     await producers.getByRole('button', { name: 'Next' }).click()
-    await waitForRow(/^Producer.20 Can be drawn \d /)
-    assert.deepEqual(takeCost(), { requests: 8, pools: 4, producers: PAGE_SIZE })
+    await waitForRow(/^Producer.20 Can be drawn /)
+    assert.deepEqual(takeCost(), { requests: 1, pools: 0, producers: PAGE_SIZE })
 
     await assertPageReadable(page, 'network')
 
-    await pools.getByRole('searchbox').fill('1,501,000')
+    await pools.getByRole('searchbox').fill(getValidator(ROCKET_POOL, 1_000).toLocaleString('en'))
     await waitForRow(/^Pool.1000 Validating/)
-    assert.deepEqual(takeCost(), { requests: 3, pools: 1, producers: 0 })
+    // Two of the requests are for the part of the balance proof that has this pool.
+    assert.deepEqual(takeCost(), { requests: 5, pools: 1, producers: 0 })
 
     await producers.getByRole('searchbox').fill(getOperator(6_000))
-    await waitForRow(/^Producer.6000 Can be drawn 2 /)
+    await waitForRow(/^Producer.6000 Can be drawn /)
     assert.ok(takeCost().requests < 20)
 
-    await producers.getByRole('searchbox').fill('10000')
-    await waitForRow(/^Producer.10000 Can be drawn 1 /)
+    await producers.getByRole('searchbox').fill('6250')
+    await waitForRow(/^Producer.6250 Can be drawn /)
     assert.equal(await page.locator('.paged tbody tr').count(), 2)
   })
-
-  async function openWithWallet(t: TestContext) {
-    const tab = await visit.tab({ hosting: 'wallet' })
-    t.after(() => tab.page.close())
-    await tab.page.addInitScript(METER)
-    await tab.to('stake')
-    await tab.connect()
-    return tab
-  }
-
-  async function measureLoad({ page, to }: Tab, route: string): Promise<Cost> {
-    await to(route)
-    await page.locator('footer code').waitFor()
-    await page.locator('h1').waitFor()
-    await page.getByText(/…$/).first().waitFor({ state: 'detached' })
-    return page.evaluate('takeCost()')
-  }
-
-  async function measureRefresh({ page }: Tab): Promise<Cost> {
-    await provider.send('evm_mine', [])
-    return page.evaluate(`document.hidden = false; ${REFRESH}; document.hidden = true; takeCost()`)
-  }
-
-  function assertWithin(t: TestContext, what: string, cost: Cost, budget: Cost): void {
-    const text = `${what}: ${cost[0]} requests, ${cost[1]} kB`
-    t.diagnostic(text)
-    assert.ok(cost[0] > 0 && cost[0] <= budget[0] && cost[1] <= budget[1], text)
-  }
-
-  for (const { name, route } of ROUTES) {
-    it(`loads and refreshes #${route} within its budget, for the owner of a producer`, async (t) => {
-      const tab = await openWithWallet(t)
-      assertWithin(t, 'load', await measureLoad(tab, route), BUDGETS[name].load)
-      if (name === 'producer') await tab.page.getByRole('link', { name: 'Pool 313' }).waitFor()
-      assertWithin(t, 'refresh', await measureRefresh(tab), BUDGETS[name].refresh)
-    })
-  }
 
   it('reads the chain only once if a slow wallet reconnects while the settings load', async (t) => {
     const tab = await openWithWallet(t)
     await tab.page.addInitScript(SLOW_START)
 
-    assertWithin(t, 'load', await measureLoad(tab, 'stake'), BUDGETS.stake.load)
+    assertWithinBudget(t, ROCKET_POOL, 'load', await measureLoad(tab, 'stake'), SCREEN_BUDGETS.stake.load)
   })
 
   it('keeps the large figures of the first screen whole on a phone', async (t) => {
@@ -249,4 +133,56 @@ describe('the page of a network with 1,000 pools and 10,000 producers', {
     await page.getByRole('link', { name: 'Pool 375' }).waitFor()
     assert.equal(takeCost().producers, 1)
   })
+
+  it('loads a producer’s paid terms on demand, and downloads no log of another pool twice', async (t) => {
+    const tab = await openWithWallet(t)
+    const paidTerms = tab.page.getByRole('row', { name: /paid on .* 99\.00 %/ })
+    await measureLoad(tab, 'producers/6000')
+    assert.equal(await paidTerms.count(), 0)
+
+    await tab.button('Load paid terms (about 5 MB)').click()
+    await tab.waitForText('the terms that began in the last 112 days')
+    assertWithinBudget(t, ROCKET_POOL, 'first step', await takePageCost(tab), { requests: 30, kilobytes: 5_000 })
+    const firstCount = await paidTerms.count()
+    assert.ok(firstCount > 0)
+    await assertPageReadable(tab.page, 'a producer with more terms to load')
+
+    await tab.button('Load earlier terms (about 3 MB)').click()
+    await tab.waitForText('the terms that began in the last 168 days')
+    assertWithinBudget(t, ROCKET_POOL, 'second step', await takePageCost(tab), { requests: 30, kilobytes: 3_000 })
+    assert.ok((await paidTerms.count()) > firstCount)
+  })
+
+  it('finds an owner’s producer on demand if the wallet serves no logs', async (t) => {
+    const tab = await openWithWallet(t)
+    tab.wallet.errors.eth_getLogs = { code: -32_602, message: 'Invalid request method' }
+    await tab.to('producer')
+
+    await tab.button(/^Find my producers/).click()
+
+    await tab.page.getByRole('heading', { name: `Producer ${USER_PRODUCER}` }).waitFor()
+  })
+
+  const faults = [
+    ...ESTIMATE_VIEWS.map(([contract, method]) => [contract, method, 'refuses'] as const),
+    ['poolWithdrawals', 'lastBeaconWithdrawal', 'hangs'] as const,
+  ]
+
+  // These add requests, which the budgets do not allow for, so they come last.
+  for (const [contract, method, how] of faults) {
+    it(`sends a withdrawal request with an unknown wait if the node ${how === 'hangs' ? 'never answers' : how} ${method}`, async (t) => {
+      chain.breakView(t, contract, method, how)
+      const tab = await openWithWallet(t)
+      await tab.to('withdraw')
+
+      await tab.page.getByLabel('Amount').fill('0.1')
+      const preview = tab.page.locator('.preview')
+      await preview.getByText('Details').click()
+      for (const text of ['wait time unknown', 'up to 0.09995 ETH', '0.00005 ETH (0.05 %)', 'cannot be cancelled'])
+        await preview.getByText(text).waitFor()
+      await tab.button('Request 0.1 ETH').click()
+
+      await tab.waitForText(/^Done\. /)
+    })
+  }
 })

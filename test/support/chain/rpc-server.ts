@@ -8,7 +8,9 @@ type RpcRequest = { readonly id: number; readonly method: string; readonly param
 /** Serves a simulated chain over JSON-RPC, for programs that connect by a URL. */
 export async function serveRpc({
   provider,
-}: Pick<NetworkConnection, 'provider'>): Promise<{ readonly url: string; close(): void }> {
+}: {
+  readonly provider: Pick<NetworkConnection['provider'], 'request'>
+}): Promise<{ readonly url: string; close(): void }> {
   const answer = async ({ id, method, params = [] }: RpcRequest): Promise<object> => {
     try {
       return { jsonrpc: '2.0', id, result: await provider.request({ method, params }) }

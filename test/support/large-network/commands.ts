@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, it } from 'node:test'
+import { MAINNET_NETWORK, presentMainnet } from '../chain/spec-server.ts'
+import { listCommandsWith } from '../commands.ts'
+import { memoryFolder } from '../memory-folder.ts'
+import { openpools, openpoolsShared } from '../processes/operator-process.ts'
+import { assertWithinBudget, type Budget, type LargeNetwork, USER, USER_PRODUCER } from './network.ts'
+
+const PRINT = `--print --from ${USER.address}`
+const SMALL: Budget = { requests: 40, kilobytes: 30 }
+/** The command compares the deployment's code with its own. */
+const VERIFYING: Budget = { requests: 80, kilobytes: 600 }
+const ESTIMATING: Budget = { requests: 70, kilobytes: 180 }
+const INIT_ARGS = '--light-kdf --phrase-file FOLDER/phrase --yes'
+
+type Case = {
+  readonly args: string
+  readonly budget: Budget
+  /** The command needs a producer's keys. */
+  readonly needsKeys?: true
+  /** The command ends with this failure, after it has read all that it needs from the execution client. */
+  readonly failure?: RegExp
+}
+
+const UNREGISTERED = { budget: SMALL, needsKeys: true, failure: /are not registered/ } as const
+
+const CASES: Readonly<Record<string, Case>> = {
+  stake: { args: `1 ${PRINT}`, budget: VERIFYING },
+  balance: { args: USER.address, budget: SMALL },
+  withdraw: { args: `1 ${PRINT}`, budget: ESTIMATING },
+  requests: { args: USER.address, budget: ESTIMATING },
+  claim: { args: PRINT, budget: SMALL },
+  wrap: { args: `1 ${PRINT}`, budget: VERIFYING },
+  unwrap: { args: `all ${PRINT}`, budget: SMALL },
+  'cdt lock': { args: `100 ${PRINT}`, budget: VERIFYING },
+  'cdt earned': { args: USER.address, budget: SMALL },
+  'cdt claim': { args: `1 ${PRINT}`, budget: SMALL },
+  'cdt unlock': { args: `1 1 ${PRINT}`, budget: SMALL },
+  page: { args: '--write FOLDER/page', budget: VERIFYING },
+  init: { args: INIT_ARGS, budget: VERIFYING },
+  register: { args: `--print --owner ${USER.address}`, budget: VERIFYING, needsKeys: true },
+  'add-bond': { args: `--producer ${USER_PRODUCER} --print`, budget: VERIFYING },
+  leave: { args: `--producer ${USER_PRODUCER} --print`, budget: SMALL },
+  verify: { args: '', budget: VERIFYING },
+  doctor: { args: '--address 203.0.113.7', budget: VERIFYING, needsKeys: true, failure: /ok +deployment/ },
+  restore: { args: '--yes', ...UNREGISTERED },
+  'slashing-protection export': { args: '--to FOLDER/signed.json', ...UNREGISTERED },
+  'slashing-protection import': { args: '--from FOLDER/signed.json --yes', ...UNREGISTERED },
+  // These two do the upkeep of all pools, so their first step grows with the network.
+  'prove-balances': { args: PRINT, budget: { ...VERIFYING, perThousandPools: { requests: 4, kilobytes: 140 } } },
+  rescue: { args: PRINT, budget: { ...VERIFYING, perThousandPools: { requests: 110, kilobytes: 3_600 } } },
+}
+
+/** The commands that take an execution client and have no case, each with the reason. */
+const EXEMPT: Readonly<Record<string, string>> = {
+  run: 'the reads of the operator and of its upkeep have tests of their own',
+  signer: 'it reads only the pools that its operator names',
+  cancel: 'it reads no deployment',
+  deploy: 'it reads no earlier deployment',
+}
+
+/** Declares a test of each command's budget in the enclosing suite. Returns a function that runs a command line. */
+export function testCommandBudgets(chain: LargeNetwork) {
+  const folder = memoryFolder('open-pools-large-network-')
+  const beacon = presentMainnet({ ...MAINNET_NETWORK, chainId: String(chain.chainId), genesisTime: chain.genesisTime })
+  before(() => beacon.start())
+  after(async () => {
+    await beacon.stop()
+    rmSync(folder, { recursive: true })
+  })
+
+  const createHome = () => mkdtempSync(join(folder, 'home-'))
+
+  /** Runs a command in an empty home folder, or in that of an earlier call. `FOLDER` in the line stands for it. */
+  function run(
+    line: string,
+    { home = createHome(), stopAt }: { readonly home?: string; readonly stopAt?: RegExp } = {},
+  ) {
+    const env = {
+      HOME: home,
+      OPENPOOLS_RPC_URL: chain.url,
+      OPENPOOLS_BEACON_URL: beacon.url,
+      OPENPOOLS_REGISTRY: chain.addresses.registry,
+      OPENPOOLS_TEST_CHAIN: String(chain.chainId),
+    }
+    const args = line
+      .trim()
+      .split(' ')
+      .map((word) => word.replace('FOLDER', home))
+    // Some commands leave locks and threads behind, so each gets its own process.
+    return stopAt === undefined ? openpools(args, env) : openpoolsShared(args, env, { stopAt })
+  }
+
+  it('every command that takes an execution client has a budget, or a reason for having none', () => {
+    assert.deepEqual(
+      [...Object.keys(CASES), ...Object.keys(EXEMPT)].toSorted(),
+      listCommandsWith('--rpc-url').toSorted(),
+    )
+  })
+
+  for (const [name, { args, budget, needsKeys, failure }] of Object.entries(CASES)) {
+    it(`${name} stays within its budget`, async (t) => {
+      const home = createHome()
+      if (needsKeys) await run(`init ${INIT_ARGS}`, { home })
+      chain.takeCost()
+
+      const { status, stdout, stderr } = await run(`${name} ${args}`, { home })
+
+      if (failure === undefined) assert.equal(status, 0, stderr)
+      else assert.match(stdout + stderr, failure)
+      assertWithinBudget(t, chain.size, name, chain.takeCost(), budget)
+    })
+  }
+
+  return run
+}
