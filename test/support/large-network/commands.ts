@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, it } from 'node:test'
 import { MAINNET_NETWORK, presentMainnet } from '../chain/spec-server.ts'
@@ -14,6 +14,12 @@ const SMALL: Budget = { requests: 40, kilobytes: 30 }
 const VERIFYING: Budget = { requests: 80, kilobytes: 600 }
 const ESTIMATING: Budget = { requests: 70, kilobytes: 180 }
 const INIT_ARGS = '--light-kdf --phrase-file FOLDER/phrase --yes'
+const EMPTY_INTERCHANGE = JSON.stringify({
+  metadata: { interchange_format_version: '5', genesis_validators_root: MAINNET_NETWORK.genesisValidatorsRoot },
+  data: [],
+})
+/** These open keys or follow a beacon node, so they cannot share a process with other commands. */
+const ISOLATED = /^(init|register|doctor|restore|slashing-protection|prove-balances|rescue) /
 
 type Case = {
   readonly args: string
@@ -43,11 +49,12 @@ const CASES: Readonly<Record<string, Case>> = {
   register: { args: `--print --owner ${USER.address}`, budget: VERIFYING, needsKeys: true },
   'add-bond': { args: `--producer ${USER_PRODUCER} --print`, budget: VERIFYING },
   leave: { args: `--producer ${USER_PRODUCER} --print`, budget: SMALL },
-  verify: { args: '', budget: VERIFYING },
+  // The beacon node is not this chain's own.
+  verify: { args: '', budget: { requests: 60, kilobytes: 1_000 }, failure: /genesisValidatorsRoot/ },
   doctor: { args: '--address 203.0.113.7', budget: VERIFYING, needsKeys: true, failure: /ok +deployment/ },
   restore: { args: '--yes', ...UNREGISTERED },
   'slashing-protection export': { args: '--to FOLDER/signed.json', ...UNREGISTERED },
-  'slashing-protection import': { args: '--from FOLDER/signed.json --yes', ...UNREGISTERED },
+  'slashing-protection import': { args: '--from FOLDER/empty.json --yes', ...UNREGISTERED },
   // These two do the upkeep of all pools, so their first step grows with the network.
   'prove-balances': { args: PRINT, budget: { ...VERIFYING, perThousandPools: { requests: 4, kilobytes: 140 } } },
   rescue: { args: PRINT, budget: { ...VERIFYING, perThousandPools: { requests: 110, kilobytes: 3_600 } } },
@@ -89,8 +96,7 @@ export function testCommandBudgets(chain: LargeNetwork) {
       .trim()
       .split(' ')
       .map((word) => word.replace('FOLDER', home))
-    // Some commands leave locks and threads behind, so each gets its own process.
-    return stopAt === undefined ? openpools(args, env) : openpoolsShared(args, env, { stopAt })
+    return ISOLATED.test(line) ? openpools(args, env) : openpoolsShared(args, env, { stopAt })
   }
 
   it('every command that takes an execution client has a budget, or a reason for having none', () => {
@@ -104,6 +110,7 @@ export function testCommandBudgets(chain: LargeNetwork) {
     it(`${name} stays within its budget`, async (t) => {
       const home = createHome()
       if (needsKeys) await run(`init ${INIT_ARGS}`, { home })
+      writeFileSync(join(home, 'empty.json'), EMPTY_INTERCHANGE)
       chain.takeCost()
 
       const { status, stdout, stderr } = await run(`${name} ${args}`, { home })
