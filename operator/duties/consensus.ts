@@ -14,6 +14,7 @@ import type { Decision, QbftInstance, QbftMessage } from '../protocol/qbft/types
 import { INSTANCE_CODES, isSuspected } from '../protocol/qbft/types.ts'
 import { createSignerTimeoutError, DutyError, nameSilentMembers } from './reasons.ts'
 import type { DutySender } from './sender.ts'
+import { DUTY_TRAITS } from './traits.ts'
 import type { AggregateDuty, AttestationDuty, DutyPool, PayloadAttestationDuty, SyncContributionDuty } from './types.ts'
 import { getDutyId } from './types.ts'
 
@@ -59,12 +60,6 @@ const ATTESTATION_ROUND_MS = 800
 export const MAX_DUTY_ROUND = 56
 /** The last round whose timeout is not doubled. By round 3 the leader has the slot's head. */
 const ROUNDS_BEFORE_BACKOFF: Partial<Record<ConsensusType, number>> = { attestation: 3 }
-
-/**
- * Duties whose first round has no leader: each member votes for the value from its own beacon node, and usually a
- * quorum has the same one (docs/decisions/0019-consensus-on-duties.md).
- */
-const ALL_PROPOSE: ReadonlySet<ConsensusType> = new Set(['attestation', 'payload-attestation'])
 
 /** Upper estimate of the memory that an early message takes besides its content. */
 const EARLY_OVERHEAD_BYTES = 1024
@@ -218,7 +213,7 @@ export class Consensus {
       this.#ports.log.debug(round === lastRound ? 'QBFT round extended' : 'QBFT round started', {
         duty: getDutyId(duty),
         round,
-        leader: round === 1 && ALL_PROPOSE.has(duty.type) ? undefined : members[getRoundLeader(round) - 1],
+        leader: round === 1 && DUTY_TRAITS[duty.type].allPropose ? undefined : members[getRoundLeader(round) - 1],
         heardFrom: [...progress.responders].map((member) => members[member - 1]),
       })
       lastRound = round
@@ -243,7 +238,7 @@ export class Consensus {
     }
 
     // In a leaderless round 1 every member sends a message, so a later leader that has sent none is most likely down.
-    const allPropose = ALL_PROPOSE.has(duty.type)
+    const { allPropose } = DUTY_TRAITS[duty.type]
     const isAway = (member: MemberIndex): boolean =>
       this.#isAway(duty.pool.members[member - 1]) ||
       (member !== duty.pool.self && !progress.responders.has(member) && allPropose)
@@ -355,7 +350,7 @@ export class Consensus {
       maxRound: MAX_DUTY_ROUND,
       roundsBeforeBackoff: ROUNDS_BEFORE_BACKOFF[duty.type] ?? 1,
       ...(duty.type === 'attestation' && { laterRoundMs: Math.min(settings.firstRoundMs, ATTESTATION_ROUND_MS) }),
-      allPropose: ALL_PROPOSE.has(duty.type),
+      allPropose: DUTY_TRAITS[duty.type].allPropose,
       isValid: callbacks.isValid,
       identity,
       clock,

@@ -10,8 +10,9 @@ import { encodePartialFrame } from '../protocol/messages/duty.ts'
 import type { DutyMetrics } from './metrics.ts'
 import { DutyError, nameSilentMembers } from './reasons.ts'
 import type { DutySender } from './sender.ts'
+import { toObservedDuty } from './traits.ts'
 import type { DutyKey, DutyScheme, DutyType, Signed } from './types.ts'
-import { DUTY_CODES, getDutyId, toObservedDuty } from './types.ts'
+import { DUTY_CODES, getDutyId } from './types.ts'
 
 /** How often one member can request the same partial signature. */
 const MAX_REPLIES = 64

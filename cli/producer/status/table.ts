@@ -1,4 +1,5 @@
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
+import type { DutyName } from '#client/operator/duty-names.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
 import { formatEth, formatExactEth, formatGwei } from '#common/amounts.ts'
 import { getFetchErrorMessage } from '#common/errors.ts'
@@ -12,6 +13,19 @@ import { findStartCommand } from '../start-hint.ts'
 import { formatCeremonyTable } from './ceremony-table.ts'
 
 const TIMEOUT_MS = 5_000
+const DUTY_LABELS: Readonly<Record<DutyName, string>> = {
+  attestations: 'attestations',
+  proposals: 'proposals',
+  randaoReveals: 'RANDAO reveals',
+  syncMessages: 'sync messages',
+  syncSelections: 'sync selection proofs',
+  syncContributions: 'sync contributions',
+  selections: 'selection proofs',
+  aggregates: 'aggregates',
+  payloads: 'payloads',
+  payloadAttestations: 'payload attestations',
+  preferences: 'preferences',
+}
 
 /**
  * Escapes all strings and keys, as a reviver of `JSON.parse`. The operator faces the internet, and may be compromised.
@@ -227,19 +241,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
     formatTermEnd(pool),
     shortenKey(pool.publicKey),
   ])
-  const kinds = [
-    ['attestations', duties.attestations],
-    ['proposals', duties.proposals],
-    ['RANDAO reveals', duties.randaoReveals],
-    ['sync messages', duties.syncMessages],
-    ['sync selection proofs', duties.syncSelections],
-    ['sync contributions', duties.syncContributions],
-    ['selection proofs', duties.selections],
-    ['aggregates', duties.aggregates],
-    ['payloads', duties.payloads],
-    ['payload attestations', duties.payloadAttestations],
-    ['preferences', duties.preferences],
-  ] as const
+  const kinds = Object.entries(DUTY_LABELS).map(([name, label]) => [label, duties[name as DutyName]] as const)
   const counts = kinds
     .filter(([, { due }]) => due > 0)
     .map(([name, { due, done, missed, included, notIncluded }]) => [
