@@ -1,6 +1,6 @@
 import type { Ethereum, Funded, Rescue, Setup, Stage } from './context.ts'
 import type { Outcome } from './report/outcome.ts'
-import { accountingStage } from './stages/accounting.ts'
+import { createAccountingStage } from './stages/accounting.ts'
 import { activationStage } from './stages/activation.ts'
 import { attestationStage } from './stages/attestation.ts'
 import { bondStage, departureStage } from './stages/departure.ts'
@@ -38,7 +38,7 @@ export function createShortStory(chainStage: Stage<Setup, Ethereum>): CompleteSt
     .add(outageStage, { epochs: 5 })
     .add(rewardStage, { epochs: 4 })
     .add(claimStage, { epochs: 1 })
-    .add(accountingStage, { epochs: 0 })
+    .add(createAccountingStage({ isStrict: false }), { epochs: 0 })
 }
 
 /**
@@ -50,6 +50,7 @@ export function createFullStory(
   chainStage: Stage<Setup, Ethereum>,
   options: { readonly canWithdraw: boolean; readonly staysUp: boolean },
 ): CompleteStory {
+  const accountingStage = createAccountingStage({ isStrict: true })
   const rotated = createOpening(chainStage)
     .add(queueProofStage, { epochs: 1 })
     .add(departureStage, { epochs: 1 })

@@ -24,6 +24,13 @@ type Duties = Pick<DutyCounts, (typeof RULES)[number]['duty']>
  */
 export type Verdict = { readonly broken: readonly string[]; readonly open: readonly string[] }
 
+/**
+ * Returns whether a story has to continue until it can judge all rules. Only a strict one does, and only while no rule
+ * is broken.
+ */
+export const needsLargerSample = ({ broken, open }: Verdict, isStrict: boolean): boolean =>
+  isStrict && broken.length === 0 && open.length > 0
+
 /** Returns whether the machine was busy with other work around a slot. `getSlotStartMs` returns Unix ms. */
 export function wasMachineBusy(
   machine: Pick<MachineWatch, 'lostFractionBetween'>,

@@ -1,7 +1,7 @@
 import type { Finished } from '../context.ts'
 import { readTraffic } from '../network/homes.ts'
 import { fetchStatus, type OperatorStatus } from '../operators.ts'
-import { judgeDuties, wasMachineBusy } from '../verdict.ts'
+import { judgeDuties, needsLargerSample, wasMachineBusy } from '../verdict.ts'
 import { until } from '../wait.ts'
 import { checkAccounting } from '../watch/accounting.ts'
 import type { Tally } from '../watch/duty-watch.ts'
@@ -23,13 +23,19 @@ function mergeSorted(
 }
 
 /**
- * Reads the outcome from the contracts, the Beacon API and the operators. Waits until there are enough duties and
- * balance proofs to judge.
+ * Reads the outcome from the contracts, the Beacon API and the operators.
+ * @param isStrict Waits until there are enough duties and balance proofs to judge. Otherwise the outcome lists what
+ *   was too few.
  * @throws Error if the outcome violates one of the scenario's expectations.
  */
-export async function readOutcome(context: Finished, signal: AbortSignal) {
+export async function readOutcome(
+  context: Finished,
+  { isStrict }: { readonly isStrict: boolean },
+  signal: AbortSignal,
+) {
   const { contracts, pools, provider, memory } = context
-  const { head, all, keptUp, broken } = await until(() => judgeDutiesSoFar(context), signal, context.slotSeconds * 1000)
+  const judge = () => judgeDutiesSoFar(context, isStrict)
+  const { head, all, keptUp, broken, tooFew } = await until(judge, signal, context.slotSeconds * 1000)
   const { attestations, proposals, syncMessages } = all
   const countMissed = ({ due, included }: Tally): number => due - included
   // Operators keep sending transactions, so everything is read at one block. Not at the head, whose logs may be indexed
@@ -63,6 +69,7 @@ export async function readOutcome(context: Finished, signal: AbortSignal) {
     proposals,
     syncMessages,
     missed: explainMissed(keptUp.missed, pools, statuses),
+    tooFewToJudge: tooFew,
     missedWhileMachineBusy: {
       attestations: countMissed(attestations) - countMissed(keptUp.attestations),
       proposals: countMissed(proposals) - countMissed(keptUp.proposals),
@@ -103,8 +110,9 @@ export async function readOutcome(context: Finished, signal: AbortSignal) {
   return outcome
 }
 
-/** Returns the duties so far with their verdict, or undefined while there are too few to judge. */
-async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain, slotSeconds, screen }: Finished) {
+/** Returns the duties so far with their verdict, or undefined while a strict story has too few to judge. */
+async function judgeDutiesSoFar(context: Finished, isStrict: boolean) {
+  const { beacon, duties, balanceProofs, machine, chain, slotSeconds, screen } = context
   const head = (await beacon.header('head'))?.slot ?? 0
   await duties.catchUp(head)
 
@@ -117,7 +125,7 @@ async function judgeDutiesSoFar({ beacon, duties, balanceProofs, machine, chain,
     ...open,
     ...(checked < MIN_BALANCE_PROOFS ? [`balance proofs ${checked} of ${MIN_BALANCE_PROOFS}`] : []),
   ]
-  if (broken.length > 0 || tooFew.length === 0) return { head, all, keptUp, broken }
+  if (!needsLargerSample({ broken, open: tooFew }, isStrict)) return { head, all, keptUp, broken, tooFew }
   screen.status(`waiting for a larger sample: ${tooFew.join(', ')}`)
   return undefined
 }

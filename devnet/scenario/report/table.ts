@@ -43,6 +43,7 @@ export function formatOutcomeTable(outcome: Outcome): string {
   ]
   if (missed.length > 0) rows.push(['missed', formatMissed(missed)])
   if (excused.attestations + excused.proposals + excused.syncMessages > 0) rows.push(notJudged)
+  if (outcome.tooFewToJudge.length > 0) rows.push(['too few to judge', outcome.tooFewToJudge.join(', ')])
   rows.push(['median times', `DKG ${outcome.dkgMs} ms, QBFT ${consensusMs.p50.toFixed(1)} ms`])
   if (traffic !== undefined) rows.push(['network', formatTraffic(traffic)])
 

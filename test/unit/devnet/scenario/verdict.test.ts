@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { judgeDuties, wasMachineBusy } from '#devnet/scenario/verdict.ts'
+import { judgeDuties, needsLargerSample, wasMachineBusy } from '#devnet/scenario/verdict.ts'
 
 type Ratio = readonly [included: number, due: number]
 const GOOD = { included: 50, due: 50 }
@@ -41,6 +41,16 @@ it('judgeDuties neither passes nor fails a small sample that more duties could b
   assert.equal(verdict('proposals', [0, 1], [0, 1]), 'waits')
   assert.equal(verdict('proposals', [0, 3], [0, 3]), 'fails')
 })
+
+for (const { story, isStrict, verdict: judged, waits } of [
+  { story: 'the short story', isStrict: false, verdict: { broken: [], open: ['proposals 0 of 1'] }, waits: false },
+  { story: 'the full story', isStrict: true, verdict: { broken: [], open: ['proposals 0 of 1'] }, waits: true },
+  { story: 'a failed story', isStrict: true, verdict: { broken: ['attestations'], open: ['proposals'] }, waits: false },
+]) {
+  it(`${story} ${waits ? 'waits' : 'does not wait'} for a rule that is undecided`, () => {
+    assert.equal(needsLargerSample(judged, isStrict), waits)
+  })
+}
 
 it('wasMachineBusy excuses the slots around a busy one', () => {
   const machine = { lostFractionBetween: (from: number) => (from === 10_000 ? 0.9 : 0.2) }
