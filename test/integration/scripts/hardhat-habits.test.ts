@@ -1,8 +1,8 @@
 // Types what a user of Hardhat types from habit, before reading any guide.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
-import { existsSync, globSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import { JsonRpc } from '#rpc/json-rpc.ts'
@@ -74,5 +74,18 @@ describe('npx hardhat clean', () => {
     assert.equal(status, 0, output)
     assert.equal(existsSync(join(root, 'artifacts/contracts')), false)
     assert.deepEqual(listBindings(), bindings)
+  })
+
+  it('keeps what other commands have put into cache/', async (test) => {
+    const { root, run, remove } = createWorkspace()
+    test.after(remove)
+    const archive = join(root, 'cache/release/archive.tar.gz')
+    mkdirSync(dirname(archive), { recursive: true })
+    writeFileSync(archive, '')
+
+    const { status, output } = await run(['hardhat', 'clean'], 120)
+
+    assert.equal(status, 0, output)
+    assert.equal(existsSync(archive), true)
   })
 })
