@@ -14,7 +14,8 @@ import { listCodeBlocks } from '#test/support/markdown.ts'
 const SHELLS = { bash: ['-e'], zsh: ['-e', '-f', '-i', '+m'] } as const
 type Shell = keyof typeof SHELLS
 
-const RUN_BY_CI = ['npm start', 'npm test']
+const NETWORK_COMMAND = 'npm run dev'
+const MAX_README_WORDS = 1_200
 const EXAMPLE_FILE = 'stake.ts'
 
 /** Returns a directory of links to the project, so that the test does not touch a user's copy of the example. */
@@ -23,6 +24,11 @@ function linkProject(t: TestContext): string {
   t.after(() => rmSync(dir, { recursive: true }))
   for (const name of readdirSync('.')) if (name !== EXAMPLE_FILE) symlinkSync(resolve(name), join(dir, name))
   return dir
+}
+
+function readSection(file: string, heading: string): string {
+  const [, section] = new RegExp(`^## ${heading}\n(.*?)^## `, 'ms').exec(readFileSync(file, 'utf8')) ?? []
+  return section ?? assert.fail(`${file} has no section "${heading}"`)
 }
 
 function paste(shell: Shell, dir: string, lines: string) {
@@ -50,16 +56,13 @@ async function startNetwork(t: TestContext, shell: Shell, dir: string, command: 
 for (const shell of ['bash', 'zsh'] as const) {
   const skip = spawnSync(shell, ['--version']).error !== undefined && `install the package "${shell}"`
   it(`the README’s quick start works as pasted into ${shell}`, { skip }, async (t) => {
-    const [, quickStart = ''] = /^## Try it\n(.*?)^## /ms.exec(readFileSync('README.md', 'utf8')) ?? []
-    const blocks = listCodeBlocks(quickStart)
-    assert.deepEqual(
-      blocks.slice(0, RUN_BY_CI.length).map(({ code }) => code),
-      RUN_BY_CI,
-    )
+    const quickStart = readSection('README.md', 'Try it')
+    // `.ci/run` runs the README's other two commands.
+    assert.ok(quickStart.includes(`| \`${NETWORK_COMMAND}\` |`), `the README does not offer ${NETWORK_COMMAND}`)
 
-    const [network = assert.fail('no command starts a network'), ...steps] = blocks.slice(RUN_BY_CI.length)
+    const steps = listCodeBlocks(quickStart + readSection('docs/integrators.md', 'Stake with ethers'))
     const dir = linkProject(t)
-    const exportLine = await startNetwork(t, shell, dir, network.code)
+    const exportLine = await startNetwork(t, shell, dir, NETWORK_COMMAND)
 
     let output = ''
 
@@ -85,6 +88,12 @@ for (const shell of ['bash', 'zsh'] as const) {
     assert.match(output, /^41\.5\d* bETH$/m)
   })
 }
+
+it('the README has at most 1,200 words, for a reader with five minutes', () => {
+  const words = readFileSync('README.md', 'utf8').trim().split(/\s+/).length
+
+  assert.ok(words <= MAX_README_WORDS, `it has ${words} words`)
+})
 
 it('no shell command in a document has a comment, which zsh would pass as arguments', () => {
   const documents = globSync('**/*.md', { exclude: ['**/node_modules', '**/cache'] })
