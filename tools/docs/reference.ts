@@ -32,7 +32,7 @@ function renderGasPage(): string {
   const measured = JSON.parse(readFileSync('lib/client/economics/measured-gas.json', 'utf8')) as Record<string, number>
   const rows = Object.entries(measured).map(([call, gas]) => [call, gas.toLocaleString('en-US')])
   const about =
-    'What each call costs before Glamsterdam. [How it is measured, and what that upgrade changes](../gas.md).'
+    'What each call costs on our test chains, which have Prague’s rules. [A real deployment pays Glamsterdam’s costs](../gas.md).'
   return renderPage(['# Measured gas', `${about} ${GENERATED_NOTICE}`, renderTable(['call', 'gas'], rows)])
 }
 
