@@ -20,6 +20,9 @@ export default defineConfig({
   root: resolve('cache/pages'),
   outDir: resolve('../cache/site'),
   icon: import.meta.resolve('../dapp/src/icon.svg'),
+  logo: '/icon.svg',
+  logoText: 'Open Pools',
+  search: { searchHooks: resolve('search-hooks.js') },
   globalStyles: resolve('style.css'),
   markdown: {
     link: { checkDeadLinks: true, checkAnchors: true },

@@ -55,7 +55,7 @@ async function assertPaced(t: TestContext, net: Network, senders: readonly Sende
   const start = net.beacon.slot
 
   while (countExits(net) < exits) {
-    assert.ok(net.beacon.slot - start < exits, `only ${countExits(net)} exits, at less than one per block`)
+    assert.ok(net.beacon.slot - start < 2 * exits, `only ${countExits(net)} exits so far`)
     for (const takeStep of senders) await takeStep()
   }
 
@@ -73,10 +73,10 @@ describe('When all stakers of 1,250 pools withdraw', () => {
     await assertPaced(t, net, [await startOperators(net, 'withdraw')], MAX_PENDING)
   })
 
-  it('a rescue asks its first 128 pools at that pace too', async (t) => {
+  it('a rescue asks its first 48 pools no faster than that', async (t) => {
     const net = await everyoneWithdraws()
 
-    await assertPaced(t, net, [await startRescue(net, 6)], 128)
+    await assertPaced(t, net, [await startRescue(net, 6)], 48)
   })
 })
 

@@ -24,9 +24,20 @@ type Definition = { readonly node: AstNode; readonly path: string; readonly sour
 type Contract = Compiled & Definition & { readonly name: string }
 
 const isView = ({ stateMutability }: JsonFragment): boolean => stateMutability === 'view' || stateMutability === 'pure'
-const SECTIONS: ByName<(member: JsonFragment) => boolean> = {
-  Functions: (member) => ['function', 'receive', 'fallback'].includes(member.type ?? '') && !isView(member),
+const changesState = (member: JsonFragment): boolean =>
+  ['function', 'receive', 'fallback'].includes(member.type ?? '') && !isView(member)
+
+/** Returns whether only our own contracts can call a function. Its comment then names them as the caller. */
+function isRestricted(member: JsonFragment, { devdoc }: Compiled): boolean {
+  if (member.type !== 'function') return false
+  const [comment] = [devdoc.methods?.[Fragment.from(member).format()]].flat()
+  return /Caller: `/.test(joinLines(comment?.details))
+}
+
+const SECTIONS: ByName<(member: JsonFragment, contract: Compiled) => boolean> = {
+  Functions: (member, contract) => changesState(member) && !isRestricted(member, contract),
   Views: isView,
+  'Functions for other contracts': (member, contract) => changesState(member) && isRestricted(member, contract),
   Events: ({ type }) => type === 'event',
   Errors: ({ type }) => type === 'error',
 }
@@ -93,7 +104,9 @@ function renderContract(contract: Contract, all: readonly Contract[]): string {
   const about = [...interfaces, contract].flatMap(({ userdoc, devdoc }) => [userdoc.notice, devdoc.details])
 
   const sections = Object.entries(SECTIONS).flatMap(([heading, belongs]) => {
-    const members = contract.abi.filter(belongs).flatMap((member) => renderMember(member, contract))
+    const members = contract.abi
+      .filter((member) => belongs(member, contract))
+      .flatMap((member) => renderMember(member, contract))
     return members.length === 0 ? [] : [`## ${heading}`, ...members]
   })
 

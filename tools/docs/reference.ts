@@ -36,37 +36,34 @@ function renderGasPage(): string {
   return renderPage(['# Measured gas', `${about} ${GENERATED_NOTICE}`, renderTable(['call', 'gas'], rows)])
 }
 
+/** Gives a code its own heading, which the website's search finds and which others can link to. */
+const renderCodeHeading = (code: string, level: number): string => `${'#'.repeat(level)} \`${code}\``
+
+const renderFacts = (facts: Readonly<Record<string, string>>): string =>
+  Object.entries(facts)
+    .map(([name, text]) => `- **${name}:** ${text}`)
+    .join('\n')
+
 function renderFindingsPage(): string {
-  const rows = Object.entries(FINDINGS).map(([code, { meaning, blame, stops, advice }]) => [
-    `\`${code}\``,
+  const sections = Object.entries(FINDINGS).flatMap(([code, { meaning, blame, stops, advice }]) => [
+    renderCodeHeading(code, 2),
     meaning,
-    BLAME_LABELS[blame],
-    stops.join(', ') || 'nothing',
-    advice,
+    renderFacts({ 'What to do': advice, 'Caused by': BLAME_LABELS[blame], Stops: stops.join(', ') || 'nothing' }),
   ])
   const about =
     'What `openpools status`, `openpools doctor` and the status page can report about a running operator. A finding that stops the lease lets a [standby](../larger-setups.md) without one take over.'
-  return renderPage([
-    '# Findings',
-    `${about} ${GENERATED_NOTICE}`,
-    renderTable(['code', 'what it means', 'whose fault', 'what it stops', 'what to do'], rows),
-  ])
+  return renderPage(['# Findings', `${about} ${GENERATED_NOTICE}`, ...sections])
 }
 
 function renderMissedDutiesPage(): string {
-  const rows = Object.entries(MISSED_DUTY_REASONS).map(([code, { short, blame, long }]) => [
-    `\`${code}\``,
-    short,
-    BLAME_LABELS[blame],
+  const sections = Object.entries(MISSED_DUTY_REASONS).flatMap(([code, { short, blame, long }]) => [
+    renderCodeHeading(code, 2),
     long,
+    renderFacts({ 'Shown as': short, 'Caused by': BLAME_LABELS[blame] }),
   ])
   const about =
     'The log and `openpools status --verbose` name a reason for each missed duty. A duty that fails because an earlier duty has failed gets the reason of the earlier duty.'
-  return renderPage([
-    '# Why a duty was missed',
-    `${about} ${GENERATED_NOTICE}`,
-    renderTable(['reason', 'in short', 'whose fault', 'what it means'], rows),
-  ])
+  return renderPage(['# Why a duty was missed', `${about} ${GENERATED_NOTICE}`, ...sections])
 }
 
 /** Lists each command with its arguments and flags, as `--help` does. */
@@ -135,10 +132,11 @@ function renderErrorsPage(): string {
   const known = new Map(classes.flatMap(({ meanings }) => [...meanings]))
   const sections = classes
     .filter(({ meanings }) => meanings.size > 0)
-    .map(({ name, path, about, meanings }) => {
-      const rows = [...meanings].map(([code, meaning]) => [`\`${code}\``, meaning])
-      return `## ${name}\n\n${about} [Source](../../${path})\n\n${renderTable(['code', 'what it means'], rows)}`
-    })
+    .flatMap(({ name, path, about, meanings }) => [
+      `## ${name}`,
+      `${about} [Source](../../${path})`,
+      ...[...meanings].flatMap(([code, meaning]) => [renderCodeHeading(code, 3), toSentence(meaning)]),
+    ])
 
   for (const { name, codes } of classes) {
     const unknown = codes.filter((code) => !known.has(code))
@@ -149,6 +147,9 @@ function renderErrorsPage(): string {
     'Each error has a code for programs and a message for people. Missed duties have [reasons](missed-duties.md).'
   return renderPage(['# Error codes', `${about} ${GENERATED_NOTICE}`, ...sections])
 }
+
+/** Turns an item of a comment's list into a sentence. */
+const toSentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1).replace(/\.$/, '')}.`
 
 type ErrorClass = {
   readonly name: string

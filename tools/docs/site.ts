@@ -63,8 +63,18 @@ function createSidebar(): readonly SidebarItem[] {
   ]
 }
 
+/** Lists the sections of the reference whose heading is a code, for the website's search (site/search-hooks.js). */
+function listCodes() {
+  return globSync('docs/reference/*.md').flatMap((document) => {
+    const { text: title, link } = toSidebarItem(document)
+    const headings = [...read(document).matchAll(/^#+ `([A-Z0-9_]+)`$/gm)]
+    const codes = new Set(headings.map(([, code = '']) => code))
+    return [...codes].map((code) => ({ code, title, link: `${link}#${code.toLowerCase()}` }))
+  })
+}
+
 /**
- * Replaces `folder` with the generator's input: the documents and pictures in pages/, and sidebar.json.
+ * Replaces `folder` with the generator's input: the documents and pictures in pages/, sidebar.json and codes.json.
  * @throws Like `rewriteLinks`.
  */
 export function writeSiteInput(folder: string, sourceUrl?: string): void {
@@ -77,6 +87,8 @@ export function writeSiteInput(folder: string, sourceUrl?: string): void {
   }
 
   for (const picture of globSync('docs/**/*.{png,svg}')) cpSync(picture, posix.join(folder, 'pages', picture))
+  cpSync('dapp/src/icon.svg', posix.join(folder, 'pages/public/icon.svg'))
 
   writeFileSync(posix.join(folder, 'sidebar.json'), JSON.stringify(createSidebar()))
+  writeFileSync(posix.join(folder, 'codes.json'), JSON.stringify(listCodes()))
 }

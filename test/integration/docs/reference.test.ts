@@ -32,6 +32,16 @@ describe('docs/reference', () => {
     })
   }
 
+  it('lists the functions that users call before those that only other contracts can call', () => {
+    const page = generated['docs/reference/contracts/StakingPool.md'] ?? ''
+
+    const [forUsers = '', forContracts = ''] = page.split('## Functions for other contracts')
+
+    assert.match(forUsers, /^### deposit$/m)
+    assert.match(forContracts, /^### allocate$/m)
+    assert.doesNotMatch(forUsers, /Caller: `/)
+  })
+
   it('names the environment variable of each flag that has one', () => {
     const listOptions = ({ options, commands }: Command): Command['options'] => [
       ...options,
