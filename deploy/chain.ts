@@ -17,7 +17,7 @@ const POWERS_OF_TWO = [
 ] as const
 
 /**
- * Reads from a beacon node the chain constants that a deployment stores.
+ * Reads the chain constants that a deployment stores, from a beacon node.
  * @throws BeaconError if the node does not respond.
  * @throws DeployError if a value is missing or unusable.
  */

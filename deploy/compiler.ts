@@ -17,7 +17,7 @@ export const SOLC_SETTINGS = {
 
 /**
  * Returns solc's standard JSON input for all contracts, with the sources of their libraries. Sourcify and Etherscan
- * verify a deployed contract by it.
+ * use it to verify a deployed contract.
  */
 export function buildStandardJsonInput() {
   const sources: Record<string, { readonly content: string }> = {}

@@ -8,13 +8,13 @@ import { type DeployedContract, type PreparedCreation, prepareCreations, sendCre
 
 export type NetworkRequest = GasCeiling & {
   /**
-   * A wallet with a provider. It must send no other transaction meanwhile, because the addresses are derived from its
+   * A wallet with a provider. It must not send anything else meanwhile, because the addresses are derived from its
    * nonces.
    */
   readonly signer: BaseWallet
   readonly chain: ChainFacts
   readonly parameters: ProtocolParameters
-  /** What `prepareNetwork` has returned for the same request, if it was called. */
+  /** The result of `prepareNetwork` for the same request, if it was called. */
   readonly prepared?: PreparedNetwork
   /** Called after each contract is deployed. */
   readonly onDeployed?: (deployed: DeployedContract) => void
@@ -23,7 +23,7 @@ export type NetworkRequest = GasCeiling & {
 type PlanRequest = Pick<NetworkRequest, 'chain' | 'parameters'> & {
   readonly provider: Provider
   readonly deployer: string
-  /** How many of the contracts the deployer's last transactions have created already. */
+  /** How many contracts an interrupted run has already created. */
   readonly deployed?: number
 }
 type PreparedNetwork = { readonly addresses: NetworkAddresses; readonly creations: readonly PreparedCreation[] }

@@ -7,11 +7,11 @@ export type ExplorerEntry = {
   /** The source file and the contract's name, such as `contracts/Clock.sol:Clock`. */
   readonly contract: string
   readonly address: string
-  /** ABI-encoded, in hex without `0x`, as Etherscan's form takes them. */
+  /** ABI-encoded, in hex without `0x`, as Etherscan's form expects. */
   readonly constructorArguments: string
 }
 
-/** Returns an entry for each contract of a deployment, in the order of their creation. */
+/** Returns an entry for each contract of a deployment, in creation order. */
 export function listExplorerEntries(plan: NetworkPlan): readonly ExplorerEntry[] {
   const creations = planCreations(plan)
   const sources = Object.keys(buildStandardJsonInput().sources)

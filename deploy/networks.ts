@@ -1,5 +1,5 @@
 /**
- * The names of the parameter sets in deploy/parameters. They have a module of their own, so that `--help` need not load
+ * The names of the parameter sets in deploy/parameters. They have their own module, so that `--help` does not load
  * the parser.
  */
 export const NETWORKS = ['mainnet', 'testnet', 'devnet'] as const

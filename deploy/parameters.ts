@@ -42,7 +42,7 @@ const groups = {
     minDeposit: wei(GWEI, ETHER),
     /** The smallest withdrawal request. */
     minRequest: wei(1n, ETHER),
-    /** Deposited at deployment for shares that nobody owns, against share inflation attacks. */
+    /** Deposited at deployment for shares that no one owns, to prevent inflation attacks. */
     deadShares: wei(1n, ETHER),
     /** CDT emitted per year, in its smallest unit. */
     cdtEmission: wei(0n, 10n ** 9n * ETHER),
@@ -63,7 +63,7 @@ const groups = {
     /** How long the beacon chain's withdrawal sweep may take to reach a withdrawable validator. */
     sweepTime: epochs(),
   }),
-  /** Periods in epochs of the length at genesis. The contracts store them as seconds. */
+  /** Periods in epochs, at their genesis length. The contracts store them as seconds. */
   genesisEpochs: z.strictObject({
     activationDelay: epochs(),
     checkInValidity: epochs(),
@@ -231,7 +231,7 @@ export function readParametersFile(path: string): ProtocolParameters {
 
 /**
  * Checks the content of a parameter file.
- * @throws DeployError that lists all that is wrong in it.
+ * @throws DeployError that lists all its problems.
  */
 export function parseParameters(content: unknown, name: string): ProtocolParameters {
   const parsed = fileSchema.safeParse(content)

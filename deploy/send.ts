@@ -28,7 +28,7 @@ export type CreationsRequest = {
   readonly firstNonce: number
   /** How many leading creations to skip, because they are deployed already. */
   readonly deployed?: number
-  /** The creations in the order of their nonces. */
+  /** The creations in nonce order. */
   readonly creations: Readonly<Record<ContractName, Creation>>
 }
 

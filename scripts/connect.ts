@@ -43,7 +43,7 @@ export async function reportFailure(script: () => Promise<void>): Promise<void> 
   }
 }
 
-/** Returns the variable AMOUNT in wei, or undefined if it is not set. */
+/** Returns the AMOUNT environment variable in wei, or undefined if it is not set. */
 export function readAmount(): bigint | undefined {
   const text = process.env.AMOUNT
   if (text === undefined) return undefined
@@ -53,13 +53,13 @@ export function readAmount(): bigint | undefined {
 
 /**
  * Connects to the network that `--network` names, or else to `localhost`.
- * @param advice What to do if the node does not answer.
- * @throws Error if the node does not answer, or its chain is not local.
+ * @param advice What to do if the node is unreachable.
+ * @throws Error if the node is unreachable, or its chain is not local.
  */
 export async function connectLocalChain(advice: string) {
   const connection = await network.create(globalOptions.network ?? 'localhost')
   const { ethers, networkConfig } = connection
-  // Hardhat runs no call on a fork of a local chain until the fork has a block of its own.
+  // Hardhat rejects calls on a fork of a local chain until the fork has mined a block.
   if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
   const { chainId } = await ethers.provider.getNetwork().catch(() => {
     throw new Error(`the node does not answer: ${advice}`)
@@ -72,13 +72,13 @@ export async function connectLocalChain(advice: string) {
   return { connection, chainId }
 }
 
-/** Connects to the contracts. The staker is the account of the key file, or else the node's first account. */
+/** Connects to the contracts. The staker is the key file's account, or the node's first account if there is none. */
 async function connect() {
   const advice = 'start `npm run dev` or run scripts/deploy.ts, and run the export line that it prints'
   if (registry === undefined) throw new Error(`OPENPOOLS_REGISTRY is not set: ${advice}`)
   const { connection, chainId } = await connectLocalChain(advice)
 
-  // Unlike Hardhat's provider, that of ethers throws typed errors, which `explainError` can put into words.
+  // Unlike Hardhat's provider, the ethers provider throws typed errors, which `explainError` can describe.
   const provider = new BrowserProvider(connection.provider, chainId, { cacheTimeout: -1, pollingInterval: POLL_MS })
   if ((await provider.getCode(registry)) === '0x') {
     throw new Error(`there is no contract at ${registry}: run the export line of the network that is running now`)

@@ -1,10 +1,10 @@
-// Requests a withdrawal of bETH: of AMOUNT, or else of the whole balance. claim.ts gets the ETH once it is paid.
+// Requests a withdrawal of AMOUNT bETH, or by default of the whole balance. Run claim.ts once the request is paid.
 //   AMOUNT=0.5 npx hardhat run scripts/withdraw.ts
 import { formatEther, MaxUint256 } from 'ethers'
 import { readAmount, runScript } from './connect.ts'
 
 await runScript(async ({ staker, withdrawalQueue }) => {
-  // To the contract, the largest number means the whole balance.
+  // The contract treats the maximum uint256 as the whole balance.
   const amount = readAmount() ?? MaxUint256
 
   const transaction = await withdrawalQueue.requestWithdrawal(amount)

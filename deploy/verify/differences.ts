@@ -12,7 +12,7 @@ export type Differences = {
 
 /**
  * Compares a deployment's constants with the chain and with known parameter sets. Genuine bytecode alone proves
- * nothing: anybody can deploy it with constants, such as the deposit contract, that send all ETH to themselves.
+ * nothing: anyone can deploy it with constants, such as the deposit contract, that send all ETH to themselves.
  */
 export function findDifferences(
   constants: DeploymentConstants,

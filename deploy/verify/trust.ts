@@ -15,8 +15,8 @@ import { findOrigin, readPlan, verifyListing } from './verify.ts'
 declare const verified: unique symbol
 
 /**
- * A deployment that may be paid. Only `assertTrusted` creates one. Whatever sends ETH or approves a token takes its
- * addresses from this value, because a node that is asked again can name a thief's.
+ * A deployment that is safe to pay. Only `assertTrusted` creates one. Whatever sends ETH or approves a token takes its
+ * addresses from this value, because a node that is asked again could return an attacker's.
  */
 export type VerifiedDeployment = RegistryListing & {
   readonly [verified]: true
@@ -40,7 +40,7 @@ export type VerifiedDeployment = RegistryListing & {
  *
  * @param known What the registry lists, if the caller has read it already.
  * @throws DeployError NOT_VERIFIED, or DeploymentError FALSE_ADDRESS
- * @throws ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks, and all else has passed.
+ * @throws ChainError HISTORY_PRUNED if the client no longer has the deployment's blocks, and all other checks pass.
  */
 export async function assertTrusted(
   provider: JsonRpcProvider,

@@ -39,7 +39,7 @@ export async function verifyDeployment(provider: JsonRpcProvider, registry: stri
   return verifyListing(provider, await readPlan(provider, registry))
 }
 
-/** Does `verifyDeployment` for a registry that has been read already. */
+/** Like `verifyDeployment`, for a registry that has already been read. */
 export async function verifyListing(provider: JsonRpcProvider, listing: RegistryListing): Promise<Verification> {
   const { addresses, chain, parameters, deploymentBlock } = listing
   const transactions = await findCreations(provider, {

@@ -2,7 +2,7 @@
 // the validator's key (the bound key) is the cluster's key plus a tweak that depends on the parent block and the
 // deposit contract's root (docs/bound-key.md). A signature is therefore valid only in the very next block.
 //
-// These are the steps of one try, which must fit into one slot: wait for the slot's block, read the state after it,
+// These are the steps of one attempt, which must fit into a slot: wait for the slot's block, read the state after it,
 // sign, exchange and combine the partial signatures, and send the transaction.
 
 import { computeThreshold } from '#client/cluster.ts'
@@ -35,7 +35,7 @@ const HEAD_POLLS_PER_SLOT = 48
  */
 export const DEPOSIT_GAS_LIMIT = 1_500_000n
 
-/** The ways in which a deposit try can end for this member, each with its text for the log. */
+/** The possible outcomes of a deposit attempt for this member, each with its log message. */
 export const DEPOSIT_OUTCOMES = {
   'no block': 'the execution client did not get a block within its slot. If that lasts, run "openpools doctor"',
   'price not current': 'the price is stale, a slashing pause is active, or the network has wound down',
@@ -50,7 +50,7 @@ export const DEPOSIT_OUTCOMES = {
 export type DepositOutcome = keyof typeof DEPOSIT_OUTCOMES
 
 /**
- * Whose doing each outcome is. A slot can be empty for everybody, but a task becomes a finding only after failing for
+ * Who is to blame for each outcome. A slot can be empty for everyone, but a task becomes a finding only after failing for
  * epochs, and then this machine's execution client gets its blocks too late.
  */
 export const DEPOSIT_OUTCOME_KINDS: Readonly<Record<DepositOutcome, OutcomeKind>> = {
@@ -78,7 +78,7 @@ export type DepositPorts = {
   /** Returns whether the beacon nodes' fork schedules allow deposits (`allowsDeposits`). */
   readonly mayDeposit: () => boolean
   readonly log: Log
-  /** Called with the outcome of each try. */
+  /** Called with the outcome of each attempt. */
   readonly onTurn: (outcome: DepositOutcome) => void
 }
 
@@ -164,7 +164,7 @@ export async function signAndShare(
   }
 }
 
-/** Sends the deposit at once, and resolves when a block has the transaction. */
+/** Sends the deposit immediately, and resolves when the transaction is included. */
 export async function sendDeposit(
   { execution, log }: DepositPorts,
   { share }: DepositSeat,

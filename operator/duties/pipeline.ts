@@ -25,7 +25,7 @@ export type DutyStages<D extends Duty, V> = {
   broadcast(duty: D, value: V, signature: BlsSignature, signal: AbortSignal): Promise<void>
 }
 
-/** Runs the stages of a duty, from the time that it is due to its publication. */
+/** Runs a duty through its stages, from waiting until it is due to publishing it. */
 export async function performDuty<D extends Duty, V>(
   ports: RetryPorts,
   duty: D,

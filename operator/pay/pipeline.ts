@@ -31,7 +31,7 @@ export type PayPorts = {
   readonly beacon: { readonly spec: SlotSchedule }
   readonly chain: ChainFollower
   readonly contracts: Contracts
-  /** Returns the price of gas now, in wei. */
+  /** Returns the current gas price, in wei. */
   readonly gasPrice: () => Promise<bigint>
   readonly network: Peers
   readonly operatorKey: Pick<OperatorKey, 'sign'>
@@ -42,12 +42,12 @@ export type PayPorts = {
   readonly log: Log
 }
 
-/** A term that is over, with its members, and the next cluster if there is one. */
+/** An ended term, with its members, and the next cluster if there is one. */
 export type EndedTerm = TermId & { readonly members: readonly ProducerId[]; readonly next: readonly ProducerId[] }
 
 /**
  * Obtains the signed participation of one ended term. A term is the period for which one cluster runs a pool, and the
- * participation says which part of the duties each member signed. The contract splits the term's pay by it, and needs
+ * participation is the fraction of duties that each member signed. The contract uses it to split the term's pay, and needs
  * the signatures of a threshold of members.
  *
  * A member of the ended term runs the `Agreement`, and rebroadcasts the reports that it knows until it has the result.
@@ -93,7 +93,7 @@ export class TermEnd {
     this.#broadcastReports(this.#agreement)
   }
 
-  /** The participation that t members have signed. Undefined while this node lacks it. */
+  /** The participation that t members have signed. Undefined until this node has it. */
   get signed(): SignedParticipation | undefined {
     return this.#signed
   }
@@ -183,7 +183,7 @@ export class TermEnd {
 
 /**
  * Returns the participation that this member reports. If it has observed no duty of the term, it reports full
- * participation for everybody, except zero for itself if it holds no share of the pool's key.
+ * participation for everyone, except zero for itself if it holds no share of the pool's key.
  */
 function getOwnReport({ self, participation, shares }: PayPorts, term: EndedTerm): readonly number[] {
   const hasShare = shares.pools().some(({ poolId }) => poolId === term.poolId)

@@ -82,7 +82,7 @@ export type Dleq = { readonly challenge: Hex; readonly response: Hex }
 
 /**
  * A complaint about a dealing: the Diffie–Hellman point of the two join keys, and a proof for it.
- * With this point everybody can decrypt the one share that is bad.
+ * This point lets anyone decrypt the disputed share, and no other.
  */
 export type Complaint = {
   readonly dealer: MemberIndex
@@ -93,7 +93,7 @@ export type Complaint = {
 
 /**
  * The result of decrypting one's share of a dealing. It is `missing` if the dealing does not contain the member's join
- * key. That is no provable fault: the join may have arrived too late.
+ * key. That is not a provable fault: the join may have arrived too late.
  */
 export type OpenedDealing =
   | { readonly share: 'good' | 'missing' }
@@ -125,7 +125,7 @@ export type OwnJoin = {
  * The steps of a ceremony that need secrets. They run in the signer: polynomials, ephemeral keys and shares never leave
  * it.
  *
- * Each step is recorded before it returns, and returns the same bytes when repeated, also after a restart. Its result
+ * Each step is recorded before it returns, and returns the same bytes when repeated, even after a restart. Its result
  * may be sent to peers once `OperatorKey.sign` has signed it. The signer reads the members from the chain itself, and
  * erases an attempt once a finalized block shows that it is over.
  * @throws CeremonyError, DkgError or ChainError from any step.

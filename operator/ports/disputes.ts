@@ -6,7 +6,7 @@ import type { Complaint, Dealing } from './ceremony.ts'
  * producer. It concerns one dealing (a dealer's commitments and encrypted shares), and `against` says what is wrong:
  * - `complaint`: a member got a bad share. The contract finds out whether the dealer or that member is at fault.
  * - `commitmentIndex`: this commitment (from 0) is not a point of the group.
- * - `publicShares`: in a rotation, the dealer deals another secret than its share.
+ * - `publicShares`: in a rotation, the dealer deals a secret other than its share.
  */
 export type DealingDispute = {
   readonly poolId: PoolId
@@ -26,7 +26,7 @@ export type DealingDispute = {
     | {
         readonly complaint: Complaint
         readonly signature: EcdsaSignature
-        /** The signature of the complaining member, of its own join key. */
+        /** The complaining member's signature of its own join key. */
         readonly memberJoin: EcdsaSignature
       }
     | { readonly commitmentIndex: number }

@@ -10,7 +10,7 @@ export type ObservedDuty = {
 }
 
 /**
- * Receives this node's observations of duties, from which it computes each member's participation: the part of the
+ * Receives this node's observations of duties, from which it computes each member's participation: the fraction of
  * included duties for which the member's partial signature came in time. A cluster splits its pay by participation. A
  * partial signature is in time until one slot after this node has the group signature, so a member that is merely
  * slower than the first t loses nothing.

@@ -56,7 +56,7 @@ export type OperatorKey = {
    * Records a message, together with `body` (data that this node needs after a restart), and signs it. The same message
    * gives the same signature again.
    *
-   * The signature may be sent at once, because not even a power cut can make the signer contradict it: its record is
+   * The signature is safe to send immediately. Not even a power cut can make the signer contradict it: its record is
    * fsynced, or its slot was reserved by `reserveSlots`. Unless the message is about a duty, all earlier records are
    * fsynced too.
    * @throws GateError if another message is recorded under its `SignOnceKey`, or if it belongs to a ceremony and the

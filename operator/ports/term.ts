@@ -4,7 +4,7 @@ import type { PoolId } from '#common/ids.ts'
 type EndTermArgs = MethodArgs<'ceremonies', 'endTerm'>
 
 /**
- * What `Ceremonies.endTerm` needs to pay the outgoing cluster: the signed participation (the part of the duties that
+ * What `Ceremonies.endTerm` needs to pay the outgoing cluster: the signed participation (the fraction of duties that
  * each member signed in time), and a proof of the pool's balance.
  */
 export type EndTermEvidence = readonly [participation: EndTermArgs[2], balance: EndTermArgs[3]]

@@ -15,12 +15,12 @@ export type { AttestationDataValue, BlockHeader, Checkpoint, Envelope, PayloadSt
 
 /**
  * Says why a request to a beacon node failed.
- * - UNREACHABLE: no connection
- * - TIMEOUT: no answer in time
+ * - UNREACHABLE: the connection failed
+ * - TIMEOUT: the request timed out
  * - NOT_FOUND: the beacon node does not have it
- * - REFUSED: the beacon node answered with an error; `data.status` is the HTTP status
- * - OTHER_CHAIN: the genesis is not the one that this node started with
- * - MALFORMED: the specification does not allow this answer, or this block of a peer
+ * - REFUSED: the beacon node returned an error; `data.status` is the HTTP status
+ * - OTHER_CHAIN: the genesis differs from the one that this node started with
+ * - MALFORMED: the response, or a peer's block, violates the specification
  * - CHAIN_SPLIT: this node's beacon nodes are on different chains, and none has a majority
  * - WRONG_ENDPOINT: the URL is not the base URL of a beacon node; the message names the right one
  */
@@ -89,9 +89,9 @@ export type ProducedBlock = BlockHeader & {
   /** The payload's envelope, which is signed and published on its own (Gloas). */
   readonly envelope?: Envelope
   readonly ssz: Uint8Array
-  /** What the block pays, in wei. Set only if the own beacon node produced it. */
+  /** What the block pays, in wei. Set only if our beacon node produced it. */
   readonly value?: bigint
-  /** The full block with its blobs, as needed to publish it. Set only if the own beacon node produced it. */
+  /** The full block with its blobs, as needed to publish it. Set only if our beacon node produced it. */
   readonly fullSsz?: Uint8Array
 }
 
@@ -117,7 +117,7 @@ export type ValidatorInfo = {
 
 export type BeaconHeaderInfo = BlockHeader & { readonly root: Root }
 
-/** From this epoch on, a slot lasts so many milliseconds (EIP-8198). */
+/** The slot duration in milliseconds, and the epoch in which it takes effect (EIP-8198). */
 export type SlotChange = { readonly epoch: number; readonly slotMs: number }
 
 export type ChainSpec = {
@@ -133,7 +133,7 @@ export type ChainSpec = {
   readonly epochsPerHistoricalVector: number
   readonly depositChainId: bigint
   /**
-   * All plain values of /eth/v1/config/spec, as the node gives them: numbers decimal, bytes as hex.
+   * All plain values of /eth/v1/config/spec, as the node returns them: numbers in decimal, bytes in hex.
    */
   readonly values: Readonly<Record<string, string>>
 }
@@ -171,7 +171,7 @@ export type BeaconNode = {
   ): Promise<Duties<SlotDuty>>
   /** Returns the period of the sync committee that an epoch belongs to. */
   getSyncPeriod(epoch: Epoch, indices: readonly ValidatorIndex[], signal?: AbortSignal): Promise<SyncPeriod>
-  /** Returns the data to attest to. Beacon nodes give it only during the slot itself. */
+  /** Returns the data to attest to. Beacon nodes serve it only during the slot itself. */
   getAttestationData(slot: Slot, signal?: AbortSignal): Promise<AttestationDataValue>
   /**
    * Runs `buildAttestation` on each of several beacon nodes, and selects a result by majority, as `getAttestationData`

@@ -2,10 +2,10 @@ import type { Milliseconds } from '#common/ids.ts'
 
 /**
  * State of a server that this node depends on.
- * - `unknown`: no answer since this node started
- * - `down`: no answer any more
- * - `behind`: it answers, but its head lags behind that of another server
- * - `otherChain`: the server answers for another chain
+ * - `unknown`: it has not responded since this node started
+ * - `down`: it has stopped responding
+ * - `behind`: it responds, but its head lags behind another server's
+ * - `otherChain`: it is on a different chain
  */
 export type EndpointState = 'unknown' | 'up' | 'down' | 'behind' | 'otherChain'
 

@@ -5,7 +5,7 @@ export const MAX_PRIORITY_FEE = 200n * 10n ** 9n
 /** The highest value that the signer signs for a contract call, in wei: 1 ETH. */
 export const MAX_CALL_VALUE = 10n ** 18n
 
-/** The fields of a transaction of EIP-1559 without an access list. `to` is in lower case. */
+/** The fields of an EIP-1559 transaction without an access list. `to` is in lower case. */
 export type UnsignedTransaction = {
   readonly chainId: bigint
   readonly nonce: number

@@ -10,7 +10,7 @@ export type ProvenPool = { readonly id: PoolId; readonly validator: ValidatorInd
 /** A pool whose validator index the contracts do not know yet, with its deposit in gwei. */
 export type QueuedPool = { readonly id: PoolId; readonly publicKey: PublicKey; readonly amount: bigint }
 
-/** Describes a contract call that needs a proof of a beacon state. Anybody may send these calls. */
+/** Describes a contract call that needs a proof of a beacon state. Anyone may send these calls. */
 export type ProofCall =
   /**
    * `Clusters.draw`, which selects a cluster at random, seeded by the RANDAO mix of `seedEpoch`
@@ -62,8 +62,8 @@ export type ProofCall =
   | { readonly kind: 'confirmWithdrawal'; readonly pool: ProvenPool; readonly requestEpoch: Epoch }
 
 /**
- * Says why nothing could be proven.
- * - NO_STATE: the beacon node does not have the state, or no longer
+ * Says why a proof could not be built.
+ * - NO_STATE: the beacon node does not have the state, or has pruned it
  * - FAILED: the state could not be opened
  */
 export class ProofsError extends OpenPoolsError<'NO_STATE' | 'FAILED'> {}

@@ -30,7 +30,7 @@ function getForkTypes(fork: string): typeof ssz.electra | typeof ssz.fulu {
 }
 
 /**
- * Returns the SSZ summary of a block that the own beacon node produced.
+ * Returns the SSZ summary of a block that our beacon node produced.
  * @throws BeaconError MALFORMED
  */
 export function summarize({ fork, blinded, ssz: bytes }: EncodedBlock): Uint8Array {

@@ -85,7 +85,7 @@ export function toHeaderWithRoot(
 }
 
 /**
- * Returns the full SSZ of a block that the own beacon node produced.
+ * Returns the full SSZ of a block that our beacon node produced.
  * @throws BeaconError NOT_FOUND for another member's block, of which only the summary is known.
  */
 export function getFullBlockBytes({ fullSsz, slot }: ProducedBlock): Uint8Array {
