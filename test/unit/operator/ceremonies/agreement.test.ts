@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import type { MemberIndex } from '#common/ids.ts'
 import { Agreement, type AgreementOptions } from '#operator/ceremonies/agreement.ts'
 import { computeValueRoot } from '#operator/protocol/qbft/session.ts'
@@ -12,57 +12,63 @@ import { Random } from '#test/support/simulation/random.ts'
 import { ProcessClock, Scheduler } from '#test/support/simulation/scheduler.ts'
 
 const SIZE = 16
-const THRESHOLD = 11
-const LOSS = 0.2
-/** Half of an attempt on mainnet has 768 slots. */
-const SLOTS = 200
+const QUORUM = 11
 
-/** Returns how many of t members decide, while the other members are silent. */
-async function decided(seed: number): Promise<number> {
-  const scheduler = new Scheduler(GENESIS_MS)
-  const random = new Random(seed)
-  const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
-  const active = random.shuffle(members).slice(0, THRESHOLD)
-  const agreements = new Map<number, Agreement>()
+const listMembers = (size: number) =>
+  Array.from({ length: size }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
+const fakeSignature = (member: number) => hashToLength(65, member)
 
-  for (const { id: self } of active) {
-    const operatorKey = { sign: async () => hashToLength(65, self), listSigned: async () => [] }
-    const ports = {
+/** Returns one member's view of a ceremony, in virtual time. Every signature counts as valid. */
+function createRun(scheduler: Scheduler, { self = 1, size = SIZE, threshold = QUORUM } = {}) {
+  return partialMock<AgreementOptions['run']>({
+    ports: {
       clock: new ProcessClock(scheduler),
       beacon: { spec: SPEC },
-      operatorKey,
+      operatorKey: { sign: async () => fakeSignature(self), listSigned: async () => [] },
       verifyEcdsa: () => true,
       ...recordingLog(),
-    }
-    const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self } }
-
-    const send: AgreementOptions['send'] = (message, to) => {
-      for (const [id, other] of agreements) {
-        if (id === self || (to !== undefined && to !== id) || random.chance(LOSS)) continue
-        scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
-      }
-    }
-
-    const run = partialMock<AgreementOptions['run']>({ ports, ceremony })
-    const rules = { input: () => Uint8Array.of(self), isValid: () => true }
-    agreements.set(self, new Agreement({ run, maxValueBytes: 1, send, ...rules }))
-  }
-
-  for (const agreement of agreements.values()) agreement.start()
-  await scheduler.run(GENESIS_MS + SLOTS * SLOT_MS, () => false)
-  return [...agreements.values()].filter(({ decision }) => decision !== undefined).length
+    },
+    ceremony: { members: listMembers(size), context: { ...FIRST_ATTEMPT, size, threshold, self } },
+  })
 }
 
-it('Agreement decides with 11 of 16 members, even if a fifth of their messages is lost', async () => {
-  for (const seed of [1, 2, 3]) assert.equal(await decided(seed), THRESHOLD, `seed ${seed}`)
+describe('Agreement on a lossy network', () => {
+  /** Connects a random quorum of members. A fifth of their messages is lost, and the rest is delayed. */
+  function connectQuorum(scheduler: Scheduler, random: Random): readonly Agreement[] {
+    const agreements = new Map<number, Agreement>()
+
+    for (const { id: self } of random.shuffle(listMembers(SIZE)).slice(0, QUORUM)) {
+      const send: AgreementOptions['send'] = (message, to) => {
+        for (const [id, other] of agreements) {
+          if (id === self || (to !== undefined && to !== id) || random.chance(0.2)) continue
+          scheduler.at(scheduler.now + random.int(1, SLOT_MS / 4), () => other.receive(self as MemberIndex, message))
+        }
+      }
+
+      const run = createRun(scheduler, { self })
+      const rules = { input: () => Uint8Array.of(self), isValid: () => true }
+      agreements.set(self, new Agreement({ run, maxValueBytes: 1, send, ...rules }))
+    }
+
+    return [...agreements.values()]
+  }
+
+  for (const seed of [1, 2, 3]) {
+    it(`decides with only 11 of 16 members online, even if a fifth of their messages is lost (seed ${seed})`, async () => {
+      const scheduler = new Scheduler(GENESIS_MS)
+      const agreements = connectQuorum(scheduler, new Random(seed))
+
+      for (const agreement of agreements) agreement.start()
+      // On mainnet there is more time: half of an attempt has 768 slots.
+      await scheduler.run(GENESIS_MS + 200 * SLOT_MS, () => false)
+
+      const decided = agreements.filter(({ decision }) => decision !== undefined)
+      assert.equal(decided.length, QUORUM)
+    })
+  }
 })
 
-it('Agreement takes a decision before it has started, but only for the value that a quorum has committed', () => {
-  const members = Array.from({ length: SIZE }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
-  const clock = new ProcessClock(new Scheduler(GENESIS_MS))
-  const ports = { clock, beacon: { spec: SPEC }, verifyEcdsa: () => true, ...recordingLog() }
-  const ceremony = { members, context: { ...FIRST_ATTEMPT, size: SIZE, threshold: THRESHOLD, self: 1 } }
-  const agreement = new Agreement(partialMock<AgreementOptions>({ run: { ports, ceremony } }))
+describe('Agreement that has not started yet', () => {
   const value = Uint8Array.of(1)
   const commit = {
     type: 'commit',
@@ -71,41 +77,58 @@ it('Agreement takes a decision before it has started, but only for the value tha
     preparedRound: 0,
     preparedValue: ZERO_ROOT,
   }
-  const proof = members
-    .slice(0, THRESHOLD)
-    .map(({ id }) => ({ ...commit, sender: id, signature: hashToLength(65, id) }) as SignedStatement)
-  agreement.receive(2 as MemberIndex, { kind: 'decided', proof, value: Uint8Array.of(2) })
-  agreement.receive(3 as MemberIndex, { kind: 'decided', proof: proof.slice(1), value })
-  agreement.receive(4 as MemberIndex, { kind: 'decided', proof: [], value })
-  agreement.receive(5 as MemberIndex, { kind: 'decided', proof, value })
-  assert.deepEqual(agreement.decision, { kind: 'decided', proof, value })
+  const quorumOfCommits = listMembers(QUORUM).map(
+    ({ id }) => ({ ...commit, sender: id, signature: fakeSignature(id) }) as SignedStatement,
+  )
+  const validDecision = { kind: 'decided', proof: quorumOfCommits, value } as const
+  const invalidDecisions = {
+    'another value than the quorum has committed': { ...validDecision, value: Uint8Array.of(2) },
+    'one commit less than a quorum': { ...validDecision, proof: quorumOfCommits.slice(1) },
+    'no commits': { ...validDecision, proof: [] },
+  }
+  const createAgreement = () =>
+    new Agreement(partialMock<AgreementOptions>({ run: createRun(new Scheduler(GENESIS_MS)) }))
+
+  for (const [flaw, invalidDecision] of Object.entries(invalidDecisions)) {
+    it(`ignores a decision with ${flaw}`, () => {
+      const agreement = createAgreement()
+
+      agreement.receive(2 as MemberIndex, invalidDecision)
+
+      assert.equal(agreement.decision, undefined)
+    })
+  }
+
+  it('adopts a decision that a quorum has committed, even after another member sent invalid ones', () => {
+    const agreement = createAgreement()
+    for (const invalidDecision of Object.values(invalidDecisions)) agreement.receive(2 as MemberIndex, invalidDecision)
+
+    agreement.receive(3 as MemberIndex, validDecision)
+
+    assert.deepEqual(agreement.decision, validDecision)
+  })
 })
 
-it('Agreement stops naming a member as silent as soon as its statement arrives', async () => {
+it('Agreement stops reporting a member as silent as soon as its statement arrives', async () => {
   const scheduler = new Scheduler(GENESIS_MS)
-  const members = Array.from({ length: 4 }, (_, at) => ({ id: at + 1, operator: hashToLength(20, at) }))
-  const operatorKey = { sign: async () => hashToLength(65, 1), listSigned: async () => [] }
-  const clock = new ProcessClock(scheduler)
-  const ports = { clock, beacon: { spec: SPEC }, operatorKey, verifyEcdsa: () => true, ...recordingLog() }
-  const ceremony = { members, context: { ...FIRST_ATTEMPT, size: 4, threshold: 3, self: 1 } }
-  let silent: readonly number[] = []
+  let silentMembers: readonly number[] = []
   const agreement = new Agreement(
     partialMock<AgreementOptions>({
-      run: { ports, ceremony },
+      run: createRun(scheduler, { self: 1, size: 4, threshold: 3 }),
       input: () => undefined,
       send() {},
-      onSilent(awaited: readonly number[]) {
-        silent = awaited
+      onSilent(members: readonly number[]) {
+        silentMembers = members
       },
     }),
   )
   agreement.start()
   await scheduler.run(GENESIS_MS, () => false)
-  assert.deepEqual(silent, [2, 3, 4])
+  assert.deepEqual(silentMembers, [2, 3, 4])
 
   const prepare = { type: 'prepare', round: 1, value: ZERO_ROOT, preparedRound: 0, preparedValue: ZERO_ROOT } as const
-  const signed = { ...prepare, sender: 3, signature: hashToLength(65, 3) }
+  const signed = { ...prepare, sender: 3, signature: fakeSignature(3) }
   agreement.receive(3 as MemberIndex, partialMock({ kind: 'statement', signed }))
 
-  assert.deepEqual(silent, [2, 4])
+  assert.deepEqual(silentMembers, [2, 4])
 })

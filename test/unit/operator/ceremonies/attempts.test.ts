@@ -11,31 +11,62 @@ import { mockPool } from '#test/support/network-state.ts'
 
 const { deadline, attemptLength } = mainnet.epochs
 const epoch = (value: number): Epoch => value as Epoch
-const ceremony = { drawId: 7, isRotation: true, members: [], since: epoch(1_000) }
+const DRAWN_IN = 1_000
+const ceremony = { drawId: 7, isRotation: true, members: [], since: epoch(DRAWN_IN) }
 
 describe('getRequiredMemberCount', () => {
-  it('requires all 16 at first, one fewer after each tenth of the deadline, and never fewer than t', () => {
-    const span = getSpan(mockPool(), ceremony, { deadline })
-    const needed = [0, 157, 158, 314, 315, 787, 788, deadline, 10 * deadline].map((after) =>
-      getRequiredMemberCount(16, span, 1_000 + after),
-    )
-    assert.deepEqual(needed, [16, 16, 15, 15, 14, 12, 11, 11, 11])
-  })
+  // One member fewer is required after each tenth of the deadline (157.5 epochs), down to the threshold of 11.
+  for (const { elapsed, required } of [
+    { elapsed: 0, required: 16 },
+    { elapsed: 157, required: 16 },
+    { elapsed: 158, required: 15 },
+    { elapsed: 314, required: 15 },
+    { elapsed: 315, required: 14 },
+    { elapsed: 787, required: 12 },
+    { elapsed: 788, required: 11 },
+    { elapsed: deadline, required: 11 },
+    { elapsed: 10 * deadline, required: 11 },
+  ]) {
+    it(`requires ${required} of 16 members ${elapsed} epochs into a rotation`, () => {
+      const span = getSpan(mockPool(), ceremony, { deadline })
 
-  it('requires t once half of the time is over, for any cluster size and however late a new pool was drawn', () => {
-    for (const requested of [990, 0, 1_002 - deadline]) {
+      assert.equal(getRequiredMemberCount(16, span, DRAWN_IN + elapsed), required)
+    })
+  }
+
+  for (const [when, requested] of Object.entries({
+    'soon after its request': DRAWN_IN - 10,
+    'long after its request': 0,
+    'two epochs before its deadline': DRAWN_IN + 2 - deadline,
+  })) {
+    describe(`for a new pool that was drawn ${when}`, () => {
       const span = getSpan({ requested: epoch(requested) }, { ...ceremony, isRotation: false }, { deadline })
-      assert.equal(span.deadline, requested + deadline)
+      const clusterSizes = Array.from({ length: 29 }, (_, at) => at + 4)
 
-      for (let size = 4; size <= 32; size++) {
-        assert.equal(getRequiredMemberCount(size, span, 1_000), size)
-        assert.equal(getRequiredMemberCount(size, span, Math.ceil((1_000 + span.deadline) / 2)), computeThreshold(size))
-      }
-    }
-  })
+      it('counts the deadline from the request', () => {
+        assert.equal(span.deadline, requested + deadline)
+      })
+
+      it('requires all members at first, for any cluster size', () => {
+        const required = clusterSizes.map((size) => getRequiredMemberCount(size, span, DRAWN_IN))
+
+        assert.deepEqual(required, clusterSizes)
+      })
+
+      it('requires only the threshold halfway to the deadline, for any cluster size', () => {
+        const halfway = Math.ceil((DRAWN_IN + span.deadline) / 2)
+
+        const required = clusterSizes.map((size) => getRequiredMemberCount(size, span, halfway))
+
+        assert.deepEqual(required, clusterSizes.map(computeThreshold))
+      })
+    })
+  }
 })
 
 describe('getWaits', () => {
+  const attemptLengths = Array.from({ length: 199 }, (_, at) => at + 2)
+
   it('returns about 20 minutes for early joins and an hour for complaints on mainnet', () => {
     assert.deepEqual(getWaits(mainnet.epochs, 32), { early: 96, join: 288, complaint: 288 })
   })
@@ -44,32 +75,75 @@ describe('getWaits', () => {
     assert.deepEqual(getWaits(devnet.epochs, 4), { early: 2, join: 6, complaint: 1 })
   })
 
-  it('keeps the join wait at three early waits, and all waits within half an attempt of any length', () => {
-    for (let epochs = 2; epochs <= 200; epochs++) {
+  it('waits three times as long for all joins as for early ones, in attempts of 2 to 200 epochs', () => {
+    const exceptions = attemptLengths.filter((epochs) => {
+      const { early, join } = getWaits({ attemptLength: epochs }, 32)
+      return join !== 3 * early
+    })
+
+    assert.deepEqual(exceptions, [])
+  })
+
+  it('fits all waits into half of the attempt, in attempts of 2 to 200 epochs', () => {
+    const exceptions = attemptLengths.filter((epochs) => {
       const { early, join, complaint } = getWaits({ attemptLength: epochs }, 32)
-      assert.equal(join, 3 * early)
-      assert.ok(early + join + complaint <= (epochs * 32) / 2)
-    }
+      const fits = early + join + complaint <= (epochs * 32) / 2
+      return !fits
+    })
+
+    assert.deepEqual(exceptions, [])
   })
 })
 
 describe('isAttemptOver', () => {
-  const isOver = (changes: Partial<Pool>, final: number, attempt = 1): boolean =>
-    isAttemptOver({ pool: mockPool(changes), epoch: epoch(final) }, { drawId: 7, attempt }, attemptLength)
-  const end = 1_000 + attemptLength
-
-  it('is true if a finalized block of a later attempt shows no result', () => {
-    const open = { clusterStage: 'ceremony', ceremony } as const
-    assert.deepEqual([isOver(open, end - 1), isOver(open, end), isOver(open, end, 2)], [false, true, false])
+  const firstAttempt = { drawId: 7, attempt: 1 }
+  const secondAttempt = { drawId: 7, attempt: 2 }
+  const SECOND_ATTEMPT_START = DRAWN_IN + attemptLength
+  const inCeremony = { clusterStage: 'ceremony', ceremony } as const
+  const finalizedIn = (finalizedEpoch: number, pool: Partial<Pool>) => ({
+    pool: mockPool(pool),
+    epoch: epoch(finalizedEpoch),
   })
 
-  it('is true once the result, or the end of the pool, is finalized', () => {
-    assert.ok(isOver({ clusterStage: 'serving', terms: [{ drawId: 7, from: epoch(1_010) }] }, 1_007))
-    assert.ok(isOver({ clusterStage: 'retired' }, 1_001))
+  it('is false while the finalized block is in the attempt’s last epoch', () => {
+    const finalized = finalizedIn(SECOND_ATTEMPT_START - 1, inCeremony)
+
+    assert.equal(isAttemptOver(finalized, firstAttempt, attemptLength), false)
   })
 
-  it('is false for a state that does not know the ceremony, however late its epoch', () => {
-    assert.equal(isOver({ clusterStage: 'serving', terms: [{ drawId: 3, from: epoch(0) }] }, 10 * end), false)
-    assert.equal(isOver({ clusterStage: 'ceremony', ceremony: { ...ceremony, drawId: 3 } }, 10 * end), false)
+  it('is true once a finalized block of the next attempt shows no result', () => {
+    const finalized = finalizedIn(SECOND_ATTEMPT_START, inCeremony)
+
+    assert.equal(isAttemptOver(finalized, firstAttempt, attemptLength), true)
   })
+
+  it('is false for an attempt that has just begun', () => {
+    const finalized = finalizedIn(SECOND_ATTEMPT_START, inCeremony)
+
+    assert.equal(isAttemptOver(finalized, secondAttempt, attemptLength), false)
+  })
+
+  it('is true once the ceremony’s result is finalized', () => {
+    const newTerm = { drawId: firstAttempt.drawId, from: epoch(DRAWN_IN + 10) }
+    const finalized = finalizedIn(DRAWN_IN + 7, { clusterStage: 'serving', terms: [newTerm] })
+
+    assert.equal(isAttemptOver(finalized, firstAttempt, attemptLength), true)
+  })
+
+  it('is true once the pool’s retirement is finalized', () => {
+    const finalized = finalizedIn(DRAWN_IN + 1, { clusterStage: 'retired' })
+
+    assert.equal(isAttemptOver(finalized, firstAttempt, attemptLength), true)
+  })
+
+  for (const [what, pool] of [
+    ['term', { clusterStage: 'serving', terms: [{ drawId: 3, from: epoch(0) }] }],
+    ['ceremony', { clusterStage: 'ceremony', ceremony: { ...ceremony, drawId: 3 } }],
+  ] as const) {
+    it(`is false while the finalized block only shows the ${what} of an earlier draw, however late it is`, () => {
+      const finalized = finalizedIn(10 * SECOND_ATTEMPT_START, pool)
+
+      assert.equal(isAttemptOver(finalized, firstAttempt, attemptLength), false)
+    })
+  }
 })

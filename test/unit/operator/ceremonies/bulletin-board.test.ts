@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe, it, mock } from 'node:test'
 import type { MemberIndex, ProducerId, Root } from '#common/ids.ts'
-import { BulletinBoard, type Posting, type ReceiveOutcome } from '#operator/ceremonies/bulletin-board.ts'
+import { BulletinBoard, type Posting } from '#operator/ceremonies/bulletin-board.ts'
 import { EarlyMessages } from '#operator/ceremonies/early-messages.ts'
 import { privateKeyToAddress, signEcdsa, verifyEcdsa } from '#operator/protocol/messages/ecdsa.ts'
 import { sha } from '#test/support/simulation/crypto.ts'
@@ -12,22 +12,24 @@ const REPEAT_MS = 1_000
 type Kinds = { readonly vote: string; readonly note: string }
 
 const member = (index: number): MemberIndex => index as MemberIndex
-/** Producer 12 is member 2. Producer 11 is member 1 and 3, as if it were in both clusters of a rotation. */
-const PRODUCERS = [11, 12, 11, 13].map((id) => id as ProducerId)
+const producer = (id: number): ProducerId => id as ProducerId
+/** The producers of members 1 to 4. Producer 11 has two seats, as if it were in both clusters of a rotation. */
+const PRODUCERS = [11, 12, 11, 13].map(producer)
 
-const vote = (author: number, body: string, signer = PRODUCERS[author - 1]): Posting<'vote', string> => {
+/** Returns a signed statement. By default its author has signed it. */
+function signedVote(author: number, body: string, { signedBy = PRODUCERS[author - 1] } = {}): Posting<'vote', string> {
   const digest = sha('vote', author, body) as Root
-  const signature = signEcdsa(digest, deriveFaultyKey(Number(signer)))
+  const signature = signEcdsa(digest, deriveFaultyKey(Number(signedBy)))
   return {
     kind: 'vote',
     author: member(author),
     body,
-    bytes: Buffer.from(`${author} ${body} ${signature}`),
+    bytes: Buffer.from(`${body} ${author} ${signature}`),
     signed: { digest: () => digest, signature },
   }
 }
 
-const note = (author: number, body: string): Posting<'note', string> => ({
+const unsignedNote = (author: number, body: string): Posting<'note', string> => ({
   kind: 'note',
   author: member(author),
   body,
@@ -35,162 +37,252 @@ const note = (author: number, body: string): Posting<'note', string> => ({
   signed: null,
 })
 
-function open({ self = 12 }: { readonly self?: number } = {}) {
+/** Opens the board of member 2 (producer 12). With each rebroadcast, it also forwards all votes to member 4. */
+function openBoard() {
   const scheduler = new Scheduler(0)
-  const sent: { readonly to: number; readonly text: string }[] = []
-  const conflicts: string[] = []
-  let checks = 0
+  const sent: { readonly to: number; readonly body: string | undefined }[] = []
+  const verifySignature = mock.fn(verifyEcdsa)
   const board: BulletinBoard<Kinds> = new BulletinBoard({
     participants: PRODUCERS.map((id) => ({ id, operator: privateKeyToAddress(deriveFaultyKey(Number(id))) })),
     network: {
-      self: self as ProducerId,
-      send: (to, _, bytes) => sent.push({ to, text: Buffer.from(bytes).toString() }),
+      self: producer(12),
+      send: (to, _, bytes) => sent.push({ to, body: Buffer.from(bytes).toString().split(' ')[0] }),
       isDirect: () => true,
       hasOpenPort: () => true,
       onMessage: () => () => {},
     },
     clock: new ProcessClock(scheduler),
-    verifyEcdsa: (request) => {
-      checks += 1
-      return verifyEcdsa(request)
-    },
+    verifyEcdsa: verifySignature,
     repeatMs: REPEAT_MS,
     onRepeat: () => board.forward(member(4), 'vote'),
   })
-  board.onConflict((author, kind) => conflicts.push(`${kind} ${author}`))
-  return {
-    board,
-    sent,
-    conflicts,
-    scheduler,
-    checks: () => checks,
-    from: (id: number, posting: Posting<'vote' | 'note', string>) => board.receive(id as ProducerId, posting),
+
+  /** Lets some rebroadcast intervals pass, and returns what the board sent during them. */
+  async function passIntervals(count: number) {
+    const sentBefore = sent.length
+    const end = scheduler.now + count * REPEAT_MS
+    scheduler.at(end, () => {})
+    await scheduler.run(end, () => false)
+    return sent.slice(sentBefore)
   }
+
+  return { board, sent, verifySignature, passIntervals }
 }
 
 describe('BulletinBoard', () => {
-  it('backs off its rebroadcasts while nothing happens, and resets the interval after a new statement', async () => {
-    const { board, from, sent, scheduler } = open()
+  describe('receive', () => {
+    it('stores a signed statement under its author, whoever forwards it', () => {
+      const { board } = openBoard()
 
-    const repeatsUntil = async (time: number): Promise<number> => {
-      sent.length = 0
-      scheduler.at(time, () => {})
-      await scheduler.run(time, () => false)
-      return sent.filter(({ to, text }) => to === 11 && text === 'here').length
+      const forwarded = board.receive(producer(13), signedVote(1, 'yes'))
+      const direct = board.receive(producer(11), signedVote(3, 'no'))
+
+      assert.equal(forwarded, 'new')
+      assert.equal(direct, 'new')
+      assert.deepEqual(Object.fromEntries(board.getFirstStatements('vote')), { 1: 'yes', 3: 'no' })
+      assert.deepEqual(board.listMissing('vote'), [2, 4])
+    })
+
+    it('verifies the signature of a repeated statement only once', () => {
+      const { board, verifySignature } = openBoard()
+
+      const outcomes = [1, 2, 3].map(() => board.receive(producer(11), signedVote(1, 'yes')))
+
+      assert.deepEqual(outcomes, ['new', 'known', 'known'])
+      assert.equal(verifySignature.mock.callCount(), 1)
+    })
+
+    for (const [name, forgery] of Object.entries({
+      'a statement that someone other than its author has signed': signedVote(1, 'yes', { signedBy: producer(13) }),
+      'an unsigned statement that someone other than its author sends': unsignedNote(1, 'hello'),
+      'a statement whose author is not a member': { ...signedVote(1, 'yes'), author: member(9) },
+    })) {
+      it(`rejects ${name}`, () => {
+        const { board } = openBoard()
+
+        assert.equal(board.receive(producer(13), forgery), 'forged')
+      })
     }
 
-    board.post(note(2, 'here'))
-    assert.equal(await repeatsUntil(8 * REPEAT_MS), 8)
+    it('keeps only the first unsigned statement of an author', () => {
+      const { board } = openBoard()
 
-    await repeatsUntil(100 * REPEAT_MS)
-    assert.equal(await repeatsUntil(420 * REPEAT_MS), 40)
+      const first = board.receive(producer(11), unsignedNote(3, 'hello'))
+      const second = board.receive(producer(11), unsignedNote(3, 'again'))
 
-    from(11, vote(1, 'yes'))
-    assert.equal(await repeatsUntil(424 * REPEAT_MS), 4)
+      assert.equal(first, 'new')
+      assert.equal(second, 'known')
+      assert.deepEqual(board.getStatements('note', member(3)), ['hello'])
+    })
   })
 
-  it('stores one statement of each author and kind, whoever forwards it', () => {
-    const { board, from } = open()
-    assert.equal(from(13, vote(1, 'yes')), 'new')
-    assert.equal(from(11, vote(3, 'no')), 'new')
-    assert.deepEqual(
-      [...board.getFirstStatements('vote')],
-      [
-        [1, 'yes'],
-        [3, 'no'],
-      ],
-    )
-    assert.deepEqual(board.listMissing('vote'), [2, 4])
+  describe('when member 1 signs three conflicting votes', () => {
+    const receiveThreeVotes = (board: BulletinBoard<Kinds>) =>
+      ['yes', 'no', 'maybe'].map((body) => board.receive(producer(13), signedVote(1, body)))
+
+    it('stores the first two, in order', () => {
+      const { board } = openBoard()
+
+      const outcomes = receiveThreeVotes(board)
+
+      assert.deepEqual(outcomes, ['new', 'conflict', 'known'])
+      assert.deepEqual(board.getStatements('vote', member(1)), ['yes', 'no'])
+      assert.equal(board.getFirstStatements('vote').get(member(1)), 'yes')
+    })
+
+    it('does not verify the third', () => {
+      const { board, verifySignature } = openBoard()
+
+      receiveThreeVotes(board)
+
+      assert.equal(verifySignature.mock.callCount(), 2)
+    })
+
+    it('reports the conflict once', () => {
+      const { board } = openBoard()
+      const conflicts: object[] = []
+      board.onConflict((author, kind) => conflicts.push({ author, kind }))
+
+      receiveThreeVotes(board)
+
+      assert.deepEqual(conflicts, [{ author: 1, kind: 'vote' }])
+    })
+
+    it('sends the first two to each other producer once, even to one with two seats', () => {
+      const { board, sent } = openBoard()
+
+      receiveThreeVotes(board)
+
+      assert.deepEqual(sent, [
+        { to: 11, body: 'yes' },
+        { to: 13, body: 'yes' },
+        { to: 11, body: 'no' },
+        { to: 13, body: 'no' },
+      ])
+    })
   })
 
-  it('verifies no signature of a statement that it has stored already', () => {
-    const { from, checks } = open()
-    for (const answer of ['new', 'known', 'known'] satisfies ReceiveOutcome[])
-      assert.equal(from(11, vote(1, 'yes')), answer)
-    assert.equal(checks(), 1)
+  describe('broadcasts', () => {
+    it('sends its own statement to the other producers immediately, but not one that it has received', () => {
+      const { board, sent } = openBoard()
+
+      board.receive(producer(11), signedVote(1, 'theirs'))
+      board.post(signedVote(2, 'mine'))
+
+      assert.deepEqual(sent, [
+        { to: 11, body: 'mine' },
+        { to: 13, body: 'mine' },
+      ])
+    })
+
+    it('rebroadcasts its own statement after an interval, followed by what `onRepeat` forwards', async () => {
+      const { board, passIntervals } = openBoard()
+      board.receive(producer(11), signedVote(1, 'theirs'))
+      board.post(signedVote(2, 'mine'))
+
+      const sent = await passIntervals(1)
+
+      const rebroadcast = [11, 13].map((to) => ({ to, body: 'mine' }))
+      const forwardedToMember4 = ['theirs', 'mine'].map((body) => ({ to: 13, body }))
+      assert.deepEqual(sent, [...rebroadcast, ...forwardedToMember4])
+    })
+
+    it('stops rebroadcasting once it is closed', async () => {
+      const { board, passIntervals } = openBoard()
+      board.post(signedVote(2, 'mine'))
+      await passIntervals(1)
+
+      board.close()
+
+      assert.deepEqual(await passIntervals(4), [])
+    })
+
+    it('rebroadcasts in each of the first eight intervals', async () => {
+      const { board, passIntervals } = openBoard()
+      board.post(unsignedNote(2, 'mine'))
+
+      const sent = await passIntervals(8)
+
+      assert.equal(sent.filter(({ to }) => to === 11).length, 8)
+    })
+
+    it('backs off to every eighth interval while nothing happens', async () => {
+      const { board, passIntervals } = openBoard()
+      board.post(unsignedNote(2, 'mine'))
+      await passIntervals(100)
+
+      const sent = await passIntervals(320)
+
+      assert.equal(sent.filter(({ to }) => to === 11).length, 320 / 8)
+    })
+
+    it('rebroadcasts in every interval again after a new statement arrives', async () => {
+      const { board, passIntervals } = openBoard()
+      board.post(unsignedNote(2, 'mine'))
+      await passIntervals(420)
+
+      board.receive(producer(11), signedVote(1, 'yes'))
+      const sent = await passIntervals(4)
+
+      assert.equal(sent.filter(({ to }) => to === 11).length, 4)
+    })
   })
 
-  it('rejects a statement with an invalid signature, and an unsigned one that is not sent by its author', () => {
-    const { board, from } = open()
-    assert.equal(from(13, vote(1, 'yes', 13 as ProducerId)), 'forged')
-    assert.equal(from(13, note(1, 'hello')), 'forged')
-    assert.equal(from(11, note(3, 'hello')), 'new')
-    assert.equal(from(11, note(3, 'again')), 'known')
-    assert.deepEqual(board.getStatements('note', member(3)), ['hello'])
-    assert.equal(from(13, { ...vote(1, 'yes'), author: member(9) }), 'forged')
-  })
+  describe('until', () => {
+    const neverAborted = new AbortController().signal
 
-  it('stores and broadcasts two conflicting statements, and ignores a third', () => {
-    const { board, from, sent, conflicts, checks } = open()
-    for (const [body, answer] of [
-      ['yes', 'new'],
-      ['no', 'conflict'],
-      ['maybe', 'known'],
-    ] as const)
-      assert.equal(from(13, vote(1, body)), answer)
-    assert.deepEqual(conflicts, ['vote 1'])
-    assert.deepEqual(board.getStatements('vote', member(1)), ['yes', 'no'])
-    assert.equal(board.getFirstStatements('vote').get(member(1)), 'yes')
-    assert.equal(checks(), 2)
-    // Each producer gets it once, although one of them has two member indices.
-    assert.deepEqual(
-      sent.map(({ to, text }) => `${to} ${text.split(' ')[1]}`),
-      ['11 yes', '13 yes', '11 no', '13 no'],
-    )
-  })
+    it('resolves once a new statement makes its probe return a value', async () => {
+      const { board } = openBoard()
+      const waiting = board.until(() => (board.has('vote', member(1)) ? 'arrived' : undefined), neverAborted)
 
-  it('rebroadcasts own statements and forwards those of others, until it is closed', async () => {
-    const { board, from, sent, scheduler } = open()
-    from(11, vote(1, 'yes'))
-    board.post(vote(2, 'mine'))
-    assert.deepEqual(
-      sent.map(({ to }) => to),
-      [11, 13],
-    )
+      board.receive(producer(11), signedVote(1, 'yes'))
 
-    sent.length = 0
-    await scheduler.run(REPEAT_MS, () => false)
-    assert.deepEqual(
-      sent.map(({ to, text }) => `${to} ${text.split(' ')[1]}`),
-      ['11 mine', '13 mine', '13 yes', '13 mine'],
-    )
+      assert.equal(await waiting, 'arrived')
+    })
 
-    board.close()
-    sent.length = 0
-    await scheduler.run(5 * REPEAT_MS, () => false)
-    assert.deepEqual(sent, [])
-  })
+    it('rejects if its probe throws', async () => {
+      const { board } = openBoard()
+      const waiting = board.until(() => {
+        if (board.has('vote', member(1))) throw new Error('the probe failed')
+        return undefined
+      }, neverAborted)
 
-  it('resolves `until` after a new statement, and rejects it on abort or if its probe throws', async () => {
-    const { board, from } = open()
-    const controller = new AbortController()
-    const waiting = board.until(() => (board.has('vote', member(1)) ? 'came' : undefined), controller.signal)
-    const failing = board.until(() => {
-      if (board.has('vote', member(1))) throw new Error('bad')
-      return undefined
-    }, controller.signal)
-    const never = board.until(() => undefined, controller.signal)
-    from(11, vote(1, 'yes'))
-    assert.equal(await waiting, 'came')
-    await assert.rejects(failing, /bad/)
-    controller.abort(new Error('over'))
-    await assert.rejects(never, /over/)
-    await assert.rejects(
-      board.until(() => 1, controller.signal),
-      /over/,
-    )
+      board.receive(producer(11), signedVote(1, 'yes'))
+
+      await assert.rejects(waiting, /the probe failed/)
+    })
+
+    it('rejects when its signal is aborted', async () => {
+      const { board } = openBoard()
+      const controller = new AbortController()
+      const waiting = board.until(() => undefined, controller.signal)
+
+      controller.abort(new Error('cancelled'))
+
+      await assert.rejects(waiting, /cancelled/)
+    })
+
+    it('rejects if its signal is already aborted, even if the probe has a value', async () => {
+      const { board } = openBoard()
+
+      const waiting = board.until(() => 'ready', AbortSignal.abort(new Error('cancelled')))
+
+      await assert.rejects(waiting, /cancelled/)
+    })
   })
 })
 
 describe('EarlyMessages', () => {
-  it('buffers a limited number of messages of each sender until `listen` is called', () => {
-    const early = new EarlyMessages<number, string>(2)
-    for (const message of ['a', 'b', 'c']) early.receive(1, message)
-    early.receive(2, 'd')
+  it('buffers a limited number of messages for each sender until `listen` is called', () => {
+    const limitPerSender = 2
+    const early = new EarlyMessages<string, string>(limitPerSender)
+    for (const message of ['first', 'second', 'over the limit']) early.receive('alice', message)
+    early.receive('bob', 'first')
 
     const received: string[] = []
-    early.listen((from, message) => received.push(`${from}${message}`))
-    early.receive(1, 'e')
-    assert.deepEqual(received, ['1a', '1b', '2d', '1e'])
+    early.listen((sender, message) => received.push(`${sender}: ${message}`))
+    early.receive('alice', 'live')
+
+    assert.deepEqual(received, ['alice: first', 'alice: second', 'bob: first', 'alice: live'])
   })
 })

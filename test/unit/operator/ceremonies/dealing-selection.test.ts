@@ -4,56 +4,79 @@ import type { Hex, MemberIndex, PoolId } from '#common/ids.ts'
 import { getQbftInstance } from '#operator/ceremonies/agreement.ts'
 import { countServed, rankDealings } from '#operator/ceremonies/dealing-selection.ts'
 
-const ALL = [1, 2, 3, 4]
+const EVERYONE = [1, 2, 3, 4]
 const getJoinKey = (member: number): Hex => `0x0${member}`
-const JOINS = ALL.map((member) => ({ joinKey: getJoinKey(member) }))
-const serving = (members: readonly number[]) => ({
-  joinKeys: ALL.map((member) => (members.includes(member) ? getJoinKey(member) : null)),
+const JOINS = EVERYONE.map((member) => ({ joinKey: getJoinKey(member) }))
+
+/** Returns a dealing that "serves" these members: it has a share for each, encrypted to the member's join key. */
+const dealingFor = (members: readonly number[]) => ({
+  joinKeys: EVERYONE.map((member) => (members.includes(member) ? getJoinKey(member) : null)),
 })
 
-/** Ranks dealings that serve these members, and returns their positions with the best first. */
+/** Takes the members that each named dealing serves, and returns the names with the best dealing first. */
 function rank(
-  served: readonly (readonly number[])[],
-  joined: readonly number[],
-  joins: readonly ({ joinKey: Hex } | null)[] = JOINS,
+  dealings: Readonly<Record<string, readonly number[]>>,
+  { joinOrder = EVERYONE, joins = JOINS as readonly ({ joinKey: Hex } | null)[] } = {},
 ) {
-  const candidates = served.map((members, at) => ({ position: at + 1, dealing: serving(members) }))
-  return rankDealings(candidates, { joins, joined: joined as readonly MemberIndex[] }).map(({ position }) => position)
+  const candidates = Object.entries(dealings).map(([name, members]) => ({ name, dealing: dealingFor(members) }))
+  return rankDealings(candidates, { joins, joined: joinOrder as MemberIndex[] }).map(({ name }) => name)
 }
 
-describe('the choice of dealings', () => {
+describe('rankDealings', () => {
   it('A33 ranks dealings that serve every member first, whatever the order of their dealers', () => {
-    assert.deepEqual(rank([[1, 3, 4], ALL, ALL, ALL], ALL), [2, 3, 4, 1])
+    const ranking = rank({ omits2: [1, 3, 4], completeA: EVERYONE, completeB: EVERYONE, completeC: EVERYONE })
+
+    assert.deepEqual(ranking, ['completeA', 'completeB', 'completeC', 'omits2'])
   })
 
-  it('A33 prefers serving one early member to serving any number of later ones', () => {
-    assert.deepEqual(rank([[1, 3, 4], ALL, [1, 2], [1, 2, 3]], ALL), [2, 4, 3, 1])
-    assert.deepEqual(rank([[1, 3, 4], ALL, [1, 2], [1, 2, 3]], [4, 3, 1, 2]), [2, 1, 4, 3])
+  it('A33 prefers omitting several members that joined late to omitting one that joined earlier', () => {
+    const dealings = { omits2: [1, 3, 4], complete: EVERYONE, omits3And4: [1, 2], omits4: [1, 2, 3] }
+
+    const ranking = rank(dealings, { joinOrder: [1, 2, 3, 4] })
+
+    assert.deepEqual(ranking, ['complete', 'omits4', 'omits3And4', 'omits2'])
   })
 
-  it('does not count a member with two joins as left out', () => {
-    assert.deepEqual(
-      rank(
-        [
-          [1, 2, 3],
-          [2, 3, 4],
-        ],
-        ALL,
-        [null, ...JOINS.slice(1)],
-      ),
-      [2, 1],
-    )
+  it('A33 goes by the order in which members joined, not by their indices', () => {
+    const dealings = { omits2: [1, 3, 4], complete: EVERYONE, omits3And4: [1, 2], omits4: [1, 2, 3] }
+
+    const ranking = rank(dealings, { joinOrder: [4, 3, 1, 2] })
+
+    assert.deepEqual(ranking, ['complete', 'omits2', 'omits4', 'omits3And4'])
   })
 
-  it('counts the members that all dealings serve, with the keys of their joins', () => {
-    assert.equal(countServed(JOINS, [[1, 2, 3], [2, 3, 4], ALL].map(serving)), 2)
-    assert.equal(countServed(JOINS.with(0, { joinKey: getJoinKey(9) }), [serving(ALL)]), 3)
+  it('does not penalize a dealing for omitting a member that sent two conflicting joins', () => {
+    // Null marks the conflicting joins of member 1.
+    const joins = [null, ...JOINS.slice(1)]
+
+    const ranking = rank({ omits4: [1, 2, 3], omits1: [2, 3, 4] }, { joins })
+
+    assert.deepEqual(ranking, ['omits1', 'omits4'])
+  })
+})
+
+describe('countServed', () => {
+  it('counts only the members that every dealing serves', () => {
+    const dealings = [dealingFor([1, 2, 3]), dealingFor([2, 3, 4]), dealingFor(EVERYONE)]
+
+    assert.equal(countServed(JOINS, dealings), 2)
   })
 
-  it('uses a separate QBFT instance for each attempt of each draw', () => {
+  it('does not count a member whose share is encrypted to a different key from the one in its join', () => {
+    const joins = JOINS.with(0, { joinKey: getJoinKey(9) })
+
+    assert.equal(countServed(joins, [dealingFor(EVERYONE)]), 3)
+  })
+})
+
+describe('getQbftInstance', () => {
+  it('returns a separate instance for each attempt of each draw', () => {
     const attempts = [1, 2, 255].flatMap((attempt) =>
       [1, 2, 3].map((drawId) => ({ poolId: 5 as PoolId, drawId, attempt })),
     )
-    assert.equal(new Set(attempts.map((attempt) => JSON.stringify(getQbftInstance(attempt)))).size, attempts.length)
+
+    const instances = new Set(attempts.map((attempt) => JSON.stringify(getQbftInstance(attempt))))
+
+    assert.equal(instances.size, attempts.length)
   })
 })

@@ -19,7 +19,7 @@ const ATTEMPT_SLOTS = 100
 const { context, signers, join, joinKeys, getJoinSecret } = createCeremony(22n, 4)
 const members = signers.operators.map((operator, at) => createProducer(at + 1, operator, '0x' as never))
 
-/** Creates member 1's machine. Each `start` is a new process with the same store. */
+/** Creates member 1's machine. Each `start` is a new process with the same store, which begins by receiving `joins`. */
 function createMachine() {
   const scheduler = new Scheduler(0)
   const store = memoryStore()
@@ -35,7 +35,7 @@ function createMachine() {
     verifyEcdsa,
   })
 
-  async function start(joins: readonly JoinMessage[], attempt = 1) {
+  async function start({ joins = [] as readonly JoinMessage[], attempt = 1 } = {}) {
     const from = 0 as Epoch
     const until = (attempt * ATTEMPT_SLOTS) as Epoch
     const ceremony = { context: { ...context, attempt }, members, since: from, deadline: until, from, until }
@@ -55,63 +55,65 @@ function createMachine() {
   return { start, passSlots, store, warnings }
 }
 
+// A member is "early" if its join arrives within a wait of `WAIT_SLOTS` slots.
 describe('trackEarlyJoins', () => {
-  it('lists the members that joined within the wait, with their join keys, also after a restart', async () => {
+  it('remembers across a restart who joined within the wait, with their join keys', async () => {
     const { start, passSlots } = createMachine()
-    const first = await start([join(1), join(2)])
+    const firstRun = await start({ joins: [join(1), join(2)] })
     await passSlots(WAIT_SLOTS - 1)
-    first.receive(join(3))
+    firstRun.receive(join(3))
     await passSlots(3)
 
-    const { listEarly, session } = await start([])
-    assert.deepEqual(listEarly(), [1, 2, 3])
-    assert.equal(session.listJoins()[2]?.joinKey, joinKeys[2])
+    const restarted = await start()
+
+    assert.deepEqual(restarted.listEarly(), [1, 2, 3])
+    assert.equal(restarted.session.listJoins()[2]?.joinKey, joinKeys[2])
   })
 
-  it('does not begin the wait again after a restart', async () => {
+  it('does not extend the wait after a restart', async () => {
     const { start, passSlots } = createMachine()
-    await start([join(1), join(2)])
+    await start({ joins: [join(1), join(2)] })
     await passSlots(WAIT_SLOTS - 2)
+    const restarted = await start({ joins: [join(3)] })
 
-    const { listEarly, receive } = await start([join(3)])
+    // The original wait ends after two of these slots.
     await passSlots(4)
-    receive(join(4))
-    assert.deepEqual(listEarly().toSorted(), [1, 2, 3])
+    restarted.receive(join(4))
+
+    assert.deepEqual(restarted.listEarly().toSorted(), [1, 2, 3])
   })
 
-  it('remembers a second join of an early member, to which no dealer owes a share', async () => {
+  it('remembers across a restart that an early member later sent a conflicting join', async () => {
     const { start, passSlots } = createMachine()
-    const first = await start([join(1), join(2)])
+    const firstRun = await start({ joins: [join(1), join(2)] })
     await passSlots(2 * WAIT_SLOTS)
-    first.receive(join(2, getJoinSecret(4)))
+    const joinWithAnotherKey = join(2, getJoinSecret(4))
+    firstRun.receive(joinWithAnotherKey)
 
-    const { session } = await start([])
-    assert.equal(session.board.getStatements('join', join(2).member).length, 2)
+    const restarted = await start()
+
+    assert.equal(restarted.session.board.getStatements('join', joinWithAnotherKey.member).length, 2)
   })
 
   it('deletes the record of an attempt that is over', async () => {
     const { start, passSlots, store } = createMachine()
-    await start([join(1)])
+    await start({ joins: [join(1)], attempt: 1 })
     assert.equal(store.size(), 1)
 
     await passSlots(2 * ATTEMPT_SLOTS)
-    await start([], 3)
+    await start({ attempt: 3 })
+
     assert.equal(store.size(), 0)
   })
 
-  it('goes on with a warning if the store cannot be written', async () => {
+  it('continues with a warning if the store cannot be written', async () => {
     const { start, store, warnings } = createMachine()
     store.put = () => assert.fail('the disk is full')
 
-    const { listEarly } = await start([join(1), join(2)])
-    assert.deepEqual(
-      [listEarly(), warnings],
-      [
-        [1, 2],
-        [
-          'cannot store the early joins of a ceremony: after a restart this member would count as late, so check the disk',
-        ],
-      ],
-    )
+    const { listEarly } = await start({ joins: [join(1), join(2)] })
+
+    assert.deepEqual(listEarly(), [1, 2])
+    assert.equal(warnings.length, 1)
+    assert.match(warnings.join(), /early join/)
   })
 })

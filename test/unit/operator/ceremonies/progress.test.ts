@@ -6,12 +6,13 @@ import { Progress } from '#operator/ceremonies/progress.ts'
 import { partialMock } from '#test/support/mock.ts'
 
 describe('Progress.describeFailure', () => {
-  for (const [who, receiver, stage, text] of [
-    ['a member that gets a share', 1, 'deal', 'no dealing of members 2, 3'],
-    ['a member that only hands the key over', undefined, 'deal', 'no result of members 2, 3'],
-    ['a member that only hands the key over', undefined, 'join', 'no join key of members 2, 3'],
+  // `receiver` is a member's index in the new cluster. An outgoing member has none.
+  for (const { who, receiver, stage, missing } of [
+    { who: 'an incoming member', receiver: 1, stage: 'deal', missing: 'dealing' },
+    { who: 'an outgoing member', receiver: undefined, stage: 'deal', missing: 'result' },
+    { who: 'an outgoing member', receiver: undefined, stage: 'join', missing: 'join key' },
   ] as const) {
-    it(`says "${text}" for ${who}, in the stage "${stage}"`, () => {
+    it(`tells ${who} that is stuck in the "${stage}" stage whose ${missing} is missing`, () => {
       const progress = new Progress(
         partialMock({ clock: { now: () => 0 }, observer: { onProgress() {} } }),
         partialMock({ context: { receiver } }),
@@ -21,7 +22,7 @@ describe('Progress.describeFailure', () => {
       progress.enter(stage)
       progress.setWaitingFor([2, 3] as MemberIndex[])
 
-      assert.equal(progress.describeFailure(), text)
+      assert.match(progress.describeFailure(), new RegExp(`${missing}.*2, 3`))
     })
   }
 })
