@@ -5,155 +5,226 @@ import { describe, it, type TestContext } from 'node:test'
 import { toSlot } from '#common/parse.ts'
 import { backUp, renewRecords, restoreBackup } from '#operator/signer/backup.ts'
 import { createPeerIdentity, openPeerIdentity } from '#operator/signer/keys/peer-identity.ts'
-import { openSigner } from '#operator/signer/open.ts'
-import {
-  createTempDir,
-  deposited,
-  newSigner,
-  password,
-  scryptCost,
-  withCode,
-  withShare,
-} from '#test/support/operator/signer.ts'
+import { createSigner, openSigner } from '#operator/signer/open.ts'
+import { createTempDir, deposited, password, scryptCost, withShare } from '#test/support/operator/signer.ts'
 
-/** The data directory of an operator with one share, in use. */
-async function operator(test: TestContext) {
-  const { dataDir, signer } = await newSigner(test)
-  signer.close()
-
-  const seed = await createPeerIdentity({ dataDir, password, scryptCost })
+/** Creates a data directory with an operator's keys and one share, of pool 1. No signer has it open. */
+async function createDataDir(test: TestContext) {
+  const dataDir = createTempDir(test)
+  const { operatorAddress } = await createSigner({ dataDir, password, scryptCost })
+  const peerKey = await createPeerIdentity({ dataDir, password, scryptCost })
   const groupKey = await withShare(dataDir)
-  const running = await openSigner({ dataDir, password })
-  return { dataDir, seed, groupKey, running }
+  return { dataDir, operatorAddress, peerKey, groupKey }
 }
 
-describe('backUp and restoreBackup', () => {
-  it('copy the keys and shares of a running signer, which then work with new records', async (test) => {
-    const { dataDir, seed, groupKey, running } = await operator(test)
-    const backup = createTempDir(test)
-    const other = createTempDir(test)
-    await backUp({ from: dataDir, to: backup })
-    running.close()
-    await restoreBackup({ from: backup, to: other })
-    await assert.rejects(openSigner({ dataDir: other, password }), withCode('PROTECTION_LOST'))
-    renewRecords(other, { slot: toSlot(100) })
+async function createBackedUpDataDir(test: TestContext) {
+  const { dataDir } = await createDataDir(test)
+  const backup = createTempDir(test)
+  await backUp({ from: dataDir, to: backup })
+  return { dataDir, backup }
+}
 
-    const reopened = await openSigner({ dataDir: other, password })
-    test.after(() => reopened.close())
-    assert.equal(reopened.operatorKey.address, running.operatorKey.address)
-    assert.equal(reopened.shares.pools()[0]?.groupKey, groupKey)
-    assert.deepEqual(Buffer.from(openPeerIdentity({ dataDir: other, password })), Buffer.from(seed))
-  })
+async function startSigner(test: TestContext, dataDir: string) {
+  const signer = await openSigner({ dataDir, password })
+  test.after(() => signer.close())
+  return signer
+}
 
-  it('erase shares that the signer has erased but no newer ones, and never replace other keys', async (test) => {
-    const { dataDir, running } = await operator(test)
-    test.after(() => running.close())
+const listShareFiles = (directory: string) => readdirSync(join(directory, 'signer', 'shares')).sort()
+const SHARE_FILES = ['pool-1-round-0.json', 'pool-1-round-0.keystore.json']
+const CLOSED_POOL = deposited({ stage: 'closed' })
 
-    const stranger = await operator(test)
-    test.after(() => stranger.running.close())
+describe('backUp', () => {
+  it('erases a share from the backup once the signer has erased it', async (test) => {
+    const { dataDir, backup } = await createBackedUpDataDir(test)
+    const signer = await startSigner(test, dataDir)
+    // The signer erases the share of a pool that has closed.
+    signer.shares.updateTerms(CLOSED_POOL)
 
-    const backup = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
 
-    const shares = join(backup, 'signer', 'shares')
-    // The data directory was rolled back to before this share.
-    writeFileSync(join(shares, 'pool-9-round-0.keystore.json'), '{}')
-    writeFileSync(join(shares, 'pool-9-round-0.json'), '{}')
-    running.shares.updateTerms(deposited({ stage: 'closed' }))
-    await backUp({ from: dataDir, to: backup })
-    assert.deepEqual(readdirSync(shares).sort(), ['pool-9-round-0.json', 'pool-9-round-0.keystore.json'])
+    assert.deepEqual(listShareFiles(backup), [])
     assert.deepEqual(readdirSync(backup).sort(), ['peer-identity.json', 'signer'])
-    for (const to of [backup, dataDir])
-      await assert.rejects(backUp({ from: stranger.dataDir, to }), withCode('KEYS_EXIST'))
-    await assert.rejects(backUp({ from: dataDir, to: dataDir }), withCode('KEYS_EXIST'))
-    await assert.rejects(restoreBackup({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
   })
 
-  it('erase a restored share from the backup if the signer erases it before its first backup', async (test) => {
-    const { dataDir, running } = await operator(test)
-    running.close()
+  it('keeps a share that only the backup has, because the data directory was rolled back', async (test) => {
+    const { dataDir, backup } = await createBackedUpDataDir(test)
+    const newerShareFiles = ['pool-9-round-0.json', 'pool-9-round-0.keystore.json']
+    for (const name of newerShareFiles) writeFileSync(join(backup, 'signer', 'shares', name), '{}')
 
-    const backup = createTempDir(test)
-    const other = createTempDir(test)
     await backUp({ from: dataDir, to: backup })
-    await restoreBackup({ from: backup, to: other })
-    rmSync(join(other, 'signer', 'shares'), { recursive: true })
-    await backUp({ from: other, to: backup })
-    assert.deepEqual(readdirSync(join(backup, 'signer', 'shares')), [])
+
+    assert.deepEqual(listShareFiles(backup), [...SHARE_FILES, ...newerShareFiles])
   })
 
-  it('do not overwrite newer shares in a directory that has only lost its records', async (test) => {
-    const { dataDir, signer } = await newSigner(test)
-    signer.close()
-    await createPeerIdentity({ dataDir, password, scryptCost })
+  it('erases a share that a restored signer has erased before its own first backup', async (test) => {
+    const { backup } = await createBackedUpDataDir(test)
+    const restored = createTempDir(test)
+    await restoreBackup({ from: backup, to: restored })
+    rmSync(join(restored, 'signer', 'shares'), { recursive: true })
 
-    const backup = createTempDir(test)
-    await backUp({ from: dataDir, to: backup })
-    await withShare(dataDir)
-    rmSync(join(dataDir, 'signer', 'protection.sqlite'))
-    await assert.rejects(restoreBackup({ from: backup, to: dataDir }), withCode('KEYS_EXIST'))
-    assert.equal(readdirSync(join(dataDir, 'signer', 'shares')).length, 2)
+    await backUp({ from: restored, to: backup })
+
+    assert.deepEqual(listShareFiles(backup), [])
   })
 
-  it('keep the last backup if the next one fails, and can repeat an interrupted restore', async (test) => {
-    const { dataDir, running } = await operator(test)
-    test.after(() => running.close())
+  it('refuses to overwrite the backup of other keys', async (test) => {
+    const { backup } = await createBackedUpDataDir(test)
+    const stranger = await createDataDir(test)
 
-    const backup = createTempDir(test)
-    const other = createTempDir(test)
-    await backUp({ from: dataDir, to: backup })
-    renameSync(join(dataDir, 'peer-identity.json'), join(dataDir, 'elsewhere'))
-    for (const _ of 'ab') await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
-    for (const _ of 'ab') await restoreBackup({ from: backup, to: other })
-    assert.deepEqual(readdirSync(other).sort(), ['peer-identity.json', 'signer'])
+    await assert.rejects(backUp({ from: stranger.dataDir, to: backup }), { code: 'KEYS_EXIST' })
+  })
 
-    renewRecords(other, { slot: toSlot(100) })
-    await assert.rejects(restoreBackup({ from: backup, to: other }), withCode('KEYS_EXIST'))
+  it('refuses to overwrite the data directory of other keys', async (test) => {
+    const { dataDir } = await createDataDir(test)
+    const stranger = await createDataDir(test)
+
+    await assert.rejects(backUp({ from: stranger.dataDir, to: dataDir }), { code: 'KEYS_EXIST' })
+  })
+
+  it('refuses to back up a data directory into itself', async (test) => {
+    const { dataDir } = await createDataDir(test)
+
+    await assert.rejects(backUp({ from: dataDir, to: dataDir }), { code: 'KEYS_EXIST' })
+  })
+
+  it('leaves the last backup restorable if later ones fail', async (test) => {
+    const { dataDir, backup } = await createBackedUpDataDir(test)
+    const restored = createTempDir(test)
+    rmSync(join(dataDir, 'peer-identity.json'))
+
+    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
+    await assert.rejects(backUp({ from: dataDir, to: backup }), { code: 'ENOENT' })
+
+    await restoreBackup({ from: backup, to: restored })
+    assert.deepEqual(readdirSync(restored).sort(), ['peer-identity.json', 'signer'])
   })
 })
 
-describe('a symbolic link to another disk', () => {
-  /** Moves a file or directory away, and leaves a link. Returns its new place. */
-  function link(test: TestContext, path: string): string {
+describe('restoreBackup', () => {
+  it('restores the keys and shares that were backed up while the signer was running', async (test) => {
+    const original = await createDataDir(test)
+    const backup = createTempDir(test)
+    await startSigner(test, original.dataDir)
+    await backUp({ from: original.dataDir, to: backup })
+
+    const restored = createTempDir(test)
+    await restoreBackup({ from: backup, to: restored })
+    renewRecords(restored, { slot: toSlot(100) })
+
+    const signer = await startSigner(test, restored)
+    assert.equal(signer.operatorKey.address, original.operatorAddress)
+    assert.equal(signer.shares.pools()[0]?.groupKey, original.groupKey)
+    assert.deepEqual(Buffer.from(openPeerIdentity({ dataDir: restored, password })), Buffer.from(original.peerKey))
+  })
+
+  it('restores no slashing protection records, so the signer does not open until they are renewed', async (test) => {
+    const { backup } = await createBackedUpDataDir(test)
+    const restored = createTempDir(test)
+
+    await restoreBackup({ from: backup, to: restored })
+
+    await assert.rejects(openSigner({ dataDir: restored, password }), { code: 'PROTECTION_LOST' })
+  })
+
+  it('can be repeated if it was interrupted before the records were renewed', async (test) => {
+    const { backup } = await createBackedUpDataDir(test)
+    const restored = createTempDir(test)
+    await restoreBackup({ from: backup, to: restored })
+
+    await restoreBackup({ from: backup, to: restored })
+
+    assert.deepEqual(readdirSync(restored).sort(), ['peer-identity.json', 'signer'])
+  })
+
+  it('cannot be repeated once the records are renewed', async (test) => {
+    const { backup } = await createBackedUpDataDir(test)
+    const restored = createTempDir(test)
+    await restoreBackup({ from: backup, to: restored })
+
+    renewRecords(restored, { slot: toSlot(100) })
+
+    await assert.rejects(restoreBackup({ from: backup, to: restored }), { code: 'KEYS_EXIST' })
+  })
+
+  it('refuses to overwrite a working data directory', async (test) => {
+    const { dataDir, backup } = await createBackedUpDataDir(test)
+
+    await assert.rejects(restoreBackup({ from: backup, to: dataDir }), { code: 'KEYS_EXIST' })
+  })
+
+  it('refuses to overwrite a share that is newer than the backup, even if the records are lost', async (test) => {
+    const dataDir = createTempDir(test)
+    const backupWithoutShare = createTempDir(test)
+    await createSigner({ dataDir, password, scryptCost })
+    await createPeerIdentity({ dataDir, password, scryptCost })
+    await backUp({ from: dataDir, to: backupWithoutShare })
+    await withShare(dataDir)
+    rmSync(join(dataDir, 'signer', 'protection.sqlite'))
+
+    await assert.rejects(restoreBackup({ from: backupWithoutShare, to: dataDir }), { code: 'KEYS_EXIST' })
+
+    assert.deepEqual(listShareFiles(dataDir), SHARE_FILES)
+  })
+})
+
+describe('symbolic links to another disk', () => {
+  /** Moves a file or directory away, and leaves a link. Returns its new path. */
+  function moveToOtherDisk(test: TestContext, path: string): string {
     const target = join(createTempDir(test), 'moved')
     renameSync(path, target)
     symlinkSync(target, path)
     return target
   }
 
-  it('works for the slashing protection records, also after a restore, and an unmounted disk is not reported as a loss', async (test) => {
-    const { dataDir, running } = await operator(test)
-    running.close()
+  async function createDataDirWithLinkedRecords(test: TestContext) {
+    const { dataDir } = await createDataDir(test)
+    const link = join(dataDir, 'signer', 'protection.sqlite')
+    const target = moveToOtherDisk(test, link)
+    return { dataDir, link, unmountDisk: () => renameSync(target, `${target}-away`) }
+  }
 
-    const records = join(dataDir, 'signer', 'protection.sqlite')
-    const target = link(test, records)
-    ;(await openSigner({ dataDir, password })).close()
-    renewRecords(dataDir, { slot: toSlot(100) })
-    assert.ok(lstatSync(records).isSymbolicLink())
+  it('openSigner follows a link to the slashing protection records', async (test) => {
+    const { dataDir } = await createDataDirWithLinkedRecords(test)
 
-    const reopened = await openSigner({ dataDir, password })
-    assert.equal(reopened.restoredIn, 100)
-
-    reopened.close()
-    renameSync(target, `${target}-away`)
-    await assert.rejects(openSigner({ dataDir, password }), {
-      code: 'CANNOT_WRITE',
-      message: /is a link to .* mount that disk/,
-    })
-    await assert.rejects(backUp({ from: dataDir, to: dataDir }), withCode('KEYS_EXIST'))
+    await assert.doesNotReject(startSigner(test, dataDir))
   })
 
-  it('stays a link when a backup is written through it', async (test) => {
-    const { dataDir, running } = await operator(test)
-    running.close()
+  it('renewRecords writes the new records through the link', async (test) => {
+    const { dataDir, link } = await createDataDirWithLinkedRecords(test)
 
-    const to = createTempDir(test)
-    await backUp({ from: dataDir, to })
+    renewRecords(dataDir, { slot: toSlot(100) })
 
-    const linked = ['signer', 'peer-identity.json'].map((name) => join(to, name))
-    for (const path of linked) link(test, path)
-    await backUp({ from: dataDir, to })
-    for (const path of linked) assert.ok(lstatSync(path).isSymbolicLink(), path)
-    assert.equal(readdirSync(join(to, 'signer', 'shares')).length, 2)
+    assert.ok(lstatSync(link).isSymbolicLink())
+    const signer = await startSigner(test, dataDir)
+    assert.equal(signer.restoredIn, 100)
+  })
+
+  it('openSigner reports an unmounted disk as such, not as lost records', async (test) => {
+    const { dataDir, unmountDisk } = await createDataDirWithLinkedRecords(test)
+
+    unmountDisk()
+
+    await assert.rejects(openSigner({ dataDir, password }), { code: 'CANNOT_WRITE', message: /mount/i })
+  })
+
+  it('backUp refuses to overwrite a data directory whose records are on an unmounted disk', async (test) => {
+    const { dataDir, unmountDisk } = await createDataDirWithLinkedRecords(test)
+
+    unmountDisk()
+
+    await assert.rejects(backUp({ from: dataDir, to: dataDir }), { code: 'KEYS_EXIST' })
+  })
+
+  it('backUp writes through links in the backup without replacing them', async (test) => {
+    const { dataDir, backup } = await createBackedUpDataDir(test)
+    moveToOtherDisk(test, join(backup, 'signer'))
+    moveToOtherDisk(test, join(backup, 'peer-identity.json'))
+
+    await backUp({ from: dataDir, to: backup })
+
+    assert.ok(lstatSync(join(backup, 'signer')).isSymbolicLink())
+    assert.ok(lstatSync(join(backup, 'peer-identity.json')).isSymbolicLink())
+    assert.deepEqual(listShareFiles(backup), SHARE_FILES)
   })
 })

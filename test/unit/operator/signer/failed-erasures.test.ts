@@ -11,8 +11,8 @@ import { DEPLOYMENT, FakeSignerChain } from '#test/support/signer-chain.ts'
 const DISK_CALLS = ['openSync', 'writeSync', 'fsyncSync', 'ftruncateSync', 'renameSync', 'unlinkSync'] as const
 const { poolId, drawId } = createShare().info
 
-/** Lets the disk fail from its call number `step` on, until `work` ends. Returns false if it makes fewer calls. */
-async function failFrom(step: number, work: () => Promise<unknown>): Promise<boolean> {
+/** Runs `work` on a disk that fails from call number `step` on. Returns false if `work` needs fewer calls. */
+async function runWithDiskFailingFrom(step: number, work: () => Promise<unknown>): Promise<boolean> {
   let calls = 0
 
   for (const name of DISK_CALLS) {
@@ -36,7 +36,7 @@ async function failFrom(step: number, work: () => Promise<unknown>): Promise<boo
 }
 
 /** Opens a signer with a share of a pool that the chain shows as ended. */
-async function setUp(test: TestContext) {
+async function openWithObsoleteShare(test: TestContext) {
   const dataDir = createTempDir(test)
   await createSigner({ dataDir, password, scryptCost })
 
@@ -46,38 +46,46 @@ async function setUp(test: TestContext) {
   const signer = await openSigner({ dataDir, password, chain, throttle: async () => {} })
   await signer.inner.shareStore.add(createShare())
 
-  const listSecrets = () => ['shares', 'ceremonies'].flatMap((name) => fs.readdirSync(join(dataDir, 'signer', name)))
-  return { dataDir, signer, listSecrets }
+  const listSecretFiles = () =>
+    ['shares', 'ceremonies'].flatMap((name) => fs.readdirSync(join(dataDir, 'signer', name)))
+  return { dataDir, signer, listSecretFiles }
 }
 
-it('the next sync finishes the erasure of a share and a ceremony, at whichever step the disk has failed', async (test) => {
+// Each test fails the first disk call, then the second and so on, until the operation gets through.
+
+it('the next sync finishes erasing a pool’s secrets, at whichever step the disk failed', async (test) => {
+  const attempt = { chainId: DEPLOYMENT.chainId, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId, attempt: 1 }
+  const ceremonyState = { ephemeral: filledRoot(1), joinKey: '0x', proofs: [], complaints: {} } as const
+
   for (let step = 1, hasFailed = true; hasFailed; step++) {
-    const { signer, listSecrets } = await setUp(test)
-    await signer.inner.ceremonyStates.save(
-      { chainId: DEPLOYMENT.chainId, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId, attempt: 1 },
-      { ephemeral: filledRoot(1), joinKey: '0x', proofs: [], complaints: {} },
-    )
-    assert.equal(listSecrets().length, 3)
+    const { signer, listSecretFiles } = await openWithObsoleteShare(test)
+    await signer.inner.ceremonyStates.save(attempt, ceremonyState)
+    assert.equal(listSecretFiles().length, 3, 'two files of the share, and the key of the ceremony')
 
-    hasFailed = await failFrom(step, () => signer.shares.sync())
-    assert.ok(hasFailed || step > 1, 'the fault was never hit')
-
+    hasFailed = await runWithDiskFailingFrom(step, () => signer.shares.sync())
     await signer.shares.sync()
     signer.close()
-    assert.deepEqual(listSecrets(), [], `after a failure in step ${step}`)
+
+    assert.ok(hasFailed || step > 1, 'the disk never failed')
+    assert.deepEqual(listSecretFiles(), [], `after a failure in step ${step}`)
   }
 })
 
-it('the share of a later attempt survives a restart, even if the disk failed while it replaced the earlier share', async (test) => {
+it('a retry replaces a share with that of the next attempt, at whichever step the disk failed', async (test) => {
+  const nextAttempt = 1
+
   for (let step = 1, hasFailed = true; hasFailed; step++) {
-    const { dataDir, signer, listSecrets } = await setUp(test)
-    hasFailed = await failFrom(step, () => signer.inner.shareStore.add(createShare(1)))
-    await signer.inner.shareStore.add(createShare(1))
+    const { dataDir, signer, listSecretFiles } = await openWithObsoleteShare(test)
+    const replaceShare = () => signer.inner.shareStore.add(createShare(nextAttempt))
+
+    hasFailed = await runWithDiskFailingFrom(step, replaceShare)
+    await replaceShare()
     signer.close()
 
     const restarted = await openSigner({ dataDir, password })
-    const attempts = restarted.inner.shareStore.list().map(({ info }) => info.attempt)
+    const storedAttempts = restarted.inner.shareStore.list().map(({ info }) => info.attempt)
     restarted.close()
-    assert.deepEqual([attempts, listSecrets().length], [[1], 2], `after a failure in step ${step}`)
+    assert.deepEqual(storedAttempts, [nextAttempt], `after a failure in step ${step}`)
+    assert.equal(listSecretFiles().length, 2, `files after a failure in step ${step}`)
   }
 })

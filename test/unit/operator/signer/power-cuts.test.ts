@@ -212,57 +212,78 @@ async function readState(t: TestContext, image: DiskImage): Promise<Readonly<Rec
   return state
 }
 
-const getImage = async (disk: string): Promise<DiskImage> => (await recordPowerCuts(disk, () => {})).after
+const takeImage = async (disk: string): Promise<DiskImage> => (await recordPowerCuts(disk, () => {})).after
+const withoutDuplicates = (images: readonly DiskImage[]): readonly DiskImage[] =>
+  images.filter((image, at) => images.findIndex((other) => isDeepStrictEqual(other, image)) === at)
 
-describe('a power cut leaves the old or the new state, the new one once the call has returned, and no erased secret', () => {
-  for (const [name, { given, run, isAllowed, erases = 0 }] of Object.entries(OPERATIONS)) {
-    it(name, async (t) => {
-      const disk = createDisk(t)
-      for (const step of given) await step(disk)
+for (const [name, { given, run, isAllowed, erases = 0 }] of Object.entries(OPERATIONS)) {
+  it(`${name} is safe against power cuts`, async (t) => {
+    const disk = createDisk(t)
+    for (const step of given) await step(disk)
 
-      const before = await readState(t, await getImage(disk))
-      const { during, after, removed } = await recordPowerCuts(disk, () => run(disk))
-      const expected = await readState(t, await getImage(disk))
-      assert.notDeepEqual(expected, before)
-      assert.deepEqual(await readState(t, after), expected)
+    const oldState = await readState(t, await takeImage(disk))
+    // An image is what a power cut would leave on the disk, at some step `during` the call or right `after` it.
+    const { during, after, removed } = await recordPowerCuts(disk, () => run(disk))
+    const newState = await readState(t, await takeImage(disk))
+    assert.notDeepEqual(newState, oldState, 'the operation changed nothing')
 
-      const distinct = during.filter((image, at) => during.findIndex((other) => isDeepStrictEqual(other, image)) === at)
+    await t.test('a cut after the call has returned leaves the new state', async () => {
+      assert.deepEqual(await readState(t, after), newState)
+    })
 
-      for (const image of distinct) {
+    await t.test('a cut during the call leaves each part in its old or its new state', async () => {
+      for (const image of withoutDuplicates(during)) {
         for (const [part, value] of Object.entries(await readState(t, image))) {
-          const isOldOrNew = [before[part], expected[part]].some((known) => isDeepStrictEqual(known, value))
+          const isOldOrNew = isDeepStrictEqual(value, oldState[part]) || isDeepStrictEqual(value, newState[part])
           assert.ok(isOldOrNew || isAllowed?.(part, value), `${part} is ${value} with the files ${[...image.keys()]}`)
         }
       }
-
-      const erased = removed.filter(({ path }) => ERASABLE_SECRET.test(path))
-      assert.deepEqual(
-        erased.map(({ isOverwritten }) => isOverwritten),
-        Array(erases).fill(true),
-      )
     })
-  }
-})
 
-it('the power cuts cover every module of the signer that writes files', () => {
-  const writes = /\b(writeDurably|writeFile|shred|rename|unlink|rm|mkdir|open)(Sync|Async)?\(|openSync\(/
-  const importsFiles = /from '(node:fs|node:fs\/promises|[./]*files\.ts)'/
-  const writers = globSync('**/*.ts', { cwd: 'operator/signer' }).filter((module) => {
+    await t.test('every secret that it removes is overwritten first', () => {
+      const removedSecrets = removed.filter(({ path }) => ERASABLE_SECRET.test(path))
+      const onlyUnlinked = removedSecrets.filter(({ isOverwritten }) => !isOverwritten)
+
+      assert.equal(removedSecrets.length, erases)
+      assert.deepEqual(onlyUnlinked, [])
+    })
+  })
+}
+
+it('the operations above cover every module of the signer that writes files', () => {
+  const writeCall = /\b(writeDurably|writeFile|shred|rename|unlink|rm|mkdir|open)(Sync|Async)?\(|openSync\(/
+  const fileImport = /from '(node:fs|node:fs\/promises|[./]*files\.ts)'/
+
+  const writingModules = globSync('**/*.ts', { cwd: 'operator/signer' }).filter((module) => {
     const source = readFileSync(join('operator/signer', module), 'utf8')
-    return importsFiles.test(source) && writes.test(source)
+    return fileImport.test(source) && writeCall.test(source)
   })
-  const covered = Object.values(OPERATIONS).flatMap(({ modules }) => modules)
-  assert.deepEqual(writers.toSorted(), covered.toSorted())
+
+  const coveredModules = Object.values(OPERATIONS).flatMap(({ modules }) => modules)
+  assert.deepEqual(writingModules.toSorted(), coveredModules.toSorted())
 })
 
-it('recordPowerCuts loses what was not synced, and notices a file that was only unlinked', async (t) => {
-  const disk = createDisk(t)
-  writeFileSync(join(disk, 'old'), 'secret')
+describe('recordPowerCuts, which simulates the cuts', () => {
+  it('loses changes that were not synced', async (t) => {
+    const disk = createDisk(t)
+    writeFileSync(join(disk, 'old'), 'secret')
 
-  const { after, removed } = await recordPowerCuts(disk, () => {
-    mkdirSync(join(disk, 'new'))
-    rmSync(join(disk, 'old'))
+    const { after } = await recordPowerCuts(disk, () => {
+      mkdirSync(join(disk, 'new'))
+      rmSync(join(disk, 'old'))
+    })
+
+    const survivingPaths = [...after.keys()]
+    assert.deepEqual(survivingPaths, ['.', 'old'])
   })
-  assert.deepEqual([...after.keys()], ['.', 'old'])
-  assert.deepEqual(removed, [{ path: join(disk, 'old'), isOverwritten: false }])
+
+  it('notices a file that was removed without being overwritten', async (t) => {
+    const disk = createDisk(t)
+    const path = join(disk, 'old')
+    writeFileSync(path, 'secret')
+
+    const { removed } = await recordPowerCuts(disk, () => rmSync(path))
+
+    assert.deepEqual(removed, [{ path, isOverwritten: false }])
+  })
 })

@@ -31,73 +31,121 @@ const KEYGEN: AttemptId = {
   attempt: 1,
 }
 
-it('the signer of a ceremony', async (test) => {
+const THRESHOLD = 3
+
+// The ceremony is expensive, so its checks are subtests. They examine member 1, which restarts after the ceremony.
+it('a key generation among four signers', async (test) => {
   const ceremony = { drawId: 1, isRotation: false, members: IDS, since: 0 as Epoch }
   const chain = new FakeSignerChain({
     finalized: [mockPool({ id: KEYGEN.poolId, clusterStage: 'ceremony', ceremony })],
   })
   const members = await Promise.all(IDS.map((id) => createMember(test, chain, id)))
+  const member1 = at(members, 0)
+
+  // Every member joins and deals.
   const joins = await joinAll(members, KEYGEN)
-  const dealt = await Promise.all(
+  const dealings = await Promise.all(
     members.map(async (member) => signDealing(member, KEYGEN, await member.ceremony.deal(KEYGEN, joins))),
   )
-  const chosen = dealt.slice(1)
-  const { dealing: last } = at(dealt, 3)
-  const dealing = { ...last, ciphertexts: last.ciphertexts.with(0, filledRoot(7)) }
-  const bad = { dealing, signature: signAsAttacker(KEYGEN, { kind: 'dealing', dealing }) }
-  const opened = await at(members, 0).ceremony.open(KEYGEN, bad, at(joins, 3).proof)
-  const commitments = await Promise.all(members.map((member) => member.ceremony.commit(KEYGEN, chosen, [])))
-  const { result } = at(commitments, 0)
-  at(members, 0).signer.close()
+  const ownJoin = at(joins, 0)
+  const ownDealing = at(dealings, 0)
 
-  const reopened = await openMember(test, chain, at(members, 0))
+  // Member 4 also signs a dealing with a garbled share for member 1, which opens it and complains.
+  const attackerProof = at(joins, 3).proof
+  const attackerDealing = at(dealings, 3).dealing
+  const garbled = { ...attackerDealing, ciphertexts: attackerDealing.ciphertexts.with(0, filledRoot(7)) }
+  const badDealing = { dealing: garbled, signature: signAsAttacker(KEYGEN, { kind: 'dealing', dealing: garbled }) }
+  const complaint = await member1.ceremony.open(KEYGEN, badDealing, attackerProof)
 
-  await test.test(
-    'makes a key that t shares sign with, and stores its share, which signs no duty before the deposit',
-    async () => {
-      const partials = commitments.map(({ partial }, position) => ({ index: position + 1, signature: partial }))
-      assert.ok(
-        verifySignature(result.groupKey, computeResultDigest(KEYGEN, result), combinePartials(partials.slice(1), 3)),
-      )
+  // Every member commits to the valid dealings of members 2 to 4, and signs the result with its new share.
+  const agreedDealings = dealings.slice(1)
+  const commitments = await Promise.all(members.map((member) => member.ceremony.commit(KEYGEN, agreedDealings, [])))
+  const ownCommitment = at(commitments, 0)
+  const { result } = ownCommitment
 
-      const { groupKey, publicShares } = result
-      assert.deepEqual(reopened.signer.shares.pools(), [
-        { poolId: 1, drawId: 1, attempt: 1, members: IDS, memberIndex: 1, groupKey, publicShares },
-      ])
-      assert.ok(reopened.signer.shares.check({ ...attestationRequest(1, 2), drawId: 1 }))
-    },
-  )
+  member1.signer.close()
 
-  await test.test('A33 joins, deals, complains and commits the same after a restart', async () => {
-    assert.deepEqual(await joinAll([reopened], KEYGEN), joins.slice(0, 1))
-    assert.deepEqual(
-      await signDealing(reopened, KEYGEN, await reopened.ceremony.deal(KEYGEN, [null, ...joins.slice(1)])),
-      at(dealt, 0),
-    )
-    assert.equal(opened.share, 'bad')
-    assert.deepEqual(await reopened.ceremony.open(KEYGEN, bad, at(joins, 3).proof), opened)
+  const restarted = await openMember(test, chain, member1)
+  const signerDir = join(restarted.dataDir, 'signer')
+  const listCeremonyKeys = () => readdirSync(join(signerDir, 'ceremonies'))
 
-    await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.commit(KEYGEN, dealt.slice(0, 3), []))
-    assert.deepEqual(await reopened.ceremony.commit(KEYGEN, chosen, []), at(commitments, 0))
+  await test.test('produces a key that three of the four shares can sign for', () => {
+    const partials = commitments.map(({ partial }, position) => ({ index: position + 1, signature: partial }))
+
+    const signature = combinePartials(partials.slice(1), THRESHOLD)
+
+    assert.ok(verifySignature(result.groupKey, computeResultDigest(KEYGEN, result), signature))
   })
 
-  await test.test('keeps its state sealed, forgets it, and does not begin again', async () => {
-    const dir = join(reopened.dataDir, 'signer')
-    const listKeys = () => readdirSync(join(dir, 'ceremonies'))
-    assert.equal(listKeys().length, 1)
+  await test.test('stores the member’s share across a restart', () => {
+    const { groupKey, publicShares } = result
 
-    const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
+    assert.deepEqual(restarted.signer.shares.pools(), [
+      { poolId: 1, drawId: 1, attempt: 1, members: IDS, memberIndex: 1, groupKey, publicShares },
+    ])
+  })
+
+  await test.test('signs no duty with the new share before the deposit', () => {
+    const refusal = restarted.signer.shares.check(attestationRequest(1, 2, { drawId: 1 }))
+
+    assert.match(refusal ?? '', /^NOT_DEPOSITED/)
+  })
+
+  await test.test('A33 repeats the same join after a restart', async () => {
+    assert.deepEqual(await joinAll([restarted], KEYGEN), [ownJoin])
+  })
+
+  await test.test('A33 repeats the same dealing after a restart, even if it is given other joins', async () => {
+    const otherJoins = [null, ...joins.slice(1)]
+
+    const dealing = await restarted.ceremony.deal(KEYGEN, otherJoins)
+
+    assert.deepEqual(await signDealing(restarted, KEYGEN, dealing), ownDealing)
+  })
+
+  await test.test('A33 repeats the same complaint about a bad share after a restart', async () => {
+    const repeated = await restarted.ceremony.open(KEYGEN, badDealing, attackerProof)
+
+    assert.equal(complaint.share, 'bad')
+    assert.deepEqual(repeated, complaint)
+  })
+
+  await test.test('A33 refuses to commit to other dealings after a restart', async () => {
+    const otherDealings = dealings.slice(0, 3)
+
+    await assertRefused('CONFLICTING_STEP', () => restarted.ceremony.commit(KEYGEN, otherDealings, []))
+  })
+
+  await test.test('A33 repeats the same commitment after a restart', async () => {
+    assert.deepEqual(await restarted.ceremony.commit(KEYGEN, agreedDealings, []), ownCommitment)
+  })
+
+  await test.test('writes no part of the ceremony’s state in plain text', () => {
+    const files = readdirSync(signerDir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
+    const partsOfState = ['ephemeral', at(ownDealing.dealing.commitments, 0)]
+
+    const leakingFiles = files.filter(({ parentPath, name }) => {
+      const content = readFileSync(join(parentPath, name), 'latin1')
+      return partsOfState.some((part) => content.includes(part))
+    })
+
     assert.ok(files.length > 5)
+    assert.deepEqual(leakingFiles, [])
+  })
 
-    for (const { parentPath, name } of files) {
-      const content = readFileSync(join(parentPath, name)).toString('latin1')
-      assert.ok(!content.includes('ephemeral') && !content.includes(at(at(dealt, 0).dealing.commitments, 0)), name)
-    }
+  await test.test('removes the state’s encryption key when the state is erased', async () => {
+    assert.equal(listCeremonyKeys().length, 1)
 
-    await reopened.signer.inner.ceremonyStates.erase(KEYGEN)
-    assert.deepEqual(listKeys(), [])
+    await restarted.signer.inner.ceremonyStates.erase(KEYGEN)
 
-    await assertRefused('NOT_BEGUN', () => reopened.ceremony.open(KEYGEN, at(dealt, 1), at(joins, 1).proof))
-    await assertRefused('CONFLICTING_STEP', () => reopened.ceremony.join(KEYGEN))
+    assert.deepEqual(listCeremonyKeys(), [])
+  })
+
+  await test.test('opens no dealing after the state is erased', async () => {
+    await assertRefused('NOT_BEGUN', () => restarted.ceremony.open(KEYGEN, at(dealings, 1), at(joins, 1).proof))
+  })
+
+  await test.test('does not join the same attempt again after the state is erased', async () => {
+    await assertRefused('CONFLICTING_STEP', () => restarted.ceremony.join(KEYGEN))
   })
 })

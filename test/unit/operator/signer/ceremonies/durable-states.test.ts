@@ -1,97 +1,123 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { createDurableStates } from '#operator/signer/ceremonies/durable-states.ts'
 import { openSealedStates, type SealedStates } from '#operator/signer/ceremonies/sealed-states.ts'
-import { createTempDir, openTestDatabase, withCode } from '#test/support/operator/signer.ts'
+import { createTempDir, openTestDatabase } from '#test/support/operator/signer.ts'
 
-type State = { readonly steps: readonly string[] }
-const KEY = new Uint8Array(32).fill(7)
+type State = { readonly version: number }
+const ID = 'attempt'
 
-/** Writes wait until they are let go, one by one. */
-function slowDisk() {
-  const waiting: { readonly id: string; readonly value: State; readonly done: PromiseWithResolvers<void> }[] = []
-  const sealed: SealedStates = {
+/** Opens states on a disk where each write hangs until the test resolves or rejects its `done`. */
+function openOnSlowDisk() {
+  const writes: { readonly state: State; readonly done: PromiseWithResolvers<void> }[] = []
+  const disk: SealedStates = {
     list: () => [],
     load: () => undefined,
-    save: (id, value) => {
+    save: (_, bytes) => {
       const done = Promise.withResolvers<void>()
-      waiting.push({ id, value: JSON.parse(Buffer.from(value).toString('utf8')) as State, done })
+      writes.push({ state: JSON.parse(Buffer.from(bytes).toString('utf8')) as State, done })
       return done.promise
     },
     erase: async () => {},
   }
-  return { sealed, waiting }
+  return { states: createDurableStates<State>(disk), writes }
 }
 
+const createRealStorage = (test: TestContext) => ({
+  database: openTestDatabase(test),
+  directory: createTempDir(test),
+  storageKey: new Uint8Array(32).fill(7),
+})
+
 describe('createDurableStates', () => {
-  it('batches saves that arrive during a write, and resolves none before it is written', async () => {
-    const { sealed, waiting } = slowDisk()
-    const states = createDurableStates<State>(sealed)
-    const resolved: number[] = []
-    const saves = [['a'], ['a', 'b'], ['a', 'b', 'c']].map(async (steps, at) => {
-      await states.save('x', { steps })
-      resolved.push(at)
-    })
-    assert.deepEqual(states.find('x'), { steps: ['a', 'b', 'c'] }, 'seen at once')
+  it('returns the latest state before it is written', () => {
+    const { states } = openOnSlowDisk()
 
-    waiting[0]?.done.resolve()
-    await saves[0]
-    assert.deepEqual(resolved, [0])
+    for (const version of [1, 2, 3]) void states.save(ID, { version })
 
-    await new Promise((resolve) => setImmediate(resolve))
-    assert.deepEqual(
-      waiting.map(({ value }) => value.steps),
-      [['a'], ['a', 'b', 'c']],
-    )
+    assert.deepEqual(states.find(ID), { version: 3 })
+  })
 
-    waiting[1]?.done.resolve()
+  it('merges the saves that arrive during a write into one write of the latest state', async () => {
+    const { states, writes } = openOnSlowDisk()
+    for (const version of [1, 2, 3]) void states.save(ID, { version })
+
+    writes[0]?.done.resolve()
+    await setImmediate()
+
+    const writtenVersions = writes.map(({ state }) => state.version)
+    assert.deepEqual(writtenVersions, [1, 3])
+  })
+
+  it('resolves a save only when its state or a later one is written', async () => {
+    const { states, writes } = openOnSlowDisk()
+    const resolvedVersions: number[] = []
+    const saves = [1, 2, 3].map((version) => states.save(ID, { version }).then(() => resolvedVersions.push(version)))
+
+    writes[0]?.done.resolve()
+    await setImmediate()
+    assert.deepEqual(resolvedVersions, [1])
+
+    writes[1]?.done.resolve()
     await Promise.all(saves)
-    assert.deepEqual(resolved.toSorted(), [0, 1, 2])
+    assert.deepEqual(resolvedVersions.toSorted(), [1, 2, 3])
   })
 
-  it('retries a failed write on flush', async () => {
-    const { sealed, waiting } = slowDisk()
-    const states = createDurableStates<State>(sealed)
-    const first = states.save('x', { steps: ['a'] })
-    waiting[0]?.done.reject(new Error('disk full'))
-    await assert.rejects(first, /disk full/)
+  it('retries a failed write on flush, until it has succeeded', async () => {
+    const { states, writes } = openOnSlowDisk()
+    const saving = states.save(ID, { version: 1 })
+    writes[0]?.done.reject(new Error('disk full'))
+    await assert.rejects(saving, /disk full/)
 
-    const secondFlush = states.flush('x')
-    assert.equal(waiting.length, 2)
+    const flushing = states.flush(ID)
+    assert.equal(writes.length, 2, 'the flush retries')
 
-    waiting[1]?.done.resolve()
-    await secondFlush
-    await states.flush('x')
-    assert.equal(waiting.length, 2)
+    writes[1]?.done.resolve()
+    await flushing
+    await states.flush(ID)
+    assert.equal(writes.length, 2, 'another flush has nothing to write')
   })
 
-  it('erases a value that is being written, and never saves it again', async (test) => {
-    const storage = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
+  it('loads the last saved state after a restart', async (test) => {
+    const storage = createRealStorage(test)
     const states = createDurableStates<State>(openSealedStates(storage))
-    const saving = states.save('x', { steps: ['a'] })
-    const erasing = states.erase('x')
-    assert.equal(states.find('x'), undefined)
+    await Promise.all([states.save(ID, { version: 1 }), states.save(ID, { version: 2 })])
+    await states.flush(ID)
 
-    const late = states.save('x', { steps: ['b'] })
+    const restarted = createDurableStates<State>(openSealedStates(storage))
+
+    assert.deepEqual(restarted.find(ID), { version: 2 })
+  })
+
+  it('lets an erasure win over the saves that overlap it', async (test) => {
+    const storage = createRealStorage(test)
+    const states = createDurableStates<State>(openSealedStates(storage))
+
+    const earlierSave = states.save(ID, { version: 1 })
+    const erasure = states.erase(ID)
+    const stateDuringErasure = states.find(ID)
+    const laterSave = states.save(ID, { version: 2 })
+
     await Promise.all([
-      assert.rejects(saving, withCode('CONFLICTING_STEP')),
-      assert.rejects(late, withCode('CONFLICTING_STEP')),
-      erasing,
+      assert.rejects(earlierSave, { code: 'CONFLICTING_STEP' }),
+      assert.rejects(laterSave, { code: 'CONFLICTING_STEP' }),
+      erasure,
     ])
+    assert.equal(stateDuringErasure, undefined)
     assert.deepEqual(readdirSync(storage.directory), [])
-
-    const reopened = openSealedStates(storage)
-    assert.deepEqual(reopened.list(), [])
-    assert.equal(reopened.load('x'), undefined)
-    await assert.rejects(reopened.save('x', new Uint8Array(1)), withCode('CONFLICTING_STEP'))
   })
 
-  it('loads the last saved value in a new process', async (test) => {
-    const storage = { database: openTestDatabase(test), directory: createTempDir(test), storageKey: KEY }
+  it('keeps a state erased after a restart, even if the erasure overlapped its write', async (test) => {
+    const storage = createRealStorage(test)
     const states = createDurableStates<State>(openSealedStates(storage))
-    await Promise.all([states.save('x', { steps: ['a'] }), states.save('x', { steps: ['a', 'b'] })])
-    await states.flush('x')
-    assert.deepEqual(createDurableStates<State>(openSealedStates(storage)).find('x'), { steps: ['a', 'b'] })
+    await Promise.allSettled([states.save(ID, { version: 1 }), states.erase(ID), states.save(ID, { version: 2 })])
+
+    const restarted = openSealedStates(storage)
+
+    assert.deepEqual(restarted.list(), [])
+    assert.equal(restarted.load(ID), undefined)
+    await assert.rejects(restarted.save(ID, new Uint8Array(1)), { code: 'CONFLICTING_STEP' })
   })
 })

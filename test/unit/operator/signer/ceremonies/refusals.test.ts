@@ -1,3 +1,5 @@
+// All tests play one rotation between two clusters of 16. To "endorse" is to sign its result. An outgoing member
+// thereby "pledges" to stop signing duties at the takeover, so it first wants proof that the new shares work.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { Address, BlsSignature, Epoch, MemberIndex, ProducerId } from '#common/ids.ts'
@@ -20,27 +22,29 @@ import {
 } from '#test/support/simulation/rotation/disk.ts'
 
 const THRESHOLD = 11
-const CURRENT = Array.from({ length: 16 }, (_, index) => (index + 1) as ProducerId)
-const NEXT = CURRENT.map((id) => (id + 16) as ProducerId)
+const OUTGOING = Array.from({ length: 16 }, (_, index) => (index + 1) as ProducerId)
+const INCOMING = OUTGOING.map((id) => (id + 16) as ProducerId)
 const ATTEMPT_EPOCHS = DEPLOYMENT.attemptLength
 const ADDRESS = `0x${'ab'.repeat(20)}` as Address
 const ENDORSEMENT = '0x01' as BlsSignature
+const POOL_KEY_SEED = 1
+const OTHER_KEY_SEED = 2
 
-const nextShares = createInitialShares(1, { members: NEXT, threshold: THRESHOLD })
-const { poolId, groupKey, publicShares } = at(nextShares, 0).info
+const newShares = createInitialShares(POOL_KEY_SEED, { members: INCOMING, threshold: THRESHOLD })
+const { poolId, groupKey, publicShares } = at(newShares, 0).info
 const ROTATION = { chainId: 1n, contract: DEPLOYMENT.addresses.ceremonies, poolId, drawId: 1, attempt: 1 }
 const pool = mockPool({
   id: poolId,
   clusterStage: 'ceremony',
-  members: CURRENT,
+  members: OUTGOING,
   terms: [{ drawId: 0, from: 0 as Epoch }],
   groupKey,
   publicSharesHash: hashPublicShares(publicShares),
-  ceremony: { drawId: 1, isRotation: true, members: NEXT, since: 0 as Epoch },
+  ceremony: { drawId: 1, isRotation: true, members: INCOMING, since: 0 as Epoch },
 })
 
-/** Returns the result of these shares, and the proofs of t of them. */
-function prove(shares = nextShares) {
+/** Returns the result that these shares belong to. `holders` are 11 members' proofs that they hold their shares. */
+function createProvenResult(shares: typeof newShares) {
   const { info } = at(shares, 0)
   const result = { groupKey: info.groupKey, publicShares: info.publicShares, transcriptRoot: filledRoot(1) }
   const digest = computeResultDigest(ROTATION, result)
@@ -50,10 +54,10 @@ function prove(shares = nextShares) {
   return { result, digest, holders }
 }
 
-const { result, digest, holders } = prove()
+const { result, digest, holders } = createProvenResult(newShares)
 
-/** Opens the ceremonies of one producer's signer, in memory. */
-function open(test: TestContext, { self = at(CURRENT, 0), restoredIn = -1, lastSignedEpoch = 0 } = {}) {
+/** Opens the ceremonies of one producer's signer, in memory. By default it is an outgoing member. */
+function openCeremonies(test: TestContext, { self = at(OUTGOING, 0), restoredIn = -1, lastSignedEpoch = 0 } = {}) {
   const disk = createDisk()
   test.after(() => disk.close())
 
@@ -77,82 +81,156 @@ function open(test: TestContext, { self = at(CURRENT, 0), restoredIn = -1, lastS
   return { ceremony, chain, states, shares }
 }
 
-describe('endorse, for a member of the current cluster', () => {
-  it('pledges and signs only if t next members prove shares of the same key, with the same threshold', async (test) => {
-    const { ceremony, states } = open(test)
+describe('endorse, for an outgoing member', () => {
+  it('pledges and signs a result for which 11 incoming members have proven their shares', async (test) => {
+    const { ceremony, states } = openCeremonies(test)
     await ceremony.join(ROTATION)
 
-    const last = at(holders, THRESHOLD - 1)
-    const refused = {
-      'too few holders': { result, holders: holders.slice(1) },
-      'one holder twice': { result, holders: holders.with(0, last) },
-      'a holder without a seat': { result, holders: holders.with(0, { ...last, member: 17 as MemberIndex }) },
-      'the proof of another member': { result, holders: holders.with(0, { ...last, member: 1 as MemberIndex }) },
-      'another key': prove(createInitialShares(2, { members: NEXT, threshold: THRESHOLD })),
-      'a smaller cluster': prove(createInitialShares(1, { members: NEXT.slice(1), threshold: THRESHOLD })),
-      'a higher threshold': prove(createInitialShares(1, { members: NEXT, threshold: THRESHOLD + 1 })),
-    }
-    for (const [name, claim] of Object.entries(refused))
-      await assert.rejects(ceremony.endorse(ROTATION, claim.result, claim.holders), { code: 'BAD_RESULT' }, name)
-    assert.deepEqual(states.listPledges(), [])
-    assert.equal(await ceremony.endorse(ROTATION, result, holders), ENDORSEMENT)
+    const signature = await ceremony.endorse(ROTATION, result, holders)
+
+    assert.equal(signature, ENDORSEMENT)
     assert.deepEqual(states.listPledges(), [ROTATION])
   })
 
-  it('refuses until finality is within three epochs of its last duty', async (test) => {
-    const { ceremony, chain } = open(test, { lastSignedEpoch: 4 })
+  const lastHolder = at(holders, THRESHOLD - 1)
+  const withFirstHolder = (holder: typeof lastHolder) => ({ result, holders: holders.with(0, holder) })
+  const withShares = (seed: number, members: readonly ProducerId[], threshold: number) =>
+    createProvenResult(createInitialShares(seed, { members, threshold }))
+
+  for (const [flaw, claim] of Object.entries({
+    'only 10 proofs': { result, holders: holders.slice(1) },
+    'one member’s proof counted twice': withFirstHolder(lastHolder),
+    'a proof from outside the cluster': withFirstHolder({ ...lastHolder, member: 17 as MemberIndex }),
+    'one member’s proof under another’s name': withFirstHolder({ ...lastHolder, member: 1 as MemberIndex }),
+    'shares of a different key': withShares(OTHER_KEY_SEED, INCOMING, THRESHOLD),
+    'a smaller cluster': withShares(POOL_KEY_SEED, INCOMING.slice(1), THRESHOLD),
+    'a higher threshold': withShares(POOL_KEY_SEED, INCOMING, THRESHOLD + 1),
+  })) {
+    it(`refuses a result with ${flaw}, without pledging`, async (test) => {
+      const { ceremony, states } = openCeremonies(test)
+      await ceremony.join(ROTATION)
+
+      await assert.rejects(ceremony.endorse(ROTATION, claim.result, claim.holders), { code: 'BAD_RESULT' })
+
+      assert.deepEqual(states.listPledges(), [])
+    })
+  }
+
+  it('still signs a proven result after it has refused an unproven one', async (test) => {
+    const { ceremony } = openCeremonies(test)
     await ceremony.join(ROTATION)
+    await assert.rejects(ceremony.endorse(ROTATION, result, []), { code: 'BAD_RESULT' })
+
+    assert.equal(await ceremony.endorse(ROTATION, result, holders), ENDORSEMENT)
+  })
+
+  it('refuses until finality is within three epochs of its last duty', async (test) => {
+    const { ceremony, chain } = openCeremonies(test, { lastSignedEpoch: 4 })
+    await ceremony.join(ROTATION)
+
+    chain.show({ finalized: [pool], finalizedEpoch: 0 })
     await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'NOT_FINAL' })
+
     chain.show({ finalized: [pool], finalizedEpoch: 1 })
     assert.equal(await ceremony.endorse(ROTATION, result, holders), ENDORSEMENT)
   })
 
-  it('refuses if the attempt ends during the call', async (test) => {
-    // The late duty makes the signer read the chain in the middle of the call.
-    const { ceremony, chain } = open(test, { lastSignedEpoch: ATTEMPT_EPOCHS })
+  it('refuses if it learns during the call that the attempt has ended', async (test) => {
+    // A duty far ahead of finality makes the signer read the chain again in the middle of the call.
+    const { ceremony, chain } = openCeremonies(test, { lastSignedEpoch: ATTEMPT_EPOCHS })
     await ceremony.join(ROTATION)
+
     chain.show({ finalized: [pool], finalizedEpoch: ATTEMPT_EPOCHS })
+
     await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'NOT_DRAWN' })
   })
 })
 
-it('endorse, for a next member, signs only its own result, once the share of this attempt is stored', async (test) => {
-  const { ceremony, states, shares } = open(test, { self: at(NEXT, 0) })
-  const share = at(nextShares, 0)
-  const storeShare = (attempt: number) => shares.add({ ...share, info: { ...share.info, drawId: 1, attempt } })
-  await ceremony.join(ROTATION)
-  await states.save(ROTATION, { ...states.get(ROTATION), signed: digest })
-  await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'BAD_RESULT' })
-  await storeShare(0)
-  await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'BAD_RESULT' })
-  await storeShare(1)
+describe('endorse, for an incoming member', () => {
+  /** Opens the ceremonies of an incoming member that has computed `result` itself, but has not stored its share. */
+  async function openAfterCommit(test: TestContext) {
+    const { ceremony, states, shares } = openCeremonies(test, { self: at(INCOMING, 0) })
+    await ceremony.join(ROTATION)
+    await states.save(ROTATION, { ...states.get(ROTATION), signed: digest })
 
-  const other = { ...result, transcriptRoot: filledRoot(2) }
-  await assert.rejects(ceremony.endorse(ROTATION, other, []), { code: 'BAD_RESULT' })
-  assert.equal(await ceremony.endorse(ROTATION, result, []), ENDORSEMENT)
-  assert.deepEqual(states.listPledges(), [])
+    const share = at(newShares, 0)
+    const storeShareOfAttempt = (attempt: number) =>
+      shares.add({ ...share, info: { ...share.info, drawId: 1, attempt } })
+    return { ceremony, states, storeShareOfAttempt }
+  }
+
+  it('signs its own result without any proofs or a pledge, once its share is stored', async (test) => {
+    const { ceremony, states, storeShareOfAttempt } = await openAfterCommit(test)
+    await storeShareOfAttempt(ROTATION.attempt)
+
+    const signature = await ceremony.endorse(ROTATION, result, [])
+
+    assert.equal(signature, ENDORSEMENT)
+    assert.deepEqual(states.listPledges(), [])
+  })
+
+  it('refuses while its share is not stored', async (test) => {
+    const { ceremony } = await openAfterCommit(test)
+
+    await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'BAD_RESULT' })
+  })
+
+  it('refuses while its stored share is from an earlier attempt', async (test) => {
+    const { ceremony, storeShareOfAttempt } = await openAfterCommit(test)
+    await storeShareOfAttempt(ROTATION.attempt - 1)
+
+    await assert.rejects(ceremony.endorse(ROTATION, result, holders), { code: 'BAD_RESULT' })
+  })
+
+  it('refuses a result that differs from its own', async (test) => {
+    const { ceremony, storeShareOfAttempt } = await openAfterCommit(test)
+    await storeShareOfAttempt(ROTATION.attempt)
+    const otherResult = { ...result, transcriptRoot: filledRoot(2) }
+
+    await assert.rejects(ceremony.endorse(ROTATION, otherResult, []), { code: 'BAD_RESULT' })
+  })
 })
 
-it('join refuses an attempt that had begun at a restore from backup, and accepts the next one', async (test) => {
-  for (const restoredIn of [0, ATTEMPT_EPOCHS * DEPLOYMENT.slotsPerEpoch - 1]) {
-    const { ceremony, chain } = open(test, { restoredIn })
-    await assert.rejects(ceremony.join(ROTATION), { code: 'NOT_DRAWN' })
-    chain.show({ finalized: [pool], finalizedEpoch: ATTEMPT_EPOCHS })
-    await ceremony.join({ ...ROTATION, attempt: 2 })
+// A backup has no ceremony states, so the signer may have forgotten what it signed in the running attempt.
+describe('join, after a restore from backup', () => {
+  for (const [slot, restoredIn] of Object.entries({ first: 0, last: ATTEMPT_EPOCHS * DEPLOYMENT.slotsPerEpoch - 1 })) {
+    it(`refuses an attempt if the restore was in its ${slot} slot`, async (test) => {
+      const { ceremony } = openCeremonies(test, { restoredIn })
+
+      await assert.rejects(ceremony.join(ROTATION), { code: 'NOT_DRAWN' })
+    })
+
+    it(`joins the second attempt if the restore was in the ${slot} slot of the first`, async (test) => {
+      const { ceremony, chain } = openCeremonies(test, { restoredIn })
+
+      chain.show({ finalized: [pool], finalizedEpoch: ATTEMPT_EPOCHS })
+
+      await assert.doesNotReject(ceremony.join({ ...ROTATION, attempt: 2 }))
+    })
   }
 })
 
-it('deal refuses to reshare a share whose public shares are not those on the chain', async (test) => {
-  const { ceremony, shares } = open(test)
-  await shares.add(at(createInitialShares(2, { members: CURRENT, threshold: THRESHOLD }), 0))
-  await ceremony.join(ROTATION)
+describe('deal', () => {
+  it('refuses to reshare a share that does not match the public shares on the chain', async (test) => {
+    const { ceremony, shares } = openCeremonies(test)
+    const shareOfOtherKey = at(createInitialShares(OTHER_KEY_SEED, { members: OUTGOING, threshold: THRESHOLD }), 0)
+    const noJoins = INCOMING.map(() => null)
+    await shares.add(shareOfOtherKey)
+    await ceremony.join(ROTATION)
 
-  const joins = NEXT.map(() => null)
-  await assert.rejects(ceremony.deal(ROTATION, joins), { code: 'SHARE_MISSING' })
+    await assert.rejects(ceremony.deal(ROTATION, noJoins), { code: 'SHARE_MISSING' })
+  })
 })
 
-it('withDurableSteps returns no dealing, share proof or endorsement if the fsync fails', async () => {
-  const step = async () => 'result'
-  const steps = withDurableSteps({ deal: step, commit: step, endorse: step }, () => Promise.reject(new Error('EIO')))
-  for (const durable of Object.values(steps)) await assert.rejects(durable(), /EIO/)
+describe('withDurableSteps', () => {
+  for (const name of ['deal', 'commit', 'endorse'] as const) {
+    it(`withholds the result of ${name} if the fsync fails`, async () => {
+      const succeed = async () => 'result'
+      const failingFsync = () => Promise.reject(new Error('EIO'))
+
+      const steps = withDurableSteps({ deal: succeed, commit: succeed, endorse: succeed }, failingFsync)
+
+      await assert.rejects(steps[name](), /EIO/)
+    })
+  }
 })

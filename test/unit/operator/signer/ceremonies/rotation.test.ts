@@ -1,323 +1,479 @@
+// A pool's key passes from an old cluster (draw 0) to a new one (draw 1), which takes over in epoch 20. A "node" is a
+// real signer with some of their shares. Its `check` returns "allowed", or the code with which it refuses a duty.
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { Keystore } from '@chainsafe/bls-keystore'
-import { toSlot } from '#common/parse.ts'
+import { toAddress, toSlot } from '#common/parse.ts'
 import { verifySignature } from '#operator/protocol/bls/signatures.ts'
 import { combinePartials } from '#operator/protocol/bls/threshold.ts'
-import { openSigner } from '#operator/signer/open.ts'
-import { dutyRequest, getMessageRoot, randaoRequest } from '#test/support/duty-messages.ts'
-import { filledRoot, password, withCode } from '#test/support/operator/signer.ts'
+import { at } from '#test/support/at.ts'
 import {
-  attestationFor,
-  blockAt,
-  createNodes,
-  findRefusal,
-  makeKey,
-  POOL,
-  restart,
-  rotate,
-  SLOTS_PER_EPOCH,
-  terms,
-  toAttemptId,
-  toTerm,
-} from './rotation-support.ts'
+  attestationRequest,
+  blockRequest,
+  dutyRequest,
+  getMessageRoot,
+  randaoRequest,
+} from '#test/support/duty-messages.ts'
+import { filledRoot, password } from '#test/support/operator/signer.ts'
+import { type Cluster, createCluster, openNodeWith, POOL, SLOTS_PER_EPOCH, termOf } from './rotation-support.ts'
 
+const TAKEOVER = 20
+const TAKEOVER_SLOT = TAKEOVER * SLOTS_PER_EPOCH
+const oldCluster = createCluster({ drawId: 0 })
+const newCluster = createCluster({ drawId: 1 })
+const oldShare = oldCluster.shareOf(1)
+const newShare = newCluster.shareOf(1)
+const oldTerm = termOf(oldCluster, { fromEpoch: 0 })
+const newTerm = termOf(newCluster, { fromEpoch: TAKEOVER })
+const ROTATION_FINALIZED = { terms: [oldTerm, newTerm], finalizedEpoch: TAKEOVER - 2 }
+
+/** Asks a cluster's share to attest. By default the source is the epoch before the target. */
+const attestation = ({ drawId }: Cluster, { target, source = target - 1 }: { target: number; source?: number }) =>
+  attestationRequest(source, target, { poolId: POOL, drawId })
+const block = ({ drawId }: Cluster, slot: number) => blockRequest(slot, { poolId: POOL, drawId })
 const listShareFiles = (dataDir: string): readonly string[] => readdirSync(join(dataDir, 'signer', 'shares')).sort()
 
-describe('the shares of a rotation', () => {
-  it('sign with the same key, beside the old ones; shares of different terms do not combine', async (test) => {
-    const nodes = await createNodes(test, 6)
-    const old = await makeKey(nodes.slice(0, 4))
-    // Nodes 3 and 4 are in both clusters.
-    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
-    // The signing root of a sync message does not depend on its slot.
-    const createMessage = (epoch: number) =>
-      ({ type: 'sync-message', slot: toSlot(epoch * SLOTS_PER_EPOCH), head: filledRoot(7) }) as const
-    const root = getMessageRoot(createMessage(0))
-    const known = terms({ head: [toTerm(old, 0), toTerm(rotated, 20)], finalizedEpoch: 18 })
+it('the partial signatures of both clusters', async (test) => {
+  // The signing root of a sync message does not depend on its slot, so both clusters can sign the same root.
+  const syncMessage = (slot: number) => ({ type: 'sync-message', slot: toSlot(slot), head: filledRoot(7) }) as const
+  const root = getMessageRoot(syncMessage(0))
+  const members = [1, 2, 3, 4]
+  const nodes = await Promise.all(
+    members.map((member) => openNodeWith(test, [oldCluster.shareOf(member), newCluster.shareOf(member)])),
+  )
+  for (const node of nodes) node.seeChain(ROTATION_FINALIZED)
 
-    const partial = (cluster: typeof old, position: number, epoch: number) => {
-      const { signer } = cluster.nodes[position - 1] ?? assert.fail()
-      signer.shares.updateTerms(known)
-      return {
-        index: position,
-        signature: signer.shares.sign(dutyRequest(createMessage(epoch), { poolId: POOL, drawId: cluster.drawId })),
-      }
+  const signAll = ({ drawId }: Cluster, slot: number) =>
+    nodes.map((node, position) => ({
+      index: position + 1,
+      signature: node.sign(dutyRequest(syncMessage(slot), { poolId: POOL, drawId })),
+    }))
+  const oldPartials = signAll(oldCluster, TAKEOVER_SLOT - SLOTS_PER_EPOCH)
+  const newPartials = signAll(newCluster, TAKEOVER_SLOT)
+  const signsForPool = (partials: typeof oldPartials): boolean =>
+    verifySignature(oldCluster.groupKey, root, combinePartials(partials, partials.length))
+
+  for (const [cluster, partials] of Object.entries({ old: oldPartials, new: newPartials })) {
+    for (const absent of members) {
+      await test.test(`of the ${cluster} cluster combine to the pool’s signature without member ${absent}`, () => {
+        const threeOfFour = partials.filter(({ index }) => index !== absent)
+
+        assert.equal(signsForPool(threeOfFour), true)
+      })
     }
+  }
 
-    const holds = (partials: readonly ReturnType<typeof partial>[]) =>
-      verifySignature(old.groupKey, root, combinePartials(partials, partials.length))
-    const [before, after] = [old, rotated].map((cluster, at) =>
-      [1, 2, 3, 4].map((position) => partial(cluster, position, 19 + at)),
+  for (const withNewShare of [[1, 2], [1, 3], [3]]) {
+    await test.test(`do not combine if, of members 1 to 3, only ${withNewShare.join(' and ')} use new shares`, () => {
+      const mixed = [1, 2, 3].map((member) => at(withNewShare.includes(member) ? newPartials : oldPartials, member - 1))
+
+      assert.equal(signsForPool(mixed), false)
+    })
+  }
+
+  await test.test('of the new cluster each verify against the member’s new public share', () => {
+    const invalid = newPartials.filter(
+      ({ index, signature }) => !verifySignature(at(newCluster.publicShares, index - 1), root, signature),
     )
-    assert.ok(before !== undefined && after !== undefined)
 
-    for (const without of [0, 1, 2, 3]) {
-      assert.ok(holds(before.filter((_, at) => at !== without)))
-      assert.ok(holds(after.filter((_, at) => at !== without)))
-    }
-
-    for (const mixed of [
-      [0, 1],
-      [0, 2],
-      [2, 3],
-    ]) {
-      const mixedShares = before.map((oldShare, at) => (mixed.includes(at) ? (after[at] ?? oldShare) : oldShare))
-      assert.ok(!holds(mixedShares.slice(0, 3)) || mixed.every((at) => at === 3), mixed.join())
-    }
-
-    for (const [at, { index, signature }] of after.entries())
-      assert.ok(verifySignature(rotated.publicShares[at] ?? assert.fail(), root, signature), `${index}`)
+    assert.deepEqual(invalid, [])
   })
 })
 
-describe('createShareTerms', () => {
-  it('lets the old share sign before the takeover, and the new one from the takeover on once it is finalized', async (test) => {
-    const nodes = await createNodes(test, 8)
-    const old = await makeKey(nodes.slice(0, 4))
-    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(4) })
-    const before = old.nodes[0] ?? assert.fail()
-    const after = rotated.nodes[0] ?? assert.fail()
-    const first = [toTerm(old, 0)]
-    const both = [toTerm(old, 0), toTerm(rotated, 20)]
-    const updateTerms = (known: ReturnType<typeof terms>) =>
-      [before, after].forEach((node) => void node.signer.shares.updateTerms(known))
-    const states = (epoch: number) =>
-      [findRefusal(before, attestationFor(0, epoch)), findRefusal(after, attestationFor(1, epoch))].map(
-        (refusal) => refusal?.split(':')[0],
-      )
+describe('which cluster may sign', () => {
+  async function openOneOfEach(test: TestContext) {
+    const outgoing = await openNodeWith(test, [oldShare])
+    const incoming = await openNodeWith(test, [newShare])
+    return {
+      outgoing,
+      incoming,
+      bothSeeChain(state: Parameters<typeof outgoing.seeChain>[0]): void {
+        outgoing.seeChain(state)
+        incoming.seeChain(state)
+      },
+      checkAttestations: (target: number) => ({
+        old: outgoing.check(attestation(oldCluster, { target })),
+        new: incoming.check(attestation(newCluster, { target })),
+      }),
+    }
+  }
 
-    updateTerms(terms({ head: first, finalizedEpoch: 13 }))
-    assert.deepEqual(states(15), [undefined, 'OTHER_TERM'])
+  const ROTATION_AT_HEAD_ONLY = { terms: [oldTerm, newTerm], finalizedTerms: [oldTerm], finalizedEpoch: 17 }
 
-    // Completed in epoch 15, not final.
-    updateTerms(terms({ head: both, finalized: first, finalizedEpoch: 17 }))
-    assert.deepEqual(states(19), [undefined, 'OTHER_TERM'])
-    assert.deepEqual(states(20), ['OTHER_TERM', 'OTHER_TERM'])
+  it('only the old cluster attests while the chain shows no rotation', async (test) => {
+    const { bothSeeChain, checkAttestations } = await openOneOfEach(test)
 
-    // Taken back by a reorganization.
-    updateTerms(terms({ head: first, finalizedEpoch: 17 }))
-    assert.deepEqual(states(20), [undefined, 'OTHER_TERM'])
+    bothSeeChain({ terms: [oldTerm], finalizedEpoch: 13 })
 
-    // Final, also after the takeover.
-    updateTerms(terms({ head: both, finalizedEpoch: 18 }))
-    assert.deepEqual(states(19), [undefined, 'OTHER_TERM'])
-    assert.deepEqual(states(20), ['OTHER_TERM', undefined])
-    assert.match(before.signer.shares.check(blockAt(0, 80)) ?? '', /^OTHER_TERM/)
-    assert.equal(after.signer.shares.check(blockAt(1, 80)), undefined)
-    assert.throws(() => before.signer.shares.sign(attestationFor(0, 20)), withCode('OTHER_TERM'))
-    assert.throws(() => after.signer.shares.sign(blockAt(1, 79)), withCode('OTHER_TERM'))
-    assert.throws(() => before.signer.shares.sign(randaoRequest(20, { poolId: POOL })), withCode('OTHER_TERM'))
+    assert.deepEqual(checkAttestations(15), { old: 'allowed', new: 'OTHER_TERM' })
   })
 
-  it('restricts a member that has pledged to epochs close to finality until the rotation ends, also after a restart', async (test) => {
-    const nodes = await createNodes(test, 8)
-    const old = await makeKey(nodes.slice(0, 4))
-    const to = { drawId: 1, nodes: nodes.slice(4) }
-    const dealer = old.nodes[0] ?? assert.fail()
-    const idle = old.nodes[1] ?? assert.fail()
-    const context = toAttemptId(to)
-    const joined = { ephemeral: filledRoot(1), joinKey: '0x', proofs: [], complaints: {} } as const
-    const head = [toTerm(old, 0)]
-    const open = 1
-    dealer.signer.shares.updateTerms(terms({ head, finalizedEpoch: 10, open }))
-    await dealer.signer.inner.ceremonyStates.save(context, joined)
-    assert.equal(findRefusal(dealer, attestationFor(0, 15)), undefined, 'a join does not bind')
+  it('neither cluster attests from the takeover on while the rotation is not finalized', async (test) => {
+    const { bothSeeChain, checkAttestations } = await openOneOfEach(test)
 
-    await dealer.signer.inner.ceremonyStates.save(context, { ...joined, isPledged: true })
-    // A result of epoch 9 takes over in epoch 13, one of epoch 10 in epoch 14. All blocks before epoch 10 are final.
-    assert.equal(findRefusal(dealer, attestationFor(0, 13)), undefined)
-    assert.match(findRefusal(dealer, attestationFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
+    bothSeeChain(ROTATION_AT_HEAD_ONLY)
 
-    await restart(dealer)
-    assert.match(findRefusal(dealer, attestationFor(0, 13)) ?? '', /^FINALITY_BEHIND/, 'nothing is known yet')
-
-    dealer.signer.shares.updateTerms(terms({ head, finalizedEpoch: 11, open }))
-    assert.equal(findRefusal(dealer, attestationFor(0, 14)), undefined)
-    assert.match(findRefusal(dealer, attestationFor(0, 15)) ?? '', /^FINALITY_BEHIND/)
-
-    // A client that has fallen behind shows a state from before the draw.
-    dealer.signer.shares.updateTerms(terms({ head, finalizedEpoch: 5 }))
-    assert.match(findRefusal(dealer, attestationFor(0, 14)) ?? '', /^FINALITY_BEHIND/)
-
-    // A member that has not signed the result goes on.
-    idle.signer.shares.updateTerms(terms({ head, finalizedEpoch: 3, open }))
-    assert.equal(findRefusal(idle, attestationFor(0, 16)), undefined)
-
-    // It is final that the pool has no more ceremonies.
-    dealer.signer.shares.updateTerms(terms({ head, finalizedEpoch: 11, isRetired: true }))
-    assert.equal(findRefusal(dealer, attestationFor(0, 16)), undefined)
-
-    // The workflow erases an attempt when it is final that it has no result.
-    dealer.signer.shares.updateTerms(terms({ head, finalizedEpoch: 11, open }))
-    assert.match(findRefusal(dealer, attestationFor(0, 16)) ?? '', /^FINALITY_BEHIND/)
-
-    await dealer.signer.inner.ceremonyStates.erase(context)
-    assert.equal(findRefusal(dealer, attestationFor(0, 16)), undefined)
+    assert.deepEqual(checkAttestations(TAKEOVER - 1), { old: 'allowed', new: 'OTHER_TERM' })
+    assert.deepEqual(checkAttestations(TAKEOVER), { old: 'OTHER_TERM', new: 'OTHER_TERM' })
   })
 
-  it('sets a new cluster’s low watermark: source takeover − 2, target takeover − 1, and the slot before the takeover', async (test) => {
-    const nodes = await createNodes(test, 6)
-    const old = await makeKey(nodes.slice(0, 4))
-    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
-    const both = rotated.nodes[0] ?? assert.fail()
-    const fresh = rotated.nodes[3] ?? assert.fail()
-    both.signer.shares.updateTerms(terms({ head: [toTerm(old, 0)], finalizedEpoch: 16 }))
-    both.signer.shares.sign(attestationFor(0, 18))
+  it('the old cluster attests again after a reorg has undone the rotation', async (test) => {
+    const { bothSeeChain, checkAttestations } = await openOneOfEach(test)
+    bothSeeChain(ROTATION_AT_HEAD_ONLY)
 
-    const known = terms({ head: [toTerm(old, 0), toTerm(rotated, 20)], finalizedEpoch: 18 })
+    bothSeeChain({ terms: [oldTerm], finalizedEpoch: 17 })
 
-    for (const node of [both, fresh]) {
-      node.signer.shares.updateTerms(known)
-      assert.match(findRefusal(node, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
-      assert.equal(findRefusal(node, attestationFor(1, 20, { source: 18 })), undefined)
+    assert.deepEqual(checkAttestations(TAKEOVER), { old: 'allowed', new: 'OTHER_TERM' })
+  })
+
+  it('attestations pass to the new cluster in the takeover epoch once the rotation is finalized', async (test) => {
+    const { outgoing, bothSeeChain, checkAttestations } = await openOneOfEach(test)
+    bothSeeChain(ROTATION_AT_HEAD_ONLY)
+
+    bothSeeChain(ROTATION_FINALIZED)
+
+    assert.deepEqual(checkAttestations(TAKEOVER - 1), { old: 'allowed', new: 'OTHER_TERM' })
+    assert.deepEqual(checkAttestations(TAKEOVER), { old: 'OTHER_TERM', new: 'allowed' })
+    assert.throws(() => outgoing.sign(attestation(oldCluster, { target: TAKEOVER })), { code: 'OTHER_TERM' })
+  })
+
+  it('blocks pass to the new cluster in the first slot of the takeover epoch', async (test) => {
+    const { outgoing, incoming, bothSeeChain } = await openOneOfEach(test)
+
+    bothSeeChain(ROTATION_FINALIZED)
+
+    assert.throws(() => incoming.sign(block(newCluster, TAKEOVER_SLOT - 1)), { code: 'OTHER_TERM' })
+    assert.equal(incoming.check(block(newCluster, TAKEOVER_SLOT)), 'allowed')
+    assert.equal(outgoing.check(block(oldCluster, TAKEOVER_SLOT)), 'OTHER_TERM')
+  })
+
+  it('the old cluster signs no RANDAO reveal for the takeover epoch', async (test) => {
+    const node = await openNodeWith(test, [oldShare])
+
+    node.seeChain(ROTATION_FINALIZED)
+
+    assert.throws(() => node.sign(randaoRequest(TAKEOVER, { poolId: POOL })), { code: 'OTHER_TERM' })
+  })
+})
+
+// A member pledges by signing the rotation's result. Anyone can then submit the result, which takes over four epochs
+// later. So the member can only be sure of its own term up to three epochs after the finalized one.
+describe('an outgoing member during a rotation', () => {
+  const attempt = { chainId: 1n, contract: toAddress(`0x${'5a'.repeat(20)}`), poolId: POOL, drawId: 1, attempt: 1 }
+  const joinedState = { ephemeral: filledRoot(1), joinKey: '0x', proofs: [], complaints: {} } as const
+  const ROTATING = { terms: [oldTerm], rotatingTo: newCluster.drawId }
+
+  /** Opens a member that has pledged, while epoch 10 is finalized. */
+  async function openPledged(test: TestContext) {
+    const node = await openNodeWith(test, [oldShare])
+    node.seeChain({ ...ROTATING, finalizedEpoch: 10 })
+    await node.signer.inner.ceremonyStates.save(attempt, joinedState)
+    await node.signer.inner.ceremonyStates.save(attempt, { ...joinedState, isPledged: true })
+    return node
+  }
+
+  it('attests far ahead of finality if it has not taken part', async (test) => {
+    const node = await openNodeWith(test, [oldShare])
+
+    node.seeChain({ ...ROTATING, finalizedEpoch: 3 })
+
+    assert.equal(node.check(attestation(oldCluster, { target: 16 })), 'allowed')
+  })
+
+  it('attests far ahead of finality if it has joined but not pledged', async (test) => {
+    const node = await openNodeWith(test, [oldShare])
+    node.seeChain({ ...ROTATING, finalizedEpoch: 10 })
+
+    await node.signer.inner.ceremonyStates.save(attempt, joinedState)
+
+    assert.equal(node.check(attestation(oldCluster, { target: 15 })), 'allowed')
+  })
+
+  it('attests at most three epochs ahead of finality once it has pledged', async (test) => {
+    const node = await openPledged(test)
+
+    assert.equal(node.check(attestation(oldCluster, { target: 13 })), 'allowed')
+    assert.equal(node.check(attestation(oldCluster, { target: 14 })), 'FINALITY_BEHIND')
+  })
+
+  it('does not attest after a pledge and a restart until it has read the chain', async (test) => {
+    const node = await openPledged(test)
+
+    await node.restart()
+
+    assert.equal(node.check(attestation(oldCluster, { target: 13 })), 'FINALITY_BEHIND')
+  })
+
+  it('keeps the pledge’s limit of three epochs across a restart', async (test) => {
+    const node = await openPledged(test)
+
+    await node.restart()
+    node.seeChain({ ...ROTATING, finalizedEpoch: 11 })
+
+    assert.equal(node.check(attestation(oldCluster, { target: 14 })), 'allowed')
+    assert.equal(node.check(attestation(oldCluster, { target: 15 })), 'FINALITY_BEHIND')
+  })
+
+  it('stays bound by its pledge if a lagging client shows a state from before the rotation', async (test) => {
+    const node = await openPledged(test)
+    node.seeChain({ ...ROTATING, finalizedEpoch: 11 })
+
+    node.seeChain({ terms: [oldTerm], finalizedEpoch: 5 })
+
+    assert.equal(node.check(attestation(oldCluster, { target: 14 })), 'FINALITY_BEHIND')
+  })
+
+  it('is released from its pledge only while the finalized chain shows the pool as retired', async (test) => {
+    const node = await openPledged(test)
+    const farAheadOfFinality = attestation(oldCluster, { target: 16 })
+
+    node.seeChain({ terms: [oldTerm], finalizedEpoch: 11, isRetired: true })
+    assert.equal(node.check(farAheadOfFinality), 'allowed')
+
+    node.seeChain({ ...ROTATING, finalizedEpoch: 11 })
+    assert.equal(node.check(farAheadOfFinality), 'FINALITY_BEHIND')
+  })
+
+  it('is released from its pledge once the state of the failed attempt is erased', async (test) => {
+    const node = await openPledged(test)
+    const farAheadOfFinality = attestation(oldCluster, { target: 16 })
+    assert.equal(node.check(farAheadOfFinality), 'FINALITY_BEHIND')
+
+    await node.signer.inner.ceremonyStates.erase(attempt)
+
+    assert.equal(node.check(farAheadOfFinality), 'allowed')
+  })
+})
+
+// The clusters keep separate slashing protection records, so each must avoid whatever the other may sign.
+describe('slashing protection across the takeover', () => {
+  async function openNewcomer(test: TestContext) {
+    const node = await openNodeWith(test, [newShare])
+    node.seeChain(ROTATION_FINALIZED)
+    return node
+  }
+
+  /** Opens a member of both clusters, which has attested 17 → 18 for the old one. */
+  async function openMemberOfBoth(test: TestContext) {
+    const node = await openNodeWith(test, [oldShare, newShare])
+    node.seeChain({ terms: [oldTerm], finalizedEpoch: 16 })
+    node.sign(attestation(oldCluster, { source: 17, target: 18 }))
+    node.seeChain(ROTATION_FINALIZED)
+    return node
+  }
+
+  for (const [who, open] of Object.entries({ 'a newcomer': openNewcomer, 'a member of both': openMemberOfBoth })) {
+    it(`${who} uses no source that would surround the old cluster’s last vote, 18 → 19`, async (test) => {
+      const node = await open(test)
+
+      assert.equal(node.check(attestation(newCluster, { source: 17, target: TAKEOVER })), 'SOURCE_TOO_OLD')
+      assert.equal(node.check(attestation(newCluster, { source: 18, target: TAKEOVER })), 'allowed')
+    })
+  }
+
+  it('the old cluster refuses 19 → 19, which the new cluster’s 18 → 20 would surround', async (test) => {
+    const node = await openMemberOfBoth(test)
+    const request = attestation(oldCluster, { source: 19, target: 19 })
+
+    assert.equal(node.check(request), 'SOURCE_AFTER_TARGET')
+    assert.throws(() => node.sign(request), { code: 'SOURCE_AFTER_TARGET' })
+  })
+
+  it('a member of both can sign the old term’s last attestation after the new term’s first', async (test) => {
+    const node = await openMemberOfBoth(test)
+
+    node.sign(attestation(newCluster, { source: 19, target: 20 }))
+
+    assert.doesNotThrow(() => node.sign(attestation(oldCluster, { source: 18, target: 19 })))
+  })
+
+  it('a member of both still refuses a double vote in the old term after signing in the new one', async (test) => {
+    const node = await openMemberOfBoth(test)
+    node.sign(attestation(newCluster, { source: 19, target: 20 }))
+    node.sign(attestation(oldCluster, { source: 18, target: 19 }))
+
+    assert.equal(node.check(attestation(oldCluster, { source: 17, target: 19 })), 'DOUBLE_VOTE')
+  })
+
+  it('a newcomer stores the takeover as a low watermark, which holds if the chain later shows an earlier one', async (test) => {
+    const node = await openNewcomer(test)
+
+    await node.restart()
+    node.seeChain({ terms: [termOf(newCluster, { fromEpoch: 1 })], finalizedEpoch: 18 })
+
+    assert.equal(node.check(attestation(newCluster, { source: 17, target: TAKEOVER })), 'SOURCE_TOO_OLD')
+    assert.equal(node.check(attestation(newCluster, { source: 18, target: TAKEOVER - 1 })), 'TARGET_TOO_OLD')
+    assert.equal(node.check(block(newCluster, TAKEOVER_SLOT - 1)), 'SLOT_TOO_OLD')
+    assert.equal(node.check(block(newCluster, TAKEOVER_SLOT)), 'allowed')
+  })
+})
+
+describe('erasing the old share', () => {
+  const TAKEOVER_FINALIZED = { terms: [oldTerm, newTerm], finalizedEpoch: TAKEOVER }
+  const NEW_SHARE_FILES = ['pool-3-round-1.json', 'pool-3-round-1.keystore.json']
+
+  /** Returns the names of the files that contain a secret: as bytes, in hex, or in a keystore. */
+  async function findFilesWith(secret: Buffer, dataDir: string): Promise<readonly string[]> {
+    const found: string[] = []
+
+    for (const file of readdirSync(dataDir, { recursive: true, withFileTypes: true })) {
+      if (!file.isFile()) continue
+
+      const bytes = readFileSync(join(file.parentPath, file.name))
+      const isInKeystore =
+        file.name.endsWith('.keystore.json') && secret.equals(await Keystore.parse(String(bytes)).decrypt(password))
+      if (isInKeystore || bytes.includes(secret) || bytes.includes(secret.toString('hex'))) found.push(file.name)
     }
 
-    // The next cluster may sign 18 → 20, which would surround this one.
-    const pending = attestationFor(0, 19, { source: 19 })
-    assert.match(findRefusal(both, pending) ?? '', /^SOURCE_AFTER_TARGET/)
-    assert.throws(() => both.signer.shares.sign(pending), { code: 'SOURCE_AFTER_TARGET' })
+    return found
+  }
 
-    // In both clusters: the old term's last duty may come after the new one's first, and no rule is broken by it.
-    both.signer.shares.sign(attestationFor(1, 20, { source: 19 }))
-    both.signer.shares.sign(attestationFor(0, 19, { source: 18 }))
-    assert.match(findRefusal(both, attestationFor(0, 19, { source: 17, root: 3 })) ?? '', /^DOUBLE_VOTE/)
+  for (const { who, shares, drawsAfter, filesAfter } of [
+    { who: 'an outgoing member', shares: [oldShare], drawsAfter: [], filesAfter: [] },
+    { who: 'a member of both clusters', shares: [oldShare, newShare], drawsAfter: [1], filesAfter: NEW_SHARE_FILES },
+    { who: 'a newcomer', shares: [newShare], drawsAfter: [1], filesAfter: NEW_SHARE_FILES },
+  ]) {
+    const drawsBefore = shares.map(({ info }) => info.drawId)
 
-    // Also by the database alone, whatever becomes of the share.
-    await restart(fresh)
-    fresh.signer.shares.updateTerms(terms({ head: [{ ...toTerm(rotated, 20), from: 1 as never }], finalizedEpoch: 18 }))
-    assert.match(findRefusal(fresh, attestationFor(1, 20, { source: 17 })) ?? '', /^SOURCE_TOO_OLD/)
-    assert.match(findRefusal(fresh, attestationFor(1, 19, { source: 18 })) ?? '', /^TARGET_TOO_OLD/)
-    assert.match(fresh.signer.shares.check(blockAt(1, 79)) ?? '', /^SLOT_TOO_OLD/)
-    assert.equal(fresh.signer.shares.check(blockAt(1, 80)), undefined)
-  })
+    it(`${who} erases nothing while the rotation is not finalized, however late it is`, async (test) => {
+      const node = await openNodeWith(test, shares)
 
-  it('erases an old share once its end is finalized and past, and a new one if its rotation fails, without a trace', async (test) => {
-    const nodes = await createNodes(test, 6)
-    const old = await makeKey(nodes.slice(0, 4))
-    const rotated = await rotate({ drawId: 1, nodes: nodes.slice(2) })
-    const leaver = old.nodes[0] ?? assert.fail()
-    const remaining = old.nodes[2] ?? assert.fail()
-    const newcomer = rotated.nodes[3] ?? assert.fail()
-    const copy = readFileSync(join(leaver.dataDir, 'signer', 'shares', 'pool-3-round-0.keystore.json'), 'utf8')
-    const secret = await Keystore.parse(copy).decrypt(password)
-    const both = [toTerm(old, 0), toTerm(rotated, 20)]
-    const updateTerms = (known: ReturnType<typeof terms>) =>
-      [leaver, remaining, newcomer].forEach((node) => void node.signer.shares.updateTerms(known))
-    const held = () =>
-      [leaver, remaining, newcomer].map(({ signer }) => signer.shares.pools().map(({ drawId }) => drawId))
+      node.seeChain({ terms: [oldTerm, newTerm], finalizedTerms: [oldTerm], finalizedEpoch: 30 })
 
-    updateTerms(terms({ head: both, finalized: both.slice(0, 1), finalizedEpoch: 30 }))
-    assert.deepEqual(held(), [[0], [0, 1], [1]], 'not final, however late')
+      assert.deepEqual(node.listHeldDraws(), drawsBefore)
+    })
 
-    updateTerms(terms({ head: both, finalizedEpoch: 19 }))
-    assert.deepEqual(held(), [[0], [0, 1], [1]], 'final, and the takeover to come')
+    it(`${who} erases nothing until finality reaches the takeover epoch`, async (test) => {
+      const node = await openNodeWith(test, shares)
 
-    updateTerms(terms({ head: both, finalizedEpoch: 20 }))
-    assert.deepEqual(held(), [[], [1], [1]])
-    assert.deepEqual(listShareFiles(leaver.dataDir), [])
-    assert.deepEqual(listShareFiles(remaining.dataDir), ['pool-3-round-1.json', 'pool-3-round-1.keystore.json'])
+      node.seeChain({ terms: [oldTerm, newTerm], finalizedEpoch: TAKEOVER - 1 })
 
-    for (const { dataDir, signer } of [leaver, remaining]) {
-      signer.close()
+      assert.deepEqual(node.listHeldDraws(), drawsBefore)
+    })
 
-      // Neither the secret nor a keystore of it is in any file.
-      for (const file of readdirSync(dataDir, { recursive: true, withFileTypes: true })) {
-        if (!file.isFile()) continue
+    it(`${who} has no old share once the takeover epoch is finalized, even after a restart`, async (test) => {
+      const node = await openNodeWith(test, shares)
 
-        const bytes = readFileSync(join(file.parentPath, file.name))
-        assert.ok(
-          !bytes.includes(Buffer.from(secret)) && !bytes.includes(Buffer.from(secret).toString('hex')),
-          file.name,
-        )
-        if (!file.name.endsWith('.keystore.json')) continue
+      node.seeChain(TAKEOVER_FINALIZED)
 
-        const opened = await Keystore.parse(bytes.toString('utf8')).decrypt(password)
-        assert.notDeepEqual(opened, secret)
-      }
-    }
+      assert.deepEqual(node.listHeldDraws(), drawsAfter)
+      assert.deepEqual(listShareFiles(node.dataDir), filesAfter)
+      await node.restart()
+      assert.deepEqual(node.listHeldDraws(), drawsAfter)
+    })
+  }
 
-    leaver.signer = await openSigner({ dataDir: leaver.dataDir, password })
-    remaining.signer = await openSigner({ dataDir: remaining.dataDir, password })
-    assert.deepEqual(held(), [[], [1], [1]])
-  })
+  for (const [who, shares] of Object.entries({
+    'an outgoing member': [oldShare],
+    'a member of both clusters': [oldShare, newShare],
+  })) {
+    it(`${who} leaves the old share’s secret in no file`, async (test) => {
+      const node = await openNodeWith(test, shares)
+      const secret = Buffer.from(oldShare.secret.toBytes())
+      assert.deepEqual(await findFilesWith(secret, node.dataDir), ['pool-3-round-0.keystore.json'])
 
-  it('never signs with the share of a failed attempt, which is replaced or erased', async (test) => {
-    const nodes = await createNodes(test, 6)
-    const old = await makeKey(nodes.slice(0, 4))
-    const next = nodes.slice(2)
-    const first = await rotate({ drawId: 1, nodes: next })
-    const member = next[0] ?? assert.fail()
-    const absent = next[3] ?? assert.fail()
-    const listDrawIds = (node: typeof member) =>
-      node.signer.shares.pools().map(({ drawId, attempt }) => `${drawId}/${attempt}`)
-    const head = [toTerm(old, 0)]
-    member.signer.shares.updateTerms(terms({ head, finalizedEpoch: 30, open: 1 }))
-    assert.deepEqual(listDrawIds(member), ['0/1', '1/1'], 'it may still be completed')
+      node.seeChain(TAKEOVER_FINALIZED)
+      await node.restart()
 
-    // The same next cluster tries again, without the last member, which keeps the share of the first attempt.
-    const second = await rotate({ drawId: 1, attempt: 2, nodes: next }, next.slice(0, 3))
-    assert.deepEqual([listDrawIds(member), listDrawIds(absent)], [['0/1', '1/2'], ['1/1']])
-    assert.notDeepEqual(second.publicShares, first.publicShares)
+      assert.deepEqual(await findFilesWith(secret, node.dataDir), [])
+    })
+  }
 
-    await restart(member)
+  it('the signer finishes an erasure that a crash interrupted when it next opens', async (test) => {
+    const node = await openNodeWith(test, [oldShare])
+    const sharePath = join(node.dataDir, 'signer', 'shares', 'pool-3-round-0')
+    const doFirstStepOfErasure = () => renameSync(`${sharePath}.json`, `${sharePath}.over`)
 
-    const known = terms({ head: [toTerm(old, 0), toTerm(second, 40)], finalizedEpoch: 41 })
-    for (const { signer } of [member, absent]) signer.shares.updateTerms(known)
-    assert.deepEqual([listDrawIds(member), listDrawIds(absent)], [['1/2'], []])
-    assert.equal(findRefusal(member, attestationFor(1, 41)), undefined)
-    assert.match(findRefusal(absent, attestationFor(1, 41)) ?? '', /^UNKNOWN_POOL/)
-  })
+    await node.restart(doFirstStepOfErasure)
 
-  it('erases a share if its pool must exit before the share could sign', async (test) => {
-    const nodes = await createNodes(test, 6)
-    const old = await makeKey(nodes.slice(0, 4))
-    const { nodes: next } = await rotate({ drawId: 1, nodes: nodes.slice(2) })
-    const member = next[0] ?? assert.fail()
-    member.signer.shares.updateTerms(terms({ head: [toTerm(old, 0)], finalizedEpoch: 30, isRetired: true }))
-
-    const held = () => member.signer.shares.pools().map(({ drawId }) => drawId)
-    assert.deepEqual(held(), [0])
-    assert.equal(findRefusal(member, attestationFor(0, 31)), undefined)
-  })
-
-  it('erases a share that is older than both known terms, however long the node was offline', async (test) => {
-    const nodes = await createNodes(test, 4)
-    await makeKey(nodes)
-
-    const second = await rotate({ drawId: 1, nodes })
-    const third = await rotate({ drawId: 2, nodes })
-    const [node] = nodes
-    assert.ok(node)
-
-    const held = () => node.signer.shares.pools().map(({ drawId }) => drawId)
-    assert.deepEqual(held(), [0, 1, 2])
-
-    node.signer.shares.updateTerms(terms({ head: [toTerm(second, 20), toTerm(third, 40)], finalizedEpoch: 38 }))
-    assert.deepEqual(held(), [1, 2])
-
-    // Never three clusters for one epoch: each has its own.
-    const signers = (epoch: number) =>
-      [0, 1, 2].filter((drawId) => findRefusal(node, attestationFor(drawId, epoch)) === undefined)
-    assert.deepEqual([39, 40].map(signers), [[1], [2]])
-  })
-
-  it('finishes an erasure that a crash interrupted when the signer is opened', async (test) => {
-    const nodes = await createNodes(test, 4)
-    await makeKey(nodes)
-
-    const [node] = nodes
-    assert.ok(node)
-
-    const dir = join(node.dataDir, 'signer', 'shares')
-    node.signer.close()
-    // As the first step of an erasure leaves it.
-    renameSync(join(dir, 'pool-3-round-0.json'), join(dir, 'pool-3-round-0.over'))
-    node.signer = await openSigner({ dataDir: node.dataDir, password })
-    assert.deepEqual(node.signer.shares.pools(), [])
-    assert.ok(!existsSync(join(dir, 'pool-3-round-0.keystore.json')))
+    assert.deepEqual(node.listHeldDraws(), [])
     assert.deepEqual(listShareFiles(node.dataDir), [])
+  })
+})
+
+describe('the share of a rotation attempt that fails', () => {
+  const secondAttempt = createCluster({ drawId: 1, attempt: 2 })
+  const SECOND_ATTEMPT_SERVES = { terms: [oldTerm, termOf(secondAttempt, { fromEpoch: 40 })], finalizedEpoch: 41 }
+
+  it('is kept while the rotation is still running', async (test) => {
+    const node = await openNodeWith(test, [oldShare, newShare])
+
+    node.seeChain({ terms: [oldTerm], finalizedEpoch: 30, rotatingTo: newCluster.drawId })
+
+    assert.deepEqual(node.listHeldDraws(), [oldCluster.drawId, newCluster.drawId])
+  })
+
+  it('is replaced by the share of the next attempt', async (test) => {
+    const node = await openNodeWith(test, [oldShare, newShare])
+
+    await node.signer.inner.shareStore.add(secondAttempt.shareOf(1))
+
+    const held = node.signer.shares.pools().map(({ drawId, attempt }) => ({ drawId, attempt }))
+    assert.deepEqual(held, [
+      { drawId: 0, attempt: 1 },
+      { drawId: 1, attempt: 2 },
+    ])
+  })
+
+  it('does not come back after a restart, so the next attempt’s share signs', async (test) => {
+    const node = await openNodeWith(test, [oldShare, newShare])
+    await node.signer.inner.shareStore.add(secondAttempt.shareOf(1))
+
+    await node.restart()
+    node.seeChain(SECOND_ATTEMPT_SERVES)
+
+    assert.deepEqual(node.signer.shares.pools(), [secondAttempt.shareOf(1).info])
+    assert.equal(node.check(attestation(secondAttempt, { target: 41 })), 'allowed')
+  })
+
+  it('is erased by a member that missed the attempt that succeeded', async (test) => {
+    const node = await openNodeWith(test, [newShare])
+    assert.notDeepEqual(newCluster.publicShares, secondAttempt.publicShares)
+
+    node.seeChain(SECOND_ATTEMPT_SERVES)
+
+    assert.deepEqual(node.listHeldDraws(), [])
+    assert.equal(node.check(attestation(newCluster, { target: 41 })), 'UNKNOWN_POOL')
+  })
+
+  it('is erased if the pool retires instead, while the old share keeps signing', async (test) => {
+    const node = await openNodeWith(test, [oldShare, newShare])
+
+    node.seeChain({ terms: [oldTerm], finalizedEpoch: 30, isRetired: true })
+
+    assert.deepEqual(node.listHeldDraws(), [oldCluster.drawId])
+    assert.equal(node.check(attestation(oldCluster, { target: 31 })), 'allowed')
+  })
+})
+
+describe('a member of three successive clusters that was offline for both rotations', () => {
+  const thirdCluster = createCluster({ drawId: 2 })
+  const clusters = [oldCluster, newCluster, thirdCluster]
+  const shares = clusters.map((cluster) => cluster.shareOf(1))
+  // The chain lists only the last two terms.
+  const LATEST_TERMS = { terms: [newTerm, termOf(thirdCluster, { fromEpoch: 40 })], finalizedEpoch: 38 }
+
+  it('erases the share that is older than both terms on the chain', async (test) => {
+    const node = await openNodeWith(test, shares)
+    assert.deepEqual(node.listHeldDraws(), [0, 1, 2])
+
+    node.seeChain(LATEST_TERMS)
+
+    assert.deepEqual(node.listHeldDraws(), [1, 2])
+  })
+
+  it('attests with exactly one share in each epoch', async (test) => {
+    const node = await openNodeWith(test, shares)
+    const listAllowedDraws = (target: number) =>
+      clusters
+        .filter((cluster) => node.check(attestation(cluster, { target })) === 'allowed')
+        .map(({ drawId }) => drawId)
+
+    node.seeChain(LATEST_TERMS)
+
+    assert.deepEqual(listAllowedDraws(39), [newCluster.drawId])
+    assert.deepEqual(listAllowedDraws(40), [thirdCluster.drawId])
   })
 })
