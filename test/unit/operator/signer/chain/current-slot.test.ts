@@ -17,34 +17,45 @@ const SCHEDULE = {
   ],
 }
 const readingAt = (slot: number) => ({ block: { slot, timestamp: getSlotStartTime(SCHEDULE, slot) / 1_000 } })
-const knownAt = (head: number, finalized?: number) =>
+/** Returns the last blocks that the signer has read. */
+const lastRead = (headSlot: number, finalizedSlot?: number) =>
   partialMock<Blocks>({
     deployment: DEPLOYMENT,
-    head: readingAt(head),
-    finalized: finalized === undefined ? undefined : readingAt(finalized),
+    head: readingAt(headSlot),
+    finalized: finalizedSlot === undefined ? undefined : readingAt(finalizedSlot),
   })
 
 describe('estimateCurrentSlot', () => {
-  it('stays correct for a month without an execution client, at each slot length', () => {
-    assert.equal(estimateCurrentSlot(knownAt(100), getSlotStartTime(SCHEDULE, 3_000.5)), 3_000)
-    assert.equal(estimateCurrentSlot(knownAt(3_300, 3_236), getSlotStartTime(SCHEDULE, 6_000.5)), 6_000)
-    assert.equal(estimateCurrentSlot(knownAt(6_500, 6_436), getSlotStartTime(SCHEDULE, 440_000.5)), 440_000)
-  })
+  for (const { seconds, headSlot, finalizedSlot, currentSlot } of [
+    { seconds: 12, headSlot: 100, finalizedSlot: undefined, currentSlot: 3_000 },
+    { seconds: 10, headSlot: 3_300, finalizedSlot: 3_236, currentSlot: 6_000 },
+    { seconds: 6, headSlot: 6_500, finalizedSlot: 6_436, currentSlot: 440_000 },
+  ]) {
+    it(`is still exact ${currentSlot - headSlot} slots after the last block that it read, with ${seconds} s slots`, () => {
+      const middleOfCurrentSlot = getSlotStartTime(SCHEDULE, currentSlot + 0.5)
 
-  it('is never ahead of the chain, and never behind the head that it has read', () => {
-    const holds = (head: number, lag: number | undefined, later: number): void => {
-      const nowMs = getSlotStartTime(SCHEDULE, head) + later
-      const present = estimateCurrentSlot(knownAt(head, lag === undefined ? undefined : Math.max(0, head - lag)), nowMs)
-      assert.ok(present >= head && present <= Math.max(head, getSlotAt(SCHEDULE, nowMs)))
-    }
+      const estimate = estimateCurrentSlot(lastRead(headSlot, finalizedSlot), middleOfCurrentSlot)
+
+      assert.equal(estimate, currentSlot)
+    })
+  }
+
+  it('always lies between the last head that it read and the true slot', () => {
+    const anyHeadSlot = fc.nat(8_000)
+    const anyFinalityLag = fc.option(fc.nat(4_000), { nil: undefined })
+    // It is negative if the local clock is slow.
+    const anyElapsedMs = fc.integer({ min: -1e6, max: 1e8 })
 
     fc.assert(
-      fc.property(
-        fc.nat(8_000),
-        fc.option(fc.nat(4_000), { nil: undefined }),
-        fc.integer({ min: -1e6, max: 1e8 }),
-        holds,
-      ),
+      fc.property(anyHeadSlot, anyFinalityLag, anyElapsedMs, (headSlot, finalityLag, elapsedMs) => {
+        const finalizedSlot = finalityLag === undefined ? undefined : Math.max(0, headSlot - finalityLag)
+        const nowMs = getSlotStartTime(SCHEDULE, headSlot) + elapsedMs
+
+        const estimate = estimateCurrentSlot(lastRead(headSlot, finalizedSlot), nowMs)
+
+        assert.ok(estimate >= headSlot, 'behind the head')
+        assert.ok(estimate <= Math.max(headSlot, getSlotAt(SCHEDULE, nowMs)), 'ahead of the chain')
+      }),
     )
   })
 })

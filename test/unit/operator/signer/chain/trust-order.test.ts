@@ -8,7 +8,7 @@ const WAIT_MS = 600_000
 
 type Client = { readonly name: string; state: 'working' | 'down' | 'stale' }
 
-/** Returns three working clients, and a function that says which of them serves a reading at a time. */
+/** Returns three working clients. `readAt` reads at a given time, and returns the client that answered, or 'none'. */
 function setUp(t: TestContext) {
   const first: Client = { name: 'first', state: 'working' }
   const second: Client = { name: 'second', state: 'working' }
@@ -36,6 +36,7 @@ function setUp(t: TestContext) {
   return { first, second, third, readAt }
 }
 
+// The signer only falls back to the next client once the one before it has been faulty for `WAIT_MS`.
 describe('the wait before a fallback', () => {
   for (const [state, meanwhile] of [
     ['down', 'none'],
@@ -92,6 +93,9 @@ describe('the wait before a fallback', () => {
     const { first, second, third, readAt } = setUp(t)
     for (const client of [first, second, third]) client.state = 'stale'
 
-    for (const waits of [0, 1, 2, 3]) assert.equal(await readAt(waits * WAIT_MS), 'first', `after ${waits} waits`)
+    const answeredBy: string[] = []
+    for (const waits of [0, 1, 2, 3]) answeredBy.push(await readAt(waits * WAIT_MS))
+
+    assert.deepEqual(answeredBy, ['first', 'first', 'first', 'first'])
   })
 })

@@ -5,12 +5,22 @@ import { filledRoot } from '#test/support/operator/signer.ts'
 import { createPrepare, FakeSignerChain } from '#test/support/signer-chain.ts'
 import { createMember } from '#test/support/simulation/hostile/members.ts'
 
-it('a signer neither signs a message nor reserves a slot until it has read the chain', async (test) => {
+it('a signer signs no consensus message until it has read the chain', async (test) => {
   const { operatorKey, shares } = await createMember(test, new FakeSignerChain(), 1)
   const prepare = createPrepare(1, filledRoot(1))
   await assert.rejects(operatorKey.sign(prepare), { code: 'FOREIGN_MESSAGE' })
-  await assert.rejects(operatorKey.reserveSlots({ slot: 1 as Slot }), { code: 'TOO_EARLY' })
+
   await shares.sync()
-  await operatorKey.reserveSlots({ slot: 1 as Slot })
-  await operatorKey.sign(prepare)
+
+  await assert.doesNotReject(operatorKey.sign(prepare))
+})
+
+it('a signer reserves no slot until it has read the chain', async (test) => {
+  const { operatorKey, shares } = await createMember(test, new FakeSignerChain(), 1)
+  const reservation = { slot: 1 as Slot }
+  await assert.rejects(operatorKey.reserveSlots(reservation), { code: 'TOO_EARLY' })
+
+  await shares.sync()
+
+  await assert.doesNotReject(operatorKey.reserveSlots(reservation))
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { Keystore } from '@chainsafe/bls-keystore'
 import { decryptKeystoreJsonSync, encryptKeystoreJsonSync, Wallet } from 'ethers'
 import { readOperatorPassword } from '#ethereum/keys/password.ts'
@@ -9,7 +9,7 @@ import { decryptWallet, encryptWallet } from '#ethereum/keys/wallet-file.ts'
 import { bytesToHex } from '#ethereum/spec/hex.ts'
 import { blst } from '#operator/protocol/bls/backend.ts'
 import { deriveKey, readKeystore, writeKeystore } from '#operator/signer/keys/keystore.ts'
-import { createTempDir, password, scryptCost, withCode } from '#test/support/operator/signer.ts'
+import { createTempDir, password, scryptCost } from '#test/support/operator/signer.ts'
 
 const secret = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(7))
 
@@ -42,93 +42,124 @@ const vectors = {
   ),
 }
 
-describe('EIP-2335 keystores', () => {
-  for (const [name, text] of Object.entries(vectors)) {
-    it(`open the official ${name} vector`, async (test) => {
-      const path = join(createTempDir(test), 'key.json')
-      writeFileSync(path, text)
+function writeTempFile(test: TestContext, text: string): string {
+  const path = join(createTempDir(test), 'file')
+  writeFileSync(path, text)
+  return path
+}
 
-      const opened = await readKeystore(path, vectorPassword)
-      assert.equal(bytesToHex(opened.toBytes()), vectorSecret)
-      await assert.rejects(readKeystore(path, 'testpassword'), withCode('WRONG_PASSWORD'))
-    })
+describe('EIP-2335 keystores', () => {
+  /** Writes `secret` to a new keystore with a scrypt cost of 16, and returns its path. */
+  async function writeSecret(test: TestContext, keystorePassword = password): Promise<string> {
+    const path = join(createTempDir(test), 'key.json')
+    await writeKeystore({ path, secret, password: await deriveKey(keystorePassword, 16), description: 'a key' })
+    return path
   }
 
-  it('open with a password that is equal after EIP-2335 normalization', async (test) => {
-    const path = join(createTempDir(test), 'key.json')
-    await writeKeystore({
-      path,
-      secret,
-      password: await deriveKey(`${vectorPassword}\u0007\u007f\u0085 ﬁn`, scryptCost),
-      description: 'a key',
-    })
-    assert.equal((await readKeystore(path, 'testpassword🔑 fin')).toHex(), secret.toHex())
-  })
+  describe('readKeystore', () => {
+    for (const [kdf, text] of Object.entries(vectors)) {
+      it(`opens the official ${kdf} test vector`, async (test) => {
+        const path = writeTempFile(test, text)
 
-  it('round-trip, readable by the owner only', async (test) => {
-    const path = join(createTempDir(test), 'key.json')
-    await writeKeystore({ path, secret, password: await deriveKey(password, scryptCost), description: 'a key' })
-    assert.equal((await readKeystore(path, password)).toHex(), secret.toHex())
-    assert.deepEqual([...(await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password))], [...secret.toBytes()])
-    assert.equal(statSync(path).mode & 0o777, 0o600)
-    assert.ok(!readFileSync(path, 'utf8').includes(secret.toHex().slice(2)))
-  })
+        const opened = await readKeystore(path, vectorPassword)
 
-  it('refuse a missing, malformed or relabelled file', async (test) => {
-    const path = join(createTempDir(test), 'key.json')
-    await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
-    writeFileSync(path, '{}')
-    await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
-    await writeKeystore({ path, secret, password: await deriveKey(password, scryptCost), description: '' })
+        assert.equal(bytesToHex(opened.toBytes()), vectorSecret)
+      })
 
-    const other = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(8)).toPublicKey().toHex().slice(2)
-    writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), pubkey: other }))
-    await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
-  })
+      it(`refuses a wrong password for the official ${kdf} test vector`, async (test) => {
+        const path = writeTempFile(test, text)
 
-  it('refuse a cost or an IV that cannot be used, and a file that names no key', async (test) => {
-    const path = join(createTempDir(test), 'key.json')
-    await writeKeystore({
-      path,
-      secret,
-      password: await deriveKey(password, 16),
-      description: '',
-    })
-
-    const text = readFileSync(path, 'utf8')
-    const endless = [text.replace('"p":1', '"p":1000000'), vectors.pbkdf2.replace('262144', '2000000000')]
-
-    for (const bad of [
-      ...endless,
-      text.replace('"n":16', '"n":17'),
-      text.replace('"iv":"', '"iv":"00'),
-      text.replace(/"pubkey":"\w+",/, ''),
-    ]) {
-      writeFileSync(path, bad)
-      await assert.rejects(readKeystore(path, password), withCode('BAD_FILE'))
+        await assert.rejects(readKeystore(path, 'testpassword'), { code: 'WRONG_PASSWORD' })
+      })
     }
+
+    it('accepts a password that is equal after EIP-2335 normalization', async (test) => {
+      const controlCharacters = '\u0007\u007f\u0085'
+      const path = await writeSecret(test, `${vectorPassword}${controlCharacters} ﬁn`)
+
+      const opened = await readKeystore(path, 'testpassword🔑 fin')
+
+      assert.equal(opened.toHex(), secret.toHex())
+    })
+
+    it('refuses a missing file', async (test) => {
+      const path = join(createTempDir(test), 'missing.json')
+
+      await assert.rejects(readKeystore(path, password), { code: 'BAD_FILE' })
+    })
+
+    const otherPublicKey = blst.SecretKey.fromKeygen(new Uint8Array(32).fill(8)).toPublicKey().toHex().slice(2)
+
+    for (const [flaw, corrupt] of Object.entries<(text: string) => string>({
+      'no fields': () => '{}',
+      'the public key of a different secret': (text) => JSON.stringify({ ...JSON.parse(text), pubkey: otherPublicKey }),
+      'no public key': (text) => text.replace(/"pubkey":"\w+",/, ''),
+      'an excessive scrypt cost': (text) => text.replace('"p":1', '"p":1000000'),
+      'an excessive PBKDF2 cost': () => vectors.pbkdf2.replace('262144', '2000000000'),
+      'a scrypt cost that is not a power of two': (text) => text.replace('"n":16', '"n":17'),
+      'an IV that is too long': (text) => text.replace('"iv":"', '"iv":"00'),
+    })) {
+      it(`refuses a keystore with ${flaw}`, async (test) => {
+        const path = await writeSecret(test)
+
+        writeFileSync(path, corrupt(readFileSync(path, 'utf8')))
+
+        await assert.rejects(readKeystore(path, password), { code: 'BAD_FILE' })
+      })
+    }
+  })
+
+  describe('writeKeystore', () => {
+    it('writes a file that readKeystore opens', async (test) => {
+      const path = await writeSecret(test)
+
+      const opened = await readKeystore(path, password)
+
+      assert.equal(opened.toHex(), secret.toHex())
+    })
+
+    it('writes a file that ChainSafe’s library opens', async (test) => {
+      const path = await writeSecret(test)
+
+      const opened = await Keystore.parse(readFileSync(path, 'utf8')).decrypt(password)
+
+      assert.equal(bytesToHex(opened), secret.toHex())
+    })
+
+    it('lets only the owner read the file', async (test) => {
+      const path = await writeSecret(test)
+
+      assert.equal(statSync(path).mode & 0o777, 0o600)
+    })
+
+    it('does not write the secret in plain text', async (test) => {
+      const path = await writeSecret(test)
+
+      assert.ok(!readFileSync(path, 'utf8').includes(secret.toHex().slice(2)))
+    })
   })
 })
 
 describe('wallet files', () => {
   const wallet = new Wallet(`0x${'4c'.repeat(32)}`)
   const privateKey = Buffer.from('4c'.repeat(32), 'hex')
+  const walletFile = encryptWallet({ privateKey, password, cost: scryptCost })
+  const path = 'wallet.json'
 
-  it('open in ethers, and those of ethers open here', () => {
-    const text = encryptWallet({ privateKey, password, cost: scryptCost })
-    assert.equal(decryptKeystoreJsonSync(text, password).privateKey, wallet.privateKey)
+  it('encryptWallet writes a file that ethers opens', () => {
+    const opened = decryptKeystoreJsonSync(walletFile, password)
 
-    const ethersKeystore = encryptKeystoreJsonSync(
-      { address: wallet.address, privateKey: wallet.privateKey },
-      password,
-      {
-        scrypt: { N: scryptCost, r: 8, p: 1 },
-      },
-    )
-    assert.deepEqual(decryptWallet({ text: ethersKeystore, password, path: 'theirs' }), privateKey)
+    assert.equal(opened.privateKey, wallet.privateKey)
   })
 
-  it('open with PBKDF2, as in the format’s test vector', () => {
+  it('decryptWallet opens a file that ethers has written', () => {
+    const account = { address: wallet.address, privateKey: wallet.privateKey }
+    const text = encryptKeystoreJsonSync(account, password, { scrypt: { N: scryptCost, r: 8, p: 1 } })
+
+    assert.deepEqual(decryptWallet({ text, password, path }), privateKey)
+  })
+
+  it('decryptWallet opens the format’s PBKDF2 test vector', () => {
     const kdfparams = {
       c: 262_144,
       dklen: 32,
@@ -147,33 +178,35 @@ describe('wallet files', () => {
       id: '3198bc9c-6672-5ab3-d995-4942343ae5b6',
       version: 3,
     })
-    const opened = decryptWallet({ text, password: 'testpassword', path: 'vector' })
+
+    const opened = decryptWallet({ text, password: 'testpassword', path })
+
     assert.equal(opened.toString('hex'), '7a28b5ba57c53603b0b07b56bba752f7784bf506fa95edc395f5cf6c7514fe9d')
   })
 
-  it('reject a wrong password, and a file that is not a wallet', () => {
-    const text = encryptWallet({ privateKey, password, cost: scryptCost })
-    assert.throws(() => decryptWallet({ text, password: 'another one', path: 'x' }), withCode('WRONG_PASSWORD'))
-
-    const costs = [2 ** 30, 1_000].map((cost) => text.replace(`"n":${scryptCost}`, `"n":${cost}`))
-
-    for (const bad of [
-      '',
-      '{}',
-      'null',
-      ...costs,
-      text.replace('"p":1', '"P":1000000,"p":1'),
-      text.replace('"iv":"', '"iv":"00'),
-    ]) {
-      assert.throws(() => decryptWallet({ text: bad, password, path: 'x' }), withCode('BAD_FILE'))
-    }
+  it('decryptWallet refuses a wrong password', () => {
+    assert.throws(() => decryptWallet({ text: walletFile, password: 'another one', path }), { code: 'WRONG_PASSWORD' })
   })
+
+  for (const [flaw, text] of Object.entries({
+    'is empty': '',
+    'has no fields': '{}',
+    'is null': 'null',
+    'has an excessive scrypt cost': walletFile.replace(`"n":${scryptCost}`, `"n":${2 ** 30}`),
+    'has a scrypt cost that is not a power of two': walletFile.replace(`"n":${scryptCost}`, '"n":1000'),
+    'hides an excessive cost under an upper-case name': walletFile.replace('"p":1', '"P":1000000,"p":1'),
+    'has an IV that is too long': walletFile.replace('"iv":"', '"iv":"00'),
+  })) {
+    it(`decryptWallet refuses a file that ${flaw}`, () => {
+      assert.throws(() => decryptWallet({ text, password, path }), { code: 'BAD_FILE' })
+    })
+  }
 })
 
-describe('passwords', () => {
-  it('of an operator have at least 8 characters', (test) => {
-    const file = join(createTempDir(test), 'password')
-    writeFileSync(file, 'short\nnot this\n')
-    assert.throws(() => readOperatorPassword(file), withCode('BAD_PASSWORD'))
+describe('readOperatorPassword', () => {
+  it('refuses a file whose first line has fewer than 8 characters', (test) => {
+    const path = writeTempFile(test, 'short\nnot this\n')
+
+    assert.throws(() => readOperatorPassword(path), { code: 'BAD_PASSWORD' })
   })
 })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import { HDNodeWallet } from 'ethers'
 import type { Slot } from '#common/ids.ts'
 import { parsePhrase } from '#operator/signer/keys/recovery-phrase.ts'
@@ -7,40 +7,80 @@ import { newSigner } from '#test/support/operator/signer.ts'
 
 const WORDS = `${'abandon '.repeat(23)}art`
 
-it('a phrase gives the same keys in every release', () => {
+// If one of these fails, existing phrases would no longer recover their keys.
+describe('the keys of a recovery phrase', () => {
   const phrase = parsePhrase(WORDS)
-  const at = (path: string) => HDNodeWallet.fromPhrase(WORDS, undefined, path)
-  assert.equal(phrase.deriveOperatorAddress(2), at("m/20304'/2'/0'").address.toLowerCase())
-  assert.equal(`0x${phrase.derivePeerIdentity(2).toString('hex')}`, at("m/20304'/2'/1'").privateKey)
-  assert.equal(`0x${Buffer.from(phrase.password, 'base64url').toString('hex')}`, at("m/20304'/0'/2'").privateKey)
-  assert.equal(
-    phrase.deriveSecrets(2).signingKey.toHex(),
-    '0x4b6c09de4e9e4f51f3bd04ddecae672a4d4f9599244e29937eb4f2fba8563776',
-  )
+  const deriveWithEthers = (path: string) => HDNodeWallet.fromPhrase(WORDS, undefined, path)
+
+  it("derives the operator key with index 2 at m/20304'/2'/0'", () => {
+    assert.equal(phrase.deriveOperatorAddress(2), deriveWithEthers("m/20304'/2'/0'").address.toLowerCase())
+  })
+
+  it("derives the peer identity with index 2 at m/20304'/2'/1'", () => {
+    const peerIdentity = `0x${phrase.derivePeerIdentity(2).toString('hex')}`
+
+    assert.equal(peerIdentity, deriveWithEthers("m/20304'/2'/1'").privateKey)
+  })
+
+  it("derives the password at m/20304'/0'/2'", () => {
+    const password = `0x${Buffer.from(phrase.password, 'base64url').toString('hex')}`
+
+    assert.equal(password, deriveWithEthers("m/20304'/0'/2'").privateKey)
+  })
+
+  it('derives the same BLS signing key as earlier releases', () => {
+    const { signingKey } = phrase.deriveSecrets(2)
+
+    assert.equal(signingKey.toHex(), '0x4b6c09de4e9e4f51f3bd04ddecae672a4d4f9599244e29937eb4f2fba8563776')
+  })
 })
 
-it('parsePhrase reads a phrase as it was shown, and no error repeats one of its words', () => {
-  const numbered = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
-  assert.equal(parsePhrase(numbered.join('')).words, WORDS)
+describe('parsePhrase', () => {
+  it('ignores numbering, line breaks and case', () => {
+    const numberedLines = WORDS.split(' ').map((word, at) => `${at + 1} ${word.toUpperCase()}\n`)
 
-  for (const [text, why] of [
-    [WORDS.slice(8), /23 words/],
-    [WORDS.replace('art', 'abandom'), /word 24 is not/],
-    [WORDS.replace('art', 'abandon'), /checksum is wrong/],
-  ] as const) {
-    assert.throws(() => parsePhrase(text), { code: 'BAD_PHRASE', message: new RegExp(`^(?!.*abando).*${why.source}`) })
+    assert.equal(parsePhrase(numberedLines.join('')).words, WORDS)
+  })
+
+  it('completes words from their first four letters', () => {
+    const abbreviated = WORDS.replaceAll('abandon', 'aban')
+
+    assert.equal(parsePhrase(abbreviated).words, WORDS)
+  })
+
+  for (const { flaw, text, hint } of [
+    { flaw: 'a missing word', text: WORDS.replace('abandon ', ''), hint: /\b23\b/ },
+    { flaw: 'a misspelled word', text: WORDS.replace('art', 'abandom'), hint: /word 24\b/i },
+    { flaw: 'a word cut to three letters', text: WORDS.replace('abandon', 'aba'), hint: /word 1\b/i },
+    { flaw: 'a wrong checksum', text: WORDS.replace('art', 'abandon'), hint: /checksum/ },
+  ]) {
+    it(`reports ${flaw} without repeating any word of the phrase`, () => {
+      assert.throws(() => parsePhrase(text), { code: 'BAD_PHRASE', message: hint })
+      assert.throws(
+        () => parsePhrase(text),
+        ({ message }: Error) => !message.includes('abando'),
+      )
+    })
   }
 })
 
-it('resume does not report new keys as rolled back, unless peers have seen their heartbeats', async (t) => {
-  const { signer } = await newSigner(t)
-  assert.deepEqual(
-    [-1, 39].map((heartbeat) => signer.resume({ slot: 40 as Slot }, { reserved: 35, heartbeat })),
-    [false, true],
-  )
-})
+// `resume` returns whether the records look rolled back. `heartbeat` is the signer's last slot that peers have seen.
+describe('resume, with keys that have no records yet', () => {
+  const now = { slot: 40 as Slot }
 
-it('parsePhrase completes words of which only four letters were kept', () => {
-  assert.equal(parsePhrase(WORDS.replaceAll('abandon', 'aban')).words, WORDS)
-  assert.throws(() => parsePhrase(WORDS.replace('abandon', 'aba')), { code: 'BAD_PHRASE', message: /word 1\b/ })
+  it('reports no rollback if no peer has seen the keys in use', async (test) => {
+    const { signer } = await newSigner(test)
+
+    const isRolledBack = signer.resume(now, { reserved: 35, heartbeat: -1 })
+
+    assert.equal(isRolledBack, false)
+  })
+
+  it('reports a rollback if peers have seen a heartbeat of the keys, as after a recovery from the phrase', async (test) => {
+    const { signer } = await newSigner(test)
+
+    const isRolledBack = signer.resume(now, { reserved: 35, heartbeat: 39 })
+
+    assert.equal(isRolledBack, true)
+  })
 })

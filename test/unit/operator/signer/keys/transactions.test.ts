@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { Wallet } from 'ethers'
+import { Fragment, Wallet } from 'ethers'
 import { CONTRACTS, getInterface } from '#client/contracts.ts'
 import type { ContractName } from '#client/typed-calls.ts'
 import type { Address, Hex } from '#common/ids.ts'
@@ -14,14 +14,15 @@ import {
   MAX_PENDING_NONCES,
   OPERATOR_CALLS,
 } from '#operator/signer/keys/transactions.ts'
-import { withCode } from '#test/support/operator/signer.ts'
 import { fc } from '#test/support/properties.ts'
 import { DEPLOYMENT } from '#test/support/signer-chain.ts'
 
 const ROOT = new URL('../../../../../', import.meta.url).pathname
-const [SIBLING, STRANGER] = ['51', '66'].map((byte) => `0x${byte.repeat(20)}`) as [Address, Address]
+/** The operator of another producer on the same signer. */
+const SIBLING = `0x${'51'.repeat(20)}` as Address
+const STRANGER = `0x${'66'.repeat(20)}` as Address
+const REFUSED = { code: 'NOT_OUR_WORK' }
 const key = randomOperatorKey()
-const wallet = new Wallet(bytesToHex(key))
 const sources = { getDeployment: () => DEPLOYMENT, isOwn: (account: Address) => account === SIBLING }
 const signer = createTransactionSigner(key, { ...sources, getNonce: async () => 2 ** 31 })
 const DEFAULTS = {
@@ -33,75 +34,48 @@ const DEFAULTS = {
   value: 0n,
 }
 
+/** Returns a call without arguments, since the signer only looks at the selector. */
 const createCall = (contract: ContractName, method: string): UnsignedTransaction => ({
   ...DEFAULTS,
   to: DEPLOYMENT.addresses[contract],
   data: (getInterface(contract).getFunction(method)?.selector ?? assert.fail(method)) as Hex,
 })
-const refuses = (transaction: UnsignedTransaction, why?: string) =>
-  assert.rejects(signer.signTransaction(transaction), withCode('NOT_OUR_WORK'), why)
+const createTransfer = (to: Address, value: bigint): UnsignedTransaction => ({ ...DEFAULTS, to, data: '0x', value })
 
-/** All functions of the contracts that change something. */
-const WRITING = CONTRACTS.flatMap((contract) => {
-  const found: {
-    readonly contract: ContractName
-    readonly name: string
-    readonly selector: string
-    readonly isPayable: boolean
-  }[] = []
-  getInterface(contract).forEachFunction(({ name, selector, constant, payable }) => {
-    if (!constant) found.push({ contract, name, selector, isPayable: payable })
-  })
-  return found
-})
-const isListed = ({ contract, name }: (typeof WRITING)[number]): boolean =>
-  OPERATOR_CALLS[contract]?.some((method) => method === name) === true
+/** Every state-changing function of the contracts. */
+const CONTRACT_FUNCTIONS = CONTRACTS.flatMap((contract) =>
+  getInterface(contract)
+    .fragments.filter((fragment) => Fragment.isFunction(fragment))
+    .filter(({ constant }) => !constant)
+    .map(({ name, selector, payable }) => ({
+      name,
+      title: `${contract}.${name}`,
+      call: { ...DEFAULTS, to: DEPLOYMENT.addresses[contract], data: selector as Hex },
+      isPayable: payable,
+      isAllowed: OPERATOR_CALLS[contract]?.some((method) => method === name) === true,
+    })),
+)
+const ALLOWED_FUNCTIONS = CONTRACT_FUNCTIONS.filter(({ isAllowed }) => isAllowed)
 
-describe('createTransactionSigner', () => {
-  it('writes the same bytes as ethers, whatever the lengths are', () => {
-    const upTo = (bits: bigint) => fc.oneof(fc.bigInt(0n, 300n), fc.bigInt(0n, 2n ** bits - 1n))
-    const numbers = { gasLimit: upTo(64n), maxPriorityFeePerGas: upTo(37n), value: upTo(59n), nonce: fc.nat() }
-    const length = fc.oneof(fc.nat(300), fc.constant(70_000))
-
-    const agrees = async (fields: Pick<UnsignedTransaction, keyof typeof numbers>, bytes: number): Promise<void> => {
-      const call = createCall('poolWithdrawals', 'exitAll')
-      const data: Hex = `${call.data}${'07'.repeat(bytes)}`
-      const transaction = { ...call, ...fields, maxFeePerGas: 2n * fields.maxPriorityFeePerGas, data }
-      assert.equal(await signer.signTransaction(transaction), await wallet.signTransaction({ type: 2, ...transaction }))
-    }
-
-    return fc.assert(fc.asyncProperty(fc.record(numbers), length, agrees), { numRuns: 40 })
-  })
-
-  it('allows the functions that the operator’s code calls, and no others', () => {
+describe('the allow-list of contract calls', () => {
+  it('has exactly the functions that the operator’s source code calls', () => {
     const files = globSync(['operator/**/*.ts', 'lib/{contracts,upkeep}/**/*.ts'], {
       cwd: ROOT,
       // `leave` and the rescue send their calls from a user's wallet, not through the signer.
       exclude: ['operator/signer', 'cli/producer/leave/leave.ts', 'lib/upkeep/rescue', 'lib/upkeep/staker'],
     })
-    const code = files.map((file) => readFileSync(`${ROOT}${file}`, 'utf8')).join()
-    const named = [...code.matchAll(/(?:method: |callTask\('\w+', |\bcall\()'(\w+)'/g)].map(([, name]) => name)
-    const called = new Set(WRITING.map(({ name }) => name).filter((name) => named.includes(name)))
-    assert.deepEqual(new Set(Object.values(OPERATOR_CALLS).flat()), called)
+    const source = files.map((file) => readFileSync(`${ROOT}${file}`, 'utf8')).join()
+    const callSite = /(?:method: |callTask\('\w+', |\bcall\()'(\w+)'/g
+    const namesInSource = [...source.matchAll(callSite)].map(([, name]) => name)
+
+    const called = CONTRACT_FUNCTIONS.map(({ name }) => name).filter((name) => namesInSource.includes(name))
+
+    const allowed = Object.values(OPERATOR_CALLS).flat()
+    assert.deepEqual(new Set(allowed), new Set(called))
   })
 
-  it('signs only allow-listed functions, none of which moves a bond or a token or uses an owner’s right', async () => {
-    for (const contractFunction of WRITING) {
-      const call = {
-        ...DEFAULTS,
-        to: DEPLOYMENT.addresses[contractFunction.contract],
-        data: contractFunction.selector as Hex,
-      }
-
-      if (!isListed(contractFunction)) await refuses(call, `${contractFunction.contract}.${contractFunction.name}`)
-      else if (contractFunction.isPayable) await signer.signTransaction({ ...call, value: MAX_CALL_VALUE })
-      else {
-        await signer.signTransaction(call)
-        await refuses({ ...call, value: 1n })
-      }
-    }
-
-    const owners = [
+  it('has no function that moves a bond or a token, or that uses an owner’s right', () => {
+    const dangerous = [
       'leaveNetwork',
       'proposeOwner',
       'acceptOwner',
@@ -112,60 +86,154 @@ describe('createTransactionSigner', () => {
       'transfer',
       'transferShares',
     ]
-    assert.deepEqual(
-      WRITING.filter((contractFunction) => isListed(contractFunction) && owners.includes(contractFunction.name)),
-      [],
-    )
+
+    const allowedAndDangerous = ALLOWED_FUNCTIONS.filter(({ name }) => dangerous.includes(name))
+
+    assert.deepEqual(allowedAndDangerous, [])
   })
+})
 
-  it('sends ETH only to accounts of its own producers, and calls nobody else', async () => {
-    for (const to of [signer.address as Address, SIBLING])
-      await signer.signTransaction({ ...DEFAULTS, to, data: '0x', value: 5n })
-    for (const to of [STRANGER, DEPLOYMENT.addresses.stakingPool]) await refuses({ ...DEFAULTS, to, data: '0x' })
-    for (const to of [STRANGER, SIBLING, DEPLOYMENT.addresses.producers])
-      await refuses({ ...createCall('accounting', 'takeSnapshot'), to })
-  })
-
-  it('signs only a few nonces beyond the chain’s, and does not cache a false nonce', async () => {
-    let next = 1_000_000
-    const synced = createTransactionSigner(key, { ...sources, getNonce: async () => next })
-
-    const countSigned = async (method: string): Promise<number> => {
-      const calls = Array.from({ length: 100 }, (_, at) =>
-        synced.signTransaction({ ...createCall('producers', method), nonce: 7 + at }),
-      )
-      const ends = await Promise.allSettled(calls)
-      assert.ok(ends.every((end) => end.status === 'fulfilled' || withCode('NONCE_TOO_HIGH')(end.reason)))
-      return ends.filter(({ status }) => status === 'fulfilled').length
-    }
-
-    assert.equal(await countSigned('checkIn'), 100)
-
-    next = 7
-    assert.deepEqual(
-      [await countSigned('checkIn'), await countSigned('setPeerAddress')],
-      [MAX_PENDING_NONCES, MAX_PENDING_ADDRESS_NONCES],
-    )
-  })
-
-  it('refuses another chain, too much ETH, too high a priority fee, and everything before the first sync', async () => {
-    const call = createCall('poolWithdrawals', 'exitPool')
-    await signer.signTransaction({ ...call, maxPriorityFeePerGas: MAX_PRIORITY_FEE })
-
-    for (const change of [
-      { chainId: 0n },
-      { chainId: 10n },
-      { value: MAX_CALL_VALUE + 1n },
-      { maxPriorityFeePerGas: MAX_PRIORITY_FEE + 1n },
-    ]) {
-      await refuses({ ...call, ...change })
-    }
-
-    const offline = createTransactionSigner(key, {
-      getDeployment: () => undefined,
-      isOwn: () => true,
-      getNonce: assert.fail,
+describe('createTransactionSigner', () => {
+  it('encodes a transaction exactly as ethers does, for numbers and data of any length', () => {
+    const wallet = new Wallet(bytesToHex(key))
+    const call = createCall('poolWithdrawals', 'exitAll')
+    const anyUint = (bits: bigint) => fc.oneof(fc.bigInt(0n, 300n), fc.bigInt(0n, 2n ** bits - 1n))
+    const anyNumbers = fc.record({
+      gasLimit: anyUint(64n),
+      maxPriorityFeePerGas: anyUint(37n),
+      value: anyUint(59n),
+      nonce: fc.nat(),
     })
-    await assert.rejects(offline.signTransaction(call), { code: 'NOT_OUR_WORK', message: /check its execution client/ })
+    const anyDataLength = fc.oneof(fc.nat(300), fc.constant(70_000))
+
+    return fc.assert(
+      fc.asyncProperty(anyNumbers, anyDataLength, async (numbers, dataLength) => {
+        const data: Hex = `${call.data}${'07'.repeat(dataLength)}`
+        const transaction = { ...call, ...numbers, maxFeePerGas: 2n * numbers.maxPriorityFeePerGas, data }
+
+        const signed = await signer.signTransaction(transaction)
+
+        assert.equal(signed, await wallet.signTransaction({ type: 2, ...transaction }))
+      }),
+      { numRuns: 40 },
+    )
+  })
+
+  describe('contract calls', () => {
+    for (const { title, call } of CONTRACT_FUNCTIONS.filter(({ isAllowed }) => !isAllowed)) {
+      it(`refuses ${title}, which is not on the allow-list`, async () => {
+        await assert.rejects(signer.signTransaction(call), REFUSED)
+      })
+    }
+
+    for (const { title, call } of ALLOWED_FUNCTIONS.filter(({ isPayable }) => isPayable)) {
+      it(`signs the payable ${title} with the maximum value`, async () => {
+        await assert.doesNotReject(signer.signTransaction({ ...call, value: MAX_CALL_VALUE }))
+      })
+    }
+
+    for (const { title, call } of ALLOWED_FUNCTIONS.filter(({ isPayable }) => !isPayable)) {
+      it(`signs ${title} only without ETH`, async () => {
+        await assert.doesNotReject(signer.signTransaction({ ...call, value: 0n }))
+        await assert.rejects(signer.signTransaction({ ...call, value: 1n }), REFUSED)
+      })
+    }
+
+    for (const [recipient, to] of Object.entries({
+      'a stranger': STRANGER,
+      'another of its own operators': SIBLING,
+      'the wrong contract': DEPLOYMENT.addresses.producers,
+    })) {
+      it(`refuses an allowed call if it is addressed to ${recipient}`, async () => {
+        const misaddressed = { ...createCall('accounting', 'takeSnapshot'), to }
+
+        await assert.rejects(signer.signTransaction(misaddressed), REFUSED)
+      })
+    }
+  })
+
+  describe('plain transfers', () => {
+    for (const [recipient, to] of Object.entries({
+      itself: signer.address as Address,
+      'another of its own operators': SIBLING,
+    })) {
+      it(`sends ETH to ${recipient}`, async () => {
+        await assert.doesNotReject(signer.signTransaction(createTransfer(to, 5n)))
+      })
+    }
+
+    for (const [recipient, to] of Object.entries({
+      'a stranger': STRANGER,
+      'the staking pool': DEPLOYMENT.addresses.stakingPool,
+    })) {
+      it(`refuses even an empty transfer to ${recipient}`, async () => {
+        await assert.rejects(signer.signTransaction(createTransfer(to, 0n)), REFUSED)
+      })
+    }
+  })
+
+  describe('nonces', () => {
+    const NEXT_NONCE = 7
+
+    /** Asks for 100 transactions from `NEXT_NONCE` on, and counts the signed ones. Only a nonce may be a reason to refuse. */
+    async function countSigned(transactionSigner: typeof signer, call: UnsignedTransaction): Promise<number> {
+      const outcomes = await Promise.allSettled(
+        Array.from({ length: 100 }, (_, at) => transactionSigner.signTransaction({ ...call, nonce: NEXT_NONCE + at })),
+      )
+      for (const outcome of outcomes)
+        if (outcome.status === 'rejected') assert.equal(outcome.reason.code, 'NONCE_TOO_HIGH')
+      return outcomes.filter(({ status }) => status === 'fulfilled').length
+    }
+
+    for (const [method, limit] of Object.entries({
+      checkIn: MAX_PENDING_NONCES,
+      setPeerAddress: MAX_PENDING_ADDRESS_NONCES,
+    })) {
+      it(`signs ${method} only for the next ${limit} of the account’s nonces`, async () => {
+        const limited = createTransactionSigner(key, { ...sources, getNonce: async () => NEXT_NONCE })
+
+        assert.equal(await countSigned(limited, createCall('producers', method)), limit)
+      })
+    }
+
+    it('does not cache a falsely high nonce from the execution client', async () => {
+      let reportedNonce = 1_000_000
+      const limited = createTransactionSigner(key, { ...sources, getNonce: async () => reportedNonce })
+      const checkIn = createCall('producers', 'checkIn')
+      assert.equal(await countSigned(limited, checkIn), 100)
+
+      reportedNonce = NEXT_NONCE
+
+      assert.equal(await countSigned(limited, checkIn), MAX_PENDING_NONCES)
+    })
+  })
+
+  describe('other limits', () => {
+    const allowedCall = createCall('poolWithdrawals', 'exitPool')
+
+    it('signs with exactly the maximum priority fee', async () => {
+      await assert.doesNotReject(signer.signTransaction({ ...allowedCall, maxPriorityFeePerGas: MAX_PRIORITY_FEE }))
+    })
+
+    for (const [flaw, change] of Object.entries({
+      'chain id 0': { chainId: 0n },
+      'the id of a different chain': { chainId: 10n },
+      'one wei more than the maximum value': { value: MAX_CALL_VALUE + 1n },
+      'one wei more than the maximum priority fee': { maxPriorityFeePerGas: MAX_PRIORITY_FEE + 1n },
+    })) {
+      it(`refuses an allowed call with ${flaw}`, async () => {
+        await assert.rejects(signer.signTransaction({ ...allowedCall, ...change }), REFUSED)
+      })
+    }
+
+    it('refuses an allowed call until it has read the chain', async () => {
+      const offline = createTransactionSigner(key, {
+        getDeployment: () => undefined,
+        isOwn: () => true,
+        getNonce: assert.fail,
+      })
+
+      await assert.rejects(offline.signTransaction(allowedCall), { ...REFUSED, message: /execution client/ })
+    })
   })
 })

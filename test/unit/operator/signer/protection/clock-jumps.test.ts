@@ -1,24 +1,49 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { watchClockJumps } from '#operator/signer/protection/clock-jumps.ts'
 
-it('watchClockJumps detects a jump, also after the clock was ahead for a while', (test) => {
-  let ahead = 0
-  const now = Date.now
-  test.mock.method(Date, 'now', () => now() + ahead)
+/** Starts to watch a wall clock that the test can set ahead of the true time. */
+function watchMockedClock(test: TestContext) {
+  let aheadMs = 0
+  const trueNow = Date.now
+  test.mock.method(Date, 'now', () => trueNow() + aheadMs)
 
-  const clockJumps = watchClockJumps()
-
-  const isOverAt = (ms: number): boolean => {
-    ahead = ms
-    return clockJumps.hasJumped()
+  function setSecondsAhead(seconds: number): void {
+    aheadMs = seconds * 1_000
   }
 
-  assert.equal(isOverAt(59_000), false)
-  assert.equal(isOverAt(90_000), true)
+  return { clockJumps: watchClockJumps(), setSecondsAhead }
+}
 
-  clockJumps.accept()
-  assert.equal(isOverAt(90_000), false)
-  assert.equal(isOverAt(0), false)
-  assert.equal(isOverAt(90_000), true)
+describe('watchClockJumps', () => {
+  it('reports a jump once the clock has gained more than a minute in total', (test) => {
+    const { clockJumps, setSecondsAhead } = watchMockedClock(test)
+
+    setSecondsAhead(59)
+    assert.equal(clockJumps.hasJumped(), false)
+
+    setSecondsAhead(90)
+    assert.equal(clockJumps.hasJumped(), true)
+  })
+
+  it('stops reporting a jump once it is accepted', (test) => {
+    const { clockJumps, setSecondsAhead } = watchMockedClock(test)
+    setSecondsAhead(90)
+
+    clockJumps.accept()
+
+    assert.equal(clockJumps.hasJumped(), false)
+  })
+
+  it('measures the next jump from where the clock was set back to', (test) => {
+    const { clockJumps, setSecondsAhead } = watchMockedClock(test)
+    setSecondsAhead(90)
+    clockJumps.accept()
+
+    setSecondsAhead(0)
+    assert.equal(clockJumps.hasJumped(), false)
+
+    setSecondsAhead(90)
+    assert.equal(clockJumps.hasJumped(), true)
+  })
 })

@@ -53,63 +53,85 @@ function withFs<T>(
   }
 }
 
+const withFailingFsync = (test: TestContext, run: () => unknown) => withFs(test, 'fdatasyncSync', fail, run)
+const commitWithFsync = (database: ProtectionDatabase) => database.record(() => {})
+const commitWithoutFsync = (database: ProtectionDatabase) => database.record(() => {}, 'written')
+const CANNOT_WRITE = { code: 'CANNOT_WRITE' }
+
 // The kernel reports a failed write only once, so a later fsync succeeds although the record is not on the disk.
-describe('the slashing protection records after one disk error', () => {
+describe('the slashing protection database after one disk error', () => {
   for (const kind of ['block', 'attestation', 'message'] as const) {
-    it(`refuse the ${kind} whose fsync has failed, its repetition and the next one`, async (test) => {
+    it(`refuses every further ${kind} once the fsync of one has failed`, async (test) => {
       const database = openTestDatabase(test)
-      const write = createWriters(database)[kind]
-      assert.throws(() => withFs(test, 'fdatasyncSync', fail, () => write(1)), { code: 'CANNOT_WRITE' })
-      for (const slot of [1, 2]) assert.throws(() => write(slot), { code: 'CANNOT_WRITE' })
-      await assert.rejects(async () => database.flush(), { code: 'CANNOT_WRITE' })
+      const record = createWriters(database)[kind]
+
+      assert.throws(() => withFailingFsync(test, () => record(1)), CANNOT_WRITE)
+
+      assert.throws(() => record(1), CANNOT_WRITE, 'the same one again')
+      assert.throws(() => record(2), CANNOT_WRITE, 'the next one')
+      await assert.rejects(async () => database.flush(), CANNOT_WRITE)
     })
   }
 
-  it('fail a flush that was already running', async (test) => {
+  it('fails a flush that was already running when another fsync failed', async (test) => {
     const database = openTestDatabase(test)
-    database.record(() => {}, 'written')
+    commitWithoutFsync(database)
+    const runningFlush = database.flush()
 
-    const flushing = database.flush()
-    assert.throws(() => withFs(test, 'fdatasyncSync', fail, () => database.record(() => {})))
-    await assert.rejects(async () => flushing, { code: 'CANNOT_WRITE' })
+    assert.throws(() => withFailingFsync(test, () => commitWithFsync(database)))
+
+    await assert.rejects(async () => runningFlush, CANNOT_WRITE)
   })
 
-  it('refuse all records after a failed flush', async (test) => {
+  it('refuses all records after a failed flush', async (test) => {
     const { openSync } = fs
-    // A device cannot be synced.
-    const openDevice = (path: string, flags: string) => openSync(path.endsWith('-wal') ? '/dev/null' : path, flags)
-    const database = withFs(test, 'openSync', openDevice, () => openTestDatabase(test))
-    database.record(() => {}, 'written')
-    await assert.rejects(async () => database.flush(), { code: 'CANNOT_WRITE' })
-    assert.throws(() => database.record(() => {}, 'written'), { code: 'CANNOT_WRITE' })
+    // The flush fails because /dev/null cannot be synced.
+    const openLogAsDevNull = (path: string, flags: string) =>
+      openSync(path.endsWith('-wal') ? '/dev/null' : path, flags)
+    const database = withFs(test, 'openSync', openLogAsDevNull, () => openTestDatabase(test))
+    commitWithoutFsync(database)
+
+    await assert.rejects(async () => database.flush(), CANNOT_WRITE)
+
+    assert.throws(() => commitWithoutFsync(database), CANNOT_WRITE)
   })
 
-  it('refuse all records after a failed checkpoint', async (test) => {
+  it('refuses all records after a failed checkpoint', async (test) => {
     const database = openTestDatabase(test)
-    for (let count = 0; count < COMMITS_PER_CHECKPOINT; count++) database.record(() => {}, 'written')
+    for (let count = 0; count < COMMITS_PER_CHECKPOINT; count++) commitWithoutFsync(database)
     await database.flush()
+
+    // The next SQL statement is the checkpoint.
     test.mock.method(StatementSync.prototype, 'get', fail, { times: 1 })
-    assert.throws(() => database.checkpointIfDue(), { code: 'CANNOT_WRITE' })
-    assert.throws(() => database.record(() => {}), { code: 'CANNOT_WRITE' })
-    await assert.rejects(async () => database.flush(), { code: 'CANNOT_WRITE' })
+    assert.throws(() => database.checkpointIfDue(), CANNOT_WRITE)
+
+    assert.throws(() => commitWithFsync(database), CANNOT_WRITE)
+    await assert.rejects(async () => database.flush(), CANNOT_WRITE)
   })
 })
 
-it('the slashing protection records refuse a slot or an epoch that is no safe integer', (test) => {
-  const database = openTestDatabase(test)
-  const reservations = openReservations(database, 'boot')
-  const writers = [
-    ...Object.values(createWriters(database)),
-    (slot: number) => reservations.reserveSlots({ slot: slot as Slot }),
-    (slot: number) => reservations.markLost({ slot: slot as Slot }),
-    (slot: number) => reservations.recordHeartbeat(slot as Slot),
-  ]
-  for (const write of writers)
-    for (const value of [1.5, Number.NaN, 2 ** 53]) assert.throws(() => write(value), { code: 'BAD_VALUE' })
-})
+describe('the slashing protection database', () => {
+  for (const kind of ['block', 'attestation', 'message', 'reservation', 'loss', 'heartbeat'] as const) {
+    it(`refuses to record any ${kind} whose slot or epoch is not a safe integer`, (test) => {
+      const database = openTestDatabase(test)
+      const reservations = openReservations(database, 'boot')
+      const record = {
+        ...createWriters(database),
+        reservation: (slot: number) => reservations.reserveSlots({ slot: slot as Slot }),
+        loss: (slot: number) => reservations.markLost({ slot: slot as Slot }),
+        heartbeat: (slot: number) => reservations.recordHeartbeat(slot as Slot),
+      }[kind]
 
-it('createDatabase refuses to replace a file', (test) => {
-  const path = join(createTempDir(test), 'protection.sqlite')
-  createDatabase(path, 'first')
-  assert.throws(() => createDatabase(path, 'second'), { code: 'KEYS_EXIST' })
+      assert.throws(() => record(1.5), { code: 'BAD_VALUE' })
+      assert.throws(() => record(Number.NaN), { code: 'BAD_VALUE' })
+      assert.throws(() => record(2 ** 53), { code: 'BAD_VALUE' })
+    })
+  }
+
+  it('is never created over an existing file', (test) => {
+    const path = join(createTempDir(test), 'protection.sqlite')
+    createDatabase(path, 'first')
+
+    assert.throws(() => createDatabase(path, 'second'), { code: 'KEYS_EXIST' })
+  })
 })

@@ -7,167 +7,250 @@ import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
 import { openGate } from '#operator/signer/protection/gate.ts'
 import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
-import { createTempDir, filledRoot, openTestDatabase, withCode } from '#test/support/operator/signer.ts'
+import { createTempDir, filledRoot, openTestDatabase } from '#test/support/operator/signer.ts'
 
-const DAY = 7_200
-const nothingLost = { lost: { slot: -1, sourceEpoch: -1, targetEpoch: -1 }, coversSlot: () => true }
-const at = (slot: number, type = 'prepare') => ({
+const SLOTS_PER_DAY = 7_200
+const DIGEST = filledRoot(1)
+const OTHER_DIGEST = filledRoot(2)
+
+/** Identifies a duty's consensus message. The gate lets only one digest be signed for each identity. */
+const prepareIn = (slot: number) => ({
   domain: 'QbftMessage',
   instance: `1/${slot}/1`,
   round: 1,
-  type,
+  type: 'prepare',
   slot: slot as Slot,
 })
-const ceremony = { domain: 'QbftMessage', instance: '1/5/4', round: 1, type: 'prepare' }
+/** A ceremony's messages have no slot. */
+const CEREMONY_PREPARE = { domain: 'QbftMessage', instance: '1/5/4', round: 1, type: 'prepare' }
 
+const nothingLost = { lost: { slot: -1, sourceEpoch: -1, targetEpoch: -1 }, coversSlot: () => true }
 const createGate = (database: ProtectionDatabase) => openGate(database, nothingLost)
 
-/** Signs one message in each of the slots, and prunes after each as a node does. */
-function runGate(database: ProtectionDatabase, slots: readonly number[]) {
+/** Opens a gate, and records `DIGEST` in each of the slots. It prunes after each, as the signer does. */
+function recordAndPrune(database: ProtectionDatabase, slots: readonly number[]) {
   const gate = createGate(database)
 
   for (const slot of slots) {
-    gate.checkAndRecord(at(slot), filledRoot(1))
+    gate.checkAndRecord(prepareIn(slot), DIGEST)
     gate.prune(slot as Slot)
   }
 
   return gate
 }
 
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
+const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, i) => first + i)
 
 describe('openGate', () => {
-  it('accepts one digest for each key, in whatever order the slots come', (test) => {
+  for (const slot of [7, 8, 9]) {
+    it(`refuses a second digest in slot ${slot} after slots were recorded out of order`, (test) => {
+      const gate = createGate(openTestDatabase(test))
+      for (const recorded of [9, 7, 8, 9, 7]) gate.checkAndRecord(prepareIn(recorded), DIGEST)
+
+      assert.throws(() => gate.checkAndRecord(prepareIn(slot), OTHER_DIGEST), { code: 'CONFLICTING_MESSAGE' })
+    })
+  }
+
+  it('lists the messages of one instance, with their bodies', (test) => {
     const gate = createGate(openTestDatabase(test))
-    for (const slot of [9, 7, 8, 9, 7]) gate.checkAndRecord(at(slot), filledRoot(1))
-    for (const slot of [7, 8, 9])
-      assert.throws(() => gate.checkAndRecord(at(slot), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
-    gate.checkAndRecord(at(9, 'commit'), filledRoot(2), new Uint8Array([1]))
-    assert.deepEqual(
-      gate.listSigned(at(9)).map(({ type, body }) => [type, body.length]),
-      [
-        ['commit', 1],
-        ['prepare', 0],
-      ],
-    )
-    assert.deepEqual(gate.listSigned(at(10)), [])
+    for (const slot of [9, 8, 9]) gate.checkAndRecord(prepareIn(slot), DIGEST)
+    gate.checkAndRecord({ ...prepareIn(9), type: 'commit' }, OTHER_DIGEST, Uint8Array.of(1))
+
+    const listed = gate.listSigned(prepareIn(9)).map(({ type, body }) => ({ type, body: [...body] }))
+
+    assert.deepEqual(listed, [
+      { type: 'commit', body: [1] },
+      { type: 'prepare', body: [] },
+    ])
   })
 
-  it('loads the existing records when it opens, also after a failed write', (test) => {
+  it('lists nothing for a slot after its latest record', (test) => {
+    const gate = createGate(openTestDatabase(test))
+    gate.checkAndRecord(prepareIn(9), DIGEST)
+
+    assert.deepEqual(gate.listSigned(prepareIn(10)), [])
+  })
+
+  it('refuses a second digest after a restart', (test) => {
     const database = openTestDatabase(test)
-    createGate(database).checkAndRecord(at(9), filledRoot(1))
+    createGate(database).checkAndRecord(prepareIn(9), DIGEST)
 
+    const restarted = createGate(database)
+
+    assert.throws(() => restarted.checkAndRecord(prepareIn(9), OTHER_DIGEST), { code: 'CONFLICTING_MESSAGE' })
+  })
+
+  it('forgets a record whose transaction was rolled back', (test) => {
+    const database = openTestDatabase(test)
     const gate = createGate(database)
-    assert.throws(() => gate.checkAndRecord(at(9), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
+    gate.checkAndRecord(prepareIn(9), DIGEST)
 
-    const failing = (): unknown =>
+    const transaction = () =>
       database.record(() => {
-        gate.checkAndRecord(at(12), filledRoot(1))
+        gate.checkAndRecord(prepareIn(12), DIGEST)
         throw new Error('the step failed')
       })
-    assert.throws(failing, { code: 'CANNOT_WRITE', message: /the step failed/ })
-    assert.deepEqual(gate.listSigned(at(12)), [])
+    assert.throws(transaction, { code: 'CANNOT_WRITE', message: /the step failed/ })
 
-    gate.checkAndRecord(at(12), filledRoot(2))
-    gate.checkAndRecord(at(11), filledRoot(2))
-  })
-
-  it('prunes duties after a day and refuses their slots from then on, also after a restart, but keeps ceremonies', (test) => {
-    const database = openTestDatabase(test)
-    createGate(database).checkAndRecord(ceremony, filledRoot(1))
-    runGate(database, [...range(10, 60), DAY + 20])
-
-    for (const gate of [createGate(database), createGate(database)]) {
-      for (const slot of [1, 10, 20]) {
-        assert.deepEqual(gate.listSigned(at(slot)), [])
-        assert.throws(() => gate.checkAndRecord(at(slot), filledRoot(1)), withCode('RECORDS_LOST'))
-      }
-
-      gate.checkAndRecord(at(21), filledRoot(1))
-      assert.throws(() => gate.checkAndRecord(at(21), filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
-      assert.throws(() => gate.checkAndRecord(ceremony, filledRoot(2)), withCode('CONFLICTING_MESSAGE'))
-    }
-  })
-
-  it('never prunes future slots, even if a wrong clock made it sign far ahead', (test) => {
-    const gate = runGate(openTestDatabase(test), [...range(10, 40), 3 * DAY])
-
-    for (const slot of range(41, 200)) {
-      gate.prune(slot as Slot)
-      gate.checkAndRecord(at(slot), filledRoot(1))
-    }
-  })
-
-  it('keeps the database from growing after the first day', (test) => {
-    const database = openTestDatabase(test)
-    const [, second = 0, third = 0] = [0, 1, 2].map((day) => {
-      runGate(database, range(day * DAY + 1, (day + 1) * DAY))
-      return Number(database.prepare('PRAGMA page_count').get()?.page_count)
-    })
-    assert.ok(second > 100 && third <= second * 1.05, `${second} pages after two days, ${third} after three`)
-  })
-
-  it('prunes in small batches, and keeps up', (test) => {
-    const database = openTestDatabase(test)
-    const gate = runGate(database, [...range(10, 200), DAY + 300])
-    assert.equal(gate.listSigned(at(41)).length, 0)
-    assert.equal(gate.listSigned(at(42)).length, 1)
-    for (let i = 0; i < 10; i++) gate.prune((DAY + 300) as Slot)
-    assert.equal(gate.listSigned(at(200)).length, 0)
-    assert.equal(gate.listSigned(at(DAY + 300)).length, 1)
+    assert.deepEqual(gate.listSigned(prepareIn(12)), [])
+    assert.doesNotThrow(() => gate.checkAndRecord(prepareIn(12), OTHER_DIGEST))
+    assert.doesNotThrow(() => gate.checkAndRecord(prepareIn(11), OTHER_DIGEST))
   })
 })
 
-describe('the database of slashing protection records', () => {
-  const createDatabaseFile = (test: TestContext): string => {
+describe('the gate’s pruning', () => {
+  describe('of slots 10 to 60, one day after slot 20', () => {
+    function pruneAndRestart(test: TestContext) {
+      const database = openTestDatabase(test)
+      createGate(database).checkAndRecord(CEREMONY_PREPARE, DIGEST)
+      recordAndPrune(database, [...range(10, 60), SLOTS_PER_DAY + 20])
+      return createGate(database)
+    }
+
+    for (const slot of [1, 10, 20]) {
+      it(`refuses slot ${slot} after a restart, because it no longer knows what it signed there`, (test) => {
+        const gate = pruneAndRestart(test)
+
+        assert.deepEqual(gate.listSigned(prepareIn(slot)), [])
+        assert.throws(() => gate.checkAndRecord(prepareIn(slot), DIGEST), { code: 'RECORDS_LOST' })
+      })
+    }
+
+    it('keeps the record of slot 21, which is less than a day old', (test) => {
+      const gate = pruneAndRestart(test)
+
+      assert.doesNotThrow(() => gate.checkAndRecord(prepareIn(21), DIGEST))
+      assert.throws(() => gate.checkAndRecord(prepareIn(21), OTHER_DIGEST), { code: 'CONFLICTING_MESSAGE' })
+    })
+
+    it('keeps the records of ceremonies', (test) => {
+      const gate = pruneAndRestart(test)
+
+      assert.throws(() => gate.checkAndRecord(CEREMONY_PREPARE, OTHER_DIGEST), { code: 'CONFLICTING_MESSAGE' })
+    })
+  })
+
+  it('does not block upcoming slots after a wrong clock has signed three days ahead', (test) => {
+    const gate = recordAndPrune(openTestDatabase(test), [...range(10, 40), 3 * SLOTS_PER_DAY])
+
+    const continueWithCorrectClock = () => {
+      for (const slot of range(41, 200)) {
+        gate.prune(slot as Slot)
+        gate.checkAndRecord(prepareIn(slot), DIGEST)
+      }
+    }
+
+    assert.doesNotThrow(continueWithCorrectClock)
+  })
+
+  it('keeps the database from growing after the first days', (test) => {
+    const database = openTestDatabase(test)
+    const runDay = (day: number) => recordAndPrune(database, range((day - 1) * SLOTS_PER_DAY + 1, day * SLOTS_PER_DAY))
+    const countPages = () => Number(database.prepare('PRAGMA page_count').get()?.page_count)
+    runDay(1)
+    runDay(2)
+    const pagesBefore = countPages()
+
+    runDay(3)
+
+    assert.ok(pagesBefore > 100, `only ${pagesBefore} pages after two days`)
+    assert.ok(countPages() <= pagesBefore * 1.05, `grew from ${pagesBefore} to ${countPages()} pages`)
+  })
+
+  it('removes only the 32 oldest slots of a backlog in one call', (test) => {
+    const database = openTestDatabase(test)
+
+    // Only the call for the last slot finds records that are a day old.
+    const gate = recordAndPrune(database, [...range(10, 200), SLOTS_PER_DAY + 300])
+
+    assert.equal(gate.listSigned(prepareIn(10 + 31)).length, 0)
+    assert.equal(gate.listSigned(prepareIn(10 + 32)).length, 1)
+  })
+
+  it('clears a backlog over several calls, without touching the current slot', (test) => {
+    const currentSlot = SLOTS_PER_DAY + 300
+    const gate = recordAndPrune(openTestDatabase(test), [...range(10, 200), currentSlot])
+
+    for (let call = 0; call < 10; call++) gate.prune(currentSlot as Slot)
+
+    assert.equal(gate.listSigned(prepareIn(200)).length, 0)
+    assert.equal(gate.listSigned(prepareIn(currentSlot)).length, 1)
+  })
+})
+
+describe('the slashing protection database', () => {
+  function createDatabaseFile(test: TestContext): string {
     const path = join(createTempDir(test), 'protection.sqlite')
     createDatabase(path, 'test')
     return path
   }
 
-  it('is checkpointed on request, and not by an arbitrary commit', (test) => {
+  // SQLite commits to a write-ahead log. A checkpoint moves the log into the main file, which takes time.
+  function openWithSizes(test: TestContext) {
     const path = createDatabaseFile(test)
     const database = openDatabase(path, 'test')
     test.after(() => database.close())
 
     const gate = createGate(database)
-    const size = statSync(path).size
-    for (const slot of range(1, 2_000)) gate.checkAndRecord(at(slot), filledRoot(1))
-    assert.equal(statSync(path).size, size)
-
-    const logged = statSync(`${path}-wal`).size
-    database.checkpointIfDue()
-    assert.ok(statSync(path).size > size)
-    for (const slot of range(2_001, 2_200)) gate.checkAndRecord(at(slot), filledRoot(1))
-    assert.equal(statSync(`${path}-wal`).size, logged)
-  })
-
-  it('refuses even a repeated message once the disk has failed', (test) => {
-    const database = openTestDatabase(test)
-    const failing = { ...database, assertDiskHealthy: () => assert.fail('the disk has failed') }
-    const gate = createGate(failing)
-    gate.checkAndRecord(at(9), filledRoot(1))
-    assert.throws(() => gate.checkAndRecord(at(9), filledRoot(1)), /the disk has failed/)
-
-    const protection = createSlashingProtection(failing, { coversAttestation: () => true })
-    const attestation = {
-      publicKey: '0xaa' as PublicKey,
-      sourceEpoch: 1 as Epoch,
-      targetEpoch: 2 as Epoch,
-      signingRoot: filledRoot(1),
+    return {
+      database,
+      recordSlots(first: number, last: number): void {
+        for (const slot of range(first, last)) gate.checkAndRecord(prepareIn(slot), DIGEST)
+      },
+      getMainFileSize: () => statSync(path).size,
+      getLogSize: () => statSync(`${path}-wal`).size,
     }
-    const block = { publicKey: '0xaa' as PublicKey, slot: 5 as Slot, signingRoot: filledRoot(1) }
-    protection.recordAttestation(attestation)
-    protection.recordBlock(block)
-    assert.throws(() => protection.recordAttestation(attestation), /the disk has failed/)
-    assert.throws(() => protection.recordBlock(block), /the disk has failed/)
+  }
+
+  it('is checkpointed only on request, not by a commit', (test) => {
+    const { database, recordSlots, getMainFileSize } = openWithSizes(test)
+    const initialSize = getMainFileSize()
+
+    recordSlots(1, 2_000)
+    assert.equal(getMainFileSize(), initialSize)
+
+    database.checkpointIfDue()
+    assert.ok(getMainFileSize() > initialSize)
   })
 
-  it('throws if it has an unknown schema version', (test) => {
+  it('reuses its write-ahead log after a checkpoint', (test) => {
+    const { database, recordSlots, getLogSize } = openWithSizes(test)
+    recordSlots(1, 2_000)
+    const logSize = getLogSize()
+
+    database.checkpointIfDue()
+    recordSlots(2_001, 2_200)
+
+    assert.equal(getLogSize(), logSize)
+  })
+
+  const signed = { publicKey: '0xaa' as PublicKey, signingRoot: DIGEST }
+  const openProtection = (database: ProtectionDatabase) =>
+    createSlashingProtection(database, { coversAttestation: () => true })
+
+  // A repeat writes nothing, but relies on a record that may not have reached the disk.
+  for (const [kind, record] of Object.entries<(database: ProtectionDatabase) => unknown>({
+    message: (database) => createGate(database).checkAndRecord(prepareIn(9), DIGEST),
+    attestation: (database) =>
+      openProtection(database).recordAttestation({ ...signed, sourceEpoch: 1 as Epoch, targetEpoch: 2 as Epoch }),
+    block: (database) => openProtection(database).recordBlock({ ...signed, slot: 5 as Slot }),
+  })) {
+    it(`refuses even a repeated ${kind} once the disk has failed`, (test) => {
+      const database = openTestDatabase(test)
+      record(database)
+
+      const failed = { ...database, assertDiskHealthy: () => assert.fail('the disk has failed') }
+
+      assert.throws(() => record(failed), /the disk has failed/)
+    })
+  }
+
+  it('does not open with an unknown schema version', (test) => {
     const path = createDatabaseFile(test)
-    const other = new DatabaseSync(path)
-    other.exec('PRAGMA user_version = 1')
-    other.close()
+    const sqlite = new DatabaseSync(path)
+    sqlite.exec('PRAGMA user_version = 1')
+    sqlite.close()
+
     assert.throws(() => openDatabase(path, 'test'), { code: 'BAD_FILE', message: /version 1\b/ })
   })
 })

@@ -1,268 +1,364 @@
+// The signer reserves slots and epochs ahead of time, so that their records need no fsync. Whenever records may be
+// missing, it treats everything up to that point as signed. Titles write an attestation as "source → target".
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { ClusterStage } from '#client/stages.ts'
 import type { Epoch, PublicKey, Slot } from '#common/ids.ts'
-import { createOperatorKey, randomOperatorKey } from '#operator/signer/keys/operator-key.ts'
-import type { ProtectionDatabase } from '#operator/signer/protection/database.ts'
-import { openGate } from '#operator/signer/protection/gate.ts'
+import type { KnownTerms } from '#operator/ports/signer.ts'
+import { createSigner } from '#operator/signer/open.ts'
 import { openReservations } from '#operator/signer/protection/reservations.ts'
 import { createSlashingProtection } from '#operator/signer/protection/slashing-protection.ts'
 import { attestationRequest, blockRequest, getRequestRoot } from '#test/support/duty-messages.ts'
 import {
   bound,
+  createTempDir,
   deposited,
   filledRoot,
   newSigner,
   openDeposited,
   openTestDatabase,
   password,
-  withCode,
+  scryptCost,
   withShare,
 } from '#test/support/operator/signer.ts'
 
 const vote = (source: number, target: number) => ({ sourceEpoch: source as Epoch, targetEpoch: target as Epoch })
-const upTo = { slot: 40 as Slot, vote: vote(4, 5) }
+/** Slots up to 40, and attestations up to 4 → 5. */
+const UP_TO_SLOT_40 = { slot: 40 as Slot, vote: vote(4, 5) }
 
-/** The slashing protection of a node during one boot of its machine. */
-function openNode(database: ProtectionDatabase, boot: string) {
-  const reservations = openReservations(database, boot)
-  const protection = createSlashingProtection(database, reservations)
-  return {
-    protection,
-    key: createOperatorKey(randomOperatorKey(), { database, reservations, gate: openGate(database, reservations) }),
+/** Returns a data directory with one share of a deposited pool. A `start` with a new `boot` id stands for a reboot. */
+async function createMachine(test: TestContext) {
+  const dataDir = createTempDir(test)
+  await createSigner({ dataDir, password, scryptCost })
+
+  const groupKey = await withShare(dataDir)
+
+  async function start({ boot = 'first' } = {}) {
+    const signer = await openDeposited({ dataDir, password, boot })
+    const close = test.mock.fn(signer.close)
+    test.after(() => close.mock.callCount() > 0 || close())
+    return {
+      ...signer,
+      close,
+      attest: (source: number, target: number) => signer.shares.sign(attestationRequest(source, target)),
+      propose: (slot: number) => signer.shares.sign(blockRequest(slot)),
+    }
   }
+
+  return { groupKey, start }
 }
 
-/** Whether an attestation is on disk as soon as it is recorded. */
-function isSynced(test: TestContext, epochs: ReturnType<typeof vote>): boolean {
+describe('a reservation up to slot 40 and the attestation 4 → 5', () => {
+  for (const { source, target, isSynced } of [
+    { source: 4, target: 5, isSynced: false },
+    { source: 5, target: 5, isSynced: true },
+    { source: 4, target: 6, isSynced: true },
+  ]) {
+    it(`${isSynced ? 'does not save' : 'saves'} the fsync for the record of ${source} → ${target}`, (test) => {
+      const database = openTestDatabase(test)
+      const reservations = openReservations(database, 'first')
+      const protection = createSlashingProtection(database, reservations)
+      reservations.reserveSlots(UP_TO_SLOT_40)
+
+      protection.recordAttestation({
+        publicKey: '0xaa' as PublicKey,
+        ...vote(source, target),
+        signingRoot: filledRoot(1),
+      })
+
+      const hasNothingToFlush = database.flush() === undefined
+      assert.equal(hasNothingToFlush, isSynced)
+    })
+  }
+
+  it('does not save the fsync for the record of a block', async (test) => {
+    const signer = await (await createMachine(test)).start()
+    signer.inner.operatorKey.reserveSlots(UP_TO_SLOT_40)
+
+    signer.propose(39)
+
+    assert.equal(signer.inner.operatorKey.flush(), undefined, 'nothing is left to flush')
+    assert.throws(() => signer.shares.sign(blockRequest(39, { mark: 2 })), { code: 'DOUBLE_BLOCK' })
+  })
+})
+
+it('a reservation of slots alone covers no attestation', (test) => {
   const database = openTestDatabase(test)
-  const { protection, key } = openNode(database, 'first')
-  key.reserveSlots(upTo)
-  protection.recordAttestation({ publicKey: '0xaa' as PublicKey, ...epochs, signingRoot: filledRoot(1) })
-  return key.flush() === undefined
-}
 
-/** Expects records of this slot, and no heartbeat. */
-const since = (reserved: number) => ({ reserved, heartbeat: -1 })
+  openReservations(database, 'first').reserveSlots({ slot: 40 as Slot })
 
-describe('reserved attestations', () => {
-  it('need no sync per record, unlike those with a later source or target', (test) => {
-    assert.equal(isSynced(test, vote(4, 5)), false)
-    assert.equal(isSynced(test, vote(5, 5)), true)
-    assert.equal(isSynced(test, vote(4, 6)), true)
+  assert.equal(openReservations(database, 'first').coversAttestation(vote(0, 0)), false)
+})
+
+describe('a signer that has reserved up to 4 → 6 and signed 4 → 5', () => {
+  async function signAndStop(test: TestContext) {
+    const machine = await createMachine(test)
+    const signer = await machine.start({ boot: 'first' })
+    await signer.operatorKey.reserveSlots({ slot: 40 as Slot, vote: vote(4, 6) })
+
+    const signature = signer.attest(4, 5)
+    signer.close()
+    return { machine, signature }
+  }
+
+  it('signs only the same 4 → 5 after a restart', async (test) => {
+    const { machine, signature } = await signAndStop(test)
+    const conflicting = attestationRequest(4, 5, { mark: 2 })
+
+    const restarted = await machine.start({ boot: 'first' })
+
+    assert.equal(restarted.attest(4, 5), signature)
+    assert.throws(() => restarted.shares.sign(conflicting), { code: 'DOUBLE_VOTE' })
   })
 
-  it('require a reserved source: without one, every attestation is synced', (test) => {
-    const database = openTestDatabase(test)
-    const { key } = openNode(database, 'first')
-    key.reserveSlots({ slot: 40 as Slot })
-    assert.equal(openReservations(database, 'first').coversAttestation(vote(0, 0)), false)
+  it('may still sign 4 → 6 after a restart, which loses no records', async (test) => {
+    const { machine } = await signAndStop(test)
+
+    const restarted = await machine.start({ boot: 'first' })
+
+    assert.equal(restarted.shares.check(attestationRequest(4, 6)), undefined)
   })
 
-  it('do not cover blocks, whose records are always synced before signing', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.close()
-    await withShare(dataDir)
+  for (const [event, earlierBoots] of Object.entries({ 'a reboot': [], 'two reboots': ['second'] })) {
+    async function signAndReboot(test: TestContext) {
+      const { machine } = await signAndStop(test)
+      for (const boot of earlierBoots) (await machine.start({ boot })).close()
+      return { groupKey: machine.groupKey, rebooted: await machine.start({ boot: 'latest' }) }
+    }
 
-    const { shares, inner, close } = await openDeposited({ dataDir, password, boot: 'first' })
-    test.after(close)
-    inner.operatorKey.reserveSlots(upTo)
-    shares.sign(blockRequest(39))
-    assert.equal(inner.operatorKey.flush(), undefined)
-    assert.throws(() => shares.sign(blockRequest(39, { mark: 2 })), withCode('DOUBLE_BLOCK'))
-  })
+    it(`treats 4 → 6 as signed after ${event}, since its record could have been lost`, async (test) => {
+      const { rebooted } = await signAndReboot(test)
 
-  it('count as signed up to now after a restore, and so do blocks', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.restore(upTo)
-    first.close()
+      assert.throws(() => rebooted.attest(4, 6), { code: 'TARGET_TOO_OLD' })
+      assert.throws(() => rebooted.attest(3, 7), { code: 'SURROUNDING_VOTE' })
+    })
+
+    it(`exports 4 → 6 as signed after ${event}`, async (test) => {
+      const { rebooted, groupKey } = await signAndReboot(test)
+
+      const [entry] = JSON.parse(rebooted.interchange.export(filledRoot(9))).data
+
+      assert.equal(entry.pubkey, bound(groupKey))
+      assert.deepEqual(entry.signed_attestations, [
+        { source_epoch: '4', target_epoch: '6' },
+        { source_epoch: '4', target_epoch: '5', signing_root: getRequestRoot(attestationRequest(4, 5)) },
+      ])
+    })
+  }
+})
+
+describe('a signer that was restored from backup in slot 40, at the attestation 4 → 5', () => {
+  async function startRestored(test: TestContext) {
+    const { dataDir, signer: empty } = await newSigner(test)
+    empty.restore(UP_TO_SLOT_40)
+    empty.close()
     await withShare(dataDir)
 
     const { shares, restoredIn, close } = await openDeposited({ dataDir, password })
     test.after(close)
-    assert.equal(restoredIn, 40)
+    return {
+      restoredIn,
+      attest: (source: number, target: number) => shares.sign(attestationRequest(source, target)),
+      propose: (slot: number) => shares.sign(blockRequest(slot)),
+      /** An epoch has 8 slots here, so the restore was in the first slot of epoch 5. */
+      seeChain({
+        clusterStage = 'serving',
+        ...blocks
+      }: {
+        finalizedEpoch: number
+        headSlot?: number
+        clusterStage?: ClusterStage
+      }) {
+        shares.updateTerms(deposited({ clusterStage }, { ...blocks, slotsPerEpoch: 8 } as Partial<KnownTerms>))
+      },
+    }
+  }
 
-    // The backup lacks any pledge that this member gave in a rotation, so it only signs close to finality.
-    const updateTerms = (finalizedEpoch: number) =>
-      shares.updateTerms(deposited({}, { finalizedEpoch: finalizedEpoch as Epoch, slotsPerEpoch: 8 }))
-    updateTerms(2)
+  it('reports the slot of the restore', async (test) => {
+    const signer = await startRestored(test)
 
-    const sign = (mark: number, source: number, target: number) =>
-      shares.sign(attestationRequest(source, target, { mark }))
-    const propose = (slot: number) => shares.sign(blockRequest(slot))
-    assert.throws(() => sign(49, 4, 6), withCode('FINALITY_BEHIND'))
-
-    updateTerms(3)
-    assert.throws(() => sign(41, 4, 5), withCode('TARGET_TOO_OLD'))
-    assert.throws(() => sign(49, 3, 6), withCode('SOURCE_TOO_OLD'))
-    assert.throws(() => propose(40), withCode('SLOT_TOO_OLD'))
-
-    sign(49, 4, 6)
-    propose(41)
-    // Once the slot of the restore is finalized, finality may stall.
-    assert.throws(() => sign(81, 9, 10), withCode('FINALITY_BEHIND'))
-
-    updateTerms(6)
-    sign(81, 9, 10)
+    assert.equal(signer.restoredIn, 40)
   })
 
-  it('need no finality after a restore if a later head shows that no rotation has begun', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.restore(upTo)
-    first.close()
-    await withShare(dataDir)
+  it('treats attestations up to 4 → 5 as signed', async (test) => {
+    const signer = await startRestored(test)
+    signer.seeChain({ finalizedEpoch: 3 })
 
-    const { shares, close } = await openDeposited({ dataDir, password })
-    test.after(close)
+    assert.throws(() => signer.attest(4, 5), { code: 'TARGET_TOO_OLD' })
+    assert.throws(() => signer.attest(3, 6), { code: 'SOURCE_TOO_OLD' })
+    assert.doesNotThrow(() => signer.attest(4, 6))
+  })
 
-    const signAt = (headSlot: number, clusterStage: ClusterStage) => {
-      shares.updateTerms(deposited({ clusterStage }, { headSlot, finalizedEpoch: 1 as Epoch, slotsPerEpoch: 8 }))
-      return shares.sign(attestationRequest(4, 6))
+  it('treats blocks up to slot 40 as signed', async (test) => {
+    const signer = await startRestored(test)
+    signer.seeChain({ finalizedEpoch: 3 })
+
+    assert.throws(() => signer.propose(40), { code: 'SLOT_TOO_OLD' })
+    assert.doesNotThrow(() => signer.propose(41))
+  })
+
+  // The backup does not say whether the signer has agreed to a rotation, which could end its term four epochs later.
+  it('attests at most three epochs ahead of finality', async (test) => {
+    const signer = await startRestored(test)
+
+    signer.seeChain({ finalizedEpoch: 2 })
+
+    assert.throws(() => signer.attest(4, 6), { code: 'FINALITY_BEHIND' })
+  })
+
+  it('attests further ahead of finality once finality has passed the restore', async (test) => {
+    const signer = await startRestored(test)
+
+    signer.seeChain({ finalizedEpoch: 3 })
+    assert.throws(() => signer.attest(9, 10), { code: 'FINALITY_BEHIND' })
+
+    signer.seeChain({ finalizedEpoch: 6 })
+    assert.doesNotThrow(() => signer.attest(9, 10))
+  })
+
+  it('needs no finality if a head after the restore shows that no rotation has begun', async (test) => {
+    const signer = await startRestored(test)
+
+    signer.seeChain({ finalizedEpoch: 1, headSlot: 41, clusterStage: 'serving' })
+
+    assert.doesNotThrow(() => signer.attest(4, 6))
+  })
+
+  for (const [reason, head] of [
+    ['is no newer than the restore', { headSlot: 40, clusterStage: 'serving' }],
+    ['shows a ceremony', { headSlot: 41, clusterStage: 'ceremony' }],
+    ['shows the pool as retired', { headSlot: 41, clusterStage: 'retired' }],
+  ] as const) {
+    it(`still needs finality if the head ${reason}`, async (test) => {
+      const signer = await startRestored(test)
+
+      signer.seeChain({ finalizedEpoch: 1, ...head })
+
+      assert.throws(() => signer.attest(4, 6), { code: 'FINALITY_BEHIND' })
+    })
+  }
+})
+
+// The operator calls `resume(now, expected)` when it starts. Records that were in use until just now have a reservation
+// and a heartbeat at least as late as expected. Otherwise they may be an old copy, and `resume` returns true.
+describe('resume', () => {
+  const expectReservation = (slot: number) => ({ reserved: slot, heartbeat: -1 })
+
+  async function createMachineReservedUpTo(test: TestContext, slot: number) {
+    const machine = await createMachine(test)
+    const signer = await machine.start({ boot: 'first' })
+    await signer.operatorKey.reserveSlots({ slot: slot as Slot })
+    signer.close()
+    return machine
+  }
+
+  it('trusts records whose last reservation is recent enough', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 40)
+    const signer = await machine.start()
+
+    const isOldCopy = signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, expectReservation(40))
+
+    assert.equal(isOldCopy, false)
+    assert.doesNotThrow(() => signer.attest(4, 5))
+  })
+
+  it('treats everything up to now as signed if the last reservation is too old', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 40)
+    const signer = await machine.start()
+
+    const isOldCopy = signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, expectReservation(41))
+
+    assert.equal(isOldCopy, true)
+    assert.throws(() => signer.attest(4, 6), { code: 'TARGET_TOO_OLD' })
+    assert.throws(() => signer.propose(46), { code: 'SLOT_TOO_OLD' })
+    assert.doesNotThrow(() => signer.propose(47))
+  })
+
+  it('does not count an old copy of the records as a restore from backup', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 40)
+    const signer = await machine.start()
+
+    signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, expectReservation(41))
+    signer.close()
+
+    const restarted = await machine.start()
+    assert.equal(signer.restoredIn, undefined)
+    assert.equal(restarted.restoredIn, undefined)
+  })
+
+  it('keeps refusing what an old copy may have signed, even after a restart that trusts the records', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 40)
+    const oldCopy = await machine.start()
+    oldCopy.resume({ slot: 46 as Slot, vote: vote(4, 6) }, expectReservation(41))
+    await oldCopy.operatorKey.reserveSlots({ slot: 51 as Slot })
+    oldCopy.close()
+
+    const restarted = await machine.start()
+    const isOldCopy = restarted.resume({ slot: 50 as Slot, vote: vote(4, 6) }, expectReservation(45))
+
+    assert.equal(isOldCopy, false)
+    assert.throws(() => restarted.attest(4, 6), { code: 'TARGET_TOO_OLD' })
+  })
+
+  it('does not report an old copy at the very first start', async (test) => {
+    const signer = await (await createMachine(test)).start()
+
+    const isOldCopy = signer.resume({ slot: 41 as Slot, vote: vote(4, 5) }, expectReservation(36))
+
+    assert.equal(isOldCopy, false)
+  })
+
+  it('distrusts the records after a reboot or on another machine, however recent their reservation is', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 40)
+    const rebooted = await machine.start({ boot: 'second' })
+
+    const isOldCopy = rebooted.resume({ slot: 41 as Slot, vote: vote(4, 5) }, expectReservation(36))
+
+    assert.equal(isOldCopy, true)
+  })
+
+  it('distrusts the records only if peers have seen a later heartbeat than the latest recorded one', async (test) => {
+    const machine = await createMachineReservedUpTo(test, 43)
+    const signer = await machine.start()
+    signer.recordHeartbeat(41 as Slot)
+    signer.recordHeartbeat(40 as Slot)
+    signer.close()
+
+    const restarted = await machine.start()
+    const isOldCopyIfPeersSaw = (heartbeat: number) =>
+      restarted.resume({ slot: 43 as Slot }, { reserved: 38, heartbeat })
+
+    assert.equal(isOldCopyIfPeersSaw(41), false)
+    assert.equal(isOldCopyIfPeersSaw(42), true)
+  })
+
+  describe('after the clock has jumped by over a minute, as when a VM snapshot is restored', () => {
+    async function startAndJump(test: TestContext) {
+      const signer = await (await createMachineReservedUpTo(test, 40)).start()
+      signer.resume({ slot: 40 as Slot }, expectReservation(35))
+      signer.attest(4, 5)
+
+      const { now } = Date
+      test.mock.method(Date, 'now', () => now() + 61_000)
+      return signer
     }
 
-    assert.throws(() => signAt(40, 'serving'), withCode('FINALITY_BEHIND'), 'a client that still syncs')
-    for (const stage of ['ceremony', 'retired'] as const)
-      assert.throws(() => signAt(41, stage), withCode('FINALITY_BEHIND'))
-    signAt(41, 'serving')
-  })
+    it('must be called before the signer attests again', async (test) => {
+      const signer = await startAndJump(test)
 
-  it('count as signed up to now if the last record is outdated, even without a restore', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.close()
-    await withShare(dataDir)
+      assert.equal(signer.hasClockJumped(), true)
+      assert.throws(() => signer.attest(4, 6), { code: 'CLOCK_JUMPED' })
+    })
 
-    const open = async () => {
-      const signer = await openDeposited({ dataDir, password, boot: 'first' })
-      const vote = (target: number) => () => signer.shares.sign(attestationRequest(4, target))
-      return { signer, vote }
-    }
+    it('treats everything up to now as signed, even if later slots were reserved since the jump', async (test) => {
+      const signer = await startAndJump(test)
+      await signer.operatorKey.reserveSlots({ slot: 47 as Slot })
 
-    // This run makes the copy, and the next goes on from it a minute later: nothing is lost.
-    const before = await open()
-    await before.signer.operatorKey.reserveSlots({ slot: 40 as Slot })
-    before.signer.close()
+      const isOldCopy = signer.resume({ slot: 45 as Slot, vote: vote(4, 6) }, expectReservation(40))
 
-    const reopenedEarly = await open()
-    assert.equal(reopenedEarly.signer.resume({ slot: 45 as Slot, vote: vote(4, 5) }, since(40)), false)
-
-    reopenedEarly.vote(5)()
-    reopenedEarly.signer.close()
-
-    const late = await open()
-    assert.equal(late.signer.resume({ slot: 46 as Slot, vote: vote(4, 6) }, since(41)), true)
-    assert.throws(late.vote(6), withCode('TARGET_TOO_OLD'))
-    assert.throws(() => late.signer.shares.sign(blockRequest(46)), withCode('SLOT_TOO_OLD'))
-
-    late.signer.shares.sign(blockRequest(47))
-    assert.equal(late.signer.restoredIn, undefined)
-
-    // It holds for the runs after it too, whose last record is new.
-    await late.signer.operatorKey.reserveSlots({ slot: 51 as Slot })
-    late.signer.close()
-
-    const reopened = await open()
-    test.after(() => reopened.signer.close())
-    assert.equal(reopened.signer.resume({ slot: 50 as Slot, vote: vote(4, 6) }, since(45)), false)
-    assert.throws(reopened.vote(6), withCode('TARGET_TOO_OLD'))
-  })
-
-  it('count as signed up to now on another machine or after a reboot, however new the last record is', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.close()
-
-    const canResume = async (boot: string): Promise<boolean> => {
-      const { operatorKey, resume, close } = await openDeposited({ dataDir, password, boot })
-      const isOld = resume({ slot: 41 as Slot, vote: vote(4, 5) }, since(36))
-      await operatorKey.reserveSlots({ slot: 40 as Slot })
-      close()
-      return isOld
-    }
-
-    assert.deepEqual(
-      [await canResume('first'), await canResume('first'), await canResume('second')],
-      [false, false, true],
-    )
-  })
-
-  it('count as signed up to now if peers know a heartbeat that the records lack', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    await first.operatorKey.reserveSlots({ slot: 43 as Slot })
-    for (const slot of [41, 40]) first.recordHeartbeat(slot as Slot)
-    first.close()
-
-    const { resume, close } = await openDeposited({ dataDir, password })
-    test.after(close)
-    assert.deepEqual(
-      [41, 42].map((heartbeat) => resume({ slot: 43 as Slot }, { reserved: 38, heartbeat })),
-      [false, true],
-    )
-  })
-
-  it('are refused after a jump of the clock, until resume is called', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.close()
-    await withShare(dataDir)
-
-    const { shares, operatorKey, hasClockJumped, resume, close } = await openDeposited({ dataDir, password })
-    test.after(close)
-
-    const sign = (target: number) => shares.sign(attestationRequest(4, target))
-    await operatorKey.reserveSlots({ slot: 40 as Slot })
-    resume({ slot: 40 as Slot }, since(35))
-    sign(5)
-
-    const { now } = Date
-    test.mock.method(Date, 'now', () => now() + 61_000)
-    assert.ok(hasClockJumped())
-    assert.throws(() => sign(6), withCode('CLOCK_JUMPED'))
-
-    // The slots after the jump may have been reserved already.
-    await operatorKey.reserveSlots({ slot: 47 as Slot })
-    assert.equal(resume({ slot: 45 as Slot, vote: vote(4, 6) }, since(40)), true)
-    assert.throws(() => sign(6), withCode('TARGET_TOO_OLD'))
-
-    sign(7)
-  })
-
-  it('are checked by their records after a restart, and by the reservation after a reboot, also in exports', async (test) => {
-    const { dataDir, signer: first } = await newSigner(test)
-    first.close()
-
-    const open = async (boot: string) => {
-      const signer = await openDeposited({ dataDir, password, boot })
-      return { signer }
-    }
-
-    const groupKey = await withShare(dataDir)
-    const request = attestationRequest(4, 5)
-    const before = await open('first')
-    await before.signer.operatorKey.reserveSlots({ ...upTo, vote: vote(4, 6) })
-
-    const signature = before.signer.shares.sign(request)
-    before.signer.close()
-
-    const process = await open('first')
-    assert.equal(process.signer.shares.sign(request), signature)
-    assert.throws(() => process.signer.shares.sign(attestationRequest(4, 5, { mark: 2 })), withCode('DOUBLE_VOTE'))
-    assert.equal(process.signer.shares.check(attestationRequest(4, 6)), undefined)
-
-    process.signer.close()
-
-    for (const boot of ['second', 'third']) {
-      const { signer } = await open(boot)
-      const sign = (source: number, target: number) => signer.shares.sign(attestationRequest(source, target))
-      // One that would have been recorded, and lost.
-      assert.throws(() => sign(4, 6), withCode('TARGET_TOO_OLD'))
-      assert.throws(() => sign(3, 7), withCode('SURROUNDING_VOTE'))
-
-      const [entry] = JSON.parse(signer.interchange.export(filledRoot(9))).data
-      assert.equal(entry.pubkey, bound(groupKey))
-      assert.deepEqual(entry.signed_attestations, [
-        { source_epoch: '4', target_epoch: '6' },
-        { source_epoch: '4', target_epoch: '5', signing_root: getRequestRoot(request) },
-      ])
-
-      signer.close()
-    }
+      assert.equal(isOldCopy, true)
+      assert.throws(() => signer.attest(4, 6), { code: 'TARGET_TOO_OLD' })
+      assert.doesNotThrow(() => signer.attest(4, 7))
+    })
   })
 })

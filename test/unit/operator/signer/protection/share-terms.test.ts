@@ -12,91 +12,183 @@ import { mockPool } from '#test/support/network-state.ts'
 const FINALIZED_EPOCH = 100
 const FINALIZED_SLOT = 32 * FINALIZED_EPOCH
 const HEAD_SLOT = FINALIZED_SLOT + 64
-/** The first epoch that a rotation which is not final yet could give to the next cluster. */
-const UNCERTAIN = FINALIZED_EPOCH + 4
+/** The first epoch that a rotation which is not finalized yet could give to the next cluster. */
+const UNCERTAIN_EPOCH = FINALIZED_EPOCH + 4
+const ROTATION_START_SLOT = 32 * 90
+const TAKEOVER_EPOCH = 105
+const OLD_DRAW = 1
+const NEW_DRAW = 2
 
-const serving = mockPool({ clusterStage: 'serving', terms: [{ drawId: 1, from: 0 as Epoch }] })
+// One pool before, during and after its rotation.
+const serving = mockPool({ clusterStage: 'serving', terms: [{ drawId: OLD_DRAW, from: 0 as Epoch }] })
 const rotating: Pool = {
   ...serving,
   clusterStage: 'ceremony',
-  ceremony: { drawId: 2, isRotation: true, members: [], since: 90 as Epoch },
+  ceremony: { drawId: NEW_DRAW, isRotation: true, members: [], since: (ROTATION_START_SLOT / 32) as Epoch },
 }
-const rotated: Pool = { ...serving, terms: [...serving.terms, { drawId: 2, from: 105 as Epoch }] }
-const pledge = { poolId: serving.id as number, drawId: 2 }
+const rotated: Pool = { ...serving, terms: [...serving.terms, { drawId: NEW_DRAW, from: TAKEOVER_EPOCH as Epoch }] }
+/** A member pledges when it signs a rotation's result, which anyone may then submit. */
+const pledge = { poolId: serving.id as number, drawId: NEW_DRAW }
 
-const DEFAULTS = {
-  head: rotating,
-  finalized: rotating,
-  pledges: [] as (typeof pledge)[],
-  restoredIn: -1,
-  drawId: 1,
-  epoch: UNCERTAIN,
-  hasReadChain: true,
-}
+/** Returns "allowed", or the rule that forbids a share to sign. By default the old share signs an uncertain epoch. */
+function judge({
+  chain,
+  pledges = [],
+  restoredInSlot = -1,
+  shareOf = OLD_DRAW,
+  epoch = UNCERTAIN_EPOCH,
+}: {
+  readonly chain: { readonly head: Pool; readonly finalized: Pool } | 'unread'
+  readonly pledges?: readonly (typeof pledge)[]
+  readonly restoredInSlot?: number
+  readonly shareOf?: number
+  readonly epoch?: number
+}): string {
+  const terms = createShareTerms(
+    partialMock<Parameters<typeof createShareTerms>[0]>({
+      shares: { list: () => [] },
+      listPledges: () => pledges,
+      restoredIn: restoredInSlot,
+    }),
+  )
 
-/** Returns the rule by which a share is refused. Undefined if it may sign. */
-function findRule(change: Partial<typeof DEFAULTS>): string | undefined {
-  const { head, finalized, pledges, restoredIn, drawId, epoch, hasReadChain } = { ...DEFAULTS, ...change }
-  const sources = partialMock<Parameters<typeof createShareTerms>[0]>({
-    shares: { list: () => [] },
-    listPledges: () => pledges,
-    restoredIn,
-  })
-  const terms = createShareTerms(sources)
-  const view = partialMock<KnownTerms>({
-    head: new Map([[head.id, head]]),
-    finalized: new Map([[finalized.id, finalized]]),
-    headSlot: HEAD_SLOT,
-    finalizedEpoch: FINALIZED_EPOCH,
-    slotsPerEpoch: 32,
-  })
-  if (hasReadChain) terms.updateTerms(view)
+  if (chain !== 'unread') {
+    terms.updateTerms(
+      partialMock<KnownTerms>({
+        head: new Map([[serving.id, chain.head]]),
+        finalized: new Map([[serving.id, chain.finalized]]),
+        headSlot: HEAD_SLOT,
+        finalizedEpoch: FINALIZED_EPOCH,
+        slotsPerEpoch: 32,
+      }),
+    )
+  }
 
   const share = partialMock<Share>({
-    info: { poolId: serving.id, drawId },
-    origin: drawId === 1 ? 'generated' : 'rotated',
+    info: { poolId: serving.id, drawId: shareOf },
+    origin: shareOf === OLD_DRAW ? 'generated' : 'rotated',
   })
-  return terms.findRefusal(share, epoch as Epoch)?.rule
+  return terms.findRefusal(share, epoch as Epoch)?.rule ?? 'allowed'
 }
 
 describe('ShareTerms.findRefusal', () => {
-  it('refuses an uncertain epoch while a pledge about this share is open', () => {
-    assert.equal(findRule({ pledges: [pledge] }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ pledges: [pledge], hasReadChain: false }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ pledges: [pledge], epoch: UNCERTAIN - 1 }), undefined)
-    assert.equal(findRule({ pledges: [{ ...pledge, poolId: 99 }] }), undefined)
-    assert.equal(findRule({ pledges: [pledge], head: rotated, finalized: rotated }), undefined)
-    assert.equal(findRule({ hasReadChain: false }), undefined)
-    assert.equal(findRule({ pledges: [{ ...pledge, drawId: 1 }], hasReadChain: false }), undefined)
+  const duringRotation = { head: rotating, finalized: rotating }
+  const afterRotation = { head: rotated, finalized: rotated }
+
+  describe('with a pledge', () => {
+    it('refuses an epoch that the pledged rotation could still give to the next cluster', () => {
+      assert.equal(judge({ chain: duringRotation, pledges: [pledge], epoch: UNCERTAIN_EPOCH }), 'FINALITY_BEHIND')
+    })
+
+    it('allows the last epoch that the pledged rotation cannot reach', () => {
+      assert.equal(judge({ chain: duringRotation, pledges: [pledge], epoch: UNCERTAIN_EPOCH - 1 }), 'allowed')
+    })
+
+    it('refuses until the signer has read the chain', () => {
+      assert.equal(judge({ chain: 'unread', pledges: [pledge] }), 'FINALITY_BEHIND')
+    })
+
+    it('ignores a pledge once its rotation is finalized', () => {
+      assert.equal(judge({ chain: afterRotation, pledges: [pledge] }), 'allowed')
+    })
+
+    it('ignores a pledge about a different pool', () => {
+      assert.equal(judge({ chain: duringRotation, pledges: [{ ...pledge, poolId: 99 }] }), 'allowed')
+    })
+
+    it('ignores a pledge from the ceremony that created the share itself', () => {
+      assert.equal(judge({ chain: 'unread', pledges: [{ ...pledge, drawId: OLD_DRAW }], shareOf: OLD_DRAW }), 'allowed')
+    })
   })
 
-  it('assumes a pledge after a restore, until the chain shows that no rotation was open then', () => {
-    assert.equal(findRule({ restoredIn: 0, hasReadChain: false }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ restoredIn: 90 * 32 }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ restoredIn: 90 * 32 - 1 }), undefined)
+  describe('after a restore from backup, which may have lost a pledge', () => {
+    it('refuses until the signer has read the chain', () => {
+      assert.equal(judge({ chain: 'unread', restoredInSlot: 0 }), 'FINALITY_BEHIND')
+    })
 
-    const recent = { restoredIn: FINALIZED_SLOT, finalized: serving }
-    assert.equal(findRule(recent), 'FINALITY_BEHIND')
-    assert.equal(findRule({ ...recent, head: rotated }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ ...recent, head: serving, restoredIn: HEAD_SLOT }), 'FINALITY_BEHIND')
-    assert.equal(findRule({ ...recent, head: serving }), undefined)
-    assert.equal(findRule({ ...recent, head: { ...serving, clusterStage: 'drawing' } }), undefined)
-    assert.equal(findRule({ ...recent, restoredIn: FINALIZED_SLOT - 1 }), undefined)
+    it('refuses if the running rotation had begun by the restore', () => {
+      assert.equal(judge({ chain: duringRotation, restoredInSlot: ROTATION_START_SLOT }), 'FINALITY_BEHIND')
+    })
+
+    it('allows signing if the running rotation began after the restore', () => {
+      assert.equal(judge({ chain: duringRotation, restoredInSlot: ROTATION_START_SLOT - 1 }), 'allowed')
+    })
+
+    for (const [what, head] of Object.entries({ 'a running': rotating, 'a completed': rotated })) {
+      it(`refuses if finality has not passed the restore and the head shows ${what} rotation`, () => {
+        const chain = { head, finalized: serving }
+
+        assert.equal(judge({ chain, restoredInSlot: FINALIZED_SLOT }), 'FINALITY_BEHIND')
+      })
+    }
+
+    it('allows signing once a finalized block after the restore shows no rotation, whatever the head shows', () => {
+      const chain = { head: rotating, finalized: serving }
+
+      assert.equal(judge({ chain, restoredInSlot: FINALIZED_SLOT - 1 }), 'allowed')
+    })
+
+    for (const clusterStage of ['serving', 'drawing'] as const) {
+      it(`allows signing without finality if a head after the restore shows the pool still ${clusterStage}`, () => {
+        const chain = { head: { ...serving, clusterStage }, finalized: serving }
+
+        assert.equal(judge({ chain, restoredInSlot: FINALIZED_SLOT }), 'allowed')
+      })
+    }
+
+    it('refuses if the head shows no rotation but is no newer than the restore', () => {
+      const chain = { head: serving, finalized: serving }
+
+      assert.equal(judge({ chain, restoredInSlot: HEAD_SLOT }), 'FINALITY_BEHIND')
+    })
   })
 
-  it('lets a share sign only in its own term, and a rotated one only once that is final', () => {
-    const takeover = { head: rotated, epoch: 105 }
-    assert.equal(findRule(takeover), 'OTHER_TERM')
-    assert.equal(findRule({ ...takeover, drawId: 2 }), 'OTHER_TERM')
-    assert.equal(findRule({ ...takeover, finalized: rotated }), 'OTHER_TERM')
-    assert.equal(findRule({ drawId: 2, hasReadChain: false }), 'OTHER_TERM')
-    assert.equal(findRule({ ...takeover, finalized: rotated, drawId: 2 }), undefined)
+  describe('for the takeover epoch', () => {
+    for (const [age, shareOf] of Object.entries({ old: OLD_DRAW, new: NEW_DRAW })) {
+      it(`refuses the ${age} share while the rotation’s result is not finalized`, () => {
+        const chain = { head: rotated, finalized: rotating }
+
+        assert.equal(judge({ chain, shareOf, epoch: TAKEOVER_EPOCH }), 'OTHER_TERM')
+      })
+    }
+
+    it('allows only the new share once the rotation is finalized', () => {
+      assert.equal(judge({ chain: afterRotation, shareOf: OLD_DRAW, epoch: TAKEOVER_EPOCH }), 'OTHER_TERM')
+      assert.equal(judge({ chain: afterRotation, shareOf: NEW_DRAW, epoch: TAKEOVER_EPOCH }), 'allowed')
+    })
+  })
+
+  describe('before the signer has read the chain', () => {
+    it('allows a pool’s first share, which has no predecessor', () => {
+      assert.equal(judge({ chain: 'unread', shareOf: OLD_DRAW }), 'allowed')
+    })
+
+    it('refuses a share that comes from a rotation', () => {
+      assert.equal(judge({ chain: 'unread', shareOf: NEW_DRAW }), 'OTHER_TERM')
+    })
   })
 })
 
-it('checkAcrossClusters refuses a source from before the takeover, and one that equals its target after genesis', () => {
-  const check = (sourceEpoch: number, targetEpoch: number, takeover?: number) =>
-    checkAcrossClusters(partialMock<Vote>({ sourceEpoch, targetEpoch }), takeover)?.rule
-  assert.deepEqual([check(7, 10, 10), check(8, 10, 10)], ['SOURCE_TOO_OLD', undefined])
-  assert.deepEqual([check(1, 1), check(0, 0)], ['SOURCE_AFTER_TARGET', undefined])
+describe('checkAcrossClusters', () => {
+  const vote = (sourceEpoch: number, targetEpoch: number) => partialMock<Vote>({ sourceEpoch, targetEpoch })
+
+  it('refuses a source more than two epochs before the takeover', () => {
+    const takeover = 10
+
+    assert.equal(checkAcrossClusters(vote(takeover - 3, takeover), takeover)?.rule, 'SOURCE_TOO_OLD')
+  })
+
+  it('allows a source two epochs before the takeover', () => {
+    const takeover = 10
+
+    assert.equal(checkAcrossClusters(vote(takeover - 2, takeover), takeover), undefined)
+  })
+
+  it('refuses a vote whose source equals its target', () => {
+    assert.equal(checkAcrossClusters(vote(1, 1), undefined)?.rule, 'SOURCE_AFTER_TARGET')
+  })
+
+  it('allows source and target to be equal at genesis', () => {
+    assert.equal(checkAcrossClusters(vote(0, 0), undefined), undefined)
+  })
 })
