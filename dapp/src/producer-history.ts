@@ -13,8 +13,11 @@ import { useChainRead } from './state.ts'
 const READ_INTERVAL = 300
 /** The size of a `TermBegun` log with 16 members in JSON-RPC. Each pool emits one per term. */
 const BYTES_PER_TERM = 1_800
-/** How much a screen downloads to search for a producer's terms without being asked. */
-const AUTOMATIC_BYTES = 1_000_000
+/**
+ * How much a screen downloads to search for a producer's terms without being asked. Their payments can take as much
+ * again, and a first view must stay below 2 MB.
+ */
+const AUTOMATIC_BYTES = 900_000
 /** A term is paid when it ends, so a search has to reach back further than one term to find any. */
 const MIN_TERM_LENGTHS = 2
 

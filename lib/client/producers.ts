@@ -79,23 +79,10 @@ function decodeMembers({ data }: Log): readonly bigint[] {
 }
 
 /**
- * Returns the term payments of some pools, the oldest first. `TermPaid` lists the participation by member index and
- * names no producers, so they come from the pool's preceding `TermBegun`.
+ * Decodes term payments, the oldest first. `TermPaid` lists the participation by member index and names no producers,
+ * so they come from the pool's preceding `TermBegun`.
  */
-async function getPayments(
-  network: Network,
-  view: BlockView,
-  overview: Overview,
-  { poolIds, fromBlock }: { readonly poolIds: readonly number[]; readonly fromBlock: number },
-): Promise<Payment[]> {
-  // An empty list in a filter would match every pool.
-  if (poolIds.length === 0) return []
-
-  const query = { indexed: [poolIds], fromBlock }
-  const [termsPaid, termsBegun] = await Promise.all([
-    getEventLogs(network, view, { contract: 'payroll', event: 'TermPaid', ...query }),
-    getEventLogs(network, view, { contract: 'clusters', event: 'TermBegun', ...query }),
-  ])
+function decodePayments(overview: Overview, termsBegun: readonly Log[], termsPaid: readonly Log[]): Payment[] {
   const begun = new Set(termsBegun)
   const membersByPool = new Map<number, readonly bigint[]>()
   const payments: Payment[] = []
@@ -153,8 +140,11 @@ export async function getPaidTerms(
   })
   const served = termsBegun.filter((log) => decodeMembers(log).includes(BigInt(producerId)))
   const poolIds = [...new Set(served.map(({ topics }) => Number(topics[1])))]
+  // An empty list in a filter would match every pool.
+  if (poolIds.length === 0) return []
 
-  const payments = await getPayments(network, view, overview, { poolIds, fromBlock })
+  const query = { contract: 'payroll', event: 'TermPaid', indexed: [poolIds], fromBlock } as const
+  const payments = decodePayments(overview, termsBegun, await getEventLogs(network, view, query))
   const ownTerms = payments.flatMap(({ block, poolId, members }) =>
     members
       .filter((member) => member.producerId === producerId)
@@ -198,8 +188,11 @@ export async function getPoolTerms(
   overview: Overview,
   poolId: number,
 ): Promise<readonly PoolTerm[]> {
-  const query = { poolIds: [poolId], fromBlock: network.deploymentBlock }
-  return getLatestWithTimes(network, await getPayments(network, view, overview, query))
+  const [termsBegun, termsPaid] = await Promise.all([
+    getEventLogs(network, view, { contract: 'clusters', event: 'TermBegun', indexed: [poolId] }),
+    getEventLogs(network, view, { contract: 'payroll', event: 'TermPaid', indexed: [poolId] }),
+  ])
+  return getLatestWithTimes(network, decodePayments(overview, termsBegun, termsPaid))
 }
 
 /**

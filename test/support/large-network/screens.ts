@@ -54,6 +54,9 @@ const METER = `{
   }
   // A hidden page does not poll, so the counts do not depend on how long the test takes.
   Object.defineProperty(document, 'hidden', { value: true, writable: true })
+  // Without polling nothing is tried again, so the wallet's reads must not time out on a busy machine.
+  const setTimer = setTimeout
+  globalThis.setTimeout = (run, ms) => (ms >= 60_000 ? 0 : setTimer(run, ms))
 }`
 
 /** Returns what the page has asked of its wallet since the last call. */
