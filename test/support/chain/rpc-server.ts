@@ -5,6 +5,11 @@ import type { NetworkConnection } from 'hardhat/types/network'
 
 type RpcRequest = { readonly id: number; readonly method: string; readonly params?: unknown[] }
 
+/** A refusal with the code "limit exceeded" (EIP-1474). Any other error of the provider is sent as a revert. */
+export class LimitError extends Error {
+  readonly code = -32_005
+}
+
 /** Serves a simulated chain over JSON-RPC, for programs that connect by a URL. */
 export async function serveRpc({
   provider,
@@ -15,6 +20,9 @@ export async function serveRpc({
     try {
       return { jsonrpc: '2.0', id, result: await provider.request({ method, params }) }
     } catch (error) {
+      if (error instanceof LimitError)
+        return { jsonrpc: '2.0', id, error: { code: error.code, message: error.message } }
+
       const { message, data } = error as { readonly message: string; readonly data?: unknown }
       // As execution clients tell a revert: code 3, and its data as they are.
       const revert = typeof data === 'object' && data !== null && 'data' in data ? data.data : data

@@ -9,7 +9,7 @@ import { getLatestView } from '#client/network.ts'
 import { listIds } from '#client/network-state.ts'
 import type { ContractName, MethodArgs, MethodName } from '#client/typed-calls.ts'
 import { deployTestNetwork } from '#sdk/testing.ts'
-import { serveRpc } from '../chain/rpc-server.ts'
+import { LimitError, serveRpc } from '../chain/rpc-server.ts'
 import { plantPools, plantProducers } from '../network/planted.ts'
 import { BLOCKS_PER_YEAR, createOldLogs, getOperator, listMembers, type RpcFilter, type Size } from './old-logs.ts'
 
@@ -136,7 +136,7 @@ export async function startLargeNetwork(size: Size) {
     breakView(t: TestContext, contract: ContractName, method: string, how: 'refuses' | 'hangs') {
       fault = {
         selector: getInterface(contract).getFunction(method)?.selector ?? assert.fail(`no view ${method}`),
-        answer: () => (how === 'hangs' ? new Promise(() => {}) : Promise.reject(new Error('rate limit exceeded'))),
+        answer: () => (how === 'hangs' ? new Promise(() => {}) : Promise.reject(new LimitError('rate limit exceeded'))),
       }
       t.after(() => {
         fault = undefined

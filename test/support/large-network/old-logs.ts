@@ -1,10 +1,10 @@
 // The logs that a year leaves in a large network. Making them by transactions would take days.
 import { toBeHex, toQuantity } from 'ethers'
-import { getInterface } from '#client/contracts.ts'
 import { getEventTopic } from '#client/events.ts'
 import type { Network } from '#client/network.ts'
 import { listIds } from '#client/network-state.ts'
 import type { ContractName, EventName } from '#client/typed-calls.ts'
+import { LimitError } from '../chain/rpc-server.ts'
 
 export type Size = { readonly pools: number; readonly producers: number }
 export type RpcFilter = {
@@ -15,12 +15,13 @@ export type RpcFilter = {
 }
 
 export const BLOCKS_PER_YEAR = 365 * 7_200
-export const PARTICIPATION = 9_900
+const PARTICIPATION = 9_900
 const CLUSTER_SIZE = 16
 /** One producer in this many has changed its owner. */
 const TRANSFER_INTERVAL = 10
 /** Public nodes refuse a query with more results. */
 const MAX_RESULTS = 10_000
+const WORD_BYTES = 32
 const HASH = toBeHex(5, 32)
 
 /** Returns the members of the network's `number`th cluster, from 0. Clusters take the producers in turn. */
@@ -32,24 +33,23 @@ export const getOperator = (producerId: number): string => toBeHex(0xabcdef0000 
 type Word = number | bigint | string
 const encodeWord = (word: Word): string => BigInt(word).toString(16).padStart(64, '0')
 
-/** The logs of one event, spread evenly over the year. The event is encoded only if a query returns it. */
+/**
+ * The logs of one event, spread evenly over the year. `values` are the words of a log's data, with the offsets and
+ * lengths of its arrays: the coder of ethers would take longer for thousands of logs than a client waits.
+ */
 function createSeries<C extends ContractName>(
   contract: C,
   event: EventName<C>,
   count: number,
-  describe: (number: number) => { readonly indexed: readonly Word[]; readonly values: () => readonly unknown[] },
+  describe: (number: number) => { readonly indexed: readonly Word[]; readonly values: () => readonly Word[] },
 ) {
   const topic = getEventTopic(contract, event)
-  const types =
-    getInterface(contract)
-      .getEvent(event)
-      ?.inputs.filter(({ indexed }) => !indexed) ?? []
   const logs = listIds(count - 1, 0).map((number) => {
     const { indexed, values } = describe(number)
     return {
       block: Math.floor((number * BLOCKS_PER_YEAR) / count),
       topics: [topic, ...indexed.map((word) => `0x${encodeWord(word)}`)],
-      encode: () => getInterface(contract).getAbiCoder().encode(types, values()),
+      encode: () => `0x${values().map(encodeWord).join('')}`,
     }
   })
   return { contract, topic, logs }
@@ -70,15 +70,23 @@ export function createOldLogs(network: Network, size: Size, firstBlock: number) 
   const allSeries = [
     createSeries('payroll', 'TermPaid', terms, (term) => ({
       indexed: [getPoolId(term)],
-      values: () => [0, Array(CLUSTER_SIZE).fill(PARTICIPATION), 10n ** 17n, 10n ** 20n, 0],
+      values: () => [
+        0,
+        5 * WORD_BYTES,
+        10n ** 17n,
+        10n ** 20n,
+        0,
+        CLUSTER_SIZE,
+        ...Array(CLUSTER_SIZE).fill(PARTICIPATION),
+      ],
     })),
     createSeries('clusters', 'TermBegun', terms, (term) => ({
       indexed: [getPoolId(term), term + 1],
-      values: () => [0, listMembers(size, term)],
+      values: () => [0, 2 * WORD_BYTES, CLUSTER_SIZE, ...listMembers(size, term)],
     })),
     createSeries('producers', 'ProducerRegistered', producers, (number) => ({
       indexed: [number + 1, getOperator(number + 1), getOperator(number + 1)],
-      values: () => [[HASH, HASH, HASH, HASH], ''],
+      values: () => [HASH, HASH, HASH, HASH, 5 * WORD_BYTES, 0],
     })),
     createSeries('producers', 'OwnerChanged', producers / TRANSFER_INTERVAL, (number) => ({
       indexed: [(number + 1) * TRANSFER_INTERVAL, getOperator((number + 1) * TRANSFER_INTERVAL)],
@@ -96,7 +104,7 @@ export function createOldLogs(network: Network, size: Size, firstBlock: number) 
         .filter((log) => topics.every((wanted, position) => matches(wanted, log.topics[position])))
         .map((log) => ({ ...log, contract, logIndex }))
     })
-    if (found.length > MAX_RESULTS) throw new Error(`query returned more than ${MAX_RESULTS} results`)
+    if (found.length > MAX_RESULTS) throw new LimitError(`query returned more than ${MAX_RESULTS} results`)
 
     return found.map((log) => ({
       address: network.addresses[log.contract],
