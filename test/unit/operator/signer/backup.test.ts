@@ -38,7 +38,7 @@ describe('backUp', () => {
   it('erases a share from the backup once the signer has erased it', async (test) => {
     const { dataDir, backup } = await createBackedUpDataDir(test)
     const signer = await startSigner(test, dataDir)
-    // The signer erases the share of a pool that has closed.
+    // The signer erases its share when it learns that the pool has closed.
     signer.shares.updateTerms(CLOSED_POOL)
 
     await backUp({ from: dataDir, to: backup })

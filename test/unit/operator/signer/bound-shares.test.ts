@@ -20,9 +20,11 @@ import { DOMAIN } from '#test/support/simulation/deposit/chain.ts'
 
 const GENESIS_ROOT = filledRoot(9)
 const OTHER_TWEAK: Hex = `0x${'29'.repeat(32)}`
+// `deposited` returns a finalized chain on which pool 1 has deposited, with the given changes to the pool.
 const BEFORE_DEPOSIT = deposited({ stage: 'requested', tweak: undefined })
 const AFTER_DEPOSIT = deposited()
 
+// A request with another `mark` has different content for the same epochs or slot.
 const attestation = attestationRequest(4, 6)
 const conflictingAttestation = attestationRequest(4, 6, { mark: 2 })
 const block = blockRequest(160)

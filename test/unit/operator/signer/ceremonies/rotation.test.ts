@@ -66,7 +66,7 @@ it('the partial signatures of both clusters', async (test) => {
   }
 
   for (const withNewShare of [[1, 2], [1, 3], [3]]) {
-    await test.test(`do not combine if, of members 1 to 3, only ${withNewShare.join(' and ')} use new shares`, () => {
+    await test.test(`do not combine across clusters (members 1 to 3, with new shares for ${withNewShare})`, () => {
       const mixed = [1, 2, 3].map((member) => at(withNewShare.includes(member) ? newPartials : oldPartials, member - 1))
 
       assert.equal(signsForPool(mixed), false)
@@ -297,10 +297,11 @@ describe('slashing protection across the takeover', () => {
     assert.equal(node.check(attestation(oldCluster, { source: 17, target: 19 })), 'DOUBLE_VOTE')
   })
 
-  it('a newcomer stores the takeover as a low watermark, which holds if the chain later shows an earlier one', async (test) => {
+  it('a newcomer stores the takeover as a low watermark that survives a restart', async (test) => {
     const node = await openNewcomer(test)
 
     await node.restart()
+    // With this earlier takeover the term forbids nothing, so only the stored watermark can refuse.
     node.seeChain({ terms: [termOf(newCluster, { fromEpoch: 1 })], finalizedEpoch: 18 })
 
     assert.equal(node.check(attestation(newCluster, { source: 17, target: TAKEOVER })), 'SOURCE_TOO_OLD')

@@ -54,7 +54,7 @@ describe('a reservation up to slot 40 and the attestation 4 → 5', () => {
     { source: 5, target: 5, isSynced: true },
     { source: 4, target: 6, isSynced: true },
   ]) {
-    it(`${isSynced ? 'does not save' : 'saves'} the fsync for the record of ${source} → ${target}`, (test) => {
+    it(`${isSynced ? 'still requires an' : 'requires no'} fsync for the record of ${source} → ${target}`, (test) => {
       const database = openTestDatabase(test)
       const reservations = openReservations(database, 'first')
       const protection = createSlashingProtection(database, reservations)
@@ -71,14 +71,15 @@ describe('a reservation up to slot 40 and the attestation 4 → 5', () => {
     })
   }
 
-  it('does not save the fsync for the record of a block', async (test) => {
+  it('still requires an fsync for the record of a block', async (test) => {
     const signer = await (await createMachine(test)).start()
     signer.inner.operatorKey.reserveSlots(UP_TO_SLOT_40)
 
     signer.propose(39)
 
     assert.equal(signer.inner.operatorKey.flush(), undefined, 'nothing is left to flush')
-    assert.throws(() => signer.shares.sign(blockRequest(39, { mark: 2 })), { code: 'DOUBLE_BLOCK' })
+    const conflictingBlock = blockRequest(39, { mark: 2 })
+    assert.throws(() => signer.shares.sign(conflictingBlock), { code: 'DOUBLE_BLOCK' })
   })
 })
 
@@ -343,7 +344,7 @@ describe('resume', () => {
       return signer
     }
 
-    it('must be called before the signer attests again', async (test) => {
+    it('refuses to attest until `resume` is called again', async (test) => {
       const signer = await startAndJump(test)
 
       assert.equal(signer.hasClockJumped(), true)
