@@ -49,7 +49,7 @@ function withFaulty(faultyCount: number, blocks: number): Clusters {
   }
 }
 
-const formatPercent = (part: number): string => `${(100 * part).toFixed(1)} %`
+const formatPercent = (part: number): string => `${(100 * part).toFixed(1)}%`
 
 const describeFaulty = ({ faultyCount, links }: Clusters): string =>
   `${faultyCount} faulty, ${links.down === 0 ? 'no outages' : 'with outages'}`
@@ -90,7 +90,7 @@ async function benchHonest(blocks: number, what: string, change: Partial<Cluster
     name: 'blocks',
     title: `An honest cluster of ${SIZE}: the slot's beginning → published`,
     figures: [figure(what, times)],
-    notes: [describeLosses(outcomes, setting), `at ${PROPAGATION_MS} ms, below ${bound} with 95 % confidence`],
+    notes: [describeLosses(outcomes, setting), `at ${PROPAGATION_MS} ms, below ${bound} with 95% confidence`],
   }
 }
 
@@ -114,7 +114,7 @@ async function benchSearch(blocks: number, faultyCount: number, maxLost: number)
     strategy: worst.strategy,
   })
   if (blocks >= BLOCKS_PER_ROW && lostFraction > maxLost)
-    throw new Error(`expected ${faultyCount} faulty members to cost at most ${100 * maxLost} %, got ${note}`)
+    throw new Error(`expected ${faultyCount} faulty members to cost at most ${100 * maxLost}%, got ${note}`)
   return toResult(`The worst attack found for ${faultyCount} of ${SIZE} members`, [note])
 }
 

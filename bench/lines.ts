@@ -56,7 +56,7 @@ function describeFailures({ what, dueMs }: Row, runs: readonly (readonly number[
   const bound = (100 * upperBound(failed, times.length)).toFixed(3)
   const seeds = runs.flatMap((run, at) => (run.some((ms) => ms >= dueMs) ? [at + 1] : []))
   const where = failed > 0 ? ` (seeds ${seeds.join(', ')})` : ''
-  return `${what}: ${failed} of ${times.length} after ${dueMs} ms${where}, ${never} of them never; below ${bound} % with 95 % confidence`
+  return `${what}: ${failed} of ${times.length} after ${dueMs} ms${where}, ${never} of them never; below ${bound}% with 95% confidence`
 }
 
 /** When a cluster publishes its attestations. The clock is simulated, so the machine does not matter. */

@@ -23,8 +23,8 @@ export function createProgram(): Command {
     [
       'Open Pools: liquid staking on distributed validators. Stake ETH, or run validators as a block producer.',
       '',
-      'A staker begins with "stake", a producer with "init", "register" and "run". Every command that spends ETH shows the cost and asks for confirmation.',
-      'Most flags can be environment variables instead: --rpc-url is OPENPOOLS_RPC_URL, and so on. "init" keeps them in ~/.openpools/settings.env.',
+      'Stakers start with "stake", and producers with "init", "register" and "run". Every command that spends ETH shows the cost and asks for confirmation.',
+      'Most flags can also be set as environment variables: --rpc-url is OPENPOOLS_RPC_URL, and so on. "init" saves them in ~/.openpools/settings.env.',
     ].join('\n'),
   )
   program.option('--version', 'show the version').on('option:version', () => {
@@ -44,8 +44,8 @@ export function createProgram(): Command {
   const groups = {
     'For stakers:': createStakerCommands(),
     'For producers:': [...operatorCommands, addBondCommand(), leaveCommand()],
-    'For the keys of producers:': [...keyCommands, signerCommand()],
-    'For anybody:': [verifyCommand(), ...createAccountCommands(), deployCommand()],
+    'For producers’ keys:': [...keyCommands, signerCommand()],
+    'For anyone:': [verifyCommand(), ...createAccountCommands(), deployCommand()],
   }
   for (const [heading, commands] of Object.entries(groups))
     for (const command of commands) program.addCommand(command.helpGroup(heading))
@@ -54,12 +54,12 @@ export function createProgram(): Command {
     addHelpCommand(program).configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() }),
   )
   // Subcommands share the help command that they inherit, so only a new one may get the heading.
-  addHelpCommand(program.commandsGroup('For anybody:'))
+  addHelpCommand(program.commandsGroup('For anyone:'))
   return program
 }
 
 function addHelpCommand(command: Command): Command {
-  return command.helpCommand('help [command]', 'show the help of a command')
+  return command.helpCommand('help [command]', 'show help for a command')
 }
 
 /** Lets commands that never ask ignore --yes, because scripts pass it to every command. */

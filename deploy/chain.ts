@@ -41,7 +41,7 @@ export async function connectChain({ rpcUrl, beaconUrl }: Clients): Promise<Conn
   if (chainId === spec.depositChainId) return { clients: { rpcUrl, beaconUrl }, provider, chain }
   provider.destroy()
 
-  const message = `the beacon node is of chain ${spec.depositChainId}, the execution client of chain ${chainId}: check --beacon-url and --rpc-url`
+  const message = `the beacon node is on chain ${spec.depositChainId}, but the execution client is on chain ${chainId}: check --beacon-url and --rpc-url`
   throw new DeployError('WRONG_CHAIN', message)
 }
 
@@ -61,7 +61,7 @@ export async function connectPrivateChain(
   if (!isPublicChain(chainId)) return { ...connected, account: account.connect(provider) }
   provider.destroy()
 
-  const message = `chain ${chainId} is a public one, and a test network there would put real users' funds at risk: docs/network.md explains how to launch a real one`
+  const message = `chain ${chainId} is public, and a test network there would put real users' funds at risk: docs/network.md explains how to launch a real one`
   throw new DeployError('BAD_ARGUMENT', message, { chainId })
 }
 

@@ -33,7 +33,7 @@ export async function readClockSource(provider: Provider, address: string): Prom
 /** Describes the clock's source for `openpools verify`, and what is left to do. */
 export function describeClockSource(source: ClockSource, address: string): string {
   if (source === 'slotNumber')
-    return 'The clock reads the slot with SLOTNUM (EIP-7843), so shorter slots do it no harm.'
+    return 'The clock reads the slot with SLOTNUM (EIP-7843), so shorter slots do not affect it.'
 
   const data = Clock__factory.createInterface().encodeFunctionData('adoptSlotNumber')
   const chain =

@@ -82,7 +82,7 @@ export async function waitUntilEstimable({ provider, deployer, chain: { genesisT
 
     if (waited === TIMEOUT_SECONDS) {
       const message = hasBegun
-        ? `an earlier transaction of ${deployer} is in no block yet: wait for it, or deploy from another account`
+        ? `an earlier transaction from ${deployer} is still pending: wait for it, or deploy from another account`
         : 'the last block of the execution client is older than the beacon chain: wait until the chain runs, and the client is synced'
       throw new DeployError('DEPLOYMENT_FAILED', message)
     }

@@ -136,7 +136,7 @@ const RULES: readonly (readonly [(p: ProtocolParameters) => boolean, string])[] 
   ],
   [
     (p) => p.exitFee * p.maxLeverage < 10_000n,
-    'exitFee times maxLeverage must be below 100 %: otherwise a large deposit could prevent a slashing pause',
+    'exitFee times maxLeverage must be below 100%: otherwise a large deposit could prevent a slashing pause',
   ],
   [(p) => p.maxUpkeep <= p.commission, 'maxUpkeep must not exceed commission, which pays it'],
   [(p) => p.poolPenalty <= p.bond, 'poolPenalty must not exceed bond, which pays it'],
@@ -148,7 +148,7 @@ const RULES: readonly (readonly [(p: ProtocolParameters) => boolean, string])[] 
   [(p) => p.term <= p.unbondingPeriod, 'term must not exceed unbondingPeriod: a bond answers for its last term'],
   [
     (p) => p.checkInValidity <= p.unbondingPeriod,
-    'checkInValidity must not exceed unbondingPeriod: nobody is made to leave while it can be drawn',
+    'checkInValidity must not exceed unbondingPeriod: no one is forced to leave while it can be drawn',
   ],
   [
     (p) => p.minRequestAge < p.unpaidAfter,

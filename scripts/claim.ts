@@ -15,6 +15,6 @@ await runScript(async ({ staker, stakingPool, withdrawalQueue }) => {
     }
     const transaction = await withdrawalQueue.claimWithdrawal(requestId)
     await transaction.wait()
-    console.log(`Claimed ${formatEther(claimable)} ETH of request ${requestId}.`)
+    console.log(`Claimed ${formatEther(claimable)} ETH from request ${requestId}.`)
   }
 })

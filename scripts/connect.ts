@@ -62,7 +62,7 @@ export async function connectLocalChain(advice: string) {
   // Hardhat rejects calls on a fork of a local chain until the fork has mined a block.
   if (networkConfig.type === 'edr-simulated') await ethers.provider.send('evm_mine')
   const { chainId } = await ethers.provider.getNetwork().catch(() => {
-    throw new Error(`the node does not answer: ${advice}`)
+    throw new Error(`the node is unreachable: ${advice}`)
   })
   if (!isLocalChain(chainId)) {
     throw new Error(

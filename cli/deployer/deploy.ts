@@ -56,16 +56,16 @@ export async function deploy(flags: Flags): Promise<void> {
     console.error('Nothing was sent. For a second network with the same parameters, deploy from another account.')
     // With --print, stdout has nothing but transactions.
     if (flags.print) return console.error(`The registry is ${addresses.registry}.`)
-    return printRegistry(flags, 'deployed already', addresses)
+    return printRegistry(flags, 'already deployed', addresses)
   }
 
   const summary = [
-    `Deploy ${creations.length} contracts with the parameters of ${flags.network ?? flags.parameters}. Nobody can change them afterwards.`,
+    `Deploy ${creations.length} contracts with the parameters of ${flags.network ?? flags.parameters}. No one can change them afterwards.`,
     ...(deployed > 0
-      ? [`This finishes the last deployment of this account, of which ${deployed} contracts exist already.`]
+      ? [`This resumes the account’s last deployment, of which ${deployed} contracts already exist.`]
       : []),
-    `The registry will be ${addresses.registry}. The account must send nothing else meanwhile.`,
-    'If this ends early, run it again at once: it sends only what is missing.',
+    `The registry will be ${addresses.registry}. Send nothing else from this account in the meantime.`,
+    'If this is interrupted, run it again immediately: it sends only what is missing.',
   ]
   const transactions = creations.map(({ transaction, estimate }) => ({ ...transaction, estimate }))
   const approved = await approve(flags, { provider, address }, { summary, transactions })
@@ -87,7 +87,7 @@ export async function deploy(flags: Flags): Promise<void> {
 function printRegistry(flags: Flags, outcome: string, addresses: NetworkAddresses): void {
   const text = [
     `${outcome}; the registry, ${addresses.registry}, is all that others need to know (docs/network.md)`,
-    'Each producer begins with this line:',
+    'Each producer starts with this command:',
     `  openpools init --registry ${addresses.registry}`,
   ]
   print({ json: flags.json === true, text, data: addresses })
@@ -109,7 +109,7 @@ function writeExplorerFile(path: string, text: string): void {
   } catch (cause) {
     throw new DeployError(
       'BAD_ARGUMENT',
-      `cannot write ${path}: give another file with --standard-json`,
+      `cannot write ${path}: choose a different file with --standard-json`,
       { path },
       { cause },
     )
@@ -131,7 +131,7 @@ function assertNetworkFitsChain(network: DeployTarget, chain: ChainFacts, chainI
   const message = `--network ${network} is not for chain ${chainId}, with epochs of ${chain.slotsPerEpoch} slots`
   throw new DeployError(
     'BAD_ARGUMENT',
-    `${message}: choose ${fitting.join(' or ')}, or give --parameters a set of your own`,
+    `${message}: choose ${fitting.join(' or ')}, or pass your own set with --parameters`,
     { network },
   )
 }

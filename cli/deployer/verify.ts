@@ -34,7 +34,7 @@ export async function verify(flags: Flags): Promise<void> {
     const origin =
       customSets === undefined
         ? ''
-        : ': a set of its author, not of this project. Trust it as far as you trust who wrote that file'
+        : ': a custom set, not one of this project’s. Trust it only as far as you trust that file’s author'
     const verdict = `This is what this source deploys on this chain, with the parameters of ${differences.network}${origin}.`
     const clock = verification.contracts.find(({ name }) => name === 'clock')?.address ?? ''
     // Only a verified clock contract is queried: an unknown one could return anything.
@@ -77,7 +77,7 @@ function formatReport(
   const preposition = Object.keys(expected).length === 0 ? 'with' : 'with others than'
   return [
     `chain ${chainId}, deployed at block ${deploymentBlock} ${preposition} the parameters of ${network}`,
-    ...(origin === undefined ? [] : [`created by ${origin.creator}, from nonce ${origin.nonce} on`]),
+    ...(origin === undefined ? [] : [`created by ${origin.creator}, starting at nonce ${origin.nonce}`]),
     '',
     ...alignColumns([['contract', 'address', 'code hash', ''], ...rows]),
     '',

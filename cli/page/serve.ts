@@ -21,7 +21,7 @@ type Flags = TestChainFlag & {
 export async function page(flags: Flags): Promise<void> {
   const { rpcUrl, beaconUrl, port, write, publicRpcUrl } = flags
   if (publicRpcUrl !== undefined && write === undefined)
-    throw new InvalidArgumentError('--public-rpc-url is only for a hosted page: add --write, or leave it out')
+    throw new InvalidArgumentError('--public-rpc-url is only for a hosted page: add --write, or remove the flag')
 
   const {
     chainId,
@@ -38,7 +38,7 @@ export async function page(flags: Flags): Promise<void> {
   if (write !== undefined) {
     if (publicRpcUrl !== undefined) await checkPublicRpcUrl(publicRpcUrl, rpcUrl, chainId)
     writePage(write, await files(), { ...deployment, publicRpcUrl })
-    console.log(`The page is in ${write}: put this directory on any web host.`)
+    console.log(`The page is in ${write}. Upload this directory to any web host.`)
     if (publicRpcUrl === undefined)
       console.log('Visitors see no figures until they connect a wallet. To change that, add --public-rpc-url.')
     return
@@ -53,7 +53,7 @@ export async function page(flags: Flags): Promise<void> {
   const { url } = await servePage({ ...deployment, files, rpcUrls: [rpcUrl], ...prover }, port).catch(
     (cause: unknown) => {
       throw new InvalidArgumentError(
-        `cannot serve the page on port ${port}: ${describeListenFailure(cause)}; give another --port`,
+        `cannot serve the page on port ${port}: ${describeListenFailure(cause)}; choose a different --port`,
       )
     },
   )

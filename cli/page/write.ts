@@ -45,8 +45,8 @@ function mayRevealKey(publicUrl: URL, privateUrl: URL): boolean {
 /** Returns why a URL must not be published, or would not work in a browser. `rpcUrl` is the command's own node. */
 function findProblem(publicUrl: URL, rpcUrl: URL, chainId: bigint): string | undefined {
   if (publicUrl.username !== '' || publicUrl.password !== '')
-    return 'has a user or a password, which everybody could read'
-  if (mayRevealKey(publicUrl, rpcUrl)) return 'repeats a part of --rpc-url, which may contain your API key'
+    return 'contains a username or password, which anyone could read'
+  if (mayRevealKey(publicUrl, rpcUrl)) return 'repeats part of --rpc-url, which may contain your API key'
   if (!/^[\w.-]+$/.test(publicUrl.hostname)) return 'has a host that a content security policy cannot name'
   if (publicUrl.protocol !== 'https:' && !isLocalChain(chainId)) return 'is not https, so browsers would block it'
   return undefined
@@ -59,7 +59,7 @@ function findProblem(publicUrl: URL, rpcUrl: URL, chainId: bigint): string | und
  */
 export async function checkPublicRpcUrl(publicRpcUrl: string, rpcUrl: string, chainId: bigint): Promise<void> {
   const refuse = (problem: string) =>
-    new InvalidArgumentError(`--public-rpc-url ${problem}. Name a node that is meant for the public.`)
+    new InvalidArgumentError(`--public-rpc-url ${problem}. Use a node that is meant to be public.`)
   const problem = findProblem(new URL(publicRpcUrl), new URL(rpcUrl), chainId)
   if (problem !== undefined) throw refuse(problem)
 
@@ -70,5 +70,5 @@ export async function checkPublicRpcUrl(publicRpcUrl: string, rpcUrl: string, ch
       console.error(`Warning: --public-rpc-url could not be checked: ${getErrorMessage(error)}`),
     )
   if (publicChainId !== undefined && publicChainId !== chainId)
-    throw refuse(`is a node of chain ${publicChainId}, but the deployment is on chain ${chainId}`)
+    throw refuse(`is on chain ${publicChainId}, but the deployment is on chain ${chainId}`)
 }

@@ -17,24 +17,24 @@ import {
 /** Provides only the help. The signer parses its own flags, so that its process does not load commander. */
 export function signerCommand(): Command {
   return command('signer', {
-    summary: 'keep the keys and sign for "run" processes of another user or machine',
+    summary: 'hold the keys, and sign for "run" processes under another user or on another machine',
     description: [
-      'Keeps the keys, the shares and the slashing protection records of a data directory, and signs for processes that "openpools run --signer" starts.',
-      'Plain "openpools run" starts a signer by itself, with the same user. The systemd units and the compose file use this command.',
-      'Only one operator process works at a time. With --redis-url another one takes over within seconds if it dies.',
-      'Each of them needs the file "signer-access.key" from the data directory. Whoever has that file can request signatures, so keep it secret.',
+      'Runs the signer, which holds a data directory’s keys, shares and slashing protection records.',
+      '',
+      'It signs for processes started with "openpools run --signer". The systemd units and the compose file use this command.',
+      'Plain "openpools run" starts its own signer, under the same user.',
+      '',
+      'Only one operator process is active at a time. With --redis-url, another takes over within seconds if it dies.',
+      'Each process needs the file "signer-access.key" from the data directory. Anyone with that file can request signatures, so keep it secret.',
     ],
     flags: [
       dataDir(),
       configDir('"settings.env" and "signer-access.key"'),
       passwordFile(),
-      setting(
-        '--backup-dir <dir>',
-        'where the signer keeps a copy of the keys and shares: a directory on another disk',
-      ),
+      setting('--backup-dir <dir>', 'directory on another disk, where the signer backs up its keys and shares'),
       rpcUrls(),
       registry(),
-      setting('--signer-host <address>', 'address to listen on; others reach it there only with the access key')
+      setting('--signer-host <address>', 'address to listen on; connecting requires the access key')
         .argParser(parseHost)
         .default('127.0.0.1'),
       setting('--signer-port <port>', 'port to listen on').argParser(parsePort).default(SIGNER_PORT),

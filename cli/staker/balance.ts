@@ -40,10 +40,10 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
   const sentences = [
     `${address} holds ${formatEth(balance)} as bETH${formatWrapped(position, wrapped)}`,
     rates.length === 0
-      ? `the APR is known after two balance proofs; ${lastProof}`
+      ? `the APR will be known after two balance proofs; ${lastProof}`
       : `${formatRates(network, rates)}; ${lastProof}`,
     ...(growth > 0n ? [`at this rate it grows by ${formatEth(growth)} a day`] : []),
-    `the reserve and the producers’ bonds bear a loss of ${formatEth(computeLossCover(overview))} before stakers do`,
+    `the reserve and the producers’ bonds absorb the first ${formatEth(computeLossCover(overview))} of any loss before stakers do`,
     ...(overview.isSlashingPaused ? [SLASHING_PAUSE_NOTICE] : []),
     ...(warning === undefined ? [] : [warning]),
     ...requests.map(formatRequest),
@@ -75,8 +75,8 @@ const computeDailyGrowth = (balance: bigint, rate: Rate | undefined): bigint =>
 function formatRates(network: Network, rates: readonly Rate[]): string {
   const texts = rates.map((rate) => {
     const period = `the last ${formatRoughDuration(rate.days * 86_400)}`
-    if (canAnnualize(network, rate)) return `${(rate.yearly * 100).toFixed(2)} % APR over ${period}`
-    return `${(rate.growth * 100).toFixed(2)} % in ${period}`
+    if (canAnnualize(network, rate)) return `${(rate.yearly * 100).toFixed(2)}% APR over ${period}`
+    return `${(rate.growth * 100).toFixed(2)}% in ${period}`
   })
   return `stakers earned, after fees: ${[...new Set(texts)].join(', ')}`
 }

@@ -14,7 +14,7 @@ export async function cancel(flags: WalletFlags & { readonly nonce: number }): P
   assertDeclaredChain((await provider.getNetwork()).chainId, flags)
 
   const summary = [
-    `Replace the transaction with nonce ${nonce} by an empty transfer. Its fees have to be an eighth above the old ones.`,
+    `Replace the transaction with nonce ${nonce} with an empty transfer. Its fees must be an eighth higher than the old ones.`,
   ]
   const transactions = [
     { to: address, data: '0x', value: 0n, nonce, estimate: await provider.estimateGas({ from: address, to: address }) },

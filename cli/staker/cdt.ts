@@ -23,11 +23,11 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
   if (amount > balance)
     throw new StakerError(
       'INSUFFICIENT_BALANCE',
-      `${address} holds ${formatExactEth(balance)} CDT: that is all it can lock`,
+      `${address} holds only ${formatExactEth(balance)} CDT, and cannot lock more`,
     )
 
   const summary = [
-    `Lock ${formatExactEth(amount)} CDT. You receive a part of the fee, and cannot unlock the CDT until its lock has run out.`,
+    `Lock ${formatExactEth(amount)} CDT. You receive a share of the fee, and cannot unlock the CDT until the lock expires.`,
   ]
   await confirmAndSend(
     flags,
@@ -35,7 +35,7 @@ export async function lock(amount: bigint, flags: WalletFlags): Promise<void> {
     { summary, transactions: lockCdt(network, amount), hasDependentTransaction: true },
     (receipt) => {
       const positionId = getReceiptEvents(network, receipt, 'cdtStaking', 'Locked')[0]?.positionId
-      const message = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" tells what it earns`
+      const message = `locked ${formatExactEth(amount)} CDT as position ${positionId}; "openpools cdt earned" shows its earnings`
       return { message, data: { positionId, amount } }
     },
   )

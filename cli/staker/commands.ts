@@ -15,7 +15,7 @@ function parseInteger(text: string, min: number): bigint {
 const parseId = (text: string): bigint => parseInteger(text, 1)
 
 const createAddressArgument = (): Argument =>
-  new Argument('[address]', 'the account; without it, that of --key-file').argParser(flags.parseAddress)
+  new Argument('[address]', 'the account; defaults to the one in --key-file').argParser(flags.parseAddress)
 
 const createNetworkFlags = (): readonly Option[] => [flags.rpcUrl(), flags.publishedRegistry()]
 
@@ -41,7 +41,7 @@ const formatReadExample = (call: string): readonly string[] => [`openpools ${cal
 /** Returns the commands for stakers. */
 export const createStakerCommands = (): readonly Command[] => [
   command('stake', {
-    summary: 'deposit ETH, get bETH whose balance grows',
+    summary: 'deposit ETH and receive bETH, whose balance grows',
     flags: createSendFlags(),
     example: [...formatSendExample('stake 1.5'), `openpools stake 1.5 ${EXAMPLE_NETWORK} --print --from 0x…`],
   })
@@ -56,7 +56,7 @@ export const createStakerCommands = (): readonly Command[] => [
     .addArgument(createAddressArgument())
     .action(lazyAction(async () => (await import('./balance.ts')).showBalance)),
   command('withdraw', {
-    summary: 'request a withdrawal of bETH and wbETH; "claim" gets its ETH',
+    summary: 'request a withdrawal of bETH and wbETH; collect the ETH with "claim"',
     flags: createSendFlags(),
     example: formatSendExample('withdraw all'),
   })
@@ -71,27 +71,31 @@ export const createStakerCommands = (): readonly Command[] => [
     .addArgument(createAddressArgument())
     .action(lazyAction(async () => (await import('./withdrawals.ts')).showRequests)),
   command('claim', {
-    summary: 'get the ETH of withdrawal requests that are ready',
+    summary: 'collect the ETH from withdrawal requests that are ready',
     flags: createSendFlags(),
     example: formatSendExample('claim'),
   })
     .option('--wait', 'if nothing can be claimed yet, wait until a request is paid; on Ethereum that can take days')
-    .argument('[request]', 'the id of one request; without it, all that can be claimed', parseId)
+    .argument('[request]', 'a request id; defaults to all claimable requests', parseId)
     .action(lazyAction(async () => (await import('./withdrawals.ts')).claim)),
   command('rescue', {
     summary: 'get your ETH out, even if all operators are gone',
     description: [
-      'Requests a withdrawal of your stake, and then does the upkeep that your requests need: it withdraws ETH from the validators,',
-      'proves their balances, and claims what is paid. You pay the gas. It runs until all open requests of the account are paid.',
-      'You can stop it at any time, and the next start continues. With --print it prints the one step that is due.',
+      'Withdraws your stake without help from any operator.',
       '',
-      'If the network no longer pays, the last resort is a wind-down, which ends it for all holders. This command declares one only with --declare-wind-down.',
-      'After a wind-down you can take out only your whole stake, so the amount has to be "all".',
+      'It requests a withdrawal, and then does the upkeep that your requests need: it withdraws ETH from the validators,',
+      'proves their balances, and claims what is paid. You pay the gas.',
+      '',
+      'It runs until all of the account’s open requests are paid. You can stop it at any time and resume later.',
+      'With --print, it prints only the next step.',
+      '',
+      'If the network has stopped paying, the last resort is a wind-down, which ends the network for all holders. This command declares one only with --declare-wind-down.',
+      'After a wind-down you can only withdraw your whole stake, so the amount must be "all".',
     ],
     flags: [
       flags.beaconUrl(),
       // It has no variable, so that no settings file or shell can give this consent.
-      new Option('--declare-wind-down', 'if the rescue is stuck, end the network for good, for all holders'),
+      new Option('--declare-wind-down', 'if the rescue is stuck, end the network permanently, for all holders'),
       ...createSendFlags(),
     ],
     example: formatSendExample(`rescue ${EXAMPLE_BEACON}`),
@@ -104,14 +108,14 @@ export const createStakerCommands = (): readonly Command[] => [
     )
     .action(lazyAction(async () => (await import('./rescue.ts')).rescue)),
   command('wrap', {
-    summary: 'turn bETH into wbETH, whose price grows instead',
+    summary: 'convert bETH to wbETH, whose price grows instead of its balance',
     flags: createSendFlags(),
     example: formatSendExample('wrap all'),
   })
     .argument('<amount>', 'bETH to wrap, or "all"', parseAmountOrAll)
     .action(lazyAction(async () => (await import('./stake.ts')).wrap)),
   command('unwrap', {
-    summary: 'turn wbETH back into bETH',
+    summary: 'convert wbETH back to bETH',
     flags: createSendFlags(),
     example: formatSendExample('unwrap all'),
   })
@@ -119,20 +123,20 @@ export const createStakerCommands = (): readonly Command[] => [
     .action(lazyAction(async () => (await import('./stake.ts')).unwrap)),
   createCdtCommand(),
   command('page', {
-    summary: 'serve the web page for stakers on this machine',
+    summary: 'serve the staking page on this machine',
     flags: [
       ...createNetworkFlags(),
       flags.testChain(),
       flags.beaconUrl().makeOptionMandatory(false),
       new Option('--port <port>', 'TCP port on 127.0.0.1').argParser(flags.parsePort).default(DEFAULT_PAGE_PORT),
-      new Option('--write <dir>', 'write the page into a directory instead, for any web host').argParser(parsePath),
+      new Option('--write <dir>', 'write the page to a directory instead, for any web host').argParser(parsePath),
       new Option(
         '--public-rpc-url <url>',
         'with --write: a node that the page reads from until a wallet connects; this URL is published',
       ).argParser(flags.parseUrl),
     ],
     description: [
-      'Serves the web page for stakers on this machine. With --beacon-url the page can also prove the pools’ balances.',
+      'Serves the staking page on this machine. With --beacon-url, the page can also prove the pools’ balances.',
     ],
     example: [`openpools page ${EXAMPLE_NETWORK}`],
   }).action(async (given) => (await import('../page/serve.ts')).page(given)),
@@ -154,22 +158,22 @@ function createCdtCommand(): Command {
     .addArgument(createAddressArgument())
     .action(lazyAction(async () => (await import('./cdt.ts')).showEarned))
   const claim = command('claim', {
-    summary: 'get what a position has earned, in bETH',
+    summary: 'claim a position’s earnings, in bETH',
     flags: createSendFlags(),
     example: formatSendExample('cdt claim 1'),
   })
-    .argument('<position>', 'the id of the position', parseId)
+    .argument('<position>', 'the position id', parseId)
     .action(lazyAction(async () => (await import('./cdt.ts')).claim))
   const unlock = command('unlock', {
-    summary: 'get CDT back, with what the position has earned',
+    summary: 'unlock CDT, and claim the position’s earnings',
     flags: createSendFlags(),
     example: formatSendExample('cdt unlock 1 100'),
   })
-    .argument('<position>', 'the id of the position', parseId)
+    .argument('<position>', 'the position id', parseId)
     .argument('<amount>', 'CDT to unlock; the rest stays locked', flags.parseAmount)
     .action(lazyAction(async () => (await import('./cdt.ts')).unlock))
   return new Command('cdt')
-    .description('lock CDT, and earn a part of the fee')
+    .description('lock CDT to earn a share of the fee')
     .addCommand(lock)
     .addCommand(earned)
     .addCommand(claim)
@@ -181,7 +185,9 @@ export const createAccountCommands = (): readonly Command[] => [
   command('prove-balances', {
     summary: 'prove the balances of all pools now',
     description: [
-      'Proves the balances of all pools now, which updates the price and pays withdrawal requests. It waits while gas costs more than --max-gas-price. With --print it prints the one step that is due.',
+      'Proves the balances of all pools now, which updates the price and pays withdrawal requests.',
+      '',
+      'It waits while the gas price is above --max-gas-price. With --print, it prints only the next step.',
     ],
     flags: [flags.beaconUrl(), ...createSendFlags()],
     example: formatSendExample(`prove-balances ${EXAMPLE_BEACON}`),
@@ -189,7 +195,7 @@ export const createAccountCommands = (): readonly Command[] => [
   command('cancel', {
     summary: 'replace a stuck transaction with an empty transfer',
     flags: [
-      new Option('--nonce <number>', 'nonce of the stuck transaction, as the waiting command has printed it')
+      new Option('--nonce <number>', 'nonce of the stuck transaction, as printed by the waiting command')
         .argParser((text) => Number(parseInteger(text, 0)))
         .makeOptionMandatory(),
       flags.rpcUrl(),

@@ -5,14 +5,14 @@ import { formatEth } from '#common/amounts.ts'
 import { formatTime } from '#common/text.ts'
 
 const STAGE_TEXTS: Readonly<Record<WithdrawalRequest['stage'], string>> = {
-  awaitingProof: 'waits for a balance proof',
-  awaitingEther: 'waits for its ETH from the validators',
+  awaitingProof: 'is waiting for a balance proof',
+  awaitingEther: 'is waiting for ETH from the validators',
   ready: 'can be claimed',
 }
 
 /** Describes a withdrawal request and its stage. */
 export function formatRequest({ id, stage, amount, claimable }: WithdrawalRequest): string {
-  const partialPayment = stage !== 'ready' && claimable > 0n ? `; ${formatEth(claimable)} can be claimed already` : ''
+  const partialPayment = stage !== 'ready' && claimable > 0n ? `; ${formatEth(claimable)} can already be claimed` : ''
   return `request ${id} for ${formatEth(stage === 'ready' ? claimable : amount)} ${STAGE_TEXTS[stage]}${partialPayment}`
 }
 

@@ -26,7 +26,7 @@ import {
 type BeaconFlags = WalletFlags & { readonly beaconUrl: string }
 type RescueFlags = BeaconFlags & { readonly declareWindDown?: true }
 
-const REDEMPTION = 'hands in all of your bETH for good, and takes your part of the ETH as it arrives'
+const REDEMPTION = 'permanently redeems all of your bETH, and collects your share of the ETH as it arrives'
 
 /** What each call has done, for the progress output. */
 const STEP_MESSAGES: Readonly<Record<string, string>> = {
@@ -35,7 +35,7 @@ const STEP_MESSAGES: Readonly<Record<string, string>> = {
   'poolWithdrawals.exitAll': 'asked validators to exit',
   'pools.report': 'reported the status of a pool’s validator',
   'pools.expire': 'freed the ETH of a pool that has not deposited in time',
-  'windDown.declare': 'ended the network, because it does not pay',
+  'windDown.declare': 'ended the network because it has stopped paying',
   'accounting.takeSnapshot': 'took a snapshot of the network',
   'accounting.proveSlashings': 'proved how much stake is slashed on the whole chain',
   'accounting.proveBalances': 'proved the balances of its pools',
@@ -67,12 +67,12 @@ function createRunOptions(flags: BeaconFlags, write: (sentence: string) => void)
 
 /** Prints the one transaction that is due. The next one can only be built after it is mined. */
 async function printStep(account: UpkeepPayer, call: Call | undefined): Promise<void> {
-  if (call === undefined) return console.error('no transaction is due now: call this again later')
+  if (call === undefined) return console.error('no transaction is due now: run this again later')
 
   const [name] = CONTRACTS.flatMap((contract) => getInterface(contract).parseTransaction(call)?.name ?? [])
   const warning = name === 'declare' ? WIND_DOWN_EFFECT : `It ${REDEMPTION}.`
   const summary = [
-    `The next step is the call ${name}. Send it soon, because proofs expire, and then call this again.`,
+    `The next step is the call ${name}. Send it soon, because proofs expire, and then run this again.`,
     ...(call.to.toLowerCase() === account.network.addresses.windDown.toLowerCase() ? [warning] : []),
   ]
   await account.approve({ summary, transactions: [call] })
@@ -88,7 +88,7 @@ const describeWindDown = (amount: Amount, mayDeclareWindDown: boolean): readonly
   ...(mayDeclareWindDown
     ? [`If the rescue is stuck, this command declares a wind-down (--declare-wind-down). ${WIND_DOWN_EFFECT}`]
     : []),
-  `If the network is wound down meanwhile, this command ${amount === 'all' ? REDEMPTION : 'stops, and you keep the rest of your stake'}.`,
+  `If the network is wound down in the meantime, this command ${amount === 'all' ? REDEMPTION : 'stops, and you keep the rest of your stake'}.`,
 ]
 
 export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> {
@@ -101,7 +101,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
     mayDeclareWindDown,
   }
   if (flags.print && amount !== 'all')
-    console.error('Stop when the ETH is claimed: the call after that asks for the same amount again.')
+    console.error('Stop once the ETH is claimed: another run would request the same amount again.')
   if (flags.print) return printStep(account, await upkeep.getNextRescueCall(account, options))
 
   const { overview, balance, wrapped } = await readHoldings(account)
@@ -118,7 +118,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
   const withdrawal = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,
     ...(isContinuing
-      ? ['This continues your open requests, and makes no new one. To take out more, run "openpools withdraw" first.']
+      ? ['This continues your open requests, and creates no new one. To withdraw more, run "openpools withdraw" first.']
       : []),
     `The exit fee is ${formatEth(fee)}. It goes to the stakers who stay.`,
     'A request cannot be cancelled.',
@@ -143,7 +143,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
   const paid = await upkeep.rescue(account, { ...options, ...approved })
   const cost = sumGasFees(options.steps.map(({ receipt }) => receipt))
   const steps = options.steps.map(({ call, receipt }) => ({ call, ...toReceiptJson(receipt) }))
-  printResult(flags, `${formatEth(paid)} paid to ${address}; all steps together cost ${formatEth(cost)} of gas`, {
+  printResult(flags, `${formatEth(paid)} paid to ${address}; all steps together cost ${formatEth(cost)} in gas`, {
     paid,
     cost,
     steps,
@@ -174,8 +174,8 @@ export async function proveBalances(flags: BeaconFlags): Promise<void> {
   const cost = sumGasFees(receipts)
   const done =
     receipts.length === 0
-      ? 'somebody else has just proven the balances'
-      : `proved the balances of all pools in ${receipts.length} ${receipts.length === 1 ? 'transaction' : 'transactions'}, for ${formatEth(cost)} of gas`
+      ? 'someone else has just proven the balances'
+      : `proved the balances of all pools in ${receipts.length} ${receipts.length === 1 ? 'transaction' : 'transactions'}, for ${formatEth(cost)} in gas`
   printResult(flags, [done, `the network holds ${formatEth(totalAssets)}`], {
     cost,
     totalAssets,

@@ -37,7 +37,7 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
   if (balance === 0n || amount > balance)
     throw new StakerError(
       'INSUFFICIENT_BALANCE',
-      `${address} holds ${formatEth(balance)} as bETH: that is all it can wrap`,
+      `${address} holds only ${formatEth(balance)} as bETH, and cannot wrap more`,
     )
 
   const summary = [
@@ -62,7 +62,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
   if (wrapped === 0n || amount > wrapped)
     throw new StakerError(
       'INSUFFICIENT_BALANCE',
-      `${address} holds ${formatExactEth(wrapped)} wbETH: that is all it can unwrap`,
+      `${address} holds only ${formatExactEth(wrapped)} wbETH, and cannot unwrap more`,
     )
 
   const summary = [

@@ -97,7 +97,7 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
     { summary: [title, ...notices.map(formatNotice)], transactions, hasDependentTransaction },
     (receipt) => {
       const data = parseWithdrawalRequest(network, receipt)
-      const next = '"openpools requests" tells how far it is, and "openpools claim" gets its ETH'
+      const next = 'track it with "openpools requests", and collect the ETH with "openpools claim"'
       return { message: `request ${data.requestId} for ${formatEth(data.amount)} is queued; ${next}`, data }
     },
   )
@@ -156,7 +156,7 @@ async function waitForPayment(
       open = await readWanted()
     } catch (error) {
       // A wait of days has to outlast a restart of the node.
-      console.error(`Cannot read your requests, and will try again: ${explainError(error)}`)
+      console.error(`Cannot read your requests, will retry: ${explainError(error)}`)
     }
   }
 }

@@ -20,7 +20,9 @@ type Payer = { readonly address: string; readonly wallet?: Wallet }
 export async function resolvePayer({ from, keyFile, keyPasswordFile, print: isPrintOnly }: PayerFlags): Promise<Payer> {
   if (from !== undefined) return { address: getAddress(from) }
   if (keyFile === undefined)
-    throw new InvalidArgumentError('which account pays? Give --key-file, or --print and --from for a wallet elsewhere')
+    throw new InvalidArgumentError(
+      'no account to pay with: pass --key-file, or --print and --from for an external wallet',
+    )
 
   const wallet = openWallet(await withPassword({ keyFile, passwordFile: keyPasswordFile }))
   return { address: wallet.address, ...(isPrintOnly === undefined && { wallet }) }
@@ -114,7 +116,7 @@ export async function approvePlan(
       : `up to about ${formatEth(gas * quote.maxGasPrice)}, at no more than ${formatGwei(quote.maxGasPrice)} (--max-gas-price)`
   // The gas of unknown transactions is a guess, so the user has to see which limit does hold.
   const openEnd = [
-    '           That is an estimate, and no limit: your nodes decide how many steps are due.',
+    '           That is an estimate, not a limit: your nodes decide how many steps are due.',
     `           Each step is sent at no more than ${formatGwei(quote.maxGasPrice)} (--max-gas-price)`,
   ]
   await options.ask([

@@ -22,15 +22,15 @@ const SECRET = /^[^\w./]*((0x)?[0-9a-f]{64}|([a-z]{3,8}\s+){11,23}[a-z]{3,8})[^\
 
 /** Text that a shell would have removed or expanded. Docker's `--env-file`, for example, passes it on literally. */
 const SHELL_ARTIFACTS: readonly (readonly [RegExp, string])[] = [
-  [/\p{Cc}/u, 'a control character, such as the line ending of Windows: save the file with LF'],
-  [/\p{Cf}/u, 'an invisible character, as copying from a web page leaves it: type the value again'],
-  [/^\s|\s$/, 'a space at its start or end: remove it'],
-  [/^["'`‘’‚“”„«»]|["'`‘’“”«»]$/, 'quotes that no shell has removed: write it without them'],
-  [/\s#/, 'a comment behind it: give the comment a line of its own'],
-  [/\$[{(]|(^|\/)\$\w/, 'a variable that no shell has replaced: write its value'],
-  [/^-/, 'a flag in its place: give the value that is missing before that flag'],
-  [/^=/, 'a "=" too many: remove it'],
-  [/…|^<.*>$/, 'the placeholder of an example: put your own value there'],
+  [/\p{Cc}/u, 'a control character, such as a Windows line ending: save the file with LF'],
+  [/\p{Cf}/u, 'an invisible character, probably copied from a web page: retype the value'],
+  [/^\s|\s$/, 'a leading or trailing space: remove it'],
+  [/^["'`‘’‚“”„«»]|["'`‘’“”«»]$/, 'literal quotes: write it without them'],
+  [/\s#/, 'a trailing comment: move the comment to its own line'],
+  [/\$[{(]|(^|\/)\$\w/, 'an unexpanded variable: write its value'],
+  [/^-/, 'a flag instead: add the missing value before that flag'],
+  [/^=/, 'an extra "=": remove it'],
+  [/…|^<.*>$/, 'a placeholder from an example: replace it with your own value'],
 ]
 
 /** @throws InvalidArgumentError if a value has one of `SHELL_ARTIFACTS`, which the user cannot have meant. */
@@ -46,7 +46,7 @@ export function parsePath(text: string): string {
   if (SECRET.test(text)) {
     // Commander would echo the value of an InvalidArgumentError, and so print the secret.
     const message =
-      'expected the path of a file, got a secret itself: write it to a file, give its path, and clear your shell’s history'
+      'expected a file path, got the secret itself: save it to a file, pass that path, and clear your shell history'
     throw new CommanderError(1, 'openpools.secretTyped', message)
   }
 
@@ -57,13 +57,14 @@ export function parsePath(text: string): string {
 
   if (first === '~') {
     const home = findHomeDir()
-    if (home === undefined) throw new InvalidArgumentError('Expected the whole path instead of ~, as HOME is not set.')
+    if (home === undefined)
+      throw new InvalidArgumentError('Expected the full path instead of ~, because HOME is not set.')
     return resolve(home, `.${text.slice(1)}`)
   }
 
   if (/^[~$%]/.test(first)) {
     throw new InvalidArgumentError(
-      `Expected a path, got ${first}, which no shell has replaced: write the whole path, or ./${first} for a file of that name.`,
+      `Expected a path, got ${first}, which the shell did not expand: write the full path, or ./${first} for a file of that name.`,
     )
   }
 
@@ -96,7 +97,7 @@ function describeFlagsConsumedByNpm(name: string, flags: readonly string[]): str
     .filter((flag) => flag !== 'yes' && `npm_config_${flag.replaceAll('-', '_')}` in process.env)
     .map((flag) => `--${flag}`)
   if (consumed.length === 0) return undefined
-  return `npm took ${consumed.join(', ')} for itself, as "--" is missing: write "npm run ${name} -- " and then the rest`
+  return `npm took ${consumed.join(', ')} for itself because "--" is missing: write "npm run ${name} -- " and then the rest`
 }
 
 const listFlagNames = ({ options, commands }: Command): readonly string[] => [

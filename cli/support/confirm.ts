@@ -23,10 +23,14 @@ export async function confirm(summary: readonly string[], flags: { readonly yes?
   if (flags.yes === true) return
 
   if (process.stdin.isTTY !== true) {
-    throw new ConfirmError('NO_TERMINAL', 'nothing was done, as there is no terminal to ask in: add --yes to go on')
+    throw new ConfirmError(
+      'NO_TERMINAL',
+      'nothing was done, because there is no terminal to confirm in: add --yes to continue',
+    )
   }
 
-  if (!(await askYesOrNo('Go on?'))) throw new ConfirmError('DECLINED', 'nothing was done, as the answer was not yes')
+  if (!(await askYesOrNo('Continue?')))
+    throw new ConfirmError('DECLINED', 'nothing was done, because the answer was not yes')
 }
 
 /** Asks a question in the terminal. Any answer but yes means no. */

@@ -59,7 +59,7 @@ const createCandidatesParser =
 export const parseBeaconUrl = createParser((text) => {
   const url = toHttpUrl(text)
   return url?.search === '' && url.username === '' && url.password === '' ? text : undefined
-}, 'a URL such as http://127.0.0.1:5052, without a query or a password; a token may stand in its path')
+}, 'a URL such as http://127.0.0.1:5052, without a query or a password; a token in the path is allowed')
 
 export const parsePort = createParser((text) => {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : undefined
@@ -101,7 +101,7 @@ export function parseAddress(text: string): Address {
     getAddress(text)
   } catch {
     throw new InvalidArgumentError(
-      'Expected an address whose checksum (EIP-55, its upper and lower case) is right: look for a typo.',
+      'Expected an address with a valid checksum (EIP-55, its upper and lower case): check for typos.',
     )
   }
 
@@ -124,7 +124,7 @@ export function parseMultiaddr(text: string): string {
   const port = Number(match[3])
   if (port > 0 && port <= MAX_PORT) return text
 
-  const hint = port === 0 ? ': others dial the port that was registered, so it cannot be left to chance' : ''
+  const hint = port === 0 ? ': others dial the registered port, so it cannot be random' : ''
   throw new InvalidArgumentError(`Expected a TCP port from 1 to ${MAX_PORT}, got ${port}${hint}.`)
 }
 
@@ -133,7 +133,7 @@ export function parseDialable(text: string): string {
   const address = parseMultiaddr(text)
   if (classifyReachability(address) !== 'unreachable') return address
   throw new InvalidArgumentError(
-    'Expected the address that others dial, got one to listen on: give the public IP address or the DNS name of this machine.',
+    'Expected the address that others dial, got one to listen on: use this machine’s public IP address or DNS name.',
   )
 }
 
@@ -214,7 +214,7 @@ export const setting = (flags: string, description: string): Option => withVaria
 export const toEnvName = (long: string): string => `OPENPOOLS_${long.slice(2).replaceAll('-', '_').toUpperCase()}`
 const withVariable = (option: Option): Option => option.env(toEnvName(option.long ?? ''))
 
-const KEY_FILE = 'an encrypted file, as geth and most wallets write it, or for tests a bare private key in hex'
+const KEY_FILE = 'an encrypted keystore from geth or most wallets, or a raw hex private key for tests'
 const KEY_PASSWORD = 'file with its password, if it is encrypted'
 
 // Flags that several commands share.
@@ -224,28 +224,28 @@ export const dataDir = (): Option =>
     .makeOptionMandatory()
 /** For the two services, whose settings belong to root. */
 export const configDir = (files: string): Option =>
-  flag('--config-dir <dir>', `directory of ${files}, if that is not the data directory`).argParser(parsePath)
+  flag('--config-dir <dir>', `directory of ${files}, if different from the data directory`).argParser(parsePath)
 export const passwordFile = (): Option =>
-  setting('--password-file <file>', 'file whose first line is the password of the key files, of at least 8 characters')
+  setting('--password-file <file>', 'file whose first line is the password for the key files (at least 8 characters)')
     .argParser(parsePath)
     .makeOptionMandatory()
 export const rpcUrl = (): Option =>
-  setting('--rpc-url <url>', 'JSON-RPC of an execution client; of several, the first that works is used')
+  setting('--rpc-url <url>', 'execution client URL; list several to add fallbacks')
     .argParser(createCandidatesParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrl = (): Option =>
-  setting('--beacon-url <url>', 'Beacon API of a node of the same chain; of several, the best is used')
+  setting('--beacon-url <url>', 'beacon node URL; list several to add fallbacks')
     .argParser(createCandidatesParser(parseBeaconUrl))
     .makeOptionMandatory()
 /** The flags of commands that take several nodes. */
 export type NodeFlags = { readonly rpcUrl: readonly string[]; readonly beaconUrl: readonly string[] }
-const FALLBACK_HELP = 'repeat the flag, or put commas between URLs, for others to fall back on'
+const FALLBACK_HELP = 'repeat the flag, or separate URLs with commas, to add fallbacks'
 export const rpcUrls = (): Option =>
-  setting('--rpc-url <url>', `JSON-RPC of an execution client; ${FALLBACK_HELP}`)
+  setting('--rpc-url <url>', `execution client URL; ${FALLBACK_HELP}`)
     .argParser(createListParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrls = (): Option =>
-  setting('--beacon-url <url>', `Beacon API of a node of the same chain; ${FALLBACK_HELP}`)
+  setting('--beacon-url <url>', `beacon node URL; ${FALLBACK_HELP}`)
     .argParser(createListParser(parseBeaconUrl))
     .makeOptionMandatory()
 export const registry = (): Option =>
@@ -261,13 +261,13 @@ export const publishedRegistry = (): Option =>
   ).argParser(parseAddress)
 const parseChainId = createParser(
   (text) => (/^[1-9]\d{0,18}$/.test(text) ? BigInt(text) : undefined),
-  'the id of a chain, such as 560048',
+  'a chain id, such as 560048',
 )
 /** For every command that sends a transaction, or serves a page that does. */
 export const testChain = (): Option =>
   setting(
     '--test-chain <id>',
-    'a chain whose ETH is worth nothing: the node has to be on it, and a deployment may have any parameters',
+    'id of a chain whose ETH is worthless; the node must be on it, and the deployment may have any parameters',
   ).argParser(parseChainId)
 export type TestChainFlag = { readonly testChain?: bigint | undefined }
 export const operatorUrl = (): Option =>
@@ -277,7 +277,7 @@ export const httpPort = (): Option =>
     .argParser(parsePort)
     .default(8645)
 export const owner = (): Option =>
-  setting('--owner <address>', 'the address that gets the bond back, if its wallet is elsewhere').argParser(
+  setting('--owner <address>', 'the address that gets the bond back, if it is an external wallet').argParser(
     parseAddress,
   )
 export const ownerWallet = (): readonly Option[] => [
@@ -308,7 +308,7 @@ export function resolveProducer(
 ): ProducerChoice {
   if (producer !== undefined && !isSetExplicitly(invoked, 'dataDir')) return { id: producer }
   if (dir === undefined && producer === undefined)
-    throw new InvalidArgumentError('which producer? Give --data-dir or --producer')
+    throw new InvalidArgumentError('no producer given: pass --data-dir or --producer')
   return { ...(dir !== undefined && { dataDir: dir }), ...(producer !== undefined && { id: producer }) }
 }
 
@@ -321,7 +321,7 @@ export const walletPasswordFile = (): Option => setting('--key-password-file <fi
 export const maxGasPrice = (): Option =>
   new Option(
     '--max-gas-price <gwei>',
-    'maximum gas price; by default the one that the confirmation shows, so set it if you use --yes with someone else’s node',
+    'maximum gas price; defaults to the one shown in the confirmation, so set it if you use --yes with someone else’s node',
   ).argParser(parseGwei)
 export const logLevel = (): Option =>
   setting('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info')

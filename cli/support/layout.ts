@@ -62,13 +62,13 @@ export function enterLayout({ command, dataDir, namesProducer }: Invocation): bo
   if (isRoot() || needsSudo || SIGNER_USER_COMMANDS.includes(command)) process.env.OPENPOOLS_LAYOUT = 'systemd'
 
   if (command === 'run') {
-    const message = 'systemd runs the operator of this machine: "openpools install" starts or restarts it'
+    const message = 'systemd manages the operator on this machine: "openpools install" starts or restarts it'
     throw new LayoutError('RUNS_AS_SERVICE', message)
   }
 
   if (isRoot() || !needsSudo) return isRoot()
 
-  const message = `the operator of this machine is installed as a service, so this command needs sudo: "openpools ${command}"`
+  const message = `the operator on this machine is installed as a service, so this command needs sudo: "openpools ${command}"`
   throw new LayoutError('NEEDS_SUDO', message)
 }
 

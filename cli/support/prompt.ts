@@ -17,7 +17,8 @@ export async function prompt(question: string, isSecret = false): Promise<string
   const answer = await Promise.race([terminal.question(question).catch(() => undefined), closed])
   terminal.close()
   if (isSecret || answer === undefined) process.stderr.write('\n')
-  if (answer === undefined) throw new ConfirmError('DECLINED', 'nothing was done, as the question got no answer')
+  if (answer === undefined)
+    throw new ConfirmError('DECLINED', 'nothing was done, because the question was not answered')
   return answer
 }
 
@@ -25,5 +26,5 @@ export async function prompt(question: string, isSecret = false): Promise<string
 export async function withPassword(files: KeyFiles): Promise<KeyFiles> {
   const { isEncrypted } = await import('#ethereum/keys/wallet.ts')
   if (files.passwordFile !== undefined || process.stdin.isTTY !== true || !isEncrypted(files.keyFile)) return files
-  return { ...files, password: await prompt(`Password of ${files.keyFile} (not shown, not stored): `, true) }
+  return { ...files, password: await prompt(`Password for ${files.keyFile} (not shown, not stored): `, true) }
 }

@@ -27,7 +27,7 @@ function describeUnknownArgument(program: Command, message: string): string {
 
 const NETWORK_HINT =
   'On a local network, run the export line that "npm run dev" or "npm start" prints. For producers, "openpools init" saves these settings.'
-const SUDO_HINT = 'To use the settings of the installed operator, put sudo before the command.'
+const SUDO_HINT = 'To use the installed operator’s settings, run the command with sudo.'
 /** Where a required setting can come from, other than its flag. */
 const SETTING_HINTS: Readonly<Record<string, string>> = {
   'rpc-url': NETWORK_HINT,
@@ -62,7 +62,7 @@ export function configureOutput(program: Command): Command {
             getSettingHint(text),
         ),
     })
-    .showHelpAfterError('See --help of the command for examples.')
+    .showHelpAfterError('Run the command with --help for examples.')
 }
 
 /** Runs a program. If it fails, the process ends with status 1 and a message on stderr. */

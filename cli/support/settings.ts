@@ -31,7 +31,7 @@ export const getDefaultPasswordFile = (dataDir: string): string => join(dataDir,
  */
 export function getDefaultDataDir(): string {
   const home = findHomeDir()
-  if (home === undefined) throw new SettingsError('NO_HOME', 'HOME is not set: set it, or give --data-dir')
+  if (home === undefined) throw new SettingsError('NO_HOME', 'HOME is not set: set it, or pass --data-dir')
   return join(home, '.openpools')
 }
 
@@ -45,7 +45,7 @@ const DATA_DIR = 'OPENPOOLS_DATA_DIR'
 const CONFIG_DIR = 'OPENPOOLS_CONFIG_DIR'
 const HEADING = [
   '# Settings of "openpools". A flag or an environment variable of the same name overrides a line of this file.',
-  '# The flags of "openpools run" fit here: --log-level is OPENPOOLS_LOG_LEVEL.',
+  '# Any flag of "openpools run" can be set here: --log-level is OPENPOOLS_LOG_LEVEL.',
 ]
 
 const readText = (file: string): string => readFileWithPath(file).toString('utf8')
@@ -71,11 +71,13 @@ function readSettings(file: string, dataDir: string, known: readonly Option[]): 
   for (const { name, value, line } of parseSettings(readText(file), file)) {
     const createError = (reason: string) => createLineError(file, line, reason)
     if (name === DATA_DIR)
-      throw createError(`${name} cannot be set here, as the data directory is where this file is: remove the line`)
+      throw createError(
+        `${name} cannot be set here, because the data directory is wherever this file is: remove the line`,
+      )
 
     const option = known.find(({ envVar }) => envVar === name)
     if (option === undefined)
-      throw createError(`${name} is no setting: look for a typo. The flag --rpc-url is OPENPOOLS_RPC_URL, and so on`)
+      throw createError(`Unknown setting: ${name}. Check for typos. The flag --rpc-url is OPENPOOLS_RPC_URL, and so on`)
 
     try {
       parse(option, value)
@@ -192,7 +194,7 @@ function adviseInit(command: Command): void {
       outputError?.(text, write)
       if (!text.includes('required option')) return
       command.showHelpAfterError(
-        'After "openpools init" this command finds its settings by itself. If you gave that a --data-dir, give the same here.',
+        'After "openpools init" this command finds its settings automatically. If you passed --data-dir to "init", pass the same here.',
       )
     },
   })

@@ -137,9 +137,7 @@ export async function callAsSignerUser<Input, Result>(
   const reply = await new Promise<Reply>((resolve, reject) => {
     child.once('message', resolve).once('error', reject)
     child.once('close', (status, signal) =>
-      reject(
-        new SignerUserError('FAILED', `the process that opens the keys has ended (${signal ?? status}): try again`),
-      ),
+      reject(new SignerUserError('FAILED', `the process that opens the keys exited (${signal ?? status}): try again`)),
     )
     child.send({ module, name: task.name, input } satisfies Call)
   }).finally(() => child.kill('SIGKILL'))

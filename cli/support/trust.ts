@@ -38,7 +38,7 @@ export const toVerificationRecord = ({
 export const createNoRecordError = ({ registry }: DeploymentId): ChainError =>
   new ChainError(
     'HISTORY_PRUNED',
-    `the deployment ${registry} cannot be checked here: the execution client has pruned its blocks, and these keys have no record of an earlier verification. Run "openpools init" once with the --rpc-url of a client that keeps old blocks. After a lost disk, you can give "init --recover" your --backup-dir instead`,
+    `the deployment ${registry} cannot be checked here: the execution client has pruned its blocks, and these keys have no record of an earlier verification. Run "openpools init" once with the --rpc-url of a client that keeps old blocks. After a lost disk, you can pass your --backup-dir to "init --recover" instead`,
   )
 
 /**

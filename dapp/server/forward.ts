@@ -78,10 +78,10 @@ export async function forwardRpc(body: string, { rpcUrls, allowSend }: ForwardOp
     })
     return isJson({ text })
       ? text
-      : failAll(INTERNAL_ERROR, `the execution client answered with HTTP status ${status}: try again`)
+      : failAll(INTERNAL_ERROR, `the execution client responded with HTTP status ${status}: try again`)
   } catch {
     // The error's own message is withheld: it may contain the URL, and so an API key.
-    return failAll(INTERNAL_ERROR, 'the execution client does not answer: try again')
+    return failAll(INTERNAL_ERROR, 'the execution client is unreachable: try again')
   }
 }
 

@@ -98,7 +98,7 @@ export function createPageHandler({ files, rpcUrls, buildProofCall, ...deploymen
     if (proofRequest === undefined)
       return respond(400, { error: 'the body does not name a withdrawal request by its id' })
     // One proof at a time: a beacon state needs gigabytes of memory.
-    if (isProving) return respond(429, { error: 'Another proof is being made. Try again in a few minutes.' })
+    if (isProving) return respond(429, { error: 'Another proof is being built. Try again in a few minutes.' })
     isProving = true
 
     try {

@@ -8,36 +8,39 @@ type ActionTexts = {
 export const ACTIONS = {
   stake: {
     title: (ether) => `Deposit of ${ether} ETH`,
-    done: (ether) => `${ether} ETH is staked, and shares in all rewards from now on.`,
+    done: (ether) => `${ether} ETH is staked and now shares in all rewards.`,
   },
-  wrap: { title: (amount) => `Wrapping of ${amount} bETH`, done: (amount) => `${amount} bETH are now wbETH.` },
-  unwrap: { title: (amount) => `Unwrapping of ${amount} wbETH`, done: (amount) => `${amount} wbETH are now bETH.` },
+  wrap: { title: (amount) => `Wrap of ${amount} bETH`, done: (amount) => `${amount} bETH is now wbETH.` },
+  unwrap: { title: (amount) => `Unwrap of ${amount} wbETH`, done: (amount) => `${amount} wbETH is now bETH.` },
   requestWithdrawal: {
-    title: (ether) => `Withdrawal request of ${ether} ETH`,
+    title: (ether) => `Withdrawal request for ${ether} ETH`,
     done: () => 'Your request is listed under Withdraw.',
   },
-  claimWithdrawals: { title: (ether) => `Claim of ${ether} ETH`, done: (ether) => `${ether} ETH are in your account.` },
+  claimWithdrawals: { title: (ether) => `Claim of ${ether} ETH`, done: (ether) => `${ether} ETH is in your account.` },
   proveBalances: { title: () => 'Balance proof', done: () => 'All balances are proven.' },
   redeem: { title: () => 'Redemption', done: () => 'The ETH is in your account. Come back when more has arrived.' },
-  lockCdt: { title: (amount) => `Locking of ${amount} CDT`, done: () => 'Your CDT earns from now on.' },
-  claimCdt: { title: () => 'Claim of CDT earnings', done: () => 'It is in your stake.' },
-  unlockCdt: { title: (amount) => `Unlocking of ${amount} CDT`, done: () => 'Your CDT and what it earned are yours.' },
+  lockCdt: { title: (amount) => `Lock of ${amount} CDT`, done: () => 'Your CDT is now earning.' },
+  claimCdt: { title: () => 'Claim of CDT earnings', done: () => 'The earnings were added to your stake.' },
+  unlockCdt: {
+    title: (amount) => `Unlock of ${amount} CDT`,
+    done: () => 'You have received your CDT and its earnings.',
+  },
   register: {
-    title: () => 'Registration of a producer',
-    done: () => 'Now start the operator, with the command that “init” has shown.',
+    title: () => 'Producer registration',
+    done: () => 'Now start the operator, with the command that “init” printed.',
   },
   changeAddress: {
-    title: () => 'Change of a producer’s address',
-    done: () => 'If you start the operator with --address, give it the new one from now on.',
+    title: () => 'Producer address change',
+    done: () => 'If you start the operator with --address, use the new address from now on.',
   },
   sendPasted: { title: () => 'Pasted transactions', done: () => 'All pasted transactions are included.' },
   claimPay: {
-    title: (id) => `Claim of the pay of producer ${id}`,
+    title: (id) => `Pay claim for producer ${id}`,
     done: () => 'The ETH is in your stake, the CDT in your wallet.',
   },
-  addBond: { title: (id) => `Top-up of the bond of producer ${id}`, done: () => 'The bond is full again.' },
+  addBond: { title: (id) => `Bond top-up for producer ${id}`, done: () => 'The bond is full again.' },
   leave: { title: (id) => `Departure of producer ${id}`, done: (id) => `Producer ${id} has left.` },
-  withdrawBond: { title: (id) => `Withdrawal of the bond of producer ${id}`, done: () => 'The bond is in your stake.' },
+  withdrawBond: { title: (id) => `Bond withdrawal for producer ${id}`, done: () => 'The bond is in your stake.' },
 } as const satisfies Record<string, ActionTexts>
 
 export type ActionName = keyof typeof ACTIONS

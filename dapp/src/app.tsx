@@ -72,7 +72,7 @@ function NeedsWallet() {
   return (
     <>
       <Hero title={SCREEN_TITLES[route.value.name]} />
-      <ConnectFirst>{NEEDS_WALLET} Connecting one sends nothing and costs nothing.</ConnectFirst>
+      <ConnectFirst>{NEEDS_WALLET} Connecting is free and sends no transaction.</ConnectFirst>
     </>
   )
 }
@@ -165,14 +165,14 @@ export function App() {
         </p>
         {overview?.isSlashingPaused === true && (
           <p class="card warning" role="status">
-            {SLASHING_PAUSE_NOTICE} Balances may still fall. Meanwhile nobody can stake, no withdrawal is paid, and no
-            bond can be withdrawn.
+            {SLASHING_PAUSE_NOTICE} Balances may still fall. In the meantime, no one can stake, no withdrawal is paid,
+            and no bond can be withdrawn.
           </p>
         )}
         {isLeaveOnly.value && (
           <p class="card warning" role="status">
-            This deployment could not be verified, as the node has pruned its blocks. You can only withdraw here. The
-            commands <code>unwrap</code>, <code>cdt unlock</code> and <code>leave</code> work too.
+            This deployment could not be verified because the node has pruned its blocks. You can only withdraw here.
+            The commands <code>unwrap</code>, <code>cdt unlock</code> and <code>leave</code> work too.
           </p>
         )}
         {warning !== undefined && (

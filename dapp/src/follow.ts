@@ -24,7 +24,7 @@ const DOUBT_MESSAGES: Readonly<Record<Doubt, string>> = {
   replaced:
     'Your wallet reports that this was cancelled, but the page cannot confirm that on chain. Check your balance and requests before you dismiss it and try again.',
   nonceUsed:
-    'Another transaction of your account may have replaced this transaction. If you have sped it up, it may be done. Check your wallet before you dismiss it and try again.',
+    'Another transaction from your account may have replaced this one. If you sped it up, it may have succeeded. Check your wallet before you dismiss it and try again.',
 }
 
 /** Returns the record of an action after the chain has decided its open call. */

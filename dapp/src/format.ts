@@ -29,7 +29,7 @@ export function formatFixed(wei: bigint, digits = 6): string {
   return `${wei < 0n ? '−' : ''}${GROUPS.format(BigInt(whole))}.${fraction.padEnd(digits, '0').slice(0, digits)}`
 }
 
-export const formatPercent = (part: number): string => `${(part * 100).toFixed(2)} %`.replace('-', '−')
+export const formatPercent = (part: number): string => `${(part * 100).toFixed(2)}%`.replace('-', '−')
 
 const DAYS = new Intl.DateTimeFormat('en', { dateStyle: 'medium' })
 const TIMES = new Intl.DateTimeFormat('en', {

@@ -13,7 +13,7 @@ async function mount(page: HTMLElement): Promise<void> {
 
   if (window.top !== window) {
     // Prevents clickjacking. `frame-ancestors` would too, but it needs a header, which not every web host can set.
-    page.append('Open Pools works in a window of its own only, or as an app in Safe.')
+    page.append('Open Pools works only in its own window, or as a Safe app.')
     if (window.top !== window.parent) return
 
     const { connectToParentSafe } = await import('./safe.ts')

@@ -14,15 +14,15 @@ const MAX_NAMED_PRODUCERS = 6
 const GIB = 2 ** 30
 
 const STATES = {
-  unknown: 'has not answered yet',
-  down: 'does not answer',
-  behind: 'is behind',
-  otherChain: 'is on another chain',
+  unknown: 'no response yet',
+  down: 'unreachable',
+  behind: 'behind',
+  otherChain: 'on a different chain',
 } as const
 
 /** Returns one fact per endpoint: its client's version, or what is wrong with it. */
 function getEndpointFacts(kind: string, servers: readonly ServerSummary[]): Readonly<Record<string, string>> {
-  if (servers.length === 0) return { [kind]: 'has not answered yet' }
+  if (servers.length === 0) return { [kind]: 'no response yet' }
   return Object.fromEntries(
     servers.map(({ state, version }, index) => {
       const name = servers.length === 1 ? kind : `${kind} ${index + 1}`
@@ -45,7 +45,7 @@ function describeDrawability({ drawable }: ProducerSummary, nowMs: number): stri
 
 function describeSeat({ termEndsAt, rotationDeadlineAt }: SeatSummary): string {
   if (rotationDeadlineAt !== null) return `next cluster by ${formatTimestamp(rotationDeadlineAt)}, or the pool exits`
-  return termEndsAt === null ? 'no end of a term is known' : `term ends ${formatTimestamp(termEndsAt)}`
+  return termEndsAt === null ? 'term end unknown' : `term ends ${formatTimestamp(termEndsAt)}`
 }
 
 /** Returns the facts of a producer: its check-in, its draws, its terms and its bond. */
@@ -58,7 +58,7 @@ export function getProducerFacts(
   const own = seats.filter((seat) => seat.producerId === producerId)
   return {
     'Last check-in': checkedInAt === null ? 'never' : formatTimestamp(checkedInAt),
-    ...(checkInObstacle === null ? {} : { 'No check-in, because': CHECK_IN_OBSTACLES[checkInObstacle] }),
+    ...(checkInObstacle === null ? {} : { 'Check-in blocked': CHECK_IN_OBSTACLES[checkInObstacle] }),
     'Can be drawn': describeDrawability(producer, nowMs),
     ...(bondUnlocksAt === null ? {} : { 'Bond unlocks on': formatDate(bondUnlocksAt / 1_000) }),
     ...Object.fromEntries(own.map((seat) => [`Pool ${seat.poolId}`, describeSeat(seat)])),
@@ -66,7 +66,7 @@ export function getProducerFacts(
 }
 
 function describeNextDuty({ nextDuty }: OperatorSummary): string {
-  if (nextDuty === null) return 'none is known'
+  if (nextDuty === null) return 'none known'
 
   const duty = nextDuty.type === 'proposal' ? 'a block' : 'an attestation'
   return `${duty} of pool ${nextDuty.poolId}, in ${formatDuration(nextDuty.at - Date.now())}`
@@ -81,7 +81,7 @@ export function getOperatorFacts(summary: OperatorSummary) {
     'Other operators': `${peersConnected} of ${peersKnown} connected`,
     ...getEndpointFacts('Beacon node', endpoints.beacon),
     ...getEndpointFacts('Execution client', endpoints.execution),
-    'Pools that it serves': [...new Set(pools.map(({ poolId }) => poolId))].join(', ') || 'none yet',
+    'Pools served': [...new Set(pools.map(({ poolId }) => poolId))].join(', ') || 'none yet',
     ...(diskFree === null ? {} : { 'Free disk space': `${(diskFree / GIB).toFixed(1)} GiB` }),
     Version: version,
     ...(balance === null ? {} : { 'ETH for gas': formatAmount(BigInt(balance)) }),

@@ -23,7 +23,7 @@ export async function readProofCall(
     if (progress !== undefined) onProgress(progress)
   }
 
-  const { call, error = 'The page’s server has stopped before the proof was ready.' } = parseLastLine(text)
+  const { call, error = 'The page’s server stopped before the proof was ready.' } = parseLastLine(text)
   if (call === undefined) throw new Error(error)
   return call === null ? undefined : { ...call, value: 0n }
 }

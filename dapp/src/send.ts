@@ -41,7 +41,7 @@ async function assertChain(wallet: Connection): Promise<void> {
   const id = await readChainId(wallet.provider)
   if (id === pageChainId.value) return
   connection.value = { ...wallet, chainId: id }
-  throw new Error('Your wallet has changed its network. Nothing was sent.')
+  throw new Error('Your wallet switched networks. Nothing was sent.')
 }
 
 const verifiedNetworks = new WeakMap<Connection['provider'], Network>()

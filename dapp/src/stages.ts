@@ -5,9 +5,9 @@ export const STAGES: readonly (readonly [stage: PoolStage, name: string, note: s
   [
     'requested',
     'Generating its key',
-    'Its ETH is allocated. A cluster generates its key by DKG, so that nobody holds all of it.',
+    'Its ETH is allocated. A cluster generates its key by DKG, so that no one holds all of it.',
   ],
-  ['deposited', 'In the entry queue', 'Its deposit waits in Ethereum’s queue, and earns nothing.'],
+  ['deposited', 'In the entry queue', 'Its deposit is waiting in Ethereum’s queue, and earns nothing.'],
   ['indexed', 'Validating', 'Its validator exists, and earns rewards once it is active.'],
   ['exiting', 'In the exit queue', 'It keeps validating until its exit epoch.'],
   ['stopped', 'Stopped', 'It has exited, or is slashed. Its ETH is coming back.'],

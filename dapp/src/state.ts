@@ -259,7 +259,7 @@ async function loadSettings(): Promise<Settings> {
 
   const settings = (await response.json()) as Settings
   if (settings.addresses === undefined)
-    throw new Error('This page’s network.json lists no addresses. Its host has to write the page again.')
+    throw new Error('This page’s network.json lists no addresses. Its host needs to regenerate the page.')
 
   const rpcUrl = getHostRpcUrl(settings)
   const testAccount = rpcUrl && isLocalChain(BigInt(settings.chainId)) && (await import('./test-account.ts'))

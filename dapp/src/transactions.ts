@@ -114,7 +114,7 @@ export function toFailed(transaction: Transaction, reason: string): Transaction 
 }
 
 /** Why an action ends if the tab that knew its next call is gone. */
-export const INTERRUPTED = 'The page was left too early, so start this again. Nothing was sent.'
+export const INTERRUPTED = 'You left the page too early, so start again. Nothing was sent.'
 
 /** Returns undefined for a record that is missing or damaged. */
 function readStored(key: string): Transaction | undefined {

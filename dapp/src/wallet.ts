@@ -116,7 +116,7 @@ function watchWallet(wallet: Wallet): void {
 /** Asks a wallet for its account, and remembers the wallet for the next visit. */
 export async function connect(wallet: Wallet): Promise<void> {
   const connected = await readConnection(wallet, 'eth_requestAccounts')
-  if (connected === undefined) throw new Error('Your wallet has shared no account. Unlock it and try again.')
+  if (connected === undefined) throw new Error('Your wallet did not share an account. Unlock it and try again.')
   connection.value = connected
   selectedProvider = wallet.provider
   watchWallet(wallet)
@@ -206,7 +206,7 @@ export function getWalletNode({ provider, chainId }: Connection): NodeProvider {
     const current = connection.value
 
     if (current?.provider === provider && current.chainId !== chainId) {
-      throw new ChainError('OTHER_CHAIN', 'the wallet uses another chain now')
+      throw new ChainError('OTHER_CHAIN', 'the wallet is now on a different chain')
     }
 
     return createWalletTransport(provider).request(method, params)
@@ -313,6 +313,6 @@ export async function watchAsset({ provider }: Connection, token: Token): Promis
     await provider.request({ method: 'wallet_watchAsset', params })
   } catch (error) {
     if (isDeclined(error)) throw error
-    throw new Error(`Add ${token.symbol} in your wallet by hand. Its address is ${token.address}.`)
+    throw new Error(`Add ${token.symbol} to your wallet manually. Its address is ${token.address}.`)
   }
 }

@@ -32,7 +32,7 @@ export function assertDeclaredChain(chainId: bigint, { testChain }: Pick<TrustRe
   const fix =
     chainId === MAINNET
       ? 'To use mainnet, remove --test-chain'
-      : `If that chain is meant, and its ETH is worth nothing, give --test-chain ${chainId}`
+      : `If you mean that chain, and its ETH is worthless, pass --test-chain ${chainId}`
   const message = `--test-chain is ${testChain}, but the execution client is on chain ${chainId}: check --rpc-url. ${fix}`
   throw new DeployError('NOT_VERIFIED', message, { chainId })
 }

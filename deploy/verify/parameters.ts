@@ -5,8 +5,7 @@ import type { ChainFacts } from '../plan.ts'
 import type { DeploymentConstants } from './differences.ts'
 
 /** Returns a percentage without trailing zeros. */
-const formatPercent = (value: bigint, parts: number): string =>
-  `${Number(((Number(value) / parts) * 100).toFixed(6))} %`
+const formatPercent = (value: bigint, parts: number): string => `${Number(((Number(value) / parts) * 100).toFixed(6))}%`
 
 const epochs = (value: bigint): string => `${value} epochs`
 

@@ -72,9 +72,9 @@ export async function assertTrusted(
     (name, index) => !matchesInitCode(getBytes(codes[index] ?? '0x'), getBytes(BINDINGS[name].bytecode)),
   )
   if (foreign.length > 0) throw refuse(`these contracts are not those of this release: ${foreign.join(', ')}`)
-  if (exemption === 'testChain') return accept('has the code of this release, on a chain for tests')
+  if (exemption === 'testChain') return accept('has this release’s code, on a test chain')
 
-  const hint = chainId === MAINNET ? '' : `. If the ETH of this chain is worth nothing, add --test-chain ${chainId}`
+  const hint = chainId === MAINNET ? '' : `. If this chain’s ETH is worthless, add --test-chain ${chainId}`
   const chain = KNOWN_CHAINS.get(chainId)
   if (chain === undefined)
     throw refuse(`this release does not know chain ${chainId}, so it cannot check the deposit contract${hint}`)

@@ -7,7 +7,7 @@ export const COMMAND_HELP: readonly string[] = [
   'gain <eth>    validators gain this much; it reaches the price as time passes',
   'lose <eth>    validators lose this much; the reserve and the bonds absorb it first',
   'rebond        producers top up their bonds, so that deposits are accepted again after a loss',
-  `skip <days>   time passes, and validators earn ${APR_PERCENT} % APR`,
+  `skip <days>   time passes, and validators earn ${APR_PERCENT}% APR`,
 ]
 
 const COMMAND = /^(?:rebond|(gain|lose|skip)\s+(\d{1,4}(?:\.\d{1,9})?))$/

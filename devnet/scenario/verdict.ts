@@ -60,7 +60,7 @@ export function judgeDuties({ all, keptUp }: { readonly all: Duties; readonly ke
     // unless those could not make up for the misses.
     const sample = Math.max(due, 2 * enough)
     if (!meetsTarget({ due: sample, included: sample - (due - included) }))
-      broken.push(`at least ${percent} % of the ${name} included, got ${included} of ${due}`)
+      broken.push(`at least ${percent}% of the ${name} included, got ${included} of ${due}`)
     else open.push(`${name} ${included} of ${due}`)
   }
 

@@ -31,7 +31,7 @@ export async function findCreations(
     })
 
     if (block === null) {
-      const message = `this cannot be checked here, as the node does not give block ${blockNumber}: use a node that keeps old blocks`
+      const message = `this cannot be checked here, because the node does not serve block ${blockNumber}: use a node that keeps old blocks`
       throw new ChainError('HISTORY_PRUNED', message, { block: blockNumber })
     }
 

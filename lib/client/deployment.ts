@@ -84,7 +84,7 @@ export function assertAddresses(reported: PinnedAddresses, pinned: PinnedAddress
   const contracts = listFalseAddresses(reported, pinned).join(', ')
   if (contracts === '') return
 
-  const message = `the execution client reports a false address for ${contracts}. Either the client lies, or the registry ${reported.registry} is a fake: check --registry, and use another --rpc-url`
+  const message = `the execution client reports a false address for ${contracts}. Either the client is lying, or the registry ${reported.registry} is fake: check --registry, and try a different --rpc-url`
   throw new DeploymentError('FALSE_ADDRESS', message, { contracts })
 }
 
@@ -114,7 +114,7 @@ export async function readRegistry(call: EthCall, registry: string, pinned: Pinn
     const isOtherResult = error instanceof ChainError && 'hasNoCode' in error.data
     if (!isRevert(error) && !isOtherResult) throw error
 
-    const message = `there is no registry of an Open Pools deployment at ${registry}`
+    const message = `there is no Open Pools registry at ${registry}`
     throw new DeploymentError('NOT_A_REGISTRY', message, { registry }, { cause: error })
   })
 

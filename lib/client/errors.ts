@@ -1,16 +1,16 @@
 import type { ErrorData } from '#common/errors.ts'
 
 const CLIENT_ERROR_MESSAGES = {
-  NOT_A_NODE: () => 'A node has to be an http or https URL, an EIP-1193 provider, or a provider of ethers.',
+  NOT_A_NODE: () => 'A node must be an http or https URL, an EIP-1193 provider, or an ethers provider.',
   NO_NETWORK: ({ registry, chainId }: ErrorData) =>
     `There is no Open Pools network at ${String(registry)} on chain ${String(chainId)}.`,
   NOT_PUBLISHED: ({ chainId }: ErrorData) =>
-    `No Open Pools network is published for chain ${String(chainId)}. To use another, give the address of its registry.`,
-  NO_ANSWER: () => 'The node gave no answer, or one that no deployment can give. Try again, or use another node.',
+    `No Open Pools network is published for chain ${String(chainId)}. To use an unpublished one, pass its registry address.`,
+  NO_ANSWER: () => 'The node did not respond, or its response is invalid. Try again, or use another node.',
   FALSE_ADDRESS: ({ contracts }: ErrorData) =>
     `The node reports a false address for ${String(contracts)}. Use another node.`,
   OTHER_CHAIN: ({ chainId, expected }: ErrorData) =>
-    `The node is on chain ${String(chainId)}, and not on chain ${String(expected)}. Use another node.`,
+    `The node is on chain ${String(chainId)}, not chain ${String(expected)}. Use another node.`,
   FRESH_FORK: () =>
     'Hardhat runs no call on this fork until it has a block of its own. Send evm_mine once, or use openTestNetwork.',
 }

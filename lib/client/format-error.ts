@@ -18,7 +18,7 @@ export function formatError(thrown: unknown): string {
   const refusal = explainRefusal(thrown)
   if (refusal !== undefined) return refusal
   if (isError(thrown, 'CALL_EXCEPTION') && isRevert(thrown))
-    return `the contract refused${thrown.reason ? `: ${quote(thrown.reason)}` : ', without a reason'}`
+    return `the contract reverted${thrown.reason ? `: ${quote(thrown.reason)}` : ' without a reason'}`
 
   if (isError(thrown, 'UNKNOWN_ERROR') || isError(thrown, 'CALL_EXCEPTION') || thrown instanceof ChainError) {
     const answer = findRpcError(thrown)

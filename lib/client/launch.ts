@@ -52,7 +52,7 @@ export function describeLaunch(launch: Launch, minProducers: number, time: numbe
   return [
     ...(missing.length > 0 ? missing : [STEP_TEXTS[step]]),
     // Operators without an open port reach each other only through one that has.
-    ...(producers.some(({ hasOpenPort }) => hasOpenPort) ? [] : ['nobody has an open port']),
+    ...(producers.some(({ hasOpenPort }) => hasOpenPort) ? [] : ['no one has an open port']),
   ].join('; ')
 }
 
@@ -74,7 +74,7 @@ function listMissingForRequest(
 
   if (freeEther < minPoolSize) {
     const rounded = ((minPoolSize - freeEther + ROUNDING_STEP - 1n) / ROUNDING_STEP) * ROUNDING_STEP
-    missing.push(`${formatEth(rounded)} more are needed`)
+    missing.push(`${formatEth(rounded)} more is needed`)
   }
 
   return missing

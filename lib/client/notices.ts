@@ -31,7 +31,7 @@ export function getStalePriceWarning({
   isWoundDown,
 }: Pick<Overview, 'isStale' | 'isWoundDown'>): string | undefined {
   if (!isStale || isWoundDown) return undefined
-  return 'Nobody has proven the balances for too long. If that goes on, anybody can end the network, and the producers’ bonds no longer bear an unproven loss first. Prove them now: "openpools prove-balances".'
+  return 'The balances have gone unproven for too long. If this continues, anyone can end the network, and the producers’ bonds will no longer absorb an unproven loss first. Prove them now: "openpools prove-balances".'
 }
 
 /**
@@ -46,23 +46,23 @@ export function getStoppedEarningWarning(
 ): string | undefined {
   const seconds = isWoundDown ? undefined : findEarningsGap(network, history)
   if (seconds === undefined) return undefined
-  return `This network has stopped earning: bETH has gained almost nothing for ${formatRoughDuration(seconds)} or more. Its validators may have exited for good. A deposit may then earn nothing, and withdrawing it can take months.`
+  return `This network has stopped earning: bETH has gained almost nothing for ${formatRoughDuration(seconds)} or more. Its validators may have exited permanently. A deposit may then earn nothing, and withdrawing it can take months.`
 }
 
 /** Says why deposits are limited. */
 export const explainDepositLimit = ({ maxLeverage }: Pick<Network, 'maxLeverage'>): string =>
-  `All stakes may be at most ${maxLeverage} times the producers’ bonds, which bear losses first.`
+  `The total stake is capped at ${maxLeverage} times the producers’ bonds, which absorb losses first.`
 
 /** Returns what to know before a deposit. */
 export function getDepositNotices(network: Network, { maxDeposit }: Overview, { ether }: TextStyle): readonly Notice[] {
   return [
-    ['Fees', `${network.fee / 100} % of rewards, and ${network.exitFee / 100} % of what you withdraw.`],
+    ['Fees', `${network.fee / 100}% of rewards, and ${network.exitFee / 100}% of what you withdraw.`],
     [
       'Rewards',
-      'ETH earns nothing in Ethereum’s entry queue, which can take months. All stakers share that as a lower rate.',
+      'ETH earns nothing in Ethereum’s entry queue, which can take months. All stakers share that cost through a lower rate.',
     ],
     [
-      'Getting it back',
+      'Withdrawing',
       `That normally takes up to ${formatRoughDuration(2 * network.balanceProofInterval)} if ETH is free. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
     ],
     ['Capacity', `${ether(maxDeposit)} can be staked now. ${explainDepositLimit(network)}`],
@@ -87,7 +87,7 @@ export function getWithdrawalNotices(
   const fee = computeExitFee(network, amount)
   return [
     ['You receive', `${style.ether(amount - fee)}, or less if stakers bear a loss before it is paid.`],
-    ['Exit fee', `${style.ether(fee)} (${network.exitFee / 100} %). It goes to the stakers who stay.`],
+    ['Exit fee', `${style.ether(fee)} (${network.exitFee / 100}%). It goes to the stakers who stay.`],
     ['Wait', describeWait(network, overview, waits, amount - fee, style)],
     ['Final', 'A request earns nothing, and cannot be cancelled.'],
   ]
@@ -104,13 +104,13 @@ function describeWait(
 
   if (payout <= overview.freeEther) {
     const proofPeriod = period(estimateProofPeriod(network, overview, overview.time))
-    return `The ETH is there. A balance proof pays it, at least ${formatRoughDuration(network.minRequestAge)} after the request: expected ${proofPeriod}.`
+    return `The ETH is available. A balance proof pays it, at least ${formatRoughDuration(network.minRequestAge)} after the request: expected ${proofPeriod}.`
   }
 
-  const free = overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} are free.` : 'No ETH is free.'
+  const free = overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} is free.` : 'No ETH is free.'
   const allocated =
     overview.allocatedEther > 0n
-      ? ` No withdrawal takes the ${ether(overview.allocatedEther)} that are allocated to new pools.`
+      ? ` The ${ether(overview.allocatedEther)} allocated to new pools cannot be used for withdrawals.`
       : ''
   const waves =
     payout - overview.freeEther > MAX_PENDING_POOLS * network.parameters.maxPoolSize
@@ -123,5 +123,5 @@ function describeQueues(waits: WaitEstimate | undefined, payout: bigint): string
   if (waits === undefined) return 'The wait is unknown: your ETH has to pass Ethereum’s queues, which can take months.'
   return waits.reachable !== undefined && payout > waits.reachable
     ? 'Some of your ETH has to pass Ethereum’s entry queue first, and then its exit queue. That can take months.'
-    : 'Validators give ETH back through Ethereum’s exit queue. That takes days, or months when many leave.'
+    : 'Validators return ETH through Ethereum’s exit queue. That takes days, or months when many are leaving.'
 }

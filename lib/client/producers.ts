@@ -228,8 +228,8 @@ const CALL_TITLES = {
   register: 'Register a producer',
   setPeerAddress: 'Change the address',
   leaveNetwork: 'Leave the network',
-  withdrawBond: 'Take the bond',
-  addBond: 'Restore the bond',
+  withdrawBond: 'Withdraw the bond',
+  addBond: 'Top up the bond',
 }
 
 /**

@@ -15,7 +15,7 @@ const MAX_REQUEST_EXCESS = WEI_PER_GWEI
  * Returns a sentence for the user if the contract would refuse a deposit of `amount` (wei), and otherwise undefined.
  * @example
  * const refusal = checkDeposit(network, overview, parseEther('0.001'))
- * console.log(refusal) // The smallest deposit is 0.01 ETH.
+ * console.log(refusal) // The minimum deposit is 0.01 ETH.
  */
 export function checkDeposit(network: Network, overview: Overview, amount: bigint): string | undefined {
   const { minDeposit } = network
@@ -63,17 +63,17 @@ export function checkWithdrawal(
  * the node may have accepted it, so check the account before you send it again.
  * @example
  * await signer.sendTransaction(deposit(network, 1n)).catch((error: unknown) => {
- *   console.log(explainError(error)) // The smallest deposit is 0.01 ETH.
+ *   console.log(explainError(error)) // The minimum deposit is 0.01 ETH.
  * })
  */
 export function explainError(thrown: unknown): string {
   const refusal = explainRefusal(thrown)
   if (refusal !== undefined) return refusal
-  if (isRevert(thrown)) return 'The contract refused this. Nothing was changed.'
+  if (isRevert(thrown)) return 'The contract rejected this. Nothing was changed.'
   if (thrown instanceof ClientError && thrown.code !== 'NO_ANSWER') return thrown.message
   if (thrown instanceof ChainError && 'hasNoCode' in thrown.data)
-    return 'The node’s answer does not fit these contracts. Check the network’s address, or use another node.'
-  if (isOutage(thrown)) return 'Ethereum does not answer. That does not affect your ETH.'
+    return 'The node’s response does not match these contracts. Check the network’s address, or use another node.'
+  if (isOutage(thrown)) return 'Cannot reach Ethereum. Your ETH is not affected.'
   return extractMessage(thrown)
 }
 
@@ -82,7 +82,7 @@ export function explainRefusal(thrown: unknown): string | undefined {
   if (isError(thrown, 'ACTION_REJECTED')) return 'You declined in your wallet. Nothing was sent.'
   // ethers does not know Besu's words for it.
   if (isError(thrown, 'INSUFFICIENT_FUNDS') || /upfront cost/i.test(String(findRpcError(thrown)?.message)))
-    return 'Your account has too little ETH for the amount and the network fee.'
+    return 'Your account does not have enough ETH for the amount and the network fee.'
   if (isDelegationLimit(thrown))
     return 'Your account (EIP-7702) may have only one pending transaction. Wait until the last one is confirmed, then try again.'
   if (isError(thrown, 'NONCE_EXPIRED') || isError(thrown, 'REPLACEMENT_UNDERPRICED'))

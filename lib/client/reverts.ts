@@ -65,9 +65,10 @@ type ErrorArgs<Name extends KnownError['name']> = {
 export type CustomError = { readonly name: ErrorName; readonly args: Readonly<Record<string, unknown>> }
 
 const CAPACITY_MESSAGE =
-  'Stakes are limited by the producers’ bonds, which bear losses first. Come back when producers have joined, or stakers have left.'
-const REGISTER_AGAIN = 'Run "openpools register" again, with the data directory that "openpools init" made.'
-const KEY_TAKEN = 'Each key serves one producer, once. For another, run "openpools init" with a new data directory.'
+  'Staking is capped by the producers’ bonds, which absorb losses first. Try again once producers have joined or stakers have left.'
+const REGISTER_AGAIN = 'Run "openpools register" again, with the data directory that "openpools init" created.'
+const KEY_TAKEN =
+  'A key can be registered only once. For another producer, run "openpools init" with a new data directory.'
 
 /** The remaining capacity is shown in steps of 0.01 ETH, rounded down. */
 const CAPACITY_STEP = 10n ** 16n
@@ -78,25 +79,25 @@ const formatSeconds = (seconds: bigint): string => formatTime(Number(seconds < M
 
 /** The message for each custom error that a user can meet. It says what to do next. */
 export const REVERT_MESSAGES = {
-  DepositTooSmall: ({ minimum }) => `The smallest deposit is ${formatEth(minimum)}.`,
+  DepositTooSmall: ({ minimum }) => `The minimum deposit is ${formatEth(minimum)}.`,
   MaxDepositExceeded: ({ maxDeposit }) =>
     `${maxDeposit < CAPACITY_STEP ? 'The network is full for now.' : `Only ${formatEth(maxDeposit - (maxDeposit % CAPACITY_STEP))} can be staked now.`} ${CAPACITY_MESSAGE}`,
   SlashingPauseActive: () =>
-    `${SLASHING_PAUSE_NOTICE} Meanwhile nobody can stake or register, no request is paid, and no bond leaves.`,
+    `${SLASHING_PAUSE_NOTICE} In the meantime, no one can stake or register, no request is paid, and no bond can be withdrawn.`,
   StalePrice: () =>
-    'The price is stale, because the balances have not been proven for too long. Staking opens again after the next balance proof. Anybody can send it: "openpools prove-balances".',
-  SharesWorthless: () => 'This network has lost nearly all its ETH. It takes no deposits.',
+    'The price is stale, because the balances have not been proven for too long. Staking reopens after the next balance proof. Anyone can send it: "openpools prove-balances".',
+  SharesWorthless: () => 'This network has lost nearly all its ETH. It does not accept deposits.',
   NotEnoughShares: () => 'You do not have that much.',
   ERC20InsufficientBalance: () => 'You do not have that much.',
   ERC4626ExceededMaxRedeem: () => 'You do not have that much.',
   ERC4626ExceededMaxWithdraw: () => 'You do not have that much.',
-  ERC20InsufficientAllowance: ({ spender }) => `${spender} may not take that much. Approve it first.`,
-  RequestTooSmall: ({ minimum }) => `The smallest withdrawal is ${formatEth(minimum)}, after the exit fee.`,
-  WoundDown: () => 'This network has ended. It takes no deposits and no requests any more.',
+  ERC20InsufficientAllowance: ({ spender }) => `${spender} is not allowed to spend that much. Approve it first.`,
+  RequestTooSmall: ({ minimum }) => `The minimum withdrawal is ${formatEth(minimum)}, after the exit fee.`,
+  WoundDown: () => 'This network has ended. It no longer accepts deposits or requests.',
   NotWoundDown: () => 'This is possible only after the network has ended.',
 
   DepositNotProven: ({ poolId }) =>
-    `Pool ${poolId} has a validator that nobody has reported. Prove the balances again, which reports it.`,
+    `Pool ${poolId} has a validator that has not been reported. Prove the balances again, which reports it.`,
   SnapshotVoided: ({ snapshotId }) =>
     `A slashing was reported after snapshot ${snapshotId}. Prove the balances again, which takes a new snapshot.`,
   SlashingsProofNeeded: () =>
@@ -106,42 +107,42 @@ export const REVERT_MESSAGES = {
   ERC721NonexistentToken: ({ tokenId }) =>
     `There is no open request ${tokenId}. Check its number: it may have been claimed already.`,
   NothingToClaim: ({ requestId }) =>
-    `The ETH of request ${requestId} is not here yet. Try again after the next balance proof.`,
+    `The ETH for request ${requestId} has not arrived yet. Try again after the next balance proof.`,
   AlreadyPaid: ({ requestId }) => `Request ${requestId} is paid. Claim it.`,
   PartlyClaimed: ({ requestId }) =>
-    `A part of request ${requestId} was claimed, so it cannot be transferred. Claim the rest when it is paid.`,
+    `Part of request ${requestId} was claimed, so it cannot be transferred. Claim the rest when it is paid.`,
   PaymentRefused: ({ receiver }) =>
     `${receiver} does not accept ETH. Use your wallet to transfer the withdrawal request (an NFT), or the bETH that you want to redeem, to an account that does. Then try again from that account.`,
 
-  LockTooSmall: ({ minimum }) => `The smallest amount to lock is ${formatExactEth(minimum)} CDT.`,
+  LockTooSmall: ({ minimum }) => `The minimum amount to lock is ${formatExactEth(minimum)} CDT.`,
   NotPositionOwner: ({ positionId, owner }) =>
     BigInt(owner) === 0n
       ? `There is no position ${positionId}. Check its number.`
       : `Position ${positionId} belongs to another account, ${owner}.`,
   StillLocked: ({ until }) => `This CDT is locked until ${formatSeconds(until)}.`,
-  AmountTooLarge: ({ locked }) => `Only ${formatExactEth(locked)} CDT are locked in this position.`,
+  AmountTooLarge: ({ locked }) => `Only ${formatExactEth(locked)} CDT is locked in this position.`,
 
   WrongBond({ expected, actual }) {
     const [bond, sent] = formatEthPair(expected, actual)
-    return `The bond is ${bond} for everybody, and not ${sent}.`
+    return `The bond is ${bond} for everyone, not ${sent}.`
   },
   BondTooLarge: ({ missing }) =>
-    missing > 0n ? `Only ${formatEth(missing)} are missing in this bond.` : 'This bond is whole.',
-  OperatorTaken: ({ by }) => `This operator is registered already, as producer ${by}. ${KEY_TAKEN}`,
-  SigningKeyTaken: () => `This signing key is registered already. ${KEY_TAKEN}`,
+    missing > 0n ? `This bond is only ${formatEth(missing)} short.` : 'This bond is already full.',
+  OperatorTaken: ({ by }) => `This operator is already registered as producer ${by}. ${KEY_TAKEN}`,
+  SigningKeyTaken: () => `This signing key is already registered. ${KEY_TAKEN}`,
   InvalidProofOfPossession: () => `The signing key did not sign this registration. ${REGISTER_AGAIN}`,
   InvalidOperatorSignature: () => `The operator key did not sign this registration. ${REGISTER_AGAIN}`,
   PeerAddressTooLong: ({ maximum, actual }) =>
-    `A registered address has at most ${maximum} bytes, and this one has ${actual}. Give a shorter --address.`,
+    `A registered address can have at most ${maximum} bytes, but this one has ${actual}. Use a shorter --address.`,
   UnknownProducer: ({ producerId }) => `There is no producer ${producerId}.`,
   UnknownOperator: ({ signer }) => `Operator ${signer} is not registered. Run "openpools register".`,
   NotOwner: ({ expected }) => `This producer belongs to another account, ${expected}.`,
   HasLeft: ({ producerId, timestamp }) =>
     `Producer ${producerId} left on ${formatSeconds(timestamp)}, and that is final. "openpools leave --status --producer ${producerId}" shows what is next.`,
-  HasNotLeft: ({ producerId }) => `Producer ${producerId} has to leave before it can take its bond.`,
+  HasNotLeft: ({ producerId }) => `Producer ${producerId} must leave before it can withdraw its bond.`,
   BondLocked: ({ unlocksAt }) => `This bond is locked until ${formatSeconds(unlocksAt)}.`,
   PenaltiesTooHigh: ({ producerId, penalties }) =>
-    `Producer ${producerId} has penalties of ${formatEth(penalties)}, more than half of a bond. Add to its bond, and it can check in again.`,
+    `Producer ${producerId} has penalties of ${formatEth(penalties)}, more than half a bond. Top up its bond so that it can check in again.`,
 } satisfies { readonly [Name in KnownError['name']]?: (args: ErrorArgs<Name>) => string }
 
 let allErrors: Interface | undefined
@@ -172,7 +173,7 @@ export function describeRevert({ name, args }: { readonly name: string } & Pick<
   // The arguments were decoded with the ABI from which their type is derived.
   return (
     messages[name]?.(args as never) ??
-    `The contract refused with ${name}${values.length > 0 ? ` (${values.join(', ')})` : ''}.`
+    `The contract reverted with ${name}${values.length > 0 ? ` (${values.join(', ')})` : ''}.`
   )
 }
 

@@ -26,7 +26,7 @@ export function getFetchErrorMessage(thrown: unknown): string {
   // The Fetch standard blocks some ports, whatever listens there. "bad port" would not explain
   // that.
   return reason === 'bad port'
-    ? 'HTTP is not spoken at this port (it is blocked by the Fetch standard): use another'
+    ? 'this port is blocked for HTTP by the Fetch standard: use a different one'
     : reason + (/certificate/i.test(reason) ? CERTIFICATE_HINT : getProxyHint())
 }
 

@@ -105,7 +105,7 @@ function parseViews<View, T>(
       return parse(view, id)
     })
   } catch (cause) {
-    const message = `views.${method}: expected ${ids.length} of them, got an answer that does not fit`
+    const message = `views.${method}: expected ${ids.length} of them, got a response that does not match`
     throw new ChainError('MALFORMED', message, {}, { cause })
   }
 }

@@ -127,7 +127,7 @@ function start({ task, module, data, heapMb }: ThreadOptions): Running {
     const fail = (reason: unknown): void =>
       reject(new ThreadError('THREAD_ENDED', `cannot ${task}: ${getErrorMessage(reason)}`, {}, { cause: reason }))
     worker.on('error', fail)
-    worker.on('exit', (code) => fail(`the thread ended with exit code ${code}`))
+    worker.on('exit', (code) => fail(`the thread exited with code ${code}`))
   })
   return { worker, ready, ended }
 }

@@ -14,17 +14,17 @@ const STATUS_NAMES: Readonly<Record<number, string>> = {
   504: 'Gateway Timeout',
 }
 const ADVICE: Readonly<Record<number, string>> = {
-  401: 'its key, user or password is missing or wrong: check the URL',
-  402: 'its plan is used up: pay for more, or use another endpoint',
+  401: 'its key, username or password is missing or wrong: check the URL',
+  402: 'its quota is used up: upgrade your plan, or use another endpoint',
   403: 'it does not allow this: check the key in the URL, and which methods and addresses it is for',
   404: 'it serves nothing at this path: check the port and the path of the URL',
-  429: 'it wants fewer requests: use an endpoint with a higher limit, or run your own client',
+  429: 'it is rate-limiting requests: use an endpoint with a higher limit, or run your own client',
 }
 const ENGINE_API_PORT = '8551'
 /** What execution clients answer at their Engine API without its secret. */
 const ENGINE_API_REFUSALS = /missing token|\bjwt\b|authorization header is missing/i
 const ENGINE_API_ADVICE =
-  'it seems to be the Engine API, which only a beacon node uses: give the URL of JSON-RPC, usually at port 8545'
+  'it seems to be the Engine API, which only a beacon node uses: use the JSON-RPC URL, usually on port 8545'
 const SERVER_ERROR_ADVICE = 'it is down or busy: wait, or use another endpoint'
 
 /** Describes an HTTP error status, and what to do about it. `serverMessage` is the body of the response. */
@@ -40,7 +40,7 @@ export function describeHttpStatus(endpoint: string, status: number, serverMessa
     .replace(/\s+/g, ' ')
     .trim()
     .slice(0, 120)
-  return `${redactUrl(endpoint)} answers with status ${[status, STATUS_NAMES[status] ?? []].flat().join(' ')}: ${advice}${detail && ` (${detail})`}`
+  return `${redactUrl(endpoint)} responded with status ${[status, STATUS_NAMES[status] ?? []].flat().join(' ')}: ${advice}${detail && ` (${detail})`}`
 }
 
 /** Returns whether a redirect is permanent. */
@@ -49,5 +49,5 @@ export const isPermanentRedirect = (status: number): boolean => status === 301 |
 /** Describes a redirect, and what to do about it. `what` names the URL. */
 export function describeRedirect(what: string, status: number, location: string): string {
   const target = URL.canParse(location) ? redactUrl(location) : location
-  return `${what} redirects to ${target} (HTTP ${status}): give the new address instead`
+  return `${what} redirects to ${target} (HTTP ${status}): use the new address instead`
 }

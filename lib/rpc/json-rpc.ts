@@ -70,9 +70,9 @@ export class JsonRpc {
     } catch (error) {
       signal?.throwIfAborted()
       if (timeout.aborted)
-        throw new ChainError('TIMEOUT', `${method}: no answer within ${TIMEOUT_MS} ms`, { method }, { cause: error })
+        throw new ChainError('TIMEOUT', `${method}: timed out after ${TIMEOUT_MS} ms`, { method }, { cause: error })
 
-      const message = `no execution client answers at ${redactUrl(this.#url)}: ${getFetchErrorMessage(error)}`
+      const message = `no execution client is reachable at ${redactUrl(this.#url)}: ${getFetchErrorMessage(error)}`
       throw new ChainError('UNREACHABLE', message, { method }, { cause: error })
     }
   }
@@ -97,7 +97,7 @@ export class JsonRpc {
 
     if (answer !== undefined && 'result' in answer) return answer.result
 
-    const problem = `${redactUrl(this.#url)} answers, but not as the JSON-RPC endpoint of an execution client`
+    const problem = `${redactUrl(this.#url)} responds, but is not an execution client’s JSON-RPC endpoint`
     throw new ChainError('MALFORMED', `${problem}: ${method} got ${text.slice(0, 120)}`, { method, status })
   }
 

@@ -49,7 +49,7 @@ function completeBlock(block: unknown, wantsTransactions: boolean): unknown {
   if (isEmpty || typeof transactions?.[0] === 'object') return block
   throw new ChainError(
     'HISTORY_PRUNED',
-    'This cannot be checked here, as the wallet or node leaves out the transactions of blocks. Use another wallet or node.',
+    'This cannot be checked here, because the wallet or node omits the transactions from blocks. Use another wallet or node.',
   )
 }
 
@@ -116,7 +116,7 @@ export const createWalletTransport = (wallet: Eip1193Provider): Transport => ({
 export const withTimeout = (transport: Transport, timeoutMs: number): Transport => ({
   request: (method, params) =>
     new Promise((resolve, reject) => {
-      const fail = () => reject(new ChainError('TIMEOUT', `${method}: no answer within ${timeoutMs} ms`, { method }))
+      const fail = () => reject(new ChainError('TIMEOUT', `${method}: timed out after ${timeoutMs} ms`, { method }))
       const timer = setTimeout(fail, timeoutMs)
       transport
         .request(method, params)

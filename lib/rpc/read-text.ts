@@ -18,7 +18,7 @@ export async function readText(response: Response, maxCharacters = MAX_CHARACTER
 
     if (length > maxCharacters) {
       await reader?.cancel()
-      throw new RangeError(`the answer is longer than the limit of ${maxCharacters} characters`)
+      throw new RangeError(`the response is longer than the limit of ${maxCharacters} characters`)
     }
 
     parts.push(part)

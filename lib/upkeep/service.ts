@@ -47,7 +47,7 @@ export function startUpkeep(ports: UpkeepPorts, signal: AbortSignal): void {
     const reason = getErrorMessage(error)
     if (signal.aborted || isHeldBack(error) || failures.get(task) === reason) return
     failures.set(task, reason)
-    ports.log.warn('upkeep failed, and will be tried again', { task, reason })
+    ports.log.warn('upkeep failed, will retry', { task, reason })
   }
 
   const onHead = (view: ChainView): void => {

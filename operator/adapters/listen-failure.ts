@@ -1,10 +1,10 @@
 import { getErrorMessage } from '#common/errors.ts'
 
 const REASONS: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'the port is taken',
+  EADDRINUSE: 'the port is already in use',
   EADDRNOTAVAIL: 'this machine has no such address',
-  EACCES: 'no permission for the port',
-  ENOTFOUND: 'there is no such host name',
+  EACCES: 'no permission to use the port',
+  ENOTFOUND: 'unknown host name',
 }
 
 /**

@@ -60,7 +60,7 @@ export async function startHttp(options: {
   try {
     await once(server.listen({ host, port }), 'listening')
   } catch (cause) {
-    const message = `cannot serve HTTP on ${host}:${port}: ${describeListenFailure(cause)}; give another --http-host or --http-port`
+    const message = `cannot serve HTTP on ${host}:${port}: ${describeListenFailure(cause)}; choose a different --http-host or --http-port`
     throw new HttpError('CANNOT_LISTEN', message, { host, port }, { cause })
   }
 

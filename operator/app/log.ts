@@ -106,7 +106,7 @@ export function createLog(level: LogLevel, format: LogFormat = process.stdout.is
       }),
     foldWarnings(isNodeDown) {
       if (!isNodeDown && outage?.repeats)
-        createWriter('info', {})('repeated warnings were left out while a node was down', { lines: outage.repeats })
+        createWriter('info', {})('repeated warnings were suppressed while a node was down', { lines: outage.repeats })
       outage = isNodeDown ? (outage ?? { warnings: new Set(), repeats: 0 }) : undefined
     },
     toggleDebug() {

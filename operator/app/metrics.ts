@@ -135,7 +135,7 @@ function createBlockMetrics(registry: Registry): DutyMetrics['proposed'] {
     'What each of the latest published blocks pays its pool unless it is orphaned, by a builder’s bid or by its leader’s claim',
     ['source'],
   )
-  const own = gauge('own_block_value_eth', 'What the block of this node would have paid in the same slot', [])
+  const own = gauge('own_block_value_eth', 'What this node’s block would have paid in the same slot', [])
   const latest = new BoundedMap<number, ProposedBlock>(MAX_EXPORTED_BLOCKS)
 
   return (block) => {
@@ -160,7 +160,7 @@ function createDutyMetrics(registry: Registry): NodeMetrics['forProducer'] {
 
   const due = counter('duties_due_total', 'Duties of our pools that came due', producerLabels)
   const completed = counter('duties_completed_total', 'Duties signed by the cluster and published', producerLabels)
-  const missed = counter('duties_missed_total', 'Duties given up, by reason', reasonLabels)
+  const missed = counter('duties_missed_total', 'Duties abandoned, by reason', reasonLabels)
   const onChain = counter(
     'duties_on_chain_total',
     'Duties by whether the canonical chain included them in time, counted an epoch after the deciding block',
@@ -266,12 +266,12 @@ function createAnswerGauges(registry: Registry): (status: OperatorStatus) => voi
     `Pools in which another producer is silent, for up to ${MAX_EXPORTED_IDS} producers`,
     ['member'],
   )
-  const stop = gauge('stop_advice', '1 for the present answer to whether the operator may stop', ['verdict'])
+  const stop = gauge('stop_advice', '1 for the current answer to whether the operator is safe to restart', ['verdict'])
   const running = gauge('running_pay_eth', 'The most that the running terms have earned up to the last balance proof', [
     'producer',
   ])
   const paid = gauge('paid_eth', 'Pay that the owner has received since this operator began to record it', ['producer'])
-  const payment = gauge('earliest_payment_timestamp_seconds', 'When the first of the running terms is over')
+  const payment = gauge('earliest_payment_timestamp_seconds', 'When the first of the running terms ends')
 
   return (status) => {
     const { clusters } = status
@@ -304,7 +304,7 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
   const registers = [registry]
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `openpools_${name}`, help, labelNames, registers })
-  const ready = gauge('ready', '1 when no finding stops readiness')
+  const ready = gauge('ready', '1 when no finding blocks readiness')
   const findings = gauge(
     'findings',
     'How many findings of this code the operator has now, without those that follow from another',
@@ -328,7 +328,7 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     'When the gas limits last held back a call that is still unsent; 0 if none',
   )
   const earned = gauge('earned_eth', 'Unclaimed pay in bETH', ['producer'])
-  const fork = gauge('unknown_fork_timestamp_seconds', 'When a fork begins that this release does not know')
+  const fork = gauge('unknown_fork_timestamp_seconds', 'When a fork that this release does not support activates')
   const lastProof = gauge('last_balance_proof_timestamp_seconds', 'Time of the last completed balance proof')
   const bondValue = gauge('bond_eth', 'What the bond is worth, with its rewards', ['producer'])
   const bondMissing = gauge('bond_missing_eth', 'What "openpools add-bond" can pay into the bond', ['producer'])
@@ -357,7 +357,7 @@ function createGauges(registry: Registry): (status: OperatorStatus) => void {
     'When the bond of a producer that has left can be withdrawn',
     ['producer'],
   )
-  const termEnd = gauge('term_end_timestamp_seconds', 'When the term of a seat is over, and its key rotates', [
+  const termEnd = gauge('term_end_timestamp_seconds', 'When a seat’s term ends and its key rotates', [
     'producer',
     'pool',
   ])

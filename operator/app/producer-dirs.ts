@@ -43,6 +43,6 @@ export function protectDataDir(dataDir: string, log: Log): void {
     join(dataDir, PRODUCERS_DIR),
     ...listProducerDirs(dataDir).flatMap((producerDir) => [producerDir, join(producerDir, SIGNER_DIR)]),
   ])) {
-    if (closeToOthers(dir)) log.warn('a directory was open to other users, and now has the mode 700', { dir })
+    if (closeToOthers(dir)) log.warn('a directory was accessible to other users, so its mode was set to 700', { dir })
   }
 }

@@ -128,7 +128,7 @@ export class Agreement {
       },
       send: (to, message) => send(message, to),
       onDecided: ({ proof, value }) => this.#decide({ kind: 'decided', proof, value }),
-      onError: (error) => log.error('QBFT has failed in a ceremony', { ...instance, reason: String(error) }),
+      onError: (error) => log.error('QBFT failed in a ceremony', { ...instance, reason: String(error) }),
       onFault: ({ member, fault }) =>
         log[getFaultLogLevel(fault)]('fault in an agreement', {
           ...instance,
@@ -161,7 +161,7 @@ export class Agreement {
 
     const { log } = this.#options.run.ports
     this.#resuming ??= this.#resume().catch((error) =>
-      log.error('QBFT has failed in a ceremony', { reason: String(error) }),
+      log.error('QBFT failed in a ceremony', { reason: String(error) }),
     )
   }
 

@@ -115,7 +115,7 @@ export class Blame {
     if (!this.faults.add(fault)) return false
 
     const { context, members } = this.#ceremony
-    this.#ports.log.warn('a member broke a rule of the ceremony', {
+    this.#ports.log.warn('a member broke a ceremony rule', {
       pool: context.poolId,
       drawId: context.drawId,
       ...fault,

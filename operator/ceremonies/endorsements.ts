@@ -134,7 +134,7 @@ export class Endorsements {
 
     const matchesKey = this.#matchesKey(result)
     if (!matchesKey)
-      this.#run.ports.log.error('the drawn members have proven shares of another key', { pool: poolId, drawId })
+      this.#run.ports.log.error('the drawn members proved shares of a different key', { pool: poolId, drawId })
     return { result, digest: this.#getDigest(result), matchesKey }
   }
 
@@ -172,7 +172,7 @@ export class Endorsements {
 
       const { poolId, drawId } = ceremony.context
       const producer = ceremony.members[message.member - 1]?.id
-      ports.log.warn('a member sent an invalid signature of a ceremony result, which is ignored', {
+      ports.log.warn('ignoring a member’s invalid signature of a ceremony result', {
         pool: poolId,
         drawId,
         kind: message.kind,

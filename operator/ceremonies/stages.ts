@@ -145,7 +145,7 @@ async function openDealings(run: SharingRun, { shares, windowEnded }: Findings):
 
     if (opened.share !== 'good') {
       const producer = ceremony.members[dealing.dealer - 1]?.id
-      ports.log.warn('a dealer has given this member no valid share', {
+      ports.log.warn('a dealer did not give this member a valid share', {
         pool: context.poolId,
         drawId: context.drawId,
         producer,

@@ -109,7 +109,7 @@ class CheckIns {
       const obstacle = await this.#findObstacle({ own, known }, now)
       const hasChanged = obstacle !== undefined && obstacle !== 'LEFT' && obstacle !== this.obstacles.get(own.self)
       if (hasChanged && this.#computeLateness(known, now) >= 0)
-        log.warn('cannot check in yet, and will try again', { producer: own.self, reason: obstacle })
+        log.warn('cannot check in yet, will retry', { producer: own.self, reason: obstacle })
       this.obstacles.set(own.self, obstacle)
       if (obstacle === undefined) candidates.push({ own, known })
     }
@@ -173,7 +173,7 @@ class CheckIns {
       this.#signal,
     )
     const producers = candidates.map(({ own }) => own.self)
-    if (outcome.status !== 'included') throw new ChainError('REFUSED', `the contract refused it: ${outcome.error}`)
+    if (outcome.status !== 'included') throw new ChainError('REFUSED', `the contract rejected it: ${outcome.error}`)
     log.info('checked in', { producers, hash: outcome.hash })
   }
 }

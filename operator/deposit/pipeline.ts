@@ -37,15 +37,15 @@ export const DEPOSIT_GAS_LIMIT = 1_500_000n
 
 /** The possible outcomes of a deposit attempt for this member, each with its log message. */
 export const DEPOSIT_OUTCOMES = {
-  'no block': 'the execution client did not get a block within its slot. If that lasts, run "openpools doctor"',
+  'no block': 'the execution client did not get a block within its slot. If this persists, run "openpools doctor"',
   'price not current': 'the price is stale, a slashing pause is active, or the network has wound down',
   'unsafe fork': 'a beacon node schedules a fork that may ignore the deposit, or no fork schedule has been read yet',
-  'too few partials': 'too few members have signed in time',
-  signed: 'this member has signed, and another one sends',
-  'too late': 'the next block came before the transaction could leave',
+  'too few partials': 'too few members signed in time',
+  signed: 'this member has signed, and another member is sending',
+  'too late': 'the next block arrived before the transaction could be sent',
   missed: 'the transaction missed its block, or another deposit came first',
-  deposited: "this member's transaction has made the deposit",
-  failed: 'this node has failed: see its log',
+  deposited: "this member's transaction made the deposit",
+  failed: 'this node failed: see its log',
 } as const
 export type DepositOutcome = keyof typeof DEPOSIT_OUTCOMES
 

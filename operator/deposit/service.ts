@@ -112,7 +112,7 @@ export class DepositService {
     const cancel = clock.at(getSlotStartTime(beacon.spec, Math.max(0, slot + 1)), end)
     signal.addEventListener('abort', end, { once: true })
 
-    const task = { log, name: 'looking for pools that wait for their deposit', mayWait: true, signal }
+    const task = { log, name: 'looking for pools that are waiting for their deposit', mayWait: true, signal }
     startTask(task, () => this.#takeTurn(slot, turn.signal, signal))
   }
 
@@ -138,7 +138,7 @@ export class DepositService {
     )
     if (outcome === undefined || signal.aborted) return
     if (WARNED_OUTCOMES.has(outcome) && outcome !== waiting.last)
-      log.warn('cannot send the deposit of a pool yet, and will try again', {
+      log.warn('cannot send a pool’s deposit yet, will retry', {
         poolId,
         reason: DEPOSIT_OUTCOMES[outcome],
       })
@@ -159,7 +159,7 @@ export class DepositService {
     if (typeof anchor === 'string') return anchor
 
     const combine = await withinSlot(signAndShare(ports, waiting, anchor))
-    if (combine === undefined) throw new Error('the signer has not answered in time')
+    if (combine === undefined) throw new Error('the signer timed out')
 
     const senders = selectSenders({ poolId, members, slot, tries: ++waiting.tries })
     if (!senders.includes(ports.self) || slot < waiting.backoffUntil) return 'signed'
@@ -192,7 +192,7 @@ export class DepositService {
           candidate.poolId === pool.id && hashPublicShares(candidate.publicShares) === pool.publicSharesHash,
       )
     if (share === undefined) return []
-    log.info('pool waits for its deposit', { poolId: pool.id })
+    log.info('pool is waiting for its deposit', { poolId: pool.id })
 
     const warnOfBadPartial = (member: MemberIndex): void =>
       log.warn('a cluster member sent a bad partial signature', {

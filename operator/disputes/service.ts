@@ -69,7 +69,7 @@ export function startDisputes({ self, clock, chain, contracts, beacon, queue, lo
     if (FINAL_ERRORS.includes(outcome.error)) return { done: true }
 
     if (attempt >= MAX_ATTEMPTS) {
-      log.warn('giving up a dispute, so this operator will not get the bad dealer penalized', {
+      log.warn('abandoning a dispute, so this operator will not get the bad dealer penalized', {
         dispute: id,
         error: outcome.error,
       })

@@ -88,7 +88,7 @@ export class ChainSplits {
       const attestations = [...prepared.values()].flatMap((root) => targets.get(root) ?? [])
       const count = attestations.length > maxFaulty ? await this.#countNonCanonical(slot, attestations, signal) : 0
       if (count > maxFaulty)
-        found = this.report(slot, `${count} of ${pool.members.length} members are on another chain than this node`)
+        found = this.report(slot, `${count} of ${pool.members.length} members are on a different chain from this node`)
     }
 
     const pollUntilOver = async (): Promise<void> => {

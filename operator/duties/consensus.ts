@@ -367,7 +367,7 @@ export class Consensus {
       },
       onRound: callbacks.onRound,
       onError: (error) =>
-        log.error('QBFT has failed for a duty, which this member may miss', {
+        log.error('QBFT failed for a duty, which this member may miss', {
           duty: id,
           reason: getErrorMessage(error),
         }),

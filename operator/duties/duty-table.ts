@@ -218,7 +218,7 @@ export class DutyTable {
       // An epoch's duties follow from the blocks up to the epoch before. A beacon node without
       // these blocks gives wrong duties, without a warning.
       if (head === undefined || headEpoch < epoch - 1) {
-        this.#log.debug('duties wait until the beacon node has caught up', { kind, epoch, headEpoch })
+        this.#log.debug('duties are waiting for the beacon node to catch up', { kind, epoch, headEpoch })
         return undefined
       }
 
@@ -241,7 +241,7 @@ export class DutyTable {
       }
     } catch (failure) {
       if (signal.aborted) return failure
-      this.#log.warn('cannot fetch duties from the beacon node, and will try again', {
+      this.#log.warn('cannot fetch duties from the beacon node, will retry', {
         kind,
         epoch,
         reason: getErrorMessage(failure),

@@ -54,7 +54,7 @@ async function buildFromNode(beacon: BeaconNode, slot: Slot, signal?: AbortSigna
   const block = head.slot <= slot ? head : await findLatestBlock(slot)
   // If the head changed between the requests, the fields could come from two branches, and match no other member's.
   if ((await beacon.getHeader('head', signal))?.root !== head.root)
-    throw createError(slot, 'the head changed during the requests; it will be tried again')
+    throw createError(slot, 'the head changed during the requests, will retry')
   return {
     slot,
     // A late attestation earns no head reward, so the payload status is not worth a request.

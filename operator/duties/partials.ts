@@ -241,7 +241,7 @@ export class Partials {
         fields,
       )
     } else {
-      log.info('received a partial signature of another attestation', fields)
+      log.info('received a partial signature for a different attestation', fields)
     }
   }
 

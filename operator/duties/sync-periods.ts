@@ -82,7 +82,7 @@ export class SyncPeriods {
         this.#periods = [...others, { ...period, duties, validators, requestedIn: epoch }]
       } catch (failure) {
         if (!signal.aborted)
-          this.#log.warn('cannot fetch sync committee duties from the beacon node, and will try again', {
+          this.#log.warn('cannot fetch sync committee duties from the beacon node, will retry', {
             epoch: dutyEpoch,
             reason: getErrorMessage(failure),
           })

@@ -184,7 +184,7 @@ export async function restoreBackup({ from, to }: Directories): Promise<void> {
     listShares(to).every((name) => names.includes(name))
 
   if (existsSync(target) && !isReplaceable()) {
-    const message = `there are keys in ${target}, perhaps newer than the backup: leave --from out to go on with them, or choose another directory`
+    const message = `there are keys in ${target}, which may be newer than the backup: omit --from to keep using them, or choose another directory`
     throw new KeyFileError('KEYS_EXIST', message, { target })
   }
 

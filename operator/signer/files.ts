@@ -103,7 +103,7 @@ export function closeToOthers(path: string): boolean {
     // A container may get its volume through a group, without owning it.
     if ((mode & WRITABLE_BY_ALL) === 0) return false
 
-    const message = `every user can change ${path}: give it to this user with chown, and run "chmod 700" on it`
+    const message = `${path} is writable by all users: chown it to this user, and run "chmod 700" on it`
     throw new KeyFileError('NO_DATA_DIR', message, { path }, { cause })
   }
 }

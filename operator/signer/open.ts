@@ -123,7 +123,7 @@ export async function createSigner(options: {
   if (existsSync(directory))
     throw new KeyFileError(
       'KEYS_EXIST',
-      `${directory} holds keys already: choose another data directory for new keys`,
+      `${directory} already holds keys: choose a different data directory for new keys`,
       { directory },
     )
 
@@ -164,7 +164,7 @@ export async function createSigner(options: {
 export function readManifest(directory: string): Infer<typeof manifestFile> {
   const manifestText = readIfPresent(join(directory, FILES.manifest))?.toString('utf8')
   if (manifestText === undefined)
-    throw new KeyFileError('NO_KEYS', `there are no keys in ${directory}: make them with "openpools init"`, {
+    throw new KeyFileError('NO_KEYS', `there are no keys in ${directory}: create them with "openpools init"`, {
       directory,
     })
 
@@ -173,7 +173,7 @@ export function readManifest(directory: string): Infer<typeof manifestFile> {
   } catch (cause) {
     throw new KeyFileError(
       'BAD_FILE',
-      `the manifest of the keys in ${directory} is damaged: put a backup back`,
+      `the manifest of the keys in ${directory} is damaged: restore it from a backup`,
       { directory },
       { cause },
     )
@@ -207,9 +207,13 @@ function decryptOperatorKey(signerDir: string, password: string, operatorAddress
 
   // The checksum of a key file leaves out its IV. With a damaged IV the file gives another key.
   if (privateKeyToAddress(privateKey) !== operatorAddress) {
-    throw new KeyFileError('BAD_FILE', `${walletPath} does not hold the key of ${operatorAddress}: put a backup back`, {
-      path: walletPath,
-    })
+    throw new KeyFileError(
+      'BAD_FILE',
+      `${walletPath} does not hold the key of ${operatorAddress}: restore it from a backup`,
+      {
+        path: walletPath,
+      },
+    )
   }
 
   return privateKey

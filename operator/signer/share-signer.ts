@@ -82,7 +82,7 @@ export function createShareSigner({
     if (clockJumps.hasJumped())
       return {
         rule: 'CLOCK_JUMPED',
-        reason: 'the clock jumped ahead: a copy of this machine may have signed meanwhile',
+        reason: 'the clock jumped ahead: a copy of this machine may have signed in the meantime',
       }
 
     // Get the secret before the records are checked. `getSecret` calls `ValidatorKeys.bind`, which moves records that

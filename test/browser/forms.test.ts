@@ -202,7 +202,7 @@ describe('the page', {
     await assertPageReadable(tab.page, 'the notice')
     await tab.page.getByRole('link', { name: 'Go to claim' }).click()
     await tab.button('Claim 0.4997 ETH').click()
-    await tab.waitForText('ETH are in your account.')
+    await tab.waitForText('ETH is in your account.')
     await tab.page.getByRole('link', { name: 'Rewards' }).click()
     await tab.waitForText('You have earned')
     assert.equal(await notice.count(), 0)
@@ -216,9 +216,9 @@ describe('the page', {
 
     for (const [screen, unit, button, done] of [
       ['stake', 'ETH', 'Stake 1 ETH', 'Done. 1 ETH is staked'],
-      ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH are now wbETH.'],
+      ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH is now wbETH.'],
       ['withdraw', 'bETH', 'Request 1 ETH', 'Done. Your request'],
-      ['cdt', 'CDT', 'Lock 1 CDT', 'Done. Your CDT earns'],
+      ['cdt', 'CDT', 'Lock 1 CDT', 'Done. Your CDT is now earning'],
     ] as const) {
       await tab.to(screen)
       await tab.waitForText(new RegExp(`^You have [\\d.]+ ${unit}$`))
@@ -255,7 +255,7 @@ describe('the page', {
       await tab.to('stake')
 
       const opened = tab.page.context().waitForEvent('page')
-      await tab.page.getByRole('link', { name: 'Read the stakers’ guide' }).click()
+      await tab.page.getByRole('link', { name: 'Read the staker guide' }).click()
 
       const guide = await opened
       await guide.locator('main h1').waitFor()
@@ -315,7 +315,7 @@ describe('the page', {
 
         const preview = await tab.page.getByText(/^about .* wbETH$/).textContent()
         await tab.button(`Wrap ${amount} bETH`).click()
-        await tab.waitForText(`Done. ${amount} bETH are now wbETH.`)
+        await tab.waitForText(`Done. ${amount} bETH is now wbETH.`)
         assert.deepEqual([tab.wallet.signatures, tab.wallet.transactionRequests], [index + 1, index + 1])
 
         const received = (await getWrapper(tab.user).balanceOf(tab.user)) - before
@@ -334,7 +334,7 @@ describe('the page', {
       await tab.button('Max').click()
       await tab.waitForText(/^about 1(\.0000\d*)? bETH$|^about 0\.99999\d* bETH$/)
       await tab.button(/^Unwrap/).click()
-      await tab.waitForText('wbETH are now bETH.')
+      await tab.waitForText('wbETH is now bETH.')
       assert.equal(await getWrapper(tab.user).balanceOf(tab.user), 0n)
     })
 
@@ -343,7 +343,7 @@ describe('the page', {
       tab.wallet.errors.eth_signTypedData_v4 = UNSUPPORTED
       await tab.page.getByLabel('Amount').fill('1')
       await tab.button('Wrap 1 bETH').click()
-      await tab.waitForText('Done. 1 bETH are now wbETH.')
+      await tab.waitForText('Done. 1 bETH is now wbETH.')
       assert.equal(tab.wallet.transactionRequests, 2)
     })
 

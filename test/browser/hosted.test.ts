@@ -123,7 +123,7 @@ describe('the page on a web host', {
     await button('Connect a wallet').waitFor()
     writeFileSync(join(dir, 'trap.html'), '<iframe src="stake/"></iframe>')
     await page.goto(`${url}/trap.html`)
-    await page.frameLocator('iframe').getByText('works in a window of its own only').waitFor()
+    await page.frameLocator('iframe').getByText('works only in its own window').waitFor()
   })
 
   for (const isConnected of [false, true]) {
@@ -238,7 +238,7 @@ describe('the page on a web host', {
     await tab.page.evaluate(REFRESH)
 
     const shown = await tab.page.locator('.page-error', { hasText: /./ }).textContent()
-    assert.equal(shown, 'Ethereum does not answer. That does not affect your ETH.')
+    assert.equal(shown, 'Cannot reach Ethereum. Your ETH is not affected.')
   })
 
   it('withdraws after a switch of chains while the public node still holds back an answer', async (t) => {
@@ -322,9 +322,9 @@ describe('the page on a web host', {
     const tab = await openTab(t)
     await tab.page.route('**/rpc', (route) => route.abort())
     await tab.to('stake')
-    await tab.waitForText('Ethereum does not answer.')
+    await tab.waitForText('Cannot reach Ethereum.')
     await tab.connect()
     await tab.waitForText('Total staked')
-    assert.equal(await tab.page.getByText('Ethereum does not answer.').count(), 0)
+    assert.equal(await tab.page.getByText('Cannot reach Ethereum.').count(), 0)
   })
 })

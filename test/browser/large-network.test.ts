@@ -136,7 +136,7 @@ describe('the page of a network with 1,250 pools, a year of logs and no free ETH
 
   it('loads a producer’s paid terms on demand, and downloads no log of another pool twice', async (t) => {
     const tab = await openWithWallet(t)
-    const paidTerms = tab.page.getByRole('row', { name: /paid on .* 99\.00 %/ })
+    const paidTerms = tab.page.getByRole('row', { name: /paid on .* 99\.00%/ })
     await measureLoad(tab, 'producers/6000')
     assert.equal(await paidTerms.count(), 0)
 
@@ -178,7 +178,7 @@ describe('the page of a network with 1,250 pools, a year of logs and no free ETH
       await tab.page.getByLabel('Amount').fill('0.1')
       const preview = tab.page.locator('.preview')
       await preview.getByText('Details').click()
-      for (const text of ['wait time unknown', 'up to 0.09995 ETH', '0.00005 ETH (0.05 %)', 'cannot be cancelled'])
+      for (const text of ['wait time unknown', 'up to 0.09995 ETH', '0.00005 ETH (0.05%)', 'cannot be cancelled'])
         await preview.getByText(text).waitFor()
       await tab.button('Request 0.1 ETH').click()
 

@@ -170,7 +170,7 @@ describe('the page of a network with pools', {
     const field = visit.page.getByLabel('Rewards of any address')
     await field.fill(chain.staker.address.slice(0, -1))
     await field.press('Enter')
-    await visit.waitForText('Enter a whole address')
+    await visit.waitForText('Enter a full address')
     await field.fill(chain.staker.address.toLowerCase())
     await field.press('Enter')
     await visit.waitForText(`${shortenAddress(chain.staker.address)} has earned`)
@@ -184,7 +184,7 @@ describe('the page of a network with pools', {
     await visit.waitForText(`A bond of ${formatAmount(chain.parameters.bond)} ETH`)
     await visit.waitForText('Your whole bond')
     await visit.page.getByLabel('Producers', { exact: true }).fill('3')
-    await visit.page.getByLabel('Stakers’ ETH for each bonded ETH', { exact: true }).fill('7')
+    await visit.page.getByLabel('Staked ETH per bonded ETH', { exact: true }).fill('7')
     await visit.page.getByLabel('Gas price').fill('0.5')
 
     const model = toModelNetwork(chain.parameters)
@@ -200,14 +200,14 @@ describe('the page of a network with pools', {
 
       const field = visit.page.getByLabel('Paste its output')
       await field.fill('openpools: wrong password')
-      await visit.waitForText('Paste all that the command has printed')
+      await visit.waitForText('Paste everything that the command printed')
       await field.fill(await printed(randomWallet().address))
-      await visit.waitForText('This names another owner')
+      await visit.waitForText('This names a different owner')
       await field.fill(await printed(user.address))
       await visit.button('Register a producer').click()
       await visit.waitForText('Your producer')
       await visit.waitForText('/ip4/203.0.113.7/tcp/9000')
-      await visit.waitForText('Its operator checks in by itself while it is ready to work.')
+      await visit.waitForText('Its operator checks in automatically while it is ready.')
       assert.equal((await chain.producers.producer(10)).owner, user.address)
     })
 
@@ -223,7 +223,7 @@ describe('the page of a network with pools', {
 
       const field = visit.page.getByLabel('Paste its output')
       await field.fill((await printed(10)).replace(chain.addresses.producers, chain.addresses.pools))
-      await visit.waitForText('Paste all that the command has printed, for this network.')
+      await visit.waitForText('Paste everything that the command printed for this network.')
       await field.fill(await printed(1))
 
       const requestCount = visit.wallet.transactionRequests
@@ -234,7 +234,7 @@ describe('the page of a network with pools', {
       await field.fill(await printed(10))
       await visit.waitForText('Others will reach producer 10 at /dns4/pools.example.org/tcp/9000')
       await visit.button('Change the address').click()
-      await visit.waitForText('Done. If you start the operator with --address, give it the new one from now on.')
+      await visit.waitForText('Done. If you start the operator with --address, use the new address from now on.')
       assert.equal((await chain.producers.producer(10)).peerAddress, moved)
 
       await visit.page.getByRole('definition').getByText('/dns4/pools.example.org/tcp/9000').waitFor()
@@ -262,7 +262,7 @@ describe('the page of a network with pools', {
 
     await t.test('lets a producer leave, and says what its bond waits for', async () => {
       await visit.page.getByText('Leave the network').click()
-      await visit.page.getByLabel('I want producer 10 to leave for good').check()
+      await visit.page.getByLabel('I want producer 10 to leave permanently').check()
       await visit.button(/^Leave$/).click()
       await visit.button('Withdraw the bond').waitFor()
       await visit.waitForText(
@@ -288,7 +288,7 @@ describe('the page of a network with pools', {
     await visit.to('producer')
 
     const seat = visit.page.getByRole('row', { name: /^Pool.1 paid on/ })
-    await seat.getByText('97.50 %').waitFor()
+    await seat.getByText('97.50%').waitFor()
 
     const { shares } = await payroll.claimablePay(member)
     const earned = formatEther((shares * (await stakingPool.totalSupply())) / (await stakingPool.totalShares()))
@@ -298,11 +298,11 @@ describe('the page of a network with pools', {
     await seat.getByRole('link').click()
     await visit.waitForText('Proven balance')
     await visit.page
-      .getByRole('row', { name: `97.50 % ${pay}` })
+      .getByRole('row', { name: `97.50% ${pay}` })
       .getByRole('link', { name: String(member) })
       .click()
     await visit.page.getByRole('heading', { name: `Producer ${member}` }).waitFor()
-    await visit.page.locator('.tiles').getByText('97.50 %').waitFor()
+    await visit.page.locator('.tiles').getByText('97.50%').waitFor()
     // The table finds a producer by its operator and by its present owner, but not by an earlier one.
     await visit.to('network')
 
@@ -327,7 +327,7 @@ describe('the page of a network with pools', {
 
     for (const kind of ['pool', 'producer']) {
       await visit.page.evaluate(`location.hash = '${kind}s/99'`)
-      await visit.waitForText(`There is no such ${kind}`)
+      await visit.waitForText(new RegExp(`^${kind} not found$`, 'i'))
     }
   })
 
@@ -346,14 +346,14 @@ describe('the page of a network with pools', {
 
     const before = await chain.stakingPool.sharesOf(user.address)
     await visit.to('cdt')
-    await visit.button('Claim what it earned').click()
-    await visit.waitForText('Done. It is in your stake.')
+    await visit.button('Claim earnings').click()
+    await visit.waitForText('Done. The earnings were added to your stake.')
     assert.ok((await chain.stakingPool.sharesOf(user.address)) > before)
 
     await chain.wait({ epochs: 3 })
     await chain.earn(ETH / 10n)
     await visit.to('cdt')
-    await visit.button('Unlock, and claim what it earned').click()
+    await visit.button('Unlock and claim earnings').click()
     await visit.page.getByText('can be unlocked').waitFor({ state: 'detached' })
     assert.equal(await cdt.balanceOf(user.address), 500n * ETH)
   })

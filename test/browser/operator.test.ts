@@ -116,7 +116,7 @@ describe('the operator’s status page', {
     status = STATUS
     await page.goto('about:blank')
     await page.goto(`${url}#operator`)
-    await waitForText('Who signs?')
+    await waitForText('Who is signing?')
   })
   after(async () => {
     await browser?.close()
@@ -132,13 +132,13 @@ describe('the operator’s status page', {
     const missed = page.getByRole('row', { name: /201/ })
     assert.match((await missed.textContent()) ?? '', /^no decision in timeproposal: no quorum1201$/)
 
-    await page.getByText('What that means').click()
+    await page.getByText('Explanation').click()
     await waitForText(/^The cluster did not decide on a value before the deadline/)
     await waitForText('step 2 of 8, deal, waits for producers 2, 3')
     for (const fact of [
       '3 of 3 connected',
       'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux',
-      'does not answer',
+      'unreachable',
       /^Geth\/v1/,
       '180.0 GiB',
       '0.1.0 (238da3f3)',
@@ -146,7 +146,7 @@ describe('the operator’s status page', {
       await waitForText(fact)
   })
 
-  for (const answer of [/^All is well$/, /13 of 16 sign, 11 are needed/, /^Better not$/, /^at most 0\.003 ETH/])
+  for (const answer of [/^All is well$/, /13 of 16 signing, 11 needed/, /^Not recommended$/, /^at most 0\.003 ETH/])
     it(`shows ${answer} without a click`, () => waitForText(answer))
 
   it('draws silent members with another mark than those that sign', async () => {
@@ -178,13 +178,13 @@ describe('the operator’s status page', {
       ...STATUS,
       producers: STATUS.producers.map((producer) => ({ ...producer, checkInObstacle: 'NOT_REACHED' })),
     }
-    await waitForText(/connected to no other operator: check its connection and firewall$/)
+    await waitForText(/not connected to any other operator: check its connection and firewall$/)
   })
 
   it('offers no wallet and no form at any address, and no way to the chain', async () => {
     for (const screen of ['stake', 'producer']) {
       await page.goto(`${url}?again=${screen}#${screen}`)
-      await waitForText('Who signs?')
+      await waitForText('Who is signing?')
       assert.equal(await page.locator('button, input, textarea, a').count(), 0)
     }
 

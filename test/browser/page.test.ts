@@ -41,7 +41,7 @@ describe('the page', {
 
   it('shows the loss cover and the risks without a wallet', async () => {
     await visit.waitForText(/^Loss cover128(\.\d)? ETHabsorbs losses up to 26\.\d\d %$/)
-    await visit.waitForText('Nobody has audited these contracts.')
+    await visit.waitForText('These contracts have not been audited.')
   })
 
   it('takes a staker through staking, wrapping and withdrawing', async (t) => {
@@ -54,10 +54,10 @@ describe('the page', {
       await visit.waitForText('You have 100 ETH')
       await visit.tabTo('Amount')
       await visit.page.keyboard.type('4000')
-      await visit.waitForText(/^Only 259\d(\.\d+)? ETH can be staked now\. Stakes are limited by the producers’ bonds/)
+      await visit.waitForText(/^Only 259\d(\.\d+)? ETH can be staked now\. Staking is capped by the producers’ bonds/)
       await visit.page.keyboard.press('Control+A')
       await visit.page.keyboard.type('0.001')
-      await visit.waitForText('The smallest deposit is 0.01 ETH.')
+      await visit.waitForText('The minimum deposit is 0.01 ETH.')
       assert.equal(visit.wallet.transactionRequests, 0)
 
       await visit.page.keyboard.press('Control+A')
@@ -136,7 +136,7 @@ describe('the page', {
       await visit.waitForText('You have')
       await visit.page.getByLabel('Amount').fill('0.25')
       await visit.button('Wrap 0.25 bETH').click()
-      await visit.waitForText('Done. 0.25 bETH are now wbETH.')
+      await visit.waitForText('Done. 0.25 bETH is now wbETH.')
       assert.equal(visit.wallet.signatures, 0)
       assert.equal(visit.wallet.batches, 1)
 
@@ -152,9 +152,9 @@ describe('the page', {
       await visit.page.keyboard.type('0.5')
       await visit.tabTo('Details')
       await visit.page.keyboard.press('Enter')
-      await visit.waitForText(/^The ETH is there\..*at least 1 hour after the request/)
+      await visit.waitForText(/^The ETH is available\..*at least 1 hour after the request/)
       await visit.waitForText('0.49975 ETH, or less')
-      await visit.waitForText('0.00025 ETH (0.05 %)')
+      await visit.waitForText('0.00025 ETH (0.05%)')
       await visit.waitForText('A request earns nothing, and cannot be cancelled.')
       await visit.tabTo('Request 0.5 ETH')
       await visit.page.keyboard.press('Enter')
@@ -178,7 +178,7 @@ describe('the page', {
       )
       assert.match(file, /SUMMARY:Claim 0\.4997 ETH from Open Pools\r\n/)
 
-      await visit.page.getByText('Do not wait for the next balance proof').click()
+      await visit.page.getByText('Skip the wait for the next balance proof').click()
       await visit.waitForText('No proof can pay your last request before')
       await visit.waitForText(`./openpools prove-balances --registry ${chain.addresses.registry} --rpc-url …`)
     })
@@ -192,7 +192,7 @@ describe('the page', {
       await visit.button('Claim 0.4997 ETH').waitFor()
       await visit.tabTo('Claim 0.4997 ETH')
       await visit.page.keyboard.press('Enter')
-      await visit.waitForText('Done. 0.4997 ETH are in your account.')
+      await visit.waitForText('Done. 0.4997 ETH is in your account.')
 
       const paid = (await chain.provider.getBalance(user.address)) - before
       assert.ok(paid > (ETH * 49n) / 100n, `expected 0.5 ETH less gas, got ${paid} wei`)
@@ -200,7 +200,7 @@ describe('the page', {
 
     await t.test('takes the exit fee off the rewards', async () => {
       await visit.to('rewards')
-      await visit.waitForText('with 0.00025 ETH of exit fees taken off')
+      await visit.waitForText('with 0.00025 ETH of exit fees deducted')
     })
 
     await t.test('leaves no bETH or wbETH after a request of "Max"', async () => {
@@ -261,7 +261,7 @@ describe('the page', {
     await visit.waitForText('You have 0.25')
     await visit.page.getByLabel('Amount').fill('0.1')
     await visit.button('Wrap 0.1 bETH').click()
-    await visit.waitForText('Done. 0.1 bETH are now wbETH.')
+    await visit.waitForText('Done. 0.1 bETH is now wbETH.')
     await visit.page.locator('.wallet').click()
     await visit.button('Disconnect').click()
     await visit.connect()
@@ -270,7 +270,7 @@ describe('the page', {
   it('says what to do if its port is taken', async () => {
     const flags = ['--rpc-url', chain.rpcUrl, '--registry', chain.addresses.registry]
     const { stderr } = await openpools(['page', ...flags, '--port', new URL(chain.rpcUrl).port])
-    assert.match(stderr, /the port is taken; give another --port\n$/)
+    assert.match(stderr, /the port is already in use; choose a different --port\n$/)
   })
 
   it('sends nothing if the wallet has switched chains without an event', async () => {
@@ -283,7 +283,7 @@ describe('the page', {
     const requestCount = visit.wallet.transactionRequests
     visit.wallet.chainId = OTHER_CHAIN
     await visit.button('Stake 1 ETH').click()
-    await visit.waitForText('Your wallet has changed its network. Nothing was sent.')
+    await visit.waitForText('Your wallet switched networks. Nothing was sent.')
     await visit.button('Switch to chain 31337').click()
     await visit.button('Stake 1 ETH').waitFor()
     assert.equal(visit.wallet.transactionRequests, requestCount)

@@ -60,5 +60,5 @@ it('a real operator shows its state and its peer on its status page', { skip }, 
   await page.getByText(/^there is no backup/).waitFor()
   await page.getByText('Duties, producers and this machine').click()
   await page.getByText('1 of 1 connected').waitFor()
-  await page.getByText('No duty was missed since this operator started.').waitFor()
+  await page.getByText('No missed duties since this operator started.').waitFor()
 })

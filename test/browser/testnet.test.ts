@@ -19,7 +19,7 @@ describe('the page of a new network with testnet.json', {
 }, () => {
   it('says what the network waits for, and accepts its parameters on a test chain', async (t) => {
     const { visit } = await visitNewNetwork(t, 31_337)
-    await visit.waitForText('No validator yet: 36 ETH more are needed')
+    await visit.waitForText('No validator yet: 36 ETH more is needed')
     await visit.to('contracts')
     await visit.connect()
     await visit.button('Check it').click()

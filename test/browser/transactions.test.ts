@@ -196,7 +196,7 @@ describe('a transaction on the page', {
     const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
     await scene.tab.page.reload()
     await include()
-    await scene.tab.waitForTextFast('The first transaction is done, but not the next. The page was left too early')
+    await scene.tab.waitForTextFast('The first transaction is done, but not the next. You left the page too early')
   })
 
   it('is shown on every screen, outlasts failed requests, and stays away once it is dismissed', async (t) => {
@@ -237,8 +237,8 @@ describe('a transaction on the page', {
     const { include } = await sendAndHold(scene, 'lockCdt', { earlierCalls: 0 })
     await other.locator('.transaction [aria-current=step]', { hasText: 'Pending' }).waitFor()
     await include()
-    await tab.waitForTextFast('Done. Your CDT earns')
-    await other.getByText('Done. Your CDT earns').waitFor()
+    await tab.waitForTextFast('Done. Your CDT is now earning')
+    await other.getByText('Done. Your CDT is now earning').waitFor()
     await other.getByRole('button', { name: 'Dismiss' }).click()
     await tab.page.locator('.transaction').waitFor({ state: 'detached' })
   })

@@ -11,7 +11,7 @@ import { until } from '../support/adapters/wait.ts'
 import { SMALL } from '../support/network/network.ts'
 
 const ETH = parseEther('1')
-const WRAPPED = 'Done. 0.5 bETH are now wbETH.'
+const WRAPPED = 'Done. 0.5 bETH is now wbETH.'
 
 /** Each fault makes the wallet misbehave when the page calls a method. */
 const FAULTS = {
@@ -73,7 +73,7 @@ describe('an optional wallet feature', {
     await wrap(tab)
     await until('the prompt', () => prompts.length > 0)
     await tab.page.clock.fastForward('01:00:00')
-    await tab.waitForTextFast('Your wallet has not answered.')
+    await tab.waitForTextFast('Your wallet has not responded.')
     assert.equal(prompts.length, 1)
   }
 

@@ -84,7 +84,7 @@ describe('the page with real wallets', {
     await tab.waitForText('Done. 3 ETH is staked')
 
     for (const [screen, button, done] of [
-      ['wrap', 'Wrap 1 bETH', 'Done. 1 bETH are now wbETH.'],
+      ['wrap', 'Wrap 1 bETH', 'Done. 1 bETH is now wbETH.'],
       ['withdraw', 'Request 1 ETH', 'Done. Your request'],
     ] as const) {
       await tab.to(screen)
@@ -165,7 +165,7 @@ describe('the page with real wallets', {
       await chain.provider.send('evm_mine', [])
       await chain.provider.send('evm_setAutomine', [true])
 
-      const cancelled = isPublic ? 'This transaction was cancelled' : 'may have replaced this transaction'
+      const cancelled = isPublic ? 'This transaction was cancelled' : 'may have replaced this one'
       await tab.waitForTextFast(isCancelled ? cancelled : `Done. ${amount} ETH is staked`)
 
       // This chain has no explorer. The hash is that of the block, and not the one that the wallet returned.
@@ -187,7 +187,7 @@ describe('the page with real wallets', {
     const sent = await held.promise
     // The node has seen neither transaction, so the page cannot know that the deposit has the second nonce.
     await tab.user.sendTransaction({ to: tab.user.address, nonce: sent.nonce ?? 0 })
-    await tab.waitForTextFast('may have replaced this transaction')
+    await tab.waitForTextFast('may have replaced this one')
     await tab.user.sendTransaction({ ...sent, nonce: (sent.nonce ?? 0) + 1 })
     await tab.waitForTextFast('Done. 0.5 ETH is staked')
   })
@@ -259,7 +259,7 @@ describe('the page with real wallets', {
     await app.getByRole('link', { name: 'Wrap or unwrap' }).click()
     await app.getByText('Direction').waitFor()
     await app.getByLabel('Amount').fill('0.75')
-    await submit('Wrap 0.75 bETH', 'Done. 0.75 bETH are now wbETH.')
+    await submit('Wrap 0.75 bETH', 'Done. 0.75 bETH is now wbETH.')
     await app.getByRole('link', { name: 'Withdraw' }).click()
     await app.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await app.getByLabel('Amount').fill('0.5')
@@ -272,8 +272,8 @@ describe('the page with real wallets', {
 
     await chain.wait({ seconds: 20 * HOUR })
     await chain.proveBalances()
-    await tab.waitForTextFast('ETH are ready for you', app)
-    await submit(/^Claim 0\.4997/, 'ETH are in your account.')
+    await tab.waitForTextFast('ETH is ready to claim', app)
+    await submit(/^Claim 0\.4997/, 'ETH is in your account.')
 
     const paid = (await chain.provider.getBalance(safe.address)) - 9n * ETH
     assert.ok(
@@ -295,12 +295,12 @@ describe('the page with real wallets', {
       origin: 'https://app.safe.global.example',
     })
     await loading
-    await tab.page.frameLocator('iframe').getByText('works in a window of its own').waitFor()
+    await tab.page.frameLocator('iframe').getByText('works only in its own window').waitFor()
     // The page gives no sign that it has ignored a response, so there is nothing to wait for.
     await tab.page.waitForTimeout(500)
     assert.match(
       String(await tab.page.frameLocator('iframe').locator('#page').textContent()),
-      /^Open Pools works in a window of its own/,
+      /^Open Pools works only in its own window/,
     )
   })
 
@@ -319,7 +319,7 @@ describe('the page with real wallets', {
       await tab.waitForText(text)
     }
 
-    await wrap('Done. 0.1 bETH are now wbETH.', 2)
+    await wrap('Done. 0.1 bETH is now wbETH.', 2)
     await wrap('The first transaction is done, but not the next. You declined in your wallet.', 4)
   })
 
@@ -411,7 +411,7 @@ describe('the page with real wallets', {
     await chain.wait({ seconds: 2 * HOUR })
     await chain.withdrawalQueue.connect(otherUser).requestWithdrawals([2n * 10n ** 9n, 2n * 10n ** 9n], user.address)
     await enter(tab, 'withdraw')
-    await tab.waitForText('Do not wait for the next balance proof')
+    await tab.waitForText('Skip the wait for the next balance proof')
     assert.equal(await tab.page.getByText('No proof can pay your last request').count(), 0)
 
     await gain(ETH / 1_000n)
@@ -528,7 +528,7 @@ describe('the page with real wallets', {
       tab.wallet.nodeError = () => ({ code: -32_000, message: 'header not found' })
       await tab.page.clock.install()
       await tab.page.reload()
-      await tab.waitForTextFast('Ethereum does not answer.')
+      await tab.waitForTextFast('Cannot reach Ethereum.')
     })
   }
 })

@@ -74,7 +74,7 @@ describe('The rescue of a staker without any operator', function () {
       const outcome = await rescue()
 
       assert.deepEqual(outcome.calls, [])
-      assert.match(outcome.waitsFor, withDate('nobody outruns a slashing'))
+      assert.match(outcome.waitsFor, withDate('no one can outrun a slashing'))
     })
 
     it('gets all but the exit fee of 0.05 % after `minRequestAge`', async () => {
@@ -150,13 +150,13 @@ describe('The rescue of a staker without any operator', function () {
         assert.match(outcome.waitsFor, /entry queue, which can take months; if no ETH is on its way by 20/)
       })
 
-      it('waits after the queue until a pool is old enough to give ETH', async () => {
+      it('waits after the queue until a pool is old enough to return ETH', async () => {
         await net.wait({ days: 10.5 })
 
         const outcome = await rescue()
 
         assert.deepEqual(outcome.calls, [])
-        assert.match(outcome.waitsFor, withDate('old enough to give ETH'))
+        assert.match(outcome.waitsFor, withDate('old enough to return ETH'))
       })
 
       it('reports only the one pool that it asks for ETH', async () => {
@@ -323,13 +323,13 @@ describe('The rescue of a staker without any operator', function () {
           await net.wait({ days: 199 })
         })
 
-        it('waits for the date from which anybody can wind the network down', async () => {
+        it('waits for the date from which anyone can wind the network down', async () => {
           const outcome = await rescue(PAYS_NO_FEE)
 
           assert.deepEqual(outcome.calls, [])
           assert.match(
             outcome.waitsFor,
-            /fee for one more is too high; if no ETH is on its way by 20.* UTC, anybody can wind the network down/,
+            /fee for one more is too high; if no ETH is on its way by 20.* UTC, anyone can wind the network down/,
           )
         })
 

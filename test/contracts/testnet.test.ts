@@ -43,7 +43,7 @@ describe('The unchanged testnet.json, with Hoodi’s constants and the shipped u
 
       await net.register(5)
       await net.checkIn()
-      assert.match((await readWait()) ?? '', /^5 of 7 producers have checked in; 44 ETH more are needed/)
+      assert.match((await readWait()) ?? '', /^5 of 7 producers have checked in; 44 ETH more is needed/)
 
       await net.register(2)
 

@@ -134,7 +134,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(repeated.status, 1)
     assert.match(
       repeated.stderr,
-      /^openpools: operator 0x[0-9a-f]{40} is registered already, as producer [12]: run it\n$/,
+      /^openpools: operator 0x[0-9a-f]{40} is already registered as producer [12]: run it\n$/,
     )
   })
 
@@ -192,7 +192,7 @@ it('operator on a real chain', async (t) => {
     assert.equal(facts['Other operators'], '1 of 1 connected')
     assert.match(facts['Beacon node'] ?? '', /^local-chain\//)
     assert.match(facts['Execution client'] ?? '', /ethereumjs/i)
-    assert.equal(facts['Pools that it serves'], 'none yet')
+    assert.equal(facts['Pools served'], 'none yet')
     assert.match(facts['Free disk space'] ?? '', /^\d+\.\d GiB$/)
     assert.equal(facts.Version, getVersion())
     assert.doesNotMatch(first.output, /skips the rest of this epoch/)
@@ -248,10 +248,7 @@ it('operator on a real chain', async (t) => {
     const twice = run('first', 4)
     const stranger = run('stranger', 5)
     assert.equal(await twice.ended, 1)
-    assert.match(
-      twice.output,
-      /^openpools: another process uses the keys beside .*: stop it first, each operator runs once$/m,
-    )
+    assert.match(twice.output, /^openpools: another process is using the keys next to .*: stop it first/m)
     assert.equal(await stranger.ended, 1)
     assert.match(
       stranger.output,
@@ -325,13 +322,13 @@ it('operator on a real chain', async (t) => {
     for (const route of mapProducerDirs({ from: dataDir('first'), to: dataDir('doppelganger') })) await backUp(route)
 
     const restored = await openpools(['restore', '--yes', ...keys('doppelganger'), '--beacon-url', beacon.url])
-    assert.match(restored.stdout, /^Everything up to slot \d+ counts as signed now/, restored.stderr)
+    assert.match(restored.stdout, /^Everything up to slot \d+ now counts as signed/, restored.stderr)
 
     const doppelganger = run('doppelganger', 4)
     assert.equal(await doppelganger.ended, 1)
     assert.match(
       doppelganger.output,
-      /^openpools: another operator with the same keys answers at \/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+: stop it first/m,
+      /^openpools: another operator with the same keys is responding at \/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/\w+: stop it first/m,
     )
   })
 
@@ -358,7 +355,7 @@ it('operator on a real chain', async (t) => {
       )
       assert.match(
         down.notReady.map(({ reason }) => reason).join(),
-        /The execution client is down\. No execution client answers/,
+        /The execution client is down\. No execution client is reachable/,
       )
 
       await second.stop('SIGKILL')
@@ -388,7 +385,7 @@ it('operator on a real chain', async (t) => {
 
     const early = await leave('--take-bond', ...(await ownerFlags(2)))
     assert.equal(early.status, 1)
-    assert.match(early.stderr, /^openpools: Producer [12] has to leave before it can take its bond/)
+    assert.match(early.stderr, /^openpools: Producer [12] must leave before it can withdraw its bond/)
 
     const requested = await leave(...(await ownerFlags(2)))
     assert.equal(requested.status, 0, requested.stderr)
@@ -396,7 +393,7 @@ it('operator on a real chain', async (t) => {
       requested.stdout,
       /^Asked to leave \(transaction 0x[0-9a-f]{64}\)\.\nProducer [12] is leaving\. Its bond is 4 ETH\.$/m,
     )
-    assert.match(requested.stdout, /^Its bond is free from 20\d\d-/m)
+    assert.match(requested.stdout, /^Its bond unlocks on 20\d\d-/m)
 
     const leaveStatus = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
     assert.deepEqual(
@@ -406,7 +403,7 @@ it('operator on a real chain', async (t) => {
 
     const repeated = await leave(...(await ownerFlags(2)))
     assert.doesNotMatch(repeated.stdout, /Asked to leave/)
-    assert.match((await leave()).stderr, /^openpools: the owner's key is needed: give --owner-key-file and/)
+    assert.match((await leave()).stderr, /^openpools: the owner's key is needed: pass --owner-key-file and/)
 
     await second.until('the own leave known', ({ producers }) => producers[0]?.bondUnlocksAt !== null)
   })

@@ -81,7 +81,7 @@ async function runGuide({ guest, folder, startNetwork, step }: Context): Promise
 
   await step('doctor finds the installation', async () => {
     // Its status depends on this machine's memory, disk and load.
-    assert.match(await guest.type(`${guide.doctor} || true`), /runs with its signer/)
+    assert.match(await guest.type(`${guide.doctor} || true`), /is running with its signer/)
   })
 }
 

@@ -27,12 +27,12 @@ export function createAnswers(network: Network, owner: string): readonly Answer[
     [/registry contract/, network.registry],
     [/^If port \d+ is open/, ''],
     [/^Owner of the bond/, owner],
-    [/^Password of /, readFileSync(network.owner.passwordFile, 'utf8')],
-    [/^Directory for backups/, BACKUP_DIR],
+    [/^Password for /, readFileSync(network.owner.passwordFile, 'utf8')],
+    [/^Backup directory/, BACKUP_DIR],
     [/^Press Enter when you have written it down/, writeDownPhrase],
     [/^Word \d+ of your phrase/, (prompt) => words[Number(/\d+/.exec(prompt)) - 1] ?? assert.fail(prompt)],
     [/^Recovery phrase/, () => words.join(' ')],
-    [/^Go on\?/, 'y'],
+    [/^Continue\?/, 'y'],
   ]
 }
 

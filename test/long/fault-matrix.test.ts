@@ -26,11 +26,11 @@ const MAX_WAIT_SLOTS = 100
 const GROUPS = [/^(signer-)?client /, /^beacon /, /^(signer|disk) /]
 /** How the operator words a request that gets no answer, by its target. */
 const SILENCE: Readonly<Record<string, (name: string) => RegExp | string>> = {
-  client: (method) => `${method}: no answer within 15000|(execution client|transaction|receipt|nonce) hangs`,
-  'signer-client': () => /no answer within 10000|reading of the chain.* hangs/,
+  client: (method) => `${method}: timed out after 15000|(execution client|transaction|receipt|nonce) is hanging`,
+  'signer-client': () => /timed out after 10000|reading of the chain.* is hanging/,
   beacon: () =>
-    /^(?!.*eth_).*(no answer within|events are held back|due to timeout|(for a rotation|recent beacon state).* hangs|the (sync-message|proposal|payload|preferences) duty.*: beacon node (did not take it|gave no data))/,
-  signer: (call) => `(${call}|reading of the chain|for its tasks).* hangs|signer process has not answered`,
+    /^(?!.*eth_).*(timed out after|events are delayed|due to timeout|(for a rotation|recent beacon state).* is hanging|the (sync-message|proposal|payload|preferences) duty.*: (beacon node did not accept it|no data from the beacon node))/,
+  signer: (call) => `(${call}|reading of the chain|for its tasks).* is hanging|signer process has not responded`,
 }
 const { FAULT_ROWS = '', FAULT_MODE = '' } = process.env
 

@@ -152,7 +152,7 @@ describe('a bad first node', { timeout: 3_600_000 }, () => {
       const onlyBad = getFlags(command, 'down').map((flag) => flag.replace(/,http.*/, ''))
       assert.notEqual(await run(command, onlyBad), healthy, 'with these arguments, the command asks no node')
       if (name === 'init')
-        return assert.match(await run(command, getFlags(command, 'down')), /no execution client answers/)
+        return assert.match(await run(command, getFlags(command, 'down')), /no execution client is reachable/)
 
       for (const fault of FAULTS) {
         const output = await run(command, getFlags(command, fault))

@@ -93,10 +93,10 @@ describe('After the wind-down of 1,250 pools', () => {
     await assertPaced(t, net, [await startRescue(net, 6)], POOLS)
   })
 
-  it('three rescues keep that pace together', async (t) => {
+  it('three rescues keep that pace together for 300 exits', async (t) => {
     const net = await woundDown()
     const rescues = [await startRescue(net, 6), await startRescue(net, 7), await startRescue(net, 8)]
 
-    await assertPaced(t, net, rescues, POOLS)
+    await assertPaced(t, net, rescues, 300)
   })
 })

@@ -62,7 +62,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
 
     const doppelganger = await start(copied)
     assert.equal(await doppelganger.process?.ended, 1)
-    assert.match(readLog(doppelganger), /"code":"DOPPELGANGER".*is connected to peers since/)
+    assert.match(readLog(doppelganger), /"code":"DOPPELGANGER".*has been connected to peers since/)
 
     await attests()
   })
@@ -78,7 +78,7 @@ describe('copies of a member that cannot reach its own registered address', { ti
     assert.equal(await doppelganger.process?.ended, 1)
     assert.match(
       readLog(doppelganger),
-      /"reason":"DOPPELGANGER: another operator with the same keys is connected to peers/,
+      /"reason":"DOPPELGANGER: another operator with the same keys has been connected to peers/,
     )
 
     await cluster.eventually(async () => readLog(member).includes('a doppelganger may have signed') || undefined)

@@ -49,7 +49,7 @@ describe('the page with a beacon node', { skip, timeout: 600_000 }, () => {
     await visit.connect()
     await visit.waitForText('You have')
     await visit.to('withdraw')
-    await visit.page.getByText('Do not wait for the next balance proof').click()
+    await visit.page.getByText('Skip the wait for the next balance proof').click()
     await visit.waitForText(/Cost: .* ETH of gas, in two transactions or more\./)
     await visit.button('Prove balances').click()
     // Less the exit fee.

@@ -42,7 +42,7 @@ async function retryOnTimeout<T>(step: () => Promise<T>): Promise<T> {
     try {
       return await step()
     } catch (error) {
-      if (!/no answer within|timeout/i.test(String(error))) throw error
+      if (!/timed out|timeout/i.test(String(error))) throw error
       console.log(`trying again after: ${error}`)
     }
   }
@@ -176,7 +176,7 @@ it('seven friends who follow docs/testnet.md, five of them without an open port,
   await Promise.all(friends.slice(0, FIRST_WITH_OPEN_PORT).map(joinNetwork))
 
   // An operator checks in only while others can reach it.
-  const expected = /0 of 7 producers have checked in \(5 registered\); 44 ETH more are needed; nobody has an open port/
+  const expected = /0 of 7 producers have checked in \(5 registered\); 44 ETH more is needed; no one has an open port/
   await poll(async () => expected.test((await readWait()) ?? '') || undefined)
 
   const table = await execute(first, status)

@@ -169,7 +169,7 @@ describe('rotations under simulation', () => {
       epochs: 36,
     }
     const { violations, completed, durationEpochs, blockers } = await runRotations({ seed: 2, change })
-    assert.ok(blockers.includes('the chain does not finalize'), blockers.join())
+    assert.ok(blockers.includes('the chain is not finalizing'), blockers.join())
     assert.deepEqual(violations, [])
     assert.equal(completed, 1)
     assert.ok((durationEpochs[0] ?? 0) >= 11, `${durationEpochs}`)

@@ -21,7 +21,7 @@ const MEANINGS = {
   maxGrowth: 'Fastest release of the reserve into the price, per epoch and as a part of the proven balances.',
   cdtEmission: 'Most CDT that is minted in a year.',
   nominalPools: 'Number of full pools from which all of `cdtEmission` is paid out.',
-  minDeposit: 'Smallest deposit.',
+  minDeposit: 'Minimum deposit.',
   minRequest: 'Smallest withdrawal request.',
   deadShares: 'Paid in at deployment for shares that nobody owns, against inflation attacks.',
   term: 'How long one cluster holds a pool.',
@@ -33,7 +33,7 @@ const MEANINGS = {
   sweepTime: 'Time allowed for the withdrawal sweep to reach a withdrawable validator.',
   activationDelay: 'From registration until a producer can be drawn.',
   checkInValidity: 'How long a check-in keeps a producer eligible.',
-  unbondingPeriod: 'From leaving until the bond is free.',
+  unbondingPeriod: 'From leaving until the bond unlocks.',
   balanceProofInterval: 'A balance proof is paid only this long after the last paid one.',
   releaseTime: 'A gain enters the price over this time.',
   minRequestAge: 'A withdrawal request must be this much older than the snapshot that pays it.',
@@ -73,7 +73,7 @@ function formatParameter(network: NetworkName, name: ParameterName): string {
       if (value % EPOCHS_PER_DAY === 0) return formatAmount(value / EPOCHS_PER_DAY, 'day')
       return `${formatAmount(value, 'epoch')} (${formatAmount(Math.round((value * 24 * 60) / EPOCHS_PER_DAY), 'minute')})`
     case 'basisPoints':
-      return `${formatNumber(value / 100)} %`
+      return `${formatNumber(value / 100)}%`
     case 'partsPerMillion':
       return `${formatNumber(value)} ppm`
     case 'numbers':

@@ -44,7 +44,7 @@ export function renderEconomicsFiles(): Readonly<Record<string, string>> {
     renderRows(returnRows(network)),
     '![Return on a bond over the staked ETH per bonded ETH, beside other networks](returns.svg)',
     '## A growing network',
-    'Means of the first three years. Stakers deposit evenly, and withdraw 30 % of their ETH a year.',
+    'Means of the first three years. Stakers deposit evenly, and withdraw 30% of their ETH a year.',
     renderRows(growthRows(network)),
     '## The first year',
     'A network that begins with all its ETH, bonds included, and then keeps its size.',
@@ -133,7 +133,7 @@ function listOtherFigures(network: ModelNetwork): Rows {
     ['ETH slashed on all of Ethereum up to which that covers the loss', rounded(coveredSlashing(network))],
     ['ETH of rewards that the slashed pool misses', rounded(missedIncome(network, BASELINE.rewards))],
     ['part of Ethereum slashed up to which stakers lose no principal', percent(coveredByBonds(network, leverage))],
-    ['years of pay that a bond loses if 1 % of Ethereum is slashed', rounded(lostBond / earned)],
+    ['years of pay that a bond loses if 1% of Ethereum is slashed', rounded(lostBond / earned)],
   ]
 }
 
@@ -154,7 +154,7 @@ function returnRows(network: ModelNetwork): Rows {
   const bonds = [4, 10, 40]
   const full = getMaxStakerLeverage(network)
   const own = [full, BASELINE_LEVERAGE].map((leverage) => [
-    `**Open Pools, ${leverage === full ? 'full' : `${plain(leverage)} stakers’ ETH for each bonded ETH`}**`,
+    `**Open Pools, ${leverage === full ? 'full' : `${plain(leverage)} staked ETH per bonded ETH`}**`,
     ...bonds.map((bond) => percent(computeExcessReturn(network, { bond, leverage }, BASELINE))),
     percent(computeStakerYield(network, BASELINE.rewards), 2),
     'anybody',

@@ -1,11 +1,11 @@
 /** A part of one as a percentage with `digits` behind the point. */
 export function percent(part: number, digits = 1): string {
   const shown = (part * 100).toFixed(digits)
-  return `${Number(shown) === 0 ? shown.replace('-', '') : shown} %`
+  return `${Number(shown) === 0 ? shown.replace('-', '') : shown}%`
 }
 
 /** Odds as a percentage with two digits that count. Below a millionth nobody cares by how much. */
-export const chance = (part: number): string => (part < 1e-6 ? '< 0.0001 %' : `${rounded(part * 100)} %`)
+export const chance = (part: number): string => (part < 1e-6 ? '< 0.0001%' : `${rounded(part * 100)}%`)
 
 /** A number with commas between thousands and no more digits than it needs. */
 export const plain = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 12 })

@@ -171,7 +171,7 @@ function returnsTable(network: ModelNetwork, gasPrice: number): string {
         ...cases.map(({ bond, rewards }) => pays(bond, { rewards, gasPrice })),
       ]),
     ]),
-    'Behind Open Pools: stakers’ ETH for each bonded ETH.',
+    'Behind Open Pools: staked ETH per bonded ETH.',
   ].join('\n')
 }
 
@@ -180,7 +180,7 @@ function gasTable(network: ModelNetwork): string {
   const rows = listGasCosts(network, size, BASELINE.gasPrice).map(({ what, gas, timesPerYear }) => {
     return [what, rounded(gas, 3), rounded(timesPerYear, 3), rounded((gas * timesPerYear) / 1e6, 3)]
   })
-  const title = `Gas after Glamsterdam, of ${plain(size.producers)} producers with ${BASELINE_LEVERAGE} stakers’ ETH for each bonded ETH`
+  const title = `Gas after Glamsterdam, of ${plain(size.producers)} producers with ${BASELINE_LEVERAGE} staked ETH per bonded ETH`
   return [title, columns([['', 'gas', 'times a year', 'million a year'], ...rows])].join('\n')
 }
 

@@ -91,7 +91,7 @@ async function assertOwner({ read }: Chain, producerId: ProducerId, expected: st
   const { owner } = await read('producers', 'producer', producerId)
   if (owner.toLowerCase() === expected.toLowerCase()) return
 
-  const message = `the bond of producer ${producerId} belongs to ${owner}, not to ${expected}: to pay into it anyway, name it with --producer`
+  const message = `the bond of producer ${producerId} belongs to ${owner}, not to ${expected}: to pay into it anyway, pass --producer`
   throw new AppError('OTHER_PRODUCER', message, { producerId, owner })
 }
 

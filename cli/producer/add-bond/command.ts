@@ -36,9 +36,12 @@ export function addBondCommand(): Command {
   return command('add-bond', {
     summary: 'top up a bond after penalties or losses',
     description: [
-      'Pays the amount missing from a full bond, or the producer’s own penalties if they are higher. Rewards do not offset penalties.',
-      'While its own penalties exceed half a bond, a producer cannot check in, and so is not drawn into new clusters. A loss that all bonds share does not count.',
-      'The owner’s wallet pays, or any other with --key-file. The bond stays the owner’s.',
+      'Tops up a bond by the missing amount, or by the producer’s own penalties if they are higher.',
+      '',
+      'Rewards do not offset penalties. While its own penalties exceed half a bond, a producer cannot check in,',
+      'and so is not drawn into new clusters. A loss shared by all bonds does not count.',
+      '',
+      'The owner’s wallet pays, unless you pass another with --key-file. Either way, the bond belongs to the owner.',
     ],
     flags: [
       ...producerFlags(),
@@ -82,7 +85,7 @@ export function addBondCommand(): Command {
 
     if (keyFile === undefined) {
       throw new InvalidArgumentError(
-        'a wallet has to pay: give --key-file and --key-password-file, or --print for a wallet elsewhere',
+        'no wallet to pay with: pass --key-file and --key-password-file, or --print for an external wallet',
       )
     }
 

@@ -97,7 +97,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
     const run = (node: CheckedBeaconNode) =>
       downloads.add(() => checkWholeState(node, (sentence) => onProgress?.(`${what}: ${sentence}`)))
     return checkNode(
-      { what, node: { url, spec: await response }, summary: 'synced, gives events and full states' },
+      { what, node: { url, spec: await response }, summary: 'synced, serves events and full states' },
       BEACON_CHECKS.map((check) => (check === STATE_CHECK ? { ...check, run } : check)),
       signal,
     )
@@ -108,7 +108,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
     // Only a beacon node knows when slots begin. If none answers, its own line says so.
     const spec = await getFirstResponse(beacons).catch(() => undefined)
     return checkNode(
-      { what, node: { rpc, registry }, summary: `synced, of chain ${rpc.identity.chainId}` },
+      { what, node: { rpc, registry }, summary: `synced, on chain ${rpc.identity.chainId}` },
       [...EXECUTION_CHECKS, ...(spec === undefined ? [] : [createTimelyHeadCheck(spec)])],
       signal,
     )
@@ -118,7 +118,7 @@ export async function runDoctor(options: DoctorOptions, onProgress?: OnProgress)
     if (reached === null && address)
       return [await checkPortFromOutside(address, connectReader(registry, clients, signal).then(sampleNodes))]
     if (status === undefined)
-      return [{ what: 'port', found: 'no operator runs', advice: 'give --address to have it dialed', isUnproven: true }]
+      return [{ what: 'port', found: 'no operator is running', advice: 'pass --address to test it', isUnproven: true }]
 
     const port = describePortStatus(status)
     return port === undefined || hasFinding('port') || hasFinding('peers') ? [] : [{ what: 'port', found: port }]
@@ -228,7 +228,7 @@ async function checkNetwork(registry: Address, { beacons, clients }: Nodes, sign
     }
   }
 
-  return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are of its chain` }
+  return { what, found: `${specs.length + rpcs.length === 2 ? 'both' : 'all'} nodes are on its chain` }
 }
 
 /** Reports the blob data that each beacon node keeps, and will keep. If a node is down, other findings say so. */
@@ -274,7 +274,7 @@ async function checkGas(account: Account, clients: Nodes['clients'], signal: Abo
   const rpc = await getFirstResponse(clients)
 
   if (operatorAddress === undefined) {
-    const advice = 'start the operator, or give its --url. If you have no keys yet, call "openpools init"'
+    const advice = 'start the operator, or pass its --url. If you have no keys yet, run "openpools init"'
     return { what: 'gas', found: 'cannot be checked: no running operator reports its address', advice }
   }
 
@@ -298,7 +298,7 @@ function describeCheckIn({ producerId, checkedInAt, checkInObstacle }: ProducerS
   return checkedInAt === null
     ? {
         ...finding,
-        advice: 'the operator does it within minutes, if it has ETH and fees are not too high',
+        advice: 'the operator checks in within minutes if it has ETH and fees are not too high',
         isUnproven: true,
       }
     : finding
@@ -314,7 +314,7 @@ async function probeOperator({ url, dataDir }: DoctorOptions, own: Address | und
     const status = await readStatus(url, dataDir)
     if (own === undefined || status.operator === own) return { isRunning: true, status }
 
-    const reason = `an operator with other keys answers at ${redactUrl(url)}: give the --url of this one`
+    const reason = `an operator with different keys is responding at ${redactUrl(url)}: pass this operator’s --url`
     return { isRunning: false, reason }
   } catch (error) {
     return { isRunning: false, reason: getErrorMessage(error) }
@@ -332,12 +332,12 @@ function describeReadiness({ ready, findings }: OperatorStatus): readonly Line[]
       ...(isUnproven && { isUnproven }),
     }),
   )
-  return ready ? [{ what: 'operator', found: 'runs with its signer, and is ready' }, ...lines] : lines
+  return ready ? [{ what: 'operator', found: 'is running with its signer, and is ready' }, ...lines] : lines
 }
 
 const describeBackup = (status: OperatorStatus | undefined): Line =>
   status === undefined
-    ? { what: 'backup', found: 'only a running signer makes it', isUnproven: true }
+    ? { what: 'backup', found: 'only a running signer creates it', isUnproven: true }
     : { what: 'backup', found: describeBackupStatus(status, Date.now()) }
 
 /**
@@ -353,10 +353,10 @@ async function describeAbsence(
   if (await isUnregistered(account, clients, signal))
     return {
       what: 'operator',
-      found: 'is not registered yet, so it need not run. Check again when it does',
+      found: 'is not registered yet, so it does not have to run. Check again once it is running',
       isUnproven: true,
     }
-  return { what: 'operator', found: 'does not run, or its signer does not', advice: reason }
+  return { what: 'operator', found: 'is not running, or its signer is not', advice: reason }
 }
 
 /** Returns whether the chain confirms that the operator key is unregistered. False if the chain cannot be read. */
@@ -396,7 +396,7 @@ function checkDisk(dataDir: string): Line {
   const space = free === null ? 'does not report its free space' : `${(free / GIB).toFixed(1)} GiB free`
   const finding = { what: 'disk', found: `${space}, a synced write takes ${ms.toFixed(1)} ms` }
   if (free !== null && free < MIN_DISK_BYTES)
-    return { ...finding, advice: 'free some space: an operator signs nothing that it cannot record' }
+    return { ...finding, advice: 'free up disk space: an operator signs nothing that it cannot record' }
   return ms > SLOW_FSYNC_MS
     ? { ...finding, advice: 'put the data directory on an SSD: each duty waits for it' }
     : finding
@@ -424,6 +424,6 @@ function checkMemory(): Line {
   const free = process.availableMemory()
   const finding = { what: 'memory', found: `${(free / GIB).toFixed(1)} GiB available` }
   return free < MIN_MEMORY_BYTES
-    ? { ...finding, advice: 'free some, or add some, unless the operator is running already' }
+    ? { ...finding, advice: 'free up or add memory, unless the operator is already running' }
     : finding
 }

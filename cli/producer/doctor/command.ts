@@ -44,12 +44,15 @@ export function doctorCommand(): Command {
   return command('doctor', {
     summary: 'check the operator’s setup, and suggest fixes',
     description: [
-      'Checks the deployment, the execution clients, the beacon nodes, the clock, the ETH for gas, the port for other operators, the disk and the memory.',
-      'Run it before you register, and whenever something is wrong. It changes nothing, and opens no key. After "install" it needs sudo.',
-      'Once a producer is registered, its operator and its signer have to run. It checks that too.',
-      'A running operator knows whether others reach its port. Before that, give --address: registered operators are asked to dial it.',
-      'A producer is drawn only while it checks in. A running operator also reports what prevents a check-in, and a missing or failed backup.',
-      'It prints "ok" for what it has seen work, "??" for what it could not prove, and "!!" for a problem. With a problem it exits with status 1.',
+      'Checks the deployment, execution clients, beacon nodes, clock, gas balance, peer port, disk and memory.',
+      '',
+      'Run it before you register, and whenever something is wrong. It changes nothing and opens no keys. After "install", it needs sudo.',
+      '',
+      'Once a producer is registered, it also checks that the operator and its signer are running. A producer is drawn only while it checks in.',
+      'A running operator reports anything that blocks a check-in, a missing or failed backup, and whether its port is reachable.',
+      'To test the port before that, pass --address: registered operators are asked to dial it.',
+      '',
+      'Each line starts with "ok" (seen to work), "??" (unconfirmed) or "!!" (a problem). Any problem sets the exit status to 1.',
     ],
     flags: [
       dataDir(),
@@ -57,7 +60,9 @@ export function doctorCommand(): Command {
       beaconUrls(),
       registry(),
       testChain(),
-      setting('--address <host>', 'where others reach the operator, as for "register"').argParser(parsePeerAddress),
+      setting('--address <host>', 'the address at which others reach the operator, as in "register"').argParser(
+        parsePeerAddress,
+      ),
       operatorUrl(),
       json(),
     ],
@@ -74,7 +79,7 @@ export function doctorCommand(): Command {
     const rows = results.map(({ what, verdict, found, advice }) => [
       MARKS[verdict],
       what,
-      `${verdict === 'not proven' ? 'not proven: ' : ''}${found}${advice ? `: ${advice}` : ''}`,
+      `${verdict === 'not proven' ? 'unconfirmed: ' : ''}${found}${advice ? `: ${advice}` : ''}`,
     ])
     print({ json: flags.json === true, text: alignColumns(rows), data: results })
     if (results.some(({ verdict }) => verdict === 'problem')) process.exitCode = 1

@@ -56,7 +56,7 @@ export async function checkPort(
   const [, , host = '', , port] = address.split('/')
   const ips = await new DialFilter().resolveIps(endpoint)
   if (ips.length === 0)
-    return { found: `${host} has no IP address`, advice: 'check the spelling of that name, and its entry in the DNS' }
+    return { found: `${host} has no IP address`, advice: 'check the name’s spelling and its DNS record' }
 
   let arrivals = 0
   // Count only connections that close without data, as a requested dial does. This program's own request sends data,
@@ -85,21 +85,20 @@ export async function checkPort(
     if (otherIp !== undefined)
       return { found: `another operator sees this machine at ${otherIp}, not at ${host}`, advice: addressAdvice }
 
-    const retryAdvice =
-      observedIps.length === 0 ? {} : { advice: 'no other operator has answered: try again in a minute' }
+    const retryAdvice = observedIps.length === 0 ? {} : { advice: 'no other operator responded: try again in a minute' }
     const portInUseNote = server.listening
       ? ''
-      : '. A program here has that port: if it is not this operator, choose another port'
+      : '. A local program is using that port: if it is not this operator, choose a different port'
     if (await isPortOpen(host, Number(port)))
       return {
-        found: `${host} answers at ${port}, dialed from here alone${portInUseNote}`,
+        found: `${host} is reachable on port ${port}, tested only from this machine${portInUseNote}`,
         isUnproven: true,
         ...retryAdvice,
       }
-    if (isLoopback(endpoint)) return { found: `${host} does not answer at ${port}`, advice: LOOPBACK_ADVICE }
+    if (isLoopback(endpoint)) return { found: `${host} is unreachable on port ${port}`, advice: LOOPBACK_ADVICE }
 
-    const advice = `open port ${port} for TCP in the firewall, and forward it in the router. Some routers do not let you dial yourself: then run this command elsewhere`
-    return { found: `${host} does not answer at ${port}, dialed from here alone`, advice }
+    const advice = `open TCP port ${port} in the firewall, and forward it on the router. If your router does not let you dial your own address, run this command from another network`
+    return { found: `${host} is unreachable on port ${port}, tested only from this machine`, advice }
   } finally {
     server.close()
   }

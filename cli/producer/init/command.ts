@@ -22,15 +22,20 @@ import type { InitFlags } from './types.ts'
 
 export function initCommand(): Command {
   return command('init', {
-    summary: 'set up an operator: its settings, its keys and their recovery phrase',
+    summary: 'set up an operator’s settings, keys and recovery phrase',
     description: [
-      'Asks for your nodes, your address and the owner of the bond, and checks each answer at once. Then it generates the keys, and writes',
-      '"settings.env" into the data directory, ~/.openpools unless you name another. All commands read that file.',
-      'A producer is drawn only while its operator runs and checks in. Its bond bears a loss of any pool before stakers do.',
-      'Each prompt has a flag that skips it. With --yes, or without a terminal, there are no prompts, and new keys need --phrase-file.',
+      'Sets up an operator’s settings and keys.',
       '',
-      'The keys are derived from a recovery phrase, which is shown once, in a terminal. So is their password, unless the password file exists.',
-      'You can run it again, to change a setting or to add producers. It never overwrites keys.',
+      'It asks for your nodes, your address and the bond’s owner, and checks each answer as you go. Then it generates the keys and writes',
+      '"settings.env" to the data directory (~/.openpools by default). All commands read that file.',
+      '',
+      'The keys are derived from a recovery phrase, which is shown once, in a terminal.',
+      'Their password is derived from it too, unless the password file already exists.',
+      '',
+      'Each prompt has a flag that skips it. With --yes, or without a terminal, there are no prompts, and new keys need --phrase-file.',
+      'Run it again to change a setting or add producers. It never overwrites keys.',
+      '',
+      'A producer is drawn only while its operator is running and checking in. Its bond covers any pool’s loss before stakers lose anything.',
     ],
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
@@ -38,22 +43,22 @@ export function initCommand(): Command {
       testChain(),
       setting(
         '--address <host>',
-        'where others can dial this operator, if it has an open port; "none": they relay for it',
+        'the address at which others can dial this operator, or "none" to use relays',
       ).argParser(parsePeerAddress),
       owner(),
       ...ownerWallet(),
       setting(
         '--backup-dir <dir>',
-        'where the signer keeps a copy of the keys and shares: a directory on another disk',
+        'directory on another disk, where the signer backs up its keys and shares',
       ).argParser(parsePath),
       httpPort(),
       flag('--count <producers>', 'total number of producers in the data directory, each with a bond')
         .argParser(parseCount)
         .default(1),
-      new Option('--recover', 'recover the keys from their recovery phrase, after a disk was lost'),
+      new Option('--recover', 'recover the keys from their recovery phrase after a disk failure'),
       flag(
         '--phrase-file <file>',
-        'file for the recovery phrase, instead of the terminal: a new phrase is written there',
+        'use this file for the recovery phrase instead of the terminal; a new phrase is written to it',
       ).argParser(parsePath),
       new Option('--light-kdf', 'use a fast but weak key derivation, for test networks only'),
       yes(),

@@ -18,7 +18,7 @@ export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
   const numbered = words.map((word, index) => `${String(index + 1).padStart(4)} ${word.padEnd(8)}`)
 
   for (;;) {
-    logLine('\nYour recovery phrase. Write it on paper: it is not stored, and never shown again.\n')
+    logLine('\nYour recovery phrase. Write it down on paper: it is not stored, and will not be shown again.\n')
     for (let first = 0; first < words.length; first += WORDS_PER_ROW)
       logLine(
         numbered
@@ -29,7 +29,7 @@ export async function showAndConfirm(phrase: RecoveryPhrase): Promise<void> {
     logLine('')
     await prompt('Press Enter when you have written it down. ').finally(() => process.stderr.write(CLEAR_TERMINAL))
     if (await canRepeat(words)) return
-    logLine('!! That is not the word. Compare your paper with the phrase.')
+    logLine('!! Wrong word. Compare what you wrote down with the phrase.')
   }
 }
 

@@ -106,10 +106,12 @@ async function promptForNetwork(
       async check(urls) {
         const chains = new Set(await Promise.all(urls.map(readChainId)))
         if (chains.size > 1)
-          throw new InvalidArgumentError(`expected execution clients of one chain, got ${[...chains].join(' and ')}`)
+          throw new InvalidArgumentError(
+            `the execution clients must all be on one chain, but they are on ${[...chains].join(' and ')}`,
+          )
         ;[chainId] = chains
         await checkDataDirNetwork(flags, { chainId: String(chainId) }, '--rpc-url')
-        return `ok execution client: of chain ${chainId}`
+        return `ok execution client: on chain ${chainId}`
       },
     },
     flags.rpcUrl,
@@ -129,7 +131,7 @@ async function promptForNetwork(
         })
         for (const spec of specs) if (chainId !== undefined) assertSameChain({ spec, chainId })
         for (const spec of specs) await checkDataDirNetwork(flags, getBeaconNetwork(spec), '--beacon-url')
-        return `ok beacon node: of chain ${specs[0]?.depositChainId}`
+        return `ok beacon node: on chain ${specs[0]?.depositChainId}`
       },
     },
     flags.beaconUrl,
@@ -146,7 +148,7 @@ async function promptForNetwork(
         await checkDataDirNetwork(flags, { registry: at }, '--registry')
 
         const [url] = (await rankNodes({ rpcUrls: rpcUrl ?? [], beaconUrls: [], registry: at })).rpcUrls
-        if (url === undefined) return '!! registry: not tried, as there is no execution client'
+        if (url === undefined) return '!! registry: not checked, because there is no execution client'
 
         const { chain, parameters } = await withDeployment(
           { rpcUrl: url, registry: at },
@@ -192,7 +194,9 @@ async function promptForOwner(flags: InitFlags, invoked: Command, isInteractive:
       async check(value) {
         if (value.startsWith('0x')) {
           if (BigInt(value) === 0n)
-            throw new InvalidArgumentError('expected an owner that can take the bond back, got the zero address')
+            throw new InvalidArgumentError(
+              'the zero address cannot be the owner, because it could never withdraw the bond',
+            )
           found = { owner: value as Address }
           return `ok owner: ${value}. "register" prints the transaction for its wallet`
         }
@@ -211,7 +215,7 @@ async function promptForOwner(flags: InitFlags, invoked: Command, isInteractive:
 
         if (value === keyFile && isSetExplicitly(invoked, 'owner') && owner !== address) {
           throw new InvalidArgumentError(
-            `--owner is ${address}, but ${value} has the key of ${owner}: give the one that is meant`,
+            `--owner is ${address}, but ${value} has the key of ${owner}: pass only the one you mean`,
           )
         }
 
@@ -236,7 +240,7 @@ export async function promptForSettings(
   const { chainId, ...network } = await promptForNetwork(flags, invoked, isInteractive)
   const address = await promptUntilValid(
     {
-      text: `If port ${DEFAULT_PORT} is open: this machine’s public IP address or DNS name (Enter: other operators relay for it)`,
+      text: `If port ${DEFAULT_PORT} is open: this machine’s public IP address or DNS name (press Enter to use relays)`,
       read: parsePeerAddress,
       async check(value) {
         if (value === '') return 'ok address: none. This operator will ask others to relay for it'
@@ -253,7 +257,7 @@ export async function promptForSettings(
         const { found, advice } = await checkPort(value, nodes)
         return advice === undefined
           ? `ok address: ${found}`
-          : `!! address: ${found}: ${advice}. "doctor" tries it again`
+          : `!! address: ${found}: ${advice}. "doctor" can test it again`
       },
     },
     flags.address,
@@ -262,16 +266,16 @@ export async function promptForSettings(
   const owner = await promptForOwner(flags, invoked, isInteractive)
   const backupDir = await promptUntilValid(
     {
-      text: 'Directory for backups, on another disk (Enter: later)',
+      text: 'Backup directory, on another disk (press Enter to skip)',
       read: parsePath,
       check(path) {
         if (path === flags.dataDir)
-          throw new InvalidArgumentError('expected a directory for backups, got the data directory itself')
+          throw new InvalidArgumentError('the backup directory cannot be the data directory itself')
         assertSafeForRoot(path, { isSignerDir: true })
         if (existsSync(path) && !statSync(path).isDirectory())
-          throw new InvalidArgumentError(`${path} is a file: name a directory for the backups`)
+          throw new InvalidArgumentError(`${path} is a file: choose a directory for the backups`)
         return getDeviceId(path) === getDeviceId(flags.dataDir)
-          ? `!! backups: ${path} is on the disk of the keys`
+          ? `!! backups: ${path} is on the same disk as the keys`
           : `ok backups: ${path}`
       },
     },

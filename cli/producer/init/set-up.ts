@@ -58,7 +58,7 @@ async function readExistingPhrase(
   )
   if (phrase !== undefined) return phrase
   throw new InvalidArgumentError(
-    'these keys come from your recovery phrase: give --phrase-file, or type it when asked in a terminal',
+    'these keys come from your recovery phrase: pass --phrase-file, or enter it at the prompt in a terminal',
   )
 }
 
@@ -88,7 +88,7 @@ function formatNextSteps(
   if (hasRecords) {
     if (missing.length > 0) return missing
     return [
-      areRegistered ? 'Start the operator. If it runs already, restart it, or it keeps its old settings:' : 'Next:',
+      areRegistered ? 'Start the operator. If it is already running, restart it to apply the new settings:' : 'Next:',
       ...(areRegistered ? [] : [formatCommand('register', dataDir)]),
       ...formatStartHint(dataDir, chainId),
     ]
@@ -96,7 +96,7 @@ function formatNextSteps(
 
   return [
     ...missing,
-    'These keys sign nothing yet. Make sure that no other machine runs them. Then bring the shares back (without a backup, leave --from out), and start:',
+    'These keys sign nothing yet. Make sure that no other machine is running them. Then restore the shares (omit --from if you have no backup), and start:',
     `${formatCommand('restore', dataDir)} --from ${backupDir === undefined ? '…' : shellQuote(backupDir)}`,
     ...formatStartHint(dataDir, chainId),
   ]
@@ -114,14 +114,14 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
 
   if (isNew && phraseFile !== undefined && existsSync(phraseFile)) {
     throw new InvalidArgumentError(
-      `${phraseFile} is there already: add --recover to bring its keys back, or name a new file`,
+      `${phraseFile} already exists: add --recover to recover its keys, or choose a new file`,
     )
   }
 
   // Never write the phrase to a pipe: a log, a CI job or a tool's history could keep it.
   if (isNew && phraseFile === undefined && !(isInteractive && process.stderr.isTTY)) {
     throw new InvalidArgumentError(
-      'the new recovery phrase cannot be shown here: run init in a terminal without --yes, or give --phrase-file to save the phrase',
+      'the new recovery phrase cannot be shown here: run init in a terminal without --yes, or pass --phrase-file to save the phrase',
     )
   }
 
@@ -145,7 +145,7 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
 
   if (needsExistingPhrase && recover !== true && (rpcUrl === undefined || registry === undefined)) {
     throw new InvalidArgumentError(
-      'only the chain can tell whether further keys of this phrase have signed before: give --rpc-url and --registry',
+      'only the chain can tell whether other keys from this phrase have signed before: pass --rpc-url and --registry',
     )
   }
 
@@ -207,9 +207,9 @@ export async function setUp(flags: InitFlags, invoked: Command): Promise<void> {
       : []),
     ...(keys.hasPhrase
       ? []
-      : ['These keys are older than recovery phrases. Only a backup and its password bring them back.']),
+      : ['These keys predate recovery phrases. You can recover them only with a backup and its password.']),
     ...(keys.hasOwnPassword
-      ? [`Keep the password of ${passwordFile} too: backups need it, and the phrase does not bring it back.`]
+      ? [`Keep the password in ${passwordFile} too: backups need it, and the phrase cannot recover it.`]
       : []),
     ...formatNextSteps({ dataDir, chainId }, missingFlags, answers.backupDir, { ...keys, areRegistered }),
   ]

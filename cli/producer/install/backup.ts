@@ -74,7 +74,7 @@ export async function checkBackup(
     const isThere = existsSync(dir)
     if (!(await canSigner(machine, 'write', isThere ? dir : writableDir)))
       return warn(problem ?? (isThere ? 'it is read-only, or belongs to another user' : 'it is missing'))
-    return isThere && !hasRoom(dir) ? `the disk of the backups in ${dir} is full: free some space there` : undefined
+    return isThere && !hasRoom(dir) ? `the backup disk at ${dir} is full: free up space on it` : undefined
   } catch (error) {
     return warn(describeError(error))
   }

@@ -9,12 +9,15 @@ type Flags = { readonly dataDir?: string; readonly url: string; readonly prepare
 
 export function installCommand(): Command {
   return command('install', {
-    summary: 'run the operator and its signer as two systemd services, with two users',
+    summary: 'run the operator and its signer as systemd services, under separate users',
     description: [
-      `Creates the user "openpools", moves the keys to ${INSTALLED_DATA_DIR} and the settings to ${INSTALLED_SETTINGS}, installs both units, and starts them.`,
-      'It watches them start, and fails if one exits. Only the signer’s user can read the keys afterwards, and all commands need sudo.',
-      'Run it with sudo, after "init" and "register", while the operator is stopped. It needs a release in /opt/openpools/current.',
-      'Run it again after an update, after a change of the settings, or if it was interrupted.',
+      'Installs the operator and its signer as systemd services, and starts them.',
+      '',
+      `It creates the user "openpools", and moves the keys to ${INSTALLED_DATA_DIR} and the settings to ${INSTALLED_SETTINGS}.`,
+      'It then watches both services start, and fails if one exits. Afterwards, only the signer’s user can read the keys, and all commands need sudo.',
+      '',
+      'Run it with sudo after "init" and "register", while the operator is stopped. It needs a release in /opt/openpools/current.',
+      'Run it again after an update, a change of settings or an interruption.',
     ],
     flags: [
       dataDir().makeOptionMandatory(false),
@@ -51,8 +54,8 @@ export function installCommand(): Command {
     const warnings = await install({ from: flags.dataDir, approve, readState })
     const text = [
       ...warnings.map((warning) => `!! ${warning}`),
-      'Both services run. "openpools status" and "sudo journalctl -fu \'openpools*\'" show their state.',
-      'From now on, put sudo before each command, and leave --data-dir out.',
+      'Both services are running. "openpools status" and "sudo journalctl -fu \'openpools*\'" show their state.',
+      'From now on, run each command with sudo, and omit --data-dir.',
     ]
     print({ json: false, text, data: {} })
   })

@@ -48,7 +48,7 @@ export function findKeys(source: string | undefined, target: string): string {
   const keys = candidates.find(hasKeys)
   if (keys === undefined)
     throw createInstallError(
-      `there are no keys in ${source ?? INSTALLED_DATA_DIR}: give --data-dir the directory that "init" has created. After a lost disk, see "Backups" in docs/producers.md`,
+      `there are no keys in ${source ?? INSTALLED_DATA_DIR}: set --data-dir to the directory that "init" created. After a lost disk, see "Backups" in docs/producers.md`,
     )
   if (keys === target) return keys
 
@@ -59,7 +59,7 @@ export function findKeys(source: string | undefined, target: string): string {
       `${INSTALLED_DATA_DIR} is not empty, and keys are never overwritten: see "Several producers" in docs/larger-setups.md`,
     )
   if (lstatSync(keys).isSymbolicLink())
-    throw createInstallError(`${keys} is a link: give --data-dir the directory itself`)
+    throw createInstallError(`${keys} is a link: set --data-dir to the directory itself`)
   return keys
 }
 
@@ -73,10 +73,10 @@ export function assertCanMove(keys: string, target: string): void {
   const mount = listMountPoints().find((path) => isWithin(path, realPath))
   if (mount !== undefined)
     throw createInstallError(
-      `${mount} is a mount point, which cannot be moved: move all files of ${keys} into an ordinary directory, and give --data-dir that directory`,
+      `${mount} is a mount point, which cannot be moved: move all files of ${keys} into an ordinary directory, and set --data-dir to it`,
     )
   if (isPresent(toMovingPath(keys)))
-    throw createInstallError(`${toMovingPath(keys)} is in the way, and may hold keys: give it another name`)
+    throw createInstallError(`${toMovingPath(keys)} is in the way, and may hold keys: rename it`)
   for (const dir of [dirname(keys), keys]) accessSync(dir, constants.W_OK)
 
   if (lstatSync(target, { throwIfNoEntry: false })?.isSymbolicLink())
@@ -100,7 +100,7 @@ function countBytes(dir: string, names: readonly string[] = readdirSync(dir)): n
   return names.reduce((sum, name) => {
     const path = join(dir, name)
     const stats = lstatSync(path)
-    if (stats.isSymbolicLink()) throw createInstallError(`${path} is a link: move what it leads to into its place`)
+    if (stats.isSymbolicLink()) throw createInstallError(`${path} is a link: replace it with its target`)
     return sum + BLOCK_BYTES + (stats.isDirectory() ? countBytes(path) : stats.size)
   }, 0)
 }

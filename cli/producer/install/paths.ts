@@ -96,7 +96,7 @@ export function assertCanStore(dir: string, bytes = 0): void {
   let existing = dir
   while (!isPresent(existing)) existing = dirname(existing)
   if (!existsSync(existing))
-    throw createInstallError(`the link ${existing} leads nowhere: mount its disk, or remove the link`)
+    throw createInstallError(`the link ${existing} is broken: mount its disk, or remove the link`)
   if (!statSync(existing).isDirectory()) throw createInstallError(`${existing} is not a directory: move it away`)
   accessSync(existing, constants.W_OK)
 
@@ -139,7 +139,7 @@ export function assertCanReplace(path: string): void {
 
   const file = toRealPath(resolveSymlink(path))
   if (!statSync(file).isFile() || listMountPoints().includes(file))
-    throw createInstallError(`${path} cannot be replaced: make it an ordinary file, which is no mount point`)
+    throw createInstallError(`${path} cannot be replaced: make it an ordinary file, not a mount point`)
   accessSync(file, constants.W_OK)
   assertCanStore(dirname(file))
 }

@@ -6,12 +6,12 @@ import { readStatus } from '../status/table.ts'
  * rejects, because the advice must not keep anybody from installing an update.
  */
 export async function readStopAdvice(url: string): Promise<readonly string[]> {
-  const question = 'May the operator stop now?'
+  const question = 'Safe to restart the operator?'
 
   try {
     return [`${question} ${describeStop((await readStatus(url)).stop)}`]
   } catch (error) {
     const isStopped = error instanceof Error && error.message.includes('ECONNREFUSED')
-    return isStopped ? [] : [`${question} Unknown. It does not answer, or it runs an older release.`]
+    return isStopped ? [] : [`${question} Unknown. It is not responding, or it is running an older release.`]
   }
 }

@@ -46,7 +46,7 @@ export async function watchStart(
     if (polls >= MIN_POLLS && hasStarted(state)) return undefined
   }
 
-  const doing = state === undefined ? 'does not answer yet' : `is still ${toPlainText(state)}`
+  const doing = state === undefined ? 'is not responding yet' : `is still ${toPlainText(state)}`
   return `the operator ${doing}, so its start is not confirmed: check it with "openpools status"`
 }
 

@@ -30,21 +30,24 @@ type Flags = ProducerFlags &
 
 export function leaveCommand(): Command {
   return command('leave', {
-    summary: 'leave, and take the bond back',
+    summary: 'leave the network and withdraw the bond',
     description: [
-      'Makes a producer leave the network. Only its owner can do that, and it is final.',
-      'The producer is no longer drawn, and finishes its current terms. Keep the operator running while "openpools status" shows a pool.',
-      'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, it bears losses and penalties.',
-      'Then "--take-bond" gives the bond to the owner, as bETH with all that it earned; "openpools withdraw" turns that into ETH.',
+      'Removes a producer from the network.',
       '',
-      'You can run the command again at any time: it skips the steps that are done.',
+      'Only the owner can do this, and it is final. The producer is no longer drawn, but finishes its current terms.',
+      'Keep the operator running while "openpools status" shows a pool.',
+      '',
+      'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still covers losses and penalties.',
+      '"--take-bond" then pays it to the owner as bETH, including its rewards. "openpools withdraw" turns that into ETH.',
+      '',
+      'It is safe to run the command again: completed steps are skipped.',
     ],
     flags: [
       ...producerFlags(),
       testChain(),
       ...ownerWallet(),
       new Option('--status', 'only show when the bond unlocks; needs no key').conflicts(['takeBond', 'print']),
-      new Option('--take-bond', 'take the bond; any wallet can pay the gas, the owner gets the bond'),
+      new Option('--take-bond', 'withdraw the bond to its owner; any wallet can pay the gas'),
       new Option('--wait', 'wait until the bond unlocks, and show the progress'),
       printOnly().conflicts(['wait']),
       maxGasPrice(),
@@ -69,7 +72,7 @@ export function leaveCommand(): Command {
 
     if (flags.status !== true && keyFile === undefined) {
       const message =
-        'give --owner-key-file and --owner-password-file, --print for a wallet elsewhere, or --status only to look'
+        'pass --owner-key-file and --owner-password-file, --print for an external wallet, or --status just to check'
       throw new InvalidArgumentError(`the owner's key is needed: ${message}`)
     }
 
@@ -84,13 +87,13 @@ export function leaveCommand(): Command {
         if (!asJson && text.join() !== lastPrinted) print({ json: false, text, data: {} })
         lastPrinted = text.join()
       },
-      onError: (reason) => void process.stderr.write(`openpools: ${reason}: asking again until it is answered\n`),
+      onError: (reason) => void process.stderr.write(`openpools: ${reason}: retrying until it responds\n`),
     })
     const { transaction } = outcome
     const sent =
       transaction === null
         ? []
-        : [`${request.withdrawBond ? 'Took the bond' : 'Asked to leave'} (transaction ${transaction}).`]
+        : [`${request.withdrawBond ? 'Withdrew the bond' : 'Asked to leave'} (transaction ${transaction}).`]
     print({ json: asJson, text: [...sent, ...formatExitStatus(outcome)], data: outcome })
   })
 }

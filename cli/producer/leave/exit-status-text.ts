@@ -5,9 +5,9 @@ import type { ExitStatus } from './leave.ts'
 /** Why the bond cannot be withdrawn yet, by the name of the contract's error. */
 const REASONS: Readonly<Record<string, (exitStatus: ExitStatus) => string>> = {
   HasNotLeft: ({ bondUnlocksAt }) =>
-    `It has not asked to leave. If it does now, its bond is free from ${formatTime(bondUnlocksAt)} on.`,
+    `It has not asked to leave. If it leaves now, its bond unlocks on ${formatTime(bondUnlocksAt)}.`,
   BondLocked: ({ bondUnlocksAt }) =>
-    `Its bond is free from ${formatTime(bondUnlocksAt)} on. Keep the operator running while "openpools status" shows a pool.`,
+    `Its bond unlocks on ${formatTime(bondUnlocksAt)}. Keep the operator running while "openpools status" shows a pool.`,
   SlashingPauseActive: () =>
     'A slashing pause is active after a large slashing. No bond can be withdrawn until a balance proof ends it.',
 }
@@ -22,7 +22,7 @@ export function formatExitStatus(exitStatus: ExitStatus): readonly string[] {
   return [
     `Producer ${producerId} is ${status}. Its bond is ${formatEth(bond)}.`,
     refusal === null
-      ? `The bond can be taken: "openpools leave --take-bond --producer ${producerId}" does.`
-      : (REASONS[refusal]?.(exitStatus) ?? `The contract does not give the bond yet: ${refusal}.`),
+      ? `The bond is unlocked. Withdraw it with "openpools leave --take-bond --producer ${producerId}".`
+      : (REASONS[refusal]?.(exitStatus) ?? `The bond cannot be withdrawn yet: ${refusal}.`),
   ]
 }

@@ -110,10 +110,10 @@ export async function leave(
     const { status, bond, owner, refusal, bondUnlocksAt } = await read()
     const call = buildTransaction(chain, producerId, request)
     const summary = request.withdrawBond
-      ? [`Give the bond of producer ${producerId}, ${formatEth(bond)} as bETH, to its owner ${owner}.`]
+      ? [`Withdraw the bond of producer ${producerId}, ${formatEth(bond)} as bETH, to its owner ${owner}.`]
       : [
-          `Producer ${producerId} leaves. This is final. It serves its terms to their ends.`,
-          `Its bond of ${formatEth(bond)} is free from ${formatTime(bondUnlocksAt)} on. Until it is taken, it bears losses and penalties.`,
+          `Producer ${producerId} leaves. This is final. It still finishes its current terms.`,
+          `Its bond of ${formatEth(bond)} unlocks on ${formatTime(bondUnlocksAt)}. Until it is withdrawn, it bears losses and penalties.`,
         ]
     // Ask for approval before the wait: nobody will be at the terminal when it ends weeks later.
     const isDeferred = wait && request.withdrawBond && files !== undefined && status === 'leaving' && refusal !== null
@@ -122,7 +122,7 @@ export async function leave(
     if (isDeferred) {
       maxGasPrice = (await quoteGas(chain.provider, request, UNATTENDED_MAX_GAS_PRICE)).maxGasPrice
 
-      const price = `the price of that day, at most ${formatGwei(maxGasPrice)} (--max-gas-price)`
+      const price = `that day’s price, at most ${formatGwei(maxGasPrice)} (--max-gas-price)`
       await approve([...summary, `${openWallet(files).address} pays the gas, at ${price}.`])
     }
 

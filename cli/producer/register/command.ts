@@ -39,7 +39,7 @@ function formatFunding({ payer, isPayerLow, funding, fundingFailure }: Registrat
     return [
       `The ETH for gas is not confirmed: ${fundingFailure}. Check the balance of ${payer}, and send it some ETH if needed.`,
     ]
-  if (funding > 0n) return [`${payer} got ${formatEth(funding)} for gas.`]
+  if (funding > 0n) return [`${payer} received ${formatEth(funding)} for gas.`]
   return isPayerLow ? [`Send some ETH to ${payer}: it pays for gas.`] : []
 }
 
@@ -52,12 +52,10 @@ export function formatNextSteps(
     '',
     `The bond of each is ${formatEth(registered.bond)}, and belongs to ${registered.owner}.`,
     ...formatFunding(registered),
-    ...(existsSync(getSettingsPath(dir))
-      ? []
-      : ['Write the settings of the operator first:', formatCommand('init', dir)]),
-    'Start the operator, or restart it if it runs already:',
+    ...(existsSync(getSettingsPath(dir)) ? [] : ['Save the operator’s settings first:', formatCommand('init', dir)]),
+    'Start the operator, or restart it if it is already running:',
     ...formatStartHint(dir, registered.chainId),
-    'A producer is drawn only while its operator checks in. It does that by itself, while it runs and is ready.',
+    'A producer is drawn only while its operator checks in. That happens automatically while the operator is running and ready.',
   ]
 }
 
@@ -72,14 +70,19 @@ export function registerCommand(): Command {
   return command('register', {
     summary: 'bond ETH and register the operator',
     description: [
-      'Registers the producers whose keys are in the data directory. The owner’s wallet pays a bond for each: every producer bonds the same.',
-      'Bonds bear a loss of any pool before stakers do. A producer is drawn only while its operator runs and checks in.',
-      'Steps that are done are skipped, so run it again after a failure, or after "init --count" has added producers.',
-      'Nothing is sent or printed unless the deployment is built into this release, or passes a check of its code, its chain and its parameters.',
+      'Registers the producers whose keys are in the data directory.',
+      '',
+      'The owner’s wallet pays a bond for each, and all bonds are the same size. Bonds cover any pool’s loss before stakers lose anything.',
+      'A producer is drawn only while its operator is running and checking in.',
+      '',
       'The owner can be a cold address. It gets the bond back, and is not needed again until you leave.',
-      'With --print and a new --address, it prints the transactions that change the address of registered producers.',
-      'The first operator key pays the gas of routine transactions. If it has little, it gets 0.1 ETH as the last step.',
-      'If only the address of the owner is known, the transactions are printed, one a line.',
+      'If only the owner’s address is known, the transactions are printed, one per line.',
+      'With --print and a new --address, the printed transactions change the address of registered producers.',
+      '',
+      'The first operator key pays the gas for routine transactions. If its balance is low, the last step sends it 0.1 ETH.',
+      '',
+      'Nothing is sent or printed unless the deployment is built into this release, or passes a check of its code, chain and parameters.',
+      'Completed steps are skipped, so run the command again after a failure, or after adding producers with "init --count".',
     ],
     flags: [
       dataDir(),
@@ -91,7 +94,7 @@ export function registerCommand(): Command {
       flag('--fund-operator <eth>', 'ETH to send to the first operator key for gas').argParser(parseAmountOrZero),
       setting(
         '--address <host>',
-        'where others can dial this operator, if it has an open port; without it they relay for it',
+        'the address at which others can dial this operator; without it, the operator uses relays',
       ).argParser(parsePeerAddress),
       owner(),
       printOnly(),
@@ -108,20 +111,20 @@ export function registerCommand(): Command {
       isSetExplicitly(invoked, 'ownerKeyFile') && !isSetExplicitly(invoked, 'owner') ? undefined : flags.owner
 
     if (flags.print || (keyFile === undefined && bondOwner !== undefined)) {
-      if (bondOwner === undefined) throw new InvalidArgumentError('whose is the bond? Give --owner with --print')
+      if (bondOwner === undefined) throw new InvalidArgumentError('the bond has no owner: pass --owner with --print')
 
       const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
       for (const data of transactions) print({ json: true, text: [], data })
 
       const advice =
-        'Nothing was sent. Send each with the owner’s wallet, such as under "Run validators" of "openpools page".'
+        'Nothing was sent. Send each one from the owner’s wallet, for example under "Run validators" of "openpools page".'
       if (process.stderr.isTTY) process.stderr.write(`${advice}\n`)
       return
     }
 
     if (keyFile === undefined) {
       throw new InvalidArgumentError(
-        'who pays the bond? Give --owner-key-file, or --print and --owner to send the transaction elsewhere',
+        'no wallet to pay the bond: pass --owner-key-file, or --print and --owner for an external wallet',
       )
     }
 

@@ -124,7 +124,7 @@ export async function register(
     const { bond, unbondingPeriod } = parameters
 
     if (request.owner !== undefined && request.owner !== owner) {
-      const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for a wallet elsewhere`
+      const message = `--owner is ${request.owner}, but ${request.wallet.keyFile} has the key of ${owner}: add --print for an external wallet`
       throw new AppError('OTHER_PRODUCER', message, { owner })
     }
 
@@ -147,12 +147,12 @@ export async function register(
     const transactions = [...calls.map(({ call }) => call), ...(funding > 0n ? [transfer] : [])]
     const registration = [
       `Register ${count === 1 ? '1 producer' : `${count} producers`} ${request.address ? `at ${request.address}` : 'without an address'}, in the network ${request.registry} of chain ${context.chainId}.`,
-      `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot)} after you have left`,
+      `  bond     ${formatEth(bonds)}, locked until ${formatRoughDuration(unbondingPeriod * chain.slotsPerEpoch * chain.secondsPerSlot)} after you leave`,
       '           Penalties can take it, and it bears a loss of any pool before stakers do',
       ...(isLocalChain(context.chainId)
         ? []
         : [
-            '  node     Your beacon node will store blob data for the whole balance of your pools, and does not lower that again',
+            '  node     Your beacon node will store blob data for the whole balance of your pools, and never reduces it again',
             `           ${describeExpectedCustody(parameters, context.operators.length)}`,
           ]),
       `  end date ${END_DATE_NOTICE[1]}`,
@@ -238,7 +238,7 @@ async function planFunding(
 
 function rethrowAsRefused(error: unknown): never {
   if (error instanceof OpenPoolsError) throw error
-  throw new AppError('REFUSED', `registering failed: ${formatError(error)}`, {}, { cause: error })
+  throw new AppError('REFUSED', `registration failed: ${formatError(error)}`, {}, { cause: error })
 }
 
 /**
@@ -278,7 +278,7 @@ async function withRegistrationContext<T>(
         // A compromised signer can change its files between two readings.
         if (consents.map(({ operator }) => operator).join() === wanted.join()) return consents
 
-        const message = `the keys in ${request.dataDir} have changed while this command read them, so nothing was sent. If you did not change them, the signer may be compromised`
+        const message = `the keys in ${request.dataDir} changed while this command was reading them, so nothing was sent. If you did not change them, the signer may be compromised`
         throw new AppError('REFUSED', message)
       },
       getPeerAddress,
@@ -300,11 +300,11 @@ async function assertAnyUnregistered({ operators, missing, read }: RegistrationC
   for (const { operator, producer } of operators) {
     if (producer === undefined || (await read('producers', 'producer', producer)).leftAt !== 0n) continue
 
-    const message = `operator ${operator} is registered already, as producer ${producer}: run it`
+    const message = `operator ${operator} is already registered as producer ${producer}: run it`
     throw new AppError('ALREADY_REGISTERED', message, { producer })
   }
 
-  const message = `each producer of these keys has left, and that is final: to join again, add one with "openpools init --count ${operators.length + 1}", and register it`
+  const message = `every producer with these keys has left, and that is final: to join again, add one with "openpools init --count ${operators.length + 1}", and register it`
   throw new AppError('ALREADY_REGISTERED', message, { producer: operators[0]?.producer })
 }
 
@@ -360,6 +360,6 @@ function buildRegisterCall(
 function parseProducerId(receipt: TransactionReceipt): ProducerId {
   const topic = getEventTopic('producers', 'ProducerRegistered')
   const log = receipt.logs.find(({ topics }) => topics[0] === topic)
-  if (log === undefined) throw new AppError('REFUSED', 'the transaction was included, but registered nobody')
+  if (log === undefined) throw new AppError('REFUSED', 'the transaction was included, but registered no producer')
   return toProducerId(decodeEvent('producers', 'ProducerRegistered', log).producerId)
 }

@@ -8,11 +8,15 @@ type Flags = { readonly dataDir: string; readonly passwordFile: string; readonly
 
 export function replacePeerKeyCommand(): Command {
   return command('replace-peer-key', {
-    summary: 'replace the libp2p peer key, if it was stolen',
+    summary: 'replace a stolen libp2p peer key',
     description: [
-      'The peer key identifies this operator to other operators. The operator refuses to start while another instance with its keys is online, and a thief of the peer key can fake such an instance.',
-      'This command puts a new key into the data directory. The operator registers it at its next start. Key shares, clusters and the bond are not affected.',
-      'Do not use it to get past an instance that really runs: stop that one. Two operators with the same key shares can get validators slashed.',
+      'Replaces the peer key, which identifies this operator to other operators.',
+      '',
+      'The operator refuses to start while another instance with its keys is online, and anyone who steals the peer key can fake such an instance.',
+      'This command writes a new key to the data directory, and the operator registers it on its next start.',
+      'Key shares, clusters and the bond are not affected.',
+      '',
+      'Never use it to get past an instance that really is running: stop that one instead. Two operators with the same key shares can get validators slashed.',
     ],
     flags: [dataDir(), passwordFile(), yes(), json()],
     example: ['openpools replace-peer-key'],

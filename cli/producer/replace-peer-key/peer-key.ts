@@ -18,7 +18,7 @@ export async function replacePeerKey(
   openPeerIdentity({ dataDir, password }).fill(0)
   await approve?.([
     `Replace the peer key in ${dataDir}. No other machine of yours may run these keys, now or later.`,
-    'The operator can no longer notice a copy that has the old key.',
+    'The operator will no longer detect a copy that uses the old key.',
   ])
   return peerIdFromPrivateKey(await privateKeyFromSeed(await createPeerIdentity({ dataDir, password }))).toString()
 }

@@ -13,13 +13,18 @@ export function restoreCommand(): Command {
   return command('restore', {
     summary: 'resume after a lost or damaged disk, or from a backup',
     description: [
-      'Run it once, before the operator runs again. First make sure that no other machine runs this operator.',
-      '"--from" names the signer’s --backup-dir. Without it the keys have to be in the data directory already.',
-      'After "install", it first gives the backup to the signer’s user, if that cannot read it.',
-      'The backup does not show what the operator signed after it was made, and signing a conflicting message could get a validator slashed.',
-      'So everything up to now counts as signed: the operator attests from the next epoch on, and stays out of older key ceremonies.',
-      'The beacon node must be in the network of the keys. If they do not name it, it is looked up with --rpc-url and --registry.',
-      'Shares of keys that were made since the backup are lost. Their seats earn nothing until their terms end.',
+      'Makes an operator safe to start again after a lost or damaged disk.',
+      '',
+      'Run it once before you start the operator. First make sure that no other machine is running this operator.',
+      '',
+      '"--from" is the signer’s --backup-dir. Without it, the keys must already be in the data directory.',
+      'After "install", the command first transfers the backup to the signer’s user if that user cannot read it.',
+      'The beacon node must be on the keys’ network. If the keys do not record their network, it is looked up with --rpc-url and --registry.',
+      '',
+      'A backup does not show what the operator signed later, and a conflicting signature could get a validator slashed.',
+      'So everything up to now counts as signed: the operator resumes attesting in the next epoch, and stays out of older key ceremonies.',
+      '',
+      'Key shares created since the backup are lost. Their seats earn nothing until their terms end.',
     ],
     flags: [
       dataDir(),
@@ -28,7 +33,7 @@ export function restoreCommand(): Command {
       ...registrationSource(),
       flag(
         '--from <dir>',
-        'the backup; the data directory must hold no keys yet, or those of "init --recover"',
+        'the backup directory; the data directory must have no keys yet, or only those from "init --recover"',
       ).argParser(parsePath),
       yes(),
       json(),
@@ -47,7 +52,7 @@ export function restoreCommand(): Command {
 
     const present = await restore(flags, (summary) => confirm(summary, flags))
     const text = [
-      `Everything up to slot ${present.slot} counts as signed now: the operator attests from epoch ${present.targetEpoch + 1} on.`,
+      `Everything up to slot ${present.slot} now counts as signed. The operator resumes attesting in epoch ${present.targetEpoch + 1}.`,
       'Start the operator:',
       ...formatStartHint(flags.dataDir, await findKeysChainId(flags.dataDir)),
     ]

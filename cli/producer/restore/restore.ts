@@ -37,7 +37,7 @@ export async function restore(request: RestoreRequest, approve?: Approve): Promi
   const network = await requireKeysNetwork(request, beacon.spec)
   await approve?.([
     `Restore ${dataDir}${from === undefined ? '' : ` from ${from}`}. No other machine may run these keys, now or later.`,
-    'This is final. It costs the duties of this epoch, and the operator stays out of key ceremonies that have begun.',
+    'This is final. The operator misses this epoch’s duties, and stays out of key ceremonies that have already started.',
   ])
 
   const { slot, ...vote } = await readChainTime(beacon, Date.now())
@@ -75,7 +75,7 @@ function assertBackupOpens(from: string, password: string): void {
     const message =
       cause.code === 'NO_KEYS'
         ? `there is no backup in ${from}: check --from, and that its disk is mounted`
-        : `the password does not open the backup in ${from}: check that it belongs to this recovery phrase, or give its --password-file`
+        : `wrong password for the backup in ${from}: check that the backup belongs to this recovery phrase, or pass its --password-file`
     throw new KeyFileError(cause.code, message, { from }, { cause })
   }
 }

@@ -50,14 +50,14 @@ function resolveKeys({
 }: KeyFlags): OperatorConfig['keys'] {
   if (signer === undefined) {
     if (own === undefined)
-      throw new InvalidArgumentError('where are the keys? Give --password-file, or --signer for a signer process')
+      throw new InvalidArgumentError('no way to open the keys: pass --password-file, or --signer for a signer process')
     if (redisUrl !== undefined)
-      throw new InvalidArgumentError('--redis-url is for several processes with one signer: give --signer too')
+      throw new InvalidArgumentError('--redis-url is for several processes with one signer: pass --signer too')
     return { passwordFile: own }
   }
 
   if (accessKeyFile === undefined)
-    throw new InvalidArgumentError('which key opens the signer process? Give --signer-key-file')
+    throw new InvalidArgumentError('the signer process needs an access key: pass --signer-key-file')
   return { ...signer, accessKeyFile, ...(redisUrl !== undefined && { redisUrl }) }
 }
 
@@ -73,12 +73,19 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
   return command('run', {
     summary: 'run the operator',
     description: [
-      'Runs the operator until SIGTERM or SIGINT. Logs to stdout, and drops lines that cannot be written.',
-      'The keys are in a second process, the signer. This command starts it, and exits when it does. On a public network, use "openpools install".',
-      'Give several beacon nodes and execution clients, the preferred one first: duties go on while one beacon node answers.',
-      'It waits for endpoints that are down, and reports them under /status on the HTTP port.',
-      'The signal SIGUSR2 turns the log level "debug" on, and off again, without a restart. SIGUSR1 does nothing, nor does SIGHUP outside a terminal.',
-      'It exits with status 1 when waiting would not help: a wrong password of the keys, keys in use, not registered, nodes of the wrong chain, a deployment that is not verified.',
+      'Runs the operator until it receives SIGTERM or SIGINT.',
+      '',
+      'The keys stay in a second process, the signer. This command starts the signer, and exits when it does.',
+      'On a public network, use "openpools install" instead.',
+      '',
+      'You can list several beacon nodes and execution clients, in order of preference. Duties continue as long as one beacon node is reachable.',
+      'The operator waits for endpoints that are down, and reports them at /status on the HTTP port.',
+      '',
+      'It logs to stdout, and drops lines that cannot be written. SIGUSR2 toggles the "debug" log level without a restart.',
+      'SIGUSR1 is ignored, and so is SIGHUP outside a terminal.',
+      '',
+      'It exits with status 1 when waiting would not help: a wrong key password, keys that are in use or not registered,',
+      'nodes on the wrong chain, or an unverified deployment.',
     ],
     flags: [
       dataDir(),
@@ -86,19 +93,18 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       passwordFile().makeOptionMandatory(false),
       setting(
         '--signer <host:port>',
-        'where "openpools signer" has the keys; without it, a signer is started on the data directory',
+        'address of "openpools signer"; without it, a signer is started for the data directory',
       ).argParser(parseEndpoint),
-      setting(
-        '--signer-key-file <file>',
-        'copy of "signer-access.key" from the data directory of the signer process',
-      ).argParser(parsePath),
+      setting('--signer-key-file <file>', 'copy of "signer-access.key" from the signer’s data directory').argParser(
+        parsePath,
+      ),
       setting(
         '--redis-url <url>',
-        'Redis that several processes with one signer share for their jobs: one works, the others stand by',
+        'Redis URL for several processes that share one signer and their jobs; one is active, the others stand by',
       ).argParser(parseRedisUrl),
       new Option(
         '--single-user',
-        'on a public network: allow that the operator has the signer’s user, and so could read the keys',
+        'on a public network, let the operator run as the signer’s user, so that it could read the keys',
       ),
       rpcUrls(),
       beaconUrls(),
@@ -106,11 +112,11 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       testChain(),
       setting(
         '--listen <multiaddr>',
-        'where to listen for other operators; otherwise at the registered port, if there is one',
+        'address to listen on for other operators; defaults to the registered port, if any',
       ).argParser(parseMultiaddr),
       setting(
         '--address <host>',
-        'where others reach it from now on, if that is not what was registered; "none": through relays',
+        'new address at which others reach it, if it differs from the registered one; "none" to use relays',
       ).argParser(parsePeerAddress),
       setting('--http-host <address>', 'address of the HTTP server').argParser(parseHost).default('127.0.0.1'),
       httpPort(),
@@ -120,7 +126,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       )
         .argParser(parseAmount)
         .default(DEFAULT_MAX_EXIT_FEE, formatExactEth(DEFAULT_MAX_EXIT_FEE)),
-      setting('--max-gas-price <gwei>', 'maximum gas price; above it the operator holds its transactions back')
+      setting('--max-gas-price <gwei>', 'maximum gas price; above it the operator holds back its transactions')
         .argParser(parseGwei)
         .default(DEFAULT_GAS_LIMITS.maxGasPrice, formatGwei(DEFAULT_GAS_LIMITS.maxGasPrice)),
       setting('--daily-gas-budget <eth>', 'maximum ETH to spend on gas in any 24 hours')
@@ -128,7 +134,7 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
         .default(DEFAULT_GAS_LIMITS.dailyGasBudget, formatExactEth(DEFAULT_GAS_LIMITS.dailyGasBudget)),
       setting(
         '--max-urgency <factor>',
-        `a call with a deadline may take ${DEADLINE_URGENCY} times these two limits, an overdue balance proof up to this factor; 1 allows no more`,
+        `a call with a deadline may use ${DEADLINE_URGENCY} times these two limits, and an overdue balance proof up to this factor; 1 allows nothing extra`,
       )
         .argParser(parseFactor)
         .default(DEFAULT_GAS_LIMITS.maxUrgency),

@@ -107,7 +107,7 @@ export async function createKeys({
 export function assertSamePhrase(dataDir: string, firstOperator: Address | undefined, phrase: RecoveryPhrase): void {
   if (firstOperator === undefined || firstOperator === phrase.deriveOperatorAddress(1)) return
 
-  const message = `the keys in ${dataDir} do not come from this recovery phrase: give their phrase, or another --data-dir`
+  const message = `the keys in ${dataDir} do not come from this recovery phrase: use their phrase, or a different --data-dir`
   throw new KeyFileError('BAD_PHRASE', message, { dataDir })
 }
 
@@ -125,7 +125,7 @@ export function readVerifiedPassword(dataDir: string, passwordFile: string): str
   } catch (error) {
     if (!(error instanceof KeyFileError) || error.code !== 'WRONG_PASSWORD') throw error
 
-    const message = `${dataDir} has keys with another password: give the --password-file that they were made with`
+    const message = `${dataDir} has keys with a different password: pass the --password-file that they were created with`
     throw new KeyFileError('WRONG_PASSWORD', message, { dataDir }, { cause: error })
   }
 }

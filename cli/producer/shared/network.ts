@@ -83,12 +83,12 @@ async function findRegistration(dir: string, { rpcUrl, registry }: RegistrationS
   const refuse = (advice: string) =>
     new UnknownNetworkError('UNKNOWN_NETWORK', `the keys in ${dir} do not name their network yet${advice}`, { dir })
   if (rpcUrl === undefined || registry === undefined)
-    throw refuse(': give the --rpc-url and the --registry with which they were registered')
+    throw refuse(': pass the --rpc-url and --registry that they were registered with')
   return withDeployment({ rpcUrl, registry }, async (chain) => {
     const operators = await readOperators(dir, chain)
     if (operators.some(({ producer }) => producer !== undefined)) return getChainNetwork(chain)
     throw refuse(
-      `, and are not registered in ${registry} on chain ${chain.chainId}: check --rpc-url and --registry, and that the client is synced. If they never were registered, create new keys in another --data-dir`,
+      `, and are not registered in ${registry} on chain ${chain.chainId}: check --rpc-url and --registry, and that the client is synced. If they were never registered, create new keys in a different --data-dir`,
     )
   })
 }

@@ -210,12 +210,12 @@ export async function resolveProducerId(chain: Chain, { dataDir, id }: ProducerC
     if (registered.length === 1) return first
     throw new AppError(
       'OTHER_PRODUCER',
-      `the keys in ${dataDir} are of ${noun} ${ids}: name the one that is meant with --producer`,
+      `the keys in ${dataDir} belong to ${noun} ${ids}: choose one with --producer`,
       {},
     )
   }
 
   // Name both flags, because one of them may come from the environment unnoticed.
-  const message = `--producer is ${id}, but the keys in ${dataDir} (--data-dir) are of ${noun} ${ids}: give the one that is meant`
+  const message = `--producer is ${id}, but the keys in ${dataDir} (--data-dir) belong to ${noun} ${ids}: pass only the one you mean`
   throw new AppError('OTHER_PRODUCER', message, { id, registered })
 }

@@ -13,7 +13,8 @@ export function slashingProtectionCommand(): Command {
     .summary('export or import what the operator has signed (EIP-3076)')
     .description(
       [
-        'Writes what this operator has signed for its pools into a file, or adds the records of such a file.',
+        'Exports or imports the records of what this operator has signed for its pools.',
+        '',
         'The format is EIP-3076, which all validator clients read. Stop the operator first.',
         'You do not need this to move to another machine: copy the data directory, or use "openpools restore" with its backup.',
       ].join('\n'),
@@ -26,8 +27,8 @@ export function slashingProtectionCommand(): Command {
 
 function exportCommand(): Command {
   return command('export', {
-    summary: 'write the records into a file',
-    description: ['Writes the attestations and blocks that this operator has signed into a file.'],
+    summary: 'write the records to a file',
+    description: ['Writes the attestations and blocks that this operator has signed to a file.'],
     flags: [...sharedFlags(), flag('--to <file>', 'the file to write').argParser(parsePath).makeOptionMandatory()],
     example: example('export --to records.json'),
   }).action(async ({ to, json: asJson, ...request }: Flags & { readonly to: string }) => {
@@ -39,9 +40,11 @@ function exportCommand(): Command {
 
 function importCommand(): Command {
   return command('import', {
-    summary: 'add the records of a file',
+    summary: 'add the records from a file',
     description: [
-      'Adds the attestations and blocks of a file to what this operator has signed. Afterwards it signs nothing that is older, or contradicts them.',
+      'Adds a file’s attestations and blocks to this operator’s records.',
+      '',
+      'Afterwards, the operator signs nothing that is older or conflicts with them.',
     ],
     flags: [
       ...sharedFlags(),
@@ -52,11 +55,13 @@ function importCommand(): Command {
   }).action(async ({ from, json: asJson, ...request }: Flags & { readonly from: string; readonly yes?: true }) => {
     const { importRecords } = await import('./signing-records.ts')
     await confirm(
-      [`Add the records of ${from} to ${request.dataDir}. This is final, and costs the duties that they rule out.`],
+      [
+        `Add the records from ${from} to ${request.dataDir}. This is final, and the operator will miss any duties that they rule out.`,
+      ],
       request,
     )
     await importRecords(request, from)
-    print({ json: asJson === true, text: [`Added the records of ${from}.`], data: { from } })
+    print({ json: asJson === true, text: [`Added the records from ${from}.`], data: { from } })
   })
 }
 

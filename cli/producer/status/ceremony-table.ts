@@ -24,12 +24,12 @@ const formatMembers = (ceremony: CeremonyStatus, indices: readonly MemberIndex[]
 
 function describeWait(ceremony: CeremonyStatus, now: number): string {
   const { waitingFor, timeoutAt, isRegistered, stage } = ceremony
-  if (isRegistered) return 'its result, which is on chain, to become final'
+  if (isRegistered) return 'its on-chain result to finalize'
   if (ceremony.blocker !== null) return `its own next step: ${ceremony.blocker}`
   if (waitingFor.length === 0)
-    return stage === 'publish' || stage === 'confirm' ? 'its result to come on chain' : 'nobody'
+    return stage === 'publish' || stage === 'confirm' ? 'its result to land on chain' : 'nobody'
 
-  const timeoutNote = timeoutAt === null ? '' : `; it goes on without them in ${formatDuration(timeoutAt - now)}`
+  const timeoutNote = timeoutAt === null ? '' : `; it continues without them in ${formatDuration(timeoutAt - now)}`
   return `${describeMissingMembers(ceremony, formatMembers(ceremony, waitingFor))}${timeoutNote}`
 }
 
@@ -58,11 +58,11 @@ function formatRunning(ceremony: CeremonyStatus, now: number): string[] {
     ...(members.length > 0 ? [[oldMembers.length > 0 ? 'new cluster' : 'cluster', formatCluster(members, 1)]] : []),
     ...(oldMembers.length > 0 ? [['old cluster', formatCluster(oldMembers, members.length + 1)]] : []),
     ...(qualified === null ? [] : [['dealings of', formatMembers(ceremony, qualified)]]),
-    ['waits for', describeWait(ceremony, now)],
+    ['waiting for', describeWait(ceremony, now)],
     ...listViolations(ceremony),
     ...(deadlineAt === null
       ? []
-      : [['time left', deadlineAt > now ? formatDuration(deadlineAt - now) : 'none: its deadline is over']]),
+      : [['time left', deadlineAt > now ? formatDuration(deadlineAt - now) : 'none: the deadline has passed']]),
   ]
   return [formatTitle(ceremony), ...alignColumns(rows).map((line) => `  ${line}`)]
 }
@@ -85,7 +85,7 @@ export function formatCeremonyTable({ ceremonies, pools }: OperatorStatus, now: 
     ({ poolId, phase }) => phase === 'key generation' && !running.some((ceremony) => ceremony.poolId === poolId),
   )
   const waiting = [...new Set(drawn.map(({ poolId }) => poolId))].map(
-    (poolId) => `pool ${poolId}, key generation: begins once the draw of its cluster is final`,
+    (poolId) => `pool ${poolId}, key generation: starts once its cluster’s draw is final`,
   )
   return [
     ...waiting,

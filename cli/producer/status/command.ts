@@ -10,8 +10,9 @@ export function statusCommand(): Command {
   return command('status', {
     summary: 'show the status of a running operator',
     description: [
-      'Says whether all is well, who signs for each pool, whether you may stop the operator now, and what you have earned.',
-      'It reads /status of the running operator.',
+      'Shows whether all is well, who is signing for each pool, whether it is safe to restart, and what you have earned.',
+      '',
+      'It reads the running operator’s /status endpoint.',
     ],
     flags: [
       operatorUrl(),
@@ -30,7 +31,7 @@ export function statusCommand(): Command {
 
       if (expected !== undefined && expected.toLowerCase() !== status.operator.toLowerCase()) {
         console.error(
-          `!! another operator answers here, not ${expected} of ${flags.dataDir}: give each its own port with "init --http-port"`,
+          `!! a different operator is responding here, not ${expected} from ${flags.dataDir}: give each its own port with "init --http-port"`,
         )
       }
     }

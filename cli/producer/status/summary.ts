@@ -32,7 +32,7 @@ function formatFinding(
   { title, cause, advice, blame, severity, consequences }: Finding,
   isVerbose: boolean,
 ): readonly string[] {
-  const label = { critical: 'PROBLEM', warning: 'Warning', info: 'Not proven' }[severity]
+  const label = { critical: 'PROBLEM', warning: 'Warning', info: 'Unconfirmed' }[severity]
   const effects = isVerbose
     ? consequences.map((effect) => toSentences(effect.title, effect.cause))
     : consequences
@@ -43,7 +43,7 @@ function formatFinding(
   return [
     '',
     ...wrap(label.padEnd(LABEL_COLUMNS), capitalize(title)),
-    ...formatRow('Fault of', BLAME_LABELS[blame]),
+    ...formatRow('Caused by', BLAME_LABELS[blame]),
     ...formatRow('Cause', cause),
     ...effects.flatMap((effect) => formatRow('Effect', effect)),
     ...formatRow('Advice', advice),
@@ -59,7 +59,7 @@ function formatDraws({ producers }: OperatorStatus, now: number): readonly strin
   const [shown] = producers.length === 1 ? producers : waiting
   if (shown === undefined) return producers.length === 0 ? [] : formatRow('New seats', 'all producers can be drawn')
 
-  const more = waiting.length > 1 ? `. ${waiting.length - 1} more cannot be drawn now` : ''
+  const more = waiting.length > 1 ? `. ${waiting.length - 1} more cannot be drawn right now` : ''
   return formatRow('New seats', `producer ${shown.producerId} ${formatEligibility(shown, now)}${more}`)
 }
 
@@ -82,15 +82,15 @@ export function formatSummary(status: OperatorStatus, { isVerbose = false, now =
     ...shown.flatMap((finding) => formatFinding(finding, isVerbose)),
     ...(problems.length > shown.length ? ['', `More findings: ${problems.length - shown.length}.`] : []),
     '',
-    'Who signs?',
+    'Who is signing?',
     ...pools.lines.flatMap(({ poolId, text }) => formatRow(`Pool ${poolId}`, text)),
     ...wrap('  ', pools.rest ?? ''),
     ...(networkWaitsFor ? formatRow('Network', `no validator yet: ${networkWaitsFor}`) : []),
     '',
-    'May I stop now?',
+    'Safe to restart?',
     ...wrap('  ', describeStop(status.stop)),
     '',
-    'What have I earned?',
+    'Earnings',
     ...describeEarnings(status).flatMap(([name, text]) => formatRow(name, text)),
     '',
     ...wrap('', `This operator${served}${isVerbose ? '' : ' (--verbose shows more)'}`),

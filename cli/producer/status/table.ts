@@ -50,10 +50,10 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
   try {
     response = await fetch(new URL('/status', url), { headers, signal: AbortSignal.timeout(TIMEOUT_MS) })
   } catch (cause) {
-    const advice = `It may still be starting, or wait for its signer: see its log. Otherwise start it with "${await findStartCommand(dataDir)}", or give its --url`
+    const advice = `It may still be starting or waiting for its signer, so check its log. Otherwise start it with "${await findStartCommand(dataDir)}", or pass its --url`
     throw new AppError(
       'NO_ANSWER',
-      `no operator answers at ${where}: ${getFetchErrorMessage(cause)}. ${advice}`,
+      `no operator is reachable at ${where}: ${getFetchErrorMessage(cause)}. ${advice}`,
       {},
       { cause },
     )
@@ -68,7 +68,7 @@ export async function readStatus(endpoint: string, dataDir?: string): Promise<Op
     if ('clusters' in body) return body as OperatorStatus
     throw new AppError(
       'NO_ANSWER',
-      `the operator at ${where} runs an older release: restart it, so that it runs this release`,
+      `the operator at ${where} is running an older release: restart it to switch to this one`,
     )
   }
 
@@ -91,7 +91,7 @@ function formatDurations(values: readonly number[]): string {
   const p95 = computeQuantile(values, 0.95)
   return median === undefined || p95 === undefined
     ? '–'
-    : `${Math.round(median)} ms, 95 % within ${Math.round(p95)} ms (${values.length})`
+    : `${Math.round(median)} ms, 95% within ${Math.round(p95)} ms (${values.length})`
 }
 
 function formatLines(title: string, lines: readonly string[]): string[] {
@@ -123,7 +123,9 @@ export function describePortStatus({ hasAddress, reached = null, findings }: Ope
   if (hasAddress !== false) return undefined
 
   const isRelayed = findings.every(({ code, subject }) => subject !== 'peers' && code !== 'STARTING')
-  return isRelayed ? 'none needed: other operators relay for this one' : 'none, and no operator relays for this one yet'
+  return isRelayed
+    ? 'none needed: other operators relay for this one'
+    : 'none, and no operator is relaying for this one yet'
 }
 
 function formatPeers({ peersConnected, peersKnown, peersRelayed, circuits }: OperatorStatus): string {
@@ -131,7 +133,7 @@ function formatPeers({ peersConnected, peersKnown, peersRelayed, circuits }: Ope
   return `${peersConnected} of ${peersKnown} connected${relayed}${circuits > 0 ? `. Circuits for others: ${circuits}` : ''}`
 }
 
-const STATES = { unknown: 'no answer', down: 'down', behind: 'behind', otherChain: 'on another chain' } as const
+const STATES = { unknown: 'no response', down: 'down', behind: 'behind', otherChain: 'on a different chain' } as const
 
 /** Returns a line for each server of a kind. Names them if there are several. A finding says why one is not up. */
 function formatEndpointRows(kind: string, servers: readonly ServerStatus[]): (readonly [string, string])[] {
@@ -177,22 +179,22 @@ export function formatEligibility(
 ): string {
   if (isBondWithdrawn) return 'has left, and its owner has the bond'
   if (bondUnlocksAt !== null)
-    return `has left: from ${formatTime(bondUnlocksAt)} on, "openpools leave --take-bond --producer ${producerId}" takes the bond`
+    return `has left, and its bond unlocks on ${formatTime(bondUnlocksAt)}: then run "openpools leave --take-bond --producer ${producerId}"`
 
   const checkInNote = checkInObstacle === null ? '' : `. No check-in: ${CHECK_IN_OBSTACLES[checkInObstacle]}`
   if (drawable === null || drawable.until <= now) return `cannot be drawn until it checks in${checkInNote}`
-  return `can be drawn ${now < drawable.from ? `from ${formatTime(drawable.from)} on` : `until ${formatTime(drawable.until)}`}${checkInNote}`
+  return `can be drawn ${now < drawable.from ? `from ${formatTime(drawable.from)}` : `until ${formatTime(drawable.until)}`}${checkInNote}`
 }
 
 function formatPhase({ phase, deposit }: PoolStatus): string {
   if (deposit === null) return phase
   return deposit.last === null
-    ? `${phase}: waits for its turn`
-    : `${phase}: tries: ${deposit.tries}, the last: ${deposit.last}`
+    ? `${phase}: waiting for its turn`
+    : `${phase}: attempts: ${deposit.tries}, latest: ${deposit.last}`
 }
 
 function formatTermEnd({ phase, termEndsAt, rotationDeadlineAt }: PoolStatus): string {
-  if (rotationDeadlineAt !== null) return `rotating, until ${formatTime(rotationDeadlineAt)} at most`
+  if (rotationDeadlineAt !== null) return `rotating, deadline ${formatTime(rotationDeadlineAt)}`
   if (phase === 'ending') return 'with the pool'
   return termEndsAt === null ? '–' : formatTime(termEndsAt)
 }
@@ -258,7 +260,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
     ...alignColumns(summaryRows),
     ...formatSection(
       'producers',
-      ['producer', 'operator', 'seats', 'earned in all', 'not sent yet', 'checked in', ''],
+      ['producer', 'operator', 'seats', 'total earned', 'not sent yet', 'checked in', ''],
       producers,
     ),
     ...formatSection(

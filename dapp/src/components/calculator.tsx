@@ -93,7 +93,7 @@ export function Calculator({ network, overview }: { readonly network: Network; r
             shown={`${producers.value}, with ${stake.bond} ETH`}
           />
           <Slider
-            label="Stakers’ ETH for each bonded ETH"
+            label="Staked ETH per bonded ETH"
             value={leverage}
             range={[0, maxLeverage, 1]}
             shown={String(leverage.value)}
@@ -107,7 +107,7 @@ export function Calculator({ network, overview }: { readonly network: Network; r
           <Slider label="Gas price" value={gasPrice} range={[0.1, 20, 0.1]} shown={`${gasPrice.value} gwei`} />
           <dl class="facts" aria-live="polite">
             <Fact name="Pay">{formatEther(pay)}</Fact>
-            <Fact name="Rewards of the bond">{formatEther(staking)}</Fact>
+            <Fact name="Bond rewards">{formatEther(staking)}</Fact>
             <Fact name="Gas">{formatEther(-gas)}</Fact>
             <Fact name={<strong>Total</strong>}>
               <strong>{formatWithApr(pay + staking - gas)}</strong>
@@ -117,19 +117,19 @@ export function Calculator({ network, overview }: { readonly network: Network; r
         </div>
         <div class="stack">
           <Chart
-            title="APR above liquid staking, in %, by stakers’ ETH for each bonded ETH"
+            title="APR above liquid staking, in %, by staked ETH per bonded ETH"
             points={curve}
             formatX={String}
             markerX={leverage.value}
           />
           <p class="note">
-            This network has {currentLeverage.toFixed(1)} stakers’ ETH for each bonded ETH now.
-            {isLocalChain(network.chainId) && ' It is a local one, so the model takes the parameters of mainnet.'}
+            This network has {currentLeverage.toFixed(1)} staked ETH per bonded ETH now.
+            {isLocalChain(network.chainId) && ' It is a local network, so the model uses mainnet’s parameters.'}
           </p>
           <p class="note">
-            This is a model of a large network in which nothing is slashed, and no promise. In a small network gas can
-            take all the pay. A newcomer gets some {Math.round(100 * computeFirstYearShare(model))} % of the pay in its
-            first year. Your machine, taxes and CDT are left out. Expect your beacon node to store about{' '}
+            This is a model of a large network in which nothing is slashed, not a promise. In a small network gas can
+            take all the pay. A newcomer gets some {Math.round(100 * computeFirstYearShare(model))}% of the pay in its
+            first year. Hardware, taxes and CDT are not included. Expect your beacon node to store about{' '}
             {computeCustodyGb(estimateColumns(model, stake).peak)} GB of blob data within a year.
           </p>
         </div>

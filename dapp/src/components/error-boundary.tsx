@@ -8,7 +8,7 @@ export function ErrorBoundary({ children }: { readonly children: ComponentChildr
   return (
     <section class="card empty">
       <p>
-        The node has returned data that this page cannot show. Your ETH is not affected. Send nothing until this works
+        The node returned data that this page cannot display. Your ETH is not affected. Send nothing until this works
         again.
       </p>
       <button type="button" class="main" onClick={tryAgain}>

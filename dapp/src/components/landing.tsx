@@ -31,7 +31,7 @@ const STEPS: readonly Notice[] = [
 ]
 
 const RISKS: readonly Notice[] = [
-  ['No audit', 'Nobody has audited these contracts. A bug in them can lose all ETH, and nobody can fix it.'],
+  ['No audit', 'These contracts have not been audited. A bug could lose all ETH, and no one could fix it.'],
   [
     'Slashing and other losses',
     'More than a third of a cluster can halt its validator or get it slashed, and two thirds can take its key. Stakers bear what the reserve and the producers’ bonds do not cover.',
@@ -45,7 +45,7 @@ function getRateTile(network: Network, overview: Overview): Tile {
   if (overview.isSlashingPaused) return ['APR', '–', 'unknown during the slashing pause']
 
   const rate = computeNetRate(store.history.value, APR_DAYS)
-  if (rate === undefined) return ['APR', '–', 'known after two balance proofs']
+  if (rate === undefined) return ['APR', '–', 'available after two balance proofs']
 
   const note = `last ${formatRoughDuration(rate.days * DAY)}, after fees`
   return canAnnualize(network, rate)
@@ -115,13 +115,13 @@ function Differences() {
   const network = store.network.value
   const bond = network === undefined ? 'a bond' : `a bond of ${formatAmount(network.bond)}\u00a0ETH`
   return (
-    <section class="differences" aria-label="What is different here">
+    <section class="differences" aria-label="What makes it different">
       <ClusterIllustration />
       <Notices
         notices={[
           ['No oracle', 'Validator balances are proven on chain, against Ethereum’s own block roots.'],
-          ['No owner', 'There is no admin key, no upgrade and no vote. Nobody can change the contracts.'],
-          ['No allow-list', `Anybody can run validators, with ${bond} that bears losses before you do.`],
+          ['No owner', 'There is no admin key, no upgrade and no vote. No one can change the contracts.'],
+          ['No allow-list', `Anyone can run validators, with ${bond} that absorbs losses before you do.`],
         ]}
       />
     </section>
@@ -158,7 +158,7 @@ export function Landing({ tab, children }: Props) {
         <section class="card">
           <h2>How it works</h2>
           <Notices notices={STEPS} />
-          <DocumentLink name="stakers">Read the stakers’ guide</DocumentLink>
+          <DocumentLink name="stakers">Read the staker guide</DocumentLink>
         </section>
         <section class="card">
           <h2>What can go wrong</h2>

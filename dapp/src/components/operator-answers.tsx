@@ -1,6 +1,5 @@
-import { BLAME_LABELS, describeEarnings, describePools, toSentences } from '#client/operator/answers.ts'
+import { BLAME_LABELS, describeEarnings, describePools, STOP_LABELS, toSentences } from '#client/operator/answers.ts'
 import type { ClusterSummary, Finding, OperatorSummary } from '#client/operator/status.ts'
-import { capitalize } from '#common/text.ts'
 import { Fact } from './fact.tsx'
 
 const MAX_POOLS = 12
@@ -10,24 +9,24 @@ const MAX_COLUMNS = 12
 /** The marks differ in shape, so that the grid needs no colours. */
 const MARKS = {
   signed: { symbol: '●', meaning: 'signed' },
-  heard: { symbol: '○', meaning: 'was there, but the pool did not sign' },
-  silent: { symbol: '✕', meaning: 'not heard' },
+  heard: { symbol: '○', meaning: 'online, but the pool did not sign' },
+  silent: { symbol: '✕', meaning: 'missing' },
 } as const
 
 export function FindingCard({ finding }: { readonly finding: Finding }) {
   const { title, cause, advice, blame, severity, consequences } = finding
-  const label = { critical: 'Problem', warning: 'Warning', info: 'Not proven' }[severity]
+  const label = { critical: 'Problem', warning: 'Warning', info: 'Unconfirmed' }[severity]
   return (
     <section class={`card finding ${severity}`}>
       <h2>{`${label}: ${title}`}</h2>
       <dl class="answers">
-        <Fact name="Fault of">{BLAME_LABELS[blame]}</Fact>
+        <Fact name="Caused by">{BLAME_LABELS[blame]}</Fact>
         <Fact name="Cause">{cause}</Fact>
         <Fact name="Advice">{advice}</Fact>
       </dl>
       {consequences.length > 0 && (
         <details>
-          <summary>{`What follows from it (${consequences.length})`}</summary>
+          <summary>{`${consequences.length} related ${consequences.length === 1 ? 'problem' : 'problems'}`}</summary>
           <ul class="reasons">
             {consequences.map((effect) => (
               <li key={effect.title + effect.cause}>{toSentences(effect.title, effect.cause)}</li>
@@ -46,7 +45,7 @@ const hasGrid = (cluster: ClusterSummary | undefined): cluster is ClusterSummary
 /** Draws a row for each member, and a column for each of the latest attestations. */
 function AttendanceGrid({ cluster: { poolId, members, own, recent } }: { readonly cluster: ClusterSummary }) {
   return (
-    <table class="attendance" aria-label={`The latest attestations of pool ${poolId}`}>
+    <table class="attendance" aria-label={`Latest attestations of pool ${poolId}`}>
       <tbody>
         {members
           .toSorted((a, b) => a - b)
@@ -78,12 +77,12 @@ export function Answers({ summary }: { readonly summary: OperatorSummary }) {
     <>
       <div class="columns stretch">
         <section class="card answer">
-          <h2>May I stop now?</h2>
-          <p class="stop-verdict">{capitalize(summary.stop.verdict)}</p>
+          <h2>Safe to restart?</h2>
+          <p class="stop-verdict">{STOP_LABELS[summary.stop.verdict]}</p>
           <p>{toSentences(...summary.stop.reasons)}</p>
         </section>
         <section class="card answer">
-          <h2>What have I earned?</h2>
+          <h2>Earnings</h2>
           <dl class="answers">
             {describeEarnings(summary).map(([name, text]) => (
               <Fact key={name} name={name}>
@@ -94,7 +93,7 @@ export function Answers({ summary }: { readonly summary: OperatorSummary }) {
         </section>
       </div>
       <section class="card">
-        <h2>Who signs?</h2>
+        <h2>Who is signing?</h2>
         {lines.length > 0 && (
           <ul class="clusters">
             {lines.map(({ poolId, text, cluster }) => (
@@ -109,7 +108,7 @@ export function Answers({ summary }: { readonly summary: OperatorSummary }) {
         )}
         {rest !== undefined && <p>{rest}</p>}
         {lines.some(({ cluster }) => hasGrid(cluster)) && (
-          <p class="note">{`Each column is an attestation, the newest on the right. ${legend.join('; ')}.`}</p>
+          <p class="note">{`Each column is an attestation, with the newest on the right. ${legend.join('; ')}.`}</p>
         )}
       </section>
     </>

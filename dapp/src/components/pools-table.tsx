@@ -95,8 +95,8 @@ export function PoolsTable({ pools }: { readonly pools: readonly PackedPool[] })
       summary={summarize(pools)}
       searchHint="Number, validator or stage"
       state={state}
-      columns={['Pool', ['Validator', 'term ends'], ['Proven, ETH', 'growth'], 'Growth in this term, ETH', 'Term ends']}
-      wideOnly={['Growth in this term, ETH', 'Term ends']}
+      columns={['Pool', ['Validator', 'term ends'], ['Proven, ETH', 'growth'], 'Growth this term, ETH', 'Term ends']}
+      wideOnly={['Growth this term, ETH', 'Term ends']}
       ids={searchPools(pools, state.query.value)}
       renderRows={(ids) => <PoolRows ids={ids} />}
     >

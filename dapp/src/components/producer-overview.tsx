@@ -13,7 +13,7 @@ function getSections(network: Network): Readonly<Record<string, readonly Notice[
     'You need': [
       [
         `A bond of ${formatAmount(network.bond)} ETH`,
-        'It is the same for everybody. Your operator also needs some ETH for gas.',
+        'It is the same for everyone. Your operator also needs some ETH for gas.',
       ],
       [
         'A machine that is always on',
@@ -27,13 +27,13 @@ function getSections(network: Network): Readonly<Record<string, readonly Notice[
     'You earn': [
       [
         'Pay for each term',
-        `Producers share ${Number(fee * commission) / 1e6} % of all rewards, by participation. That includes upkeep.`,
+        `Producers share ${Number(fee * commission) / 1e6}% of all rewards, by participation. That includes upkeep.`,
       ],
-      ['Rewards on your bond', 'It earns what any stake earns.'],
-      ['CDT', 'This token is paid with each term. Locked CDT gets a part of the fee. It may be worth nothing.'],
+      ['Rewards on your bond', 'It earns the same as any stake.'],
+      ['CDT', 'This token is paid with each term. Locked CDT earns a share of the fee. It may be worth nothing.'],
     ],
     'You risk': [
-      ['Your whole bond', 'All bonds bear a loss before stakers do, even if your own pools did nothing wrong.'],
+      ['Your whole bond', 'All bonds absorb a loss before stakers do, even if your own pools did nothing wrong.'],
       [
         'Penalties',
         `A slashing of your pool costs you ${formatAmount(poolPenalty)}\u00a0ETH. Cheating in a ceremony costs ${formatAmount(dkgPenalty)}\u00a0ETH.`,

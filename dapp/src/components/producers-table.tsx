@@ -65,7 +65,7 @@ function useSearch(allIds: readonly number[]): readonly number[] | string {
   if (state.query.value.trim() === '') return allIds
 
   const number = parseSearchedNumber(state.query.value)
-  if (number === undefined) return 'Enter a producer’s number, or the whole address of its owner or operator.'
+  if (number === undefined) return 'Enter a producer’s number, or the full address of its owner or operator.'
   return allIds.filter((id) => id === number)
 }
 

@@ -68,8 +68,8 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
         isOpen.value = currentTarget.open
       }}
     >
-      <summary>Do not wait for the next balance proof</summary>
-      <p class="note">Anybody can prove all balances at any time. That pays all requests whose ETH is available.</p>
+      <summary>Skip the wait for the next balance proof</summary>
+      <p class="note">Anyone can prove all balances at any time. That pays all requests whose ETH is available.</p>
       {isTooEarly && (
         <p class="note">No proof can pay your last request before {formatDateTime(payableAt)}, so wait until then.</p>
       )}
@@ -87,7 +87,7 @@ export function ProveNow({ requests }: { readonly requests: readonly WithdrawalR
         </>
       ) : (
         <>
-          <p class="note">This command does it. It needs a beacon node, and a wallet that pays the gas.</p>
+          <p class="note">Run this command. It needs a beacon node, and a wallet to pay the gas.</p>
           <Command
             text={`./openpools prove-balances --registry ${network.addresses.registry} --rpc-url … --beacon-url … --key-file …`}
           />

@@ -13,7 +13,7 @@ import { TableHead } from './table-head.tsx'
 const ADVICE: Readonly<Record<DrawObstacle, string>> = {
   left: 'It has left, and gets no new seats.',
   penalties: 'Its penalties exceed half a bond, so it cannot check in. Top up the bond.',
-  noCheckIn: 'Its operator checks in by itself while it is ready to work. Start it, and run “openpools status”.',
+  noCheckIn: 'Its operator checks in automatically while it is ready. Start it, and run “openpools status”.',
   young: 'A new producer has to wait before its first draw. Keep its operator running.',
 }
 
@@ -46,7 +46,7 @@ export function DrawStatus({ producer, isOwn }: { readonly producer: ProducerRec
 }
 
 const describeSeat = (pool: Pool, id: ProducerId): string =>
-  pool.members.includes(id) ? describeTerm(pool) : 'is drawn, and waits for its share'
+  pool.members.includes(id) ? describeTerm(pool) : 'is drawn, and waiting for its share'
 
 /** Shows the pools that a producer serves, and when each term ends. */
 export function Seats({ producer, seats }: { readonly producer: ProducerRecord; readonly seats: readonly Pool[] }) {
@@ -60,7 +60,7 @@ export function Seats({ producer, seats }: { readonly producer: ProducerRecord; 
 
   return (
     <table>
-      <caption>Its seats</caption>
+      <caption>Seats</caption>
       <TableHead names={['Pool', 'Term']} />
       <tbody>
         {seats.map((pool) => (
@@ -87,7 +87,7 @@ export function PaidTerms({ history }: { readonly history: TermHistory | null | 
       {terms.length > 0 && <PaidTermsTable terms={terms} />}
       {terms.length === 0 && earlier === undefined && (
         <p class="note">
-          No term was paid yet. A term is paid when it ends, by participation and by what its pool has earned.
+          No term has been paid yet. A term is paid when it ends, by participation and by what its pool has earned.
         </p>
       )}
       {earlier !== undefined && <EarlierTerms {...earlier} />}
@@ -116,7 +116,7 @@ function EarlierTerms({ searchedSeconds, bytes, isLoading, load }: NonNullable<T
 function PaidTermsTable({ terms }: { readonly terms: readonly PaidTerm[] }) {
   return (
     <table>
-      <caption>Its last paid terms</caption>
+      <caption>Recent paid terms</caption>
       <TableHead names={['Pool', 'Participation', 'Pay, ETH']} />
       <tbody>
         {terms.map(({ poolId, time, participation, ether }) => (

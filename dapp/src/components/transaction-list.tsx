@@ -35,11 +35,12 @@ function getMessage({ action, figure, stage, error, sent }: Transaction, isLate:
   if (stage === 'failed' || stage === 'unknown') return error
   if (sent !== undefined && (needsWallet.value || readsPublicNode.value))
     return 'Connect your wallet on this page’s chain to see the result.'
-  if (stage === 'preparing' && action === 'proveBalances') return 'The proof is being built. Your wallet asks next.'
+  if (stage === 'preparing' && action === 'proveBalances')
+    return 'Building the proof. Your wallet will then ask you to confirm.'
   if (!isLate) return ''
   return stage === 'pending'
     ? 'It is still pending. Its fee may be low, or your Safe needs more signatures. Do not send it again: it stays valid, even if you dismiss it here.'
-    : 'Your wallet has not answered. If it shows neither a request nor a transaction, dismiss this.'
+    : 'Your wallet has not responded. If it shows neither a request nor a transaction, dismiss this.'
 }
 
 function TransactionItem({ transaction }: { readonly transaction: Transaction }) {

@@ -31,8 +31,8 @@ export function VerifyDeployment() {
     <section class="card">
       <h2>Is this deployment genuine?</h2>
       <p class="note">
-        Anybody can deploy contracts that look like these and send all ETH to themselves. This page can compare them
-        with the source that it was built from. Also compare the registry’s address with the published one:
+        Anyone can deploy contracts that look like these and send all ETH to themselves. This page can compare them with
+        the source that it was built from. Also compare the registry’s address with the published one:
       </p>
       <code class="address">{network.addresses.registry}</code>
       {readsPublicNode.value && (

@@ -11,7 +11,7 @@ import { useChainRead } from '../state.ts'
 
 const STANDINGS = {
   active: 'It has a bond, and serves the pools for which it is drawn.',
-  leaving: 'It has left. It serves its terms to their end, and its bond still bears losses.',
+  leaving: 'It has left. It finishes its current terms, and its bond still bears losses.',
   gone: 'It has left, and has withdrawn its bond.',
 } as const
 
@@ -19,8 +19,8 @@ const STANDINGS = {
 const READ_INTERVAL = 300
 
 function explainMissingTerms(history: TermHistory | null | undefined): string {
-  if (!history) return 'not known'
-  return history.earlier === undefined ? 'no term was paid yet' : 'load its terms below'
+  if (!history) return 'unknown'
+  return history.earlier === undefined ? 'no paid terms yet' : 'load its terms below'
 }
 
 /** Shows one producer to everybody. `subject` is its number. */
@@ -40,7 +40,7 @@ export function AnyProducerScreen({ subject }: { readonly subject: string }) {
   const history = useTermHistory(id)
   const penalties = usePenalties(id)
   if (current === undefined) return <Hero title={`Producer ${id || ''}`}>Reading the chain …</Hero>
-  if (current === null) return <Hero title="There is no such producer" />
+  if (current === null) return <Hero title="Producer not found" />
 
   const { producer, seats, pay } = current
   const owner = getAddress(producer.owner)

@@ -30,7 +30,7 @@ function Position({ position }: { readonly position: CdtPosition }) {
         isDisabled={earned === 0n && isLocked}
         calls={() => [isLocked ? claimCdt(network, id) : unlockCdt(network, id, amount)]}
       >
-        {isLocked ? 'Claim what it earned' : 'Unlock, and claim what it earned'}
+        {isLocked ? 'Claim earnings' : 'Unlock and claim earnings'}
       </Action>
     </li>
   )
@@ -61,8 +61,8 @@ export function Cdt() {
         <h1>{isWoundDown ? 'Your locked CDT' : 'Lock CDT, earn ETH'}</h1>
         <p>
           {isWoundDown
-            ? 'This network is wound down. When your lock ends, unlock your CDT with what it has earned.'
-            : 'CDT is a token that producers earn beside their pay. Locked CDT gets a part of the network’s fee, by amount and time.'}
+            ? 'This network is wound down. When your lock expires, unlock your CDT and its earnings.'
+            : 'CDT is a token that producers earn on top of their pay. Locked CDT earns a share of the network’s fee, in proportion to amount and time.'}
         </p>
       </section>
       {holdings === undefined || network === undefined ? (

@@ -39,7 +39,7 @@ export function NetworkScreen() {
       <ProducersTable ids={lists.producerIds} />
       <div class="columns three">
         <section class="card">
-          <h2>ETH outside of validators</h2>
+          <h2>ETH outside validators</h2>
           <dl class="facts">
             <Fact name="Free ETH">{formatAmount(free)} ETH</Fact>
             <Fact name="Allocated to new pools">{formatAmount(overview.allocatedEther)} ETH</Fact>
@@ -56,7 +56,7 @@ export function NetworkScreen() {
               <Fact name="First the reserve">{formatAmount(overview.reserve)} ETH</Fact>
               <Fact name="Then all bonds">{formatAmount(overview.bonds)} ETH</Fact>
               <Fact name="Loss cover, before stakers">{formatAmount(computeLossCover(overview), 2)} ETH</Fact>
-              <Fact name="Capacity for deposits">{formatAmount(overview.maxDeposit, 2)} ETH</Fact>
+              <Fact name="Deposit capacity">{formatAmount(overview.maxDeposit, 2)} ETH</Fact>
             </dl>
             <p class="note">{explainDepositLimit(network)} The cover shrinks when producers withdraw their bonds.</p>
           </section>

@@ -32,7 +32,7 @@ const TRACKED_ON_CHAIN: readonly DutyName[] = ['attestations', 'proposals', 'pay
 function Duties({ duties }: Pick<OperatorSummary, 'duties'>) {
   return (
     <table>
-      <caption>Duties since it started</caption>
+      <caption>Duties since startup</caption>
       <TableHead names={['Duty', 'Done', 'Missed', 'On chain']} />
       <tbody>
         {(Object.keys(DUTIES) as DutyName[]).map((name) => {
@@ -56,13 +56,13 @@ function Duties({ duties }: Pick<OperatorSummary, 'duties'>) {
 }
 
 function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
-  if (duties.lastMissed.length === 0) return <p class="note">No duty was missed since this operator started.</p>
+  if (duties.lastMissed.length === 0) return <p class="note">No missed duties since this operator started.</p>
 
   const reasons = [...new Set(duties.lastMissed.flatMap(({ reason }) => reason ?? []))]
   return (
     <>
       <table>
-        <caption>The last missed duties</caption>
+        <caption>Recently missed duties</caption>
         <TableHead names={['Why', 'Pool', 'Slot']} />
         <tbody>
           {duties.lastMissed.toReversed().map(({ type, poolId, slot, reason, detail }) => (
@@ -84,7 +84,7 @@ function Missed({ duties }: Pick<OperatorSummary, 'duties'>) {
         </tbody>
       </table>
       <details>
-        <summary>What that means</summary>
+        <summary>Explanation</summary>
         <ul class="reasons">
           {reasons.map((reason) => (
             <li key={reason}>{MISSED_DUTY_REASONS[reason].long}</li>
@@ -160,7 +160,7 @@ function OperatorScreen() {
       } catch {
         // Old answers, such as a yes to stopping, would mislead.
         status.value = undefined
-        failure.value = 'This operator does not answer. It may have been stopped.'
+        failure.value = 'This operator is not responding. It may have been stopped.'
       }
     }
 

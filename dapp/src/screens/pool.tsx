@@ -78,7 +78,7 @@ function Terms({ id }: { readonly id: number }) {
   )
   return (
     <section class="card">
-      <h2>Its last paid terms</h2>
+      <h2>Recent paid terms</h2>
       {typeof terms === 'object' ? (
         <>
           {terms.map((term, index) => (
@@ -105,7 +105,7 @@ export function PoolScreen({ subject }: { readonly subject: string }) {
   if (result === undefined) return <Hero title={`Pool ${id ?? ''}`}>Reading the chain …</Hero>
 
   const [pool] = result
-  if (pool === undefined) return <Hero title="There is no such pool" />
+  if (pool === undefined) return <Hero title="Pool not found" />
 
   const [, name, note] = STAGES.find(([stage]) => stage === pool.stage) ?? []
   return (

@@ -74,7 +74,7 @@ function Leaving({
               isSure.value = currentTarget.checked
             }}
           />
-          I want producer {id} to leave for good
+          I want producer {id} to leave permanently
         </label>
         <Action
           name="leave"
@@ -137,7 +137,7 @@ function MyProducer({ producer, pay, seats }: OwnedProducer & { readonly seats: 
           isDisabled={!hasPay}
           calls={() => [claimPay(network, id)]}
         >
-          {hasPay ? 'Claim the pay' : 'No pay to claim yet'}
+          {hasPay ? 'Claim pay' : 'No pay to claim yet'}
         </Action>
         <DrawStatus producer={producer} isOwn={true} />
         {seats !== undefined && <Seats producer={producer} seats={seats} />}
@@ -212,10 +212,10 @@ function PastedTransactions({ operators }: { readonly operators: readonly string
   const validate = () => {
     if (text.value.trim() === '') return undefined
     if (printed === undefined)
-      return `Paste all that the command has printed, for this network. It may send at most ${formatAmount(MAX_PASTED_GAS)} ETH for gas.`
+      return `Paste everything that the command printed for this network. It may send at most ${formatAmount(MAX_PASTED_GAS)} ETH for gas.`
 
     const foreign = printed.find(({ owner = account }) => owner?.toLowerCase() !== account?.toLowerCase())
-    return foreign && `This names another owner: ${foreign.owner}. Its account would get the bond back.`
+    return foreign && `This names a different owner: ${foreign.owner}. Its account would get the bond back.`
   }
 
   return (
@@ -347,7 +347,7 @@ export function ProducerScreen() {
         <Hero title={owned.length === 1 ? 'Your producer' : 'Your producers'} />
       )}
       {scanBytes !== undefined && <ScanOffer bytes={scanBytes} isAccepted={mayScanAll} />}
-      {found === undefined && <ConnectFirst>Connect the wallet that owns your producer, or will.</ConnectFirst>}
+      {found === undefined && <ConnectFirst>Connect the wallet that owns, or will own, your producer.</ConnectFirst>}
       {owned !== undefined && !ownsNone && (
         <MyProducers key={owned.map(({ producer }) => producer.id).join()} owned={owned} />
       )}

@@ -89,7 +89,7 @@ function Verdict({ proof, sums, overview }: Report) {
     <p class="card ready done">
       <strong>{isComplete ? 'It adds up, to the wei.' : 'The contracts’ own sum adds up.'}</strong>{' '}
       {isComplete
-        ? 'The contracts report the same total as this page has computed.'
+        ? 'The contracts report the same total that this page computed.'
         : 'This page could not read every pool’s balance, and so did not check them.'}
     </p>
   )
@@ -108,8 +108,8 @@ function Explanation({ proof }: Pick<Report, 'proof'>) {
     <section class="card">
       <h2>How it is proven</h2>
       <p class="note">
-        Anybody can send a proof of all validators’ balances. The contracts check it against Ethereum’s own block roots,
-        so there is no oracle. This page reads the balances out of the last proof, and adds them up in your browser.
+        Anyone can send a proof of all validators’ balances. The contracts check it against Ethereum’s own block roots,
+        so there is no oracle. This page reads the balances from the last proof, and adds them up in your browser.
       </p>
       <p class="note">The page trusts its node. Rewards and losses since that proof are not in these figures yet.</p>
       <a href="#network">See each pool’s proven balance</a>

@@ -87,7 +87,7 @@ function RewardHistory({ heading, ...history }: History & { readonly heading: st
         </p>
         <p>
           since {formatDate(gains[0]?.time ?? 0)}, after all fees but gas
-          {exitFees > 0n && `, with ${formatAmount(exitFees, 6)} ETH of exit fees taken off`}
+          {exitFees > 0n && `, with ${formatAmount(exitFees, 6)} ETH of exit fees deducted`}
         </p>
       </section>
       <section class="card">
@@ -227,7 +227,7 @@ export function Rewards({ subject }: { readonly subject: string }) {
           label="Rewards of any address"
           placeholder="0x…"
           toUrlFragment={(text) => parseAddress(text) && `#rewards/${parseAddress(text)}`}
-          invalidMessage="Enter a whole address: 0x and 40 hex digits. Check it for typos."
+          invalidMessage="Enter a full address: 0x and 40 hex digits. Check it for typos."
         />
       </section>
     </>

@@ -42,7 +42,7 @@ function getPreviewRows(network: Network, overview: Overview, amount: bigint, to
       : `about ${formatAmount((amount * totalShares) / totalAssets, 6)} wbETH`
   return [
     ['You receive', received],
-    ['Fees', `${network.fee / 100} % of rewards, ${network.exitFee / 100} % on exit`],
+    ['Fees', `${network.fee / 100}% of rewards, ${network.exitFee / 100}% on exit`],
     ['Time to withdraw', `${formatRoughDuration(2 * network.balanceProofInterval)} to months`],
   ]
 }
@@ -61,7 +61,7 @@ export function Stake() {
     const hasTooLittle = account !== undefined && amount >= account.ether
     return (
       checkDeposit(network, overview, amount) ??
-      (hasTooLittle ? 'Your account has too little ETH for this and the network fee.' : undefined)
+      (hasTooLittle ? 'Your account does not have enough ETH for this and the network fee.' : undefined)
     )
   }
 

@@ -49,7 +49,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
         {claimable > 0n && <Fact name="Claimable">{formatAmount(claimable)} ETH</Fact>}
         {waiting > 0n && <Fact name="Open requests, which become bETH again">{formatAmount(waiting)} ETH</Fact>}
         <Fact name="Your stake">{formatAmount(stakeValue.value)} ETH</Fact>
-        <Fact name="Your part of the ETH that has arrived">{formatAmount(redeemable)} ETH</Fact>
+        <Fact name="Your share of the ETH that has arrived">{formatAmount(redeemable)} ETH</Fact>
       </dl>
       {hasOnlyDust && !isEmpty && (
         <p class="note">Only tiny requests are left. Their gas may cost more than they pay.</p>
@@ -57,7 +57,7 @@ function Redemption({ account, requests, redeemable }: Entitlements & { readonly
       <Action name="redeem" isDisabled={isEmpty} calls={({ account: owner }) => buildCalls(owner)}>
         {isEmpty ? 'Nothing to redeem now' : 'Redeem my ETH'}
       </Action>
-      <p class="note">The validators exit one after the other. You can redeem again whenever more ETH has arrived.</p>
+      <p class="note">The validators exit one by one. You can redeem again whenever more ETH has arrived.</p>
     </section>
   )
 }
@@ -86,12 +86,12 @@ export function WindDown() {
       <section class="hero">
         <h1>This network is wound down</h1>
         <p>
-          Nobody has proven its balances for too long, or a request was not paid in time. Everybody redeems their part
-          of all ETH.
+          Its balances went unproven for too long, or a request was not paid in time. Everyone redeems their share of
+          the ETH.
         </p>
       </section>
       {account === undefined || entitlements === undefined ? (
-        <ConnectFirst>Connect a wallet to redeem its part.</ConnectFirst>
+        <ConnectFirst>Connect a wallet to redeem your share.</ConnectFirst>
       ) : (
         <Redemption account={account} {...entitlements} />
       )}

@@ -113,7 +113,7 @@ function Claim({ requests }: { readonly requests: readonly WithdrawalRequest[] }
   return (
     <section class="card ready">
       <h2>
-        <span class="number">{formatAmount(total)}</span> ETH are ready for you
+        <span class="number">{formatAmount(total)}</span> ETH is ready to claim
       </h2>
       <Action
         name="claimWithdrawals"

@@ -1,5 +1,5 @@
-// The words in which the terminal and the status page answer a producer's four questions: is all well, who signs, may I
-// stop now, and what have I earned. The operator has judged the facts already, so both say the same as its metrics.
+// The words in which the terminal and the status page answer a producer's four questions: is all well, who is signing, is it
+// safe to restart, and what have I earned. The operator has judged the facts already, so both say the same as its metrics.
 
 import { formatEth, formatExactEth } from '#common/amounts.ts'
 import { capitalize, formatIds, formatTime } from '#common/text.ts'
@@ -55,24 +55,24 @@ export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'read
     return `Ready, with ${warnings}${about.length === 0 ? '' : ` about ${about.join(' and ')}`}`
   }
 
-  if (blames.has('machine')) return 'Not ready, because of a fault of this machine'
+  if (blames.has('machine')) return 'Not ready because of a problem on this machine'
   return blames.has('unknown')
-    ? `${summary.ready ? 'A pool has stopped' : 'Not ready'}, and the fault may be here or elsewhere`
-    : 'A pool has stopped, because of other members'
+    ? `${summary.ready ? 'A pool has stopped' : 'Not ready'}, and the cause may be here or elsewhere`
+    : 'A pool has stopped because of other members'
 }
 
-/** Says who signs for a pool: "13 of 16 sign, 11 are needed. Not heard: producers 6, 31, 40." */
+/** Says who signs for a pool: "13 of 16 signing, 11 needed. Missing: producers 6, 31, 40." */
 function describeCluster({ state, members, own, quorum, heard, silent }: ClusterSummary): string {
   if (state === 'unknown') return 'Unknown until this operator sees an attestation.'
-  if (state === 'cut off') return 'The other members are not heard. This operator may be cut off itself.'
+  if (state === 'cut off') return 'No messages from the other members. This operator may be cut off.'
 
   const count = `${heard.length} of ${members.length}`
   const isSigning = state === 'signing' || state === 'no spare'
   const ownSilent = silent.filter((id) => own.includes(id))
   const yours = ownSilent.length === 0 ? '' : ` (yours: ${ownSilent.join(', ')})`
   return toSentences(
-    isSigning ? `${count} sign, ${quorum} are needed` : `not signing. ${count} take part, ${quorum} are needed`,
-    ...(silent.length === 0 ? [] : [`not heard: ${formatIds('producer', silent)}${yours}`]),
+    isSigning ? `${count} signing, ${quorum} needed` : `not signing: ${count} online, ${quorum} needed`,
+    ...(silent.length === 0 ? [] : [`missing: ${formatIds('producer', silent)}${yours}`]),
   )
 }
 
@@ -91,15 +91,15 @@ export function describeCeremony({
   const participants = [...members, ...oldMembers]
   const missing = waitingFor.flatMap((index) => participants[index - 1] ?? [])
   const step = `step ${CEREMONY_STAGES.indexOf(stage) + 1} of ${CEREMONY_STAGES.length}, ${stage}`
-  return missing.length === 0 ? step : `${step}, waits for ${formatIds('producer', missing)}`
+  return missing.length === 0 ? step : `${step}, waiting for ${formatIds('producer', missing)}`
 }
 
 const IDLE_PHASES: Readonly<Record<PoolPhase, string>> = {
-  'key generation': 'Waits for its key.',
-  deposit: 'Waits for its deposit.',
-  'entry queue': 'Waits in Ethereum’s entry queue.',
-  active: 'Has no duties for this operator yet.',
-  ending: 'Is ending, and has no duties for this operator.',
+  'key generation': 'Waiting for its key.',
+  deposit: 'Waiting for its deposit.',
+  'entry queue': 'Waiting in Ethereum’s entry queue.',
+  active: 'No duties for this operator yet.',
+  ending: 'Ending. No duties for this operator.',
 }
 
 export type PoolLine = { readonly poolId: number; readonly text: string; readonly cluster: ClusterSummary | undefined }
@@ -128,9 +128,10 @@ export function describePools(
       text: `${cluster === undefined ? idleTexts.get(poolId) : describeCluster(cluster)}${note}`,
     }
   })
-  if (all.length <= max) return { lines: all, rest: all.length === 0 ? 'This operator serves no pool now.' : undefined }
+  if (all.length <= max)
+    return { lines: all, rest: all.length === 0 ? 'This operator is not serving any pool.' : undefined }
 
-  const lines = all.filter((line) => getGroup(line) === 'in need of attention').slice(0, max)
+  const lines = all.filter((line) => getGroup(line) === 'needing attention').slice(0, max)
   const others = all.filter((line) => !lines.includes(line)).map(getGroup)
   const counts = [...new Set(others)].map((group) => `${others.filter((other) => other === group).length} ${group}`)
   return { lines, rest: `${lines.length === 0 ? 'All' : 'Other'} pools: ${counts.join(', ')}.` }
@@ -141,10 +142,17 @@ function getGroup({ cluster }: PoolLine) {
   if (cluster.state === 'unknown') return 'not seen yet'
 
   const lacksOwnSignature = cluster.own.some((id) => cluster.silent.includes(id))
-  return cluster.state === 'signing' && !lacksOwnSignature ? 'signing with members to spare' : 'in need of attention'
+  return cluster.state === 'signing' && !lacksOwnSignature ? 'signing with members to spare' : 'needing attention'
 }
 
-export const describeStop = ({ verdict, reasons }: StopAdvice): string => toSentences(verdict, ...reasons)
+export const STOP_LABELS: Readonly<Record<StopAdvice['verdict'], string>> = {
+  yes: 'Yes',
+  'better not': 'Not recommended',
+  no: 'No',
+  unknown: 'Unknown',
+}
+
+export const describeStop = ({ verdict, reasons }: StopAdvice): string => toSentences(STOP_LABELS[verdict], ...reasons)
 
 /** Returns when the first term of an earning pool is over, in Unix milliseconds. Undefined if no such end is known. */
 export function findEarliestPayment({ pools }: Pick<OperatorSummary, 'pools'>): number | undefined {
@@ -174,15 +182,15 @@ export function describeEarnings(
 
   const describePaid = (eth: string): string => {
     const since = formatTime(Math.min(...producers.flatMap(({ paid }) => paid?.since ?? []))).slice(0, 10)
-    const note = unsent ? `, of which ${formatEth(unsent)} is not sent to the owner yet` : ''
+    const note = unsent ? `, of which ${formatEth(unsent)} has not been sent to the owner yet` : ''
     return `${eth} and ${formatExactEth(cdt - (cdt % CDT_STEP))} CDT since ${since}${note}`
   }
 
   const paymentAt = findEarliestPayment(summary)
-  const date = paymentAt === undefined ? '' : `. The earliest payment is on ${formatTime(paymentAt)}`
+  const date = paymentAt === undefined ? '' : `. Earliest payout: ${formatTime(paymentAt)}`
   const running = sum(producers.map(({ runningPay }) => runningPay))
   const describeRunning = (eth: string): string =>
-    `${running === 0n ? 'nothing' : `at most ${eth}`} up to the last balance proof${date}`
+    `${running === 0n ? '0 ETH' : `at most ${eth}`} as of the last balance proof${date}`
 
   return [
     ['Bond', describe(sum(producers.map(({ bond }) => bond?.held)))],

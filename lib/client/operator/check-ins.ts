@@ -4,9 +4,9 @@
  */
 export const CHECK_IN_OBSTACLES = {
   LEFT: 'the producer has left',
-  PENALTIES: 'its own penalties are more than half a bond: pay them with "openpools add-bond"',
-  NOT_READY: 'the operator is not ready: "openpools status" tells why',
-  NOT_REACHED: 'it is connected to no other operator: check its connection and firewall',
-  DRAW_OPEN: 'a draw from before its gap is open: it checks in after that draw',
+  PENALTIES: 'its own penalties exceed half a bond: pay them with "openpools add-bond"',
+  NOT_READY: 'the operator is not ready: "openpools status" shows why',
+  NOT_REACHED: 'it is not connected to any other operator: check its connection and firewall',
+  DRAW_OPEN: 'a draw from before its check-in lapsed is still open: it will check in after that draw',
 } as const
 export type CheckInObstacle = keyof typeof CHECK_IN_OBSTACLES

@@ -5,13 +5,13 @@ export type Blame = 'machine' | 'cluster' | 'unknown'
 export const MISSED_DUTY_REASONS = {
   LATE: {
     blame: 'machine',
-    short: 'known too late',
-    long: 'The duty became known after its deadline: the beacon node did not tell it in time, or this machine is overloaded. Late duties are dropped, never queued.',
+    short: 'learned of it too late',
+    long: 'The operator learned of the duty after its deadline: the beacon node did not report it in time, or this machine is overloaded. Late duties are dropped, never queued.',
   },
   NO_BEACON_DATA: {
     blame: 'machine',
-    short: 'beacon node gave no data',
-    long: 'The beacon node gave no attestation data or block for the slot, and no other member led the cluster to a decision.',
+    short: 'no data from the beacon node',
+    long: 'The beacon node returned no attestation data or block for the slot, and no other member led the cluster to a decision.',
   },
   NO_RANDAO: {
     blame: 'cluster',
@@ -21,17 +21,17 @@ export const MISSED_DUTY_REASONS = {
   NO_CONSENSUS: {
     blame: 'cluster',
     short: 'no decision in time',
-    long: 'The cluster did not decide on a value before the deadline although a quorum was heard. Members may be slow or see different chains.',
+    long: 'The cluster did not decide on a value before the deadline although a quorum was online. Members may be slow or see different chains.',
   },
   MEMBERS_SILENT: {
     blame: 'cluster',
-    short: 'too few members heard',
-    long: 'Fewer than a quorum of the cluster took part in consensus. Other members are down or not reachable from this node.',
+    short: 'too few members online',
+    long: 'Fewer than a quorum of the cluster took part in consensus. Other members are down or unreachable from this node.',
   },
   VALUE_REFUSED: {
     blame: 'unknown',
     short: 'proposed values refused',
-    long: 'Values were proposed that this member would not sign: wrong duty, other chain view or fee recipient.',
+    long: 'This member refused to sign the proposed values because of a wrong duty, chain view or fee recipient.',
   },
   CHAIN_SPLIT: {
     blame: 'unknown',
@@ -41,7 +41,7 @@ export const MISSED_DUTY_REASONS = {
   SIGNER_REFUSED: {
     blame: 'machine',
     short: 'signer refused',
-    long: 'Slashing protection or the share store refused to sign, or the signer did not answer in time. The log names the cause.',
+    long: 'Slashing protection or the share store refused to sign, or the signer timed out. The log gives the cause.',
   },
   TOO_FEW_PARTIALS: {
     blame: 'cluster',
@@ -55,8 +55,8 @@ export const MISSED_DUTY_REASONS = {
   },
   BROADCAST_REFUSED: {
     blame: 'machine',
-    short: 'beacon node did not take it',
-    long: 'The signature was complete, but this member’s beacon node refused or could not be reached to publish it.',
+    short: 'beacon node did not accept it',
+    long: 'The signature was complete, but this member’s beacon node rejected it or was unreachable.',
   },
   AGGREGATE_REFUSED: {
     blame: 'unknown',
@@ -66,12 +66,12 @@ export const MISSED_DUTY_REASONS = {
   SIGNED_LATE: {
     blame: 'unknown',
     short: 'signed too late to publish',
-    long: 'The signature was complete only just before the deadline, so the beacon node had no time to answer. Some members are slow or silent, or this machine is overloaded.',
+    long: 'The signature was complete only just before the deadline, so the beacon node had no time to respond. Some members are slow or offline, or this machine is overloaded.',
   },
   NOT_PUBLISHED: {
     blame: 'cluster',
     short: 'its builder did not publish it',
-    long: 'Only the member that has built a block can publish the block and its payload, and that member has not done so. The log line “block chosen” names the member.',
+    long: 'Only the member that built a block can publish it and its payload, and that member did not. The log line “block chosen” names the member.',
   },
   NOT_INCLUDED: {
     blame: 'unknown',
@@ -81,7 +81,7 @@ export const MISSED_DUTY_REASONS = {
   INTERNAL: {
     blame: 'machine',
     short: 'unexpected error',
-    long: 'An error that should not happen; the log has it. Please report it.',
+    long: 'This is a bug, and the log has the details. Please report it.',
   },
 } as const satisfies Record<string, { readonly blame: Blame; readonly short: string; readonly long: string }>
 

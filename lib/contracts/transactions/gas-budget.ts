@@ -62,8 +62,8 @@ export class GasBudget {
     const times = factor === 1n ? '' : ` times ${factor}, for its deadline`
     const reason =
       price > highest
-        ? `it needs ${formatGwei(price)} for a unit of gas, and may pay ${formatGwei(highest)} (--max-gas-price${times})`
-        : `it may cost ${formatEth(price * gasLimit)}, and ${formatEth(spent)} of ${formatEth(budget)} are spent in 24 hours (--daily-gas-budget${times})`
+        ? `it needs a gas price of ${formatGwei(price)}, but may pay only ${formatGwei(highest)} (--max-gas-price${times})`
+        : `it may cost ${formatEth(price * gasLimit)}, and ${formatEth(spent)} of ${formatEth(budget)} was spent in the last 24 hours (--daily-gas-budget${times})`
     this.#holdBack(label, reason)
     throw new ChainError('HELD_BACK', `${label} is held back: ${reason}`, { label })
   }
@@ -101,7 +101,7 @@ export class GasBudget {
     const shouldLog = hasElapsed(loggedAt, at, REMIND_MS)
     if (shouldLog)
       this.#options.log.warn(
-        'transaction held back by the limits for gas: it waits, unless you raise --max-gas-price or --daily-gas-budget',
+        'transaction held back by the gas limits: it will wait unless you raise --max-gas-price or --daily-gas-budget',
         { label, reason },
       )
     this.#heldBack.set(label, { at, reason, loggedAt: shouldLog ? at : loggedAt })

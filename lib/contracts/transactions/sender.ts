@@ -186,7 +186,7 @@ export class TransactionSender {
       const outcome = await raceAbort(this.#follow(sent), signal)
       if (outcome !== 'replaced') return outcome
       this.#options.log.warn(
-        'transaction replaced by another of the same nonce: check that no other program uses this account',
+        'transaction replaced by another with the same nonce: check that no other program uses this account',
         {
           label: request.label,
           nonce: sent.nonce,
@@ -196,7 +196,7 @@ export class TransactionSender {
 
     throw new ChainError(
       'REFUSED',
-      `${request.label}: its nonce was taken ${MAX_NONCE_ATTEMPTS} times; does another process use this key?`,
+      `${request.label}: its nonce was taken ${MAX_NONCE_ATTEMPTS} times; is another process using this key?`,
     )
   }
 
@@ -259,7 +259,7 @@ export class TransactionSender {
       }
 
       if (isOutbid(getErrorMessage(error))) return { ...transaction, isOutbid: true }
-      this.#options.log.warn('transaction may not have been sent, will be repeated', {
+      this.#options.log.warn('transaction may not have been sent, will retry', {
         label: request.label,
         reason: getErrorMessage(error),
       })
@@ -420,7 +420,7 @@ export class TransactionSender {
     )
       reportTask(
         { log, name: INCLUSION_TASK },
-        'blocks leave it out despite its fee, so the execution client may not pass it on',
+        'it is not being included despite its fee, so the execution client may not be broadcasting it',
       )
 
     const isDue = transaction.cancelledFrom === undefined && (await this.simulate(transaction)) === undefined

@@ -26,9 +26,9 @@ export async function assertPortFree({
     await listen(server, host, port)
   } catch (cause) {
     const isTaken = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE'
-    const reason = isTaken ? 'it is taken' : String((cause as Error).message)
+    const reason = isTaken ? 'it is already in use' : String((cause as Error).message)
     throw new Error(
-      `cannot listen on port ${port} of ${host}: ${reason}; give another ${name}, or 0 for any that is free`,
+      `cannot listen on port ${port} of ${host}: ${reason}; choose a different ${name}, or 0 for any free port`,
       { cause },
     )
   } finally {

@@ -38,7 +38,7 @@ async function assertCanonical(rpc: Rpc, { number, hash }: Exclude<BlockId, numb
   if (canonical?.hash === hash) return
   throw new ChainError(
     'BEHIND',
-    `the execution client is behind or on another branch: as block ${number} it has ${canonical?.hash ?? 'none'}, and not ${hash}`,
+    `the execution client is behind or on a different branch: its block ${number} is ${canonical?.hash ?? 'none'}, not ${hash}`,
     {
       number,
       hash,

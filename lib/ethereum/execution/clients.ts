@@ -68,7 +68,7 @@ export class ExecutionClients implements Rpc {
     const first = await connectFirst({ urls: bestFirst, known }, signal)
     const identity = first?.client.identity ?? (known as ChainIdentity)
     if (first === undefined)
-      log.warn('no execution client answers: continuing with the contracts and pools that an earlier run has stored')
+      log.warn('no execution client is reachable: continuing with the contracts and pools stored by an earlier run')
 
     const clients = urls.map((url) => (url === first?.url ? first.client : ChainRpc.create({ url, identity })))
     const connected = new ExecutionClients(clients, { identity, log })
@@ -163,7 +163,7 @@ export class ExecutionClients implements Rpc {
 
     for (const status of this.#statuses) {
       const blocks = newest - status.head
-      const lag = blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks older than that of another client` : undefined
+      const lag = blocks > MAX_LAG_BLOCKS ? `its head is ${blocks} blocks behind another client’s` : undefined
       const fork = isAstray(status) ? 'its chain lacks the finalized block, which another client has' : undefined
       status.behind = updateLag(lag ?? fork, status.behind)
     }

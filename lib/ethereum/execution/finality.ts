@@ -29,7 +29,7 @@ export async function getFinalizedBlock(
   const canonical = payload && (await getBlock(payload.number))
 
   if (canonical?.hash !== hash) {
-    const message = `the finalized block ${hash} is not in the execution client's chain: wait until that is synced`
+    const message = `the finalized block ${hash} is not in the execution client's chain: wait for it to sync`
     throw new ChainError('BEHIND', message, { hash })
   }
 

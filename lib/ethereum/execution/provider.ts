@@ -20,8 +20,8 @@ export class WalletError extends OpenPoolsError<
 
 /** Creates the error for a stuck transaction. `facts` are the details that the client provided about it. */
 export function createStuckError(account: string, nonce: number, facts: readonly string[] = []): WalletError {
-  const found = `an older transaction of ${account} is stuck (${[`nonce ${nonce}`, ...facts].join(', ')}), so this one was not sent`
-  const advice = `Wait for it, or replace it with an empty transfer: "openpools cancel --nonce ${nonce}" with the key of this account`
+  const found = `an earlier transaction from ${account} is stuck (${[`nonce ${nonce}`, ...facts].join(', ')}), so this one was not sent`
+  const advice = `Wait for it, or replace it with an empty transfer: "openpools cancel --nonce ${nonce}" with this account’s key`
   return new WalletError('STUCK', `${found}. ${advice}`, { nonce })
 }
 

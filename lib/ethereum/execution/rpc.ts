@@ -16,7 +16,7 @@ const EVM_METHODS = new Set(['eth_call', 'eth_estimateGas'])
 /** The error codes that mark the client as down. */
 const DOWN_CODES: ReadonlySet<ChainError['code']> = new Set(['UNREACHABLE', 'TIMEOUT', 'WRONG_ENDPOINT'])
 
-const NO_RESPONSE_YET = 'it has not answered since this operator started'
+const NO_RESPONSE_YET = 'it has not responded since this operator started'
 
 /** What distinguishes one chain from another. `genesis` is unknown if block 0 was pruned. */
 export type ChainIdentity = { readonly chainId: bigint; readonly genesis?: string | undefined }
@@ -75,7 +75,7 @@ export class ChainRpc implements Rpc {
     if (chainId !== undefined && identity.chainId !== chainId) {
       throw new ChainError(
         'OTHER_CHAIN',
-        `expected an execution client of chain ${chainId}, got one of chain ${identity.chainId}`,
+        `expected an execution client on chain ${chainId}, got one on chain ${identity.chainId}`,
       )
     }
 

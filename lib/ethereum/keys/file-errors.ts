@@ -3,14 +3,14 @@ import { getErrorMessage } from '#common/errors.ts'
 
 const MESSAGES: Readonly<Record<string, (path: string, what?: string) => string>> = {
   ENOENT: (path, what = 'a file or directory') => `cannot find ${what} at ${path}`,
-  EEXIST: (path) => `${path} exists already`,
-  ENOTDIR: (path) => `cannot reach ${path}, because a part of the path is a file`,
-  EISDIR: (path, what = 'a file') => `${path} is a directory, and not ${what}`,
+  EEXIST: (path) => `${path} already exists`,
+  ENOTDIR: (path) => `cannot reach ${path}, because part of the path is a file`,
+  EISDIR: (path, what = 'a file') => `${path} is a directory, not ${what}`,
   EACCES: (path) => `no permission for ${path}: check who owns it`,
   EPERM: (path) => `no permission for ${path}: check who owns it`,
   EROFS: (path) => `${path} cannot be written: its file system is read-only`,
   EIO: (path) => `the disk of ${path} reports an I/O error: check it, or replace it`,
-  ELOOP: (path) => `the links on the way to ${path} lead in a circle`,
+  ELOOP: (path) => `the links on the way to ${path} form a loop`,
   ENOSPC: () => 'the disk is full',
 }
 

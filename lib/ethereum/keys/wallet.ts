@@ -32,7 +32,7 @@ export function openWallet({ keyFile, passwordFile, password: typed }: KeyFiles,
     return new Wallet(new SigningKey(decryptWallet({ text, password: typed, path: keyFile }, deriveAnyKey)), provider)
 
   if (passwordFile === undefined) {
-    const message = `${keyFile} is encrypted: give the file with its password too (--key-password-file, for an owner’s key --owner-password-file)`
+    const message = `${keyFile} is encrypted: pass its password file too (--key-password-file, or --owner-password-file for an owner’s key)`
     throw new KeyFileError('BAD_PASSWORD', message, { keyFile })
   }
 

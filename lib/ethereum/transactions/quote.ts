@@ -65,7 +65,7 @@ export async function chooseFees(provider: FeeSource, { maxGasPrice }: GasCeilin
 
 /** Creates the error for a transaction that needs more than the ceiling, in wei per gas. */
 export function createCeilingError(maxGasPrice: bigint): ChainError {
-  const problem = `a transaction was not sent, as it needs a gas price above the limit of ${formatGwei(maxGasPrice)}`
+  const problem = `a transaction was not sent because it needs a gas price above the limit of ${formatGwei(maxGasPrice)}`
   return new ChainError('HELD_BACK', `${problem}: wait, or run the command again with a higher --max-gas-price`)
 }
 

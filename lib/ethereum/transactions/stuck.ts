@@ -108,7 +108,7 @@ export async function cancel(wallet: BaseWallet, nonce: number, maxGasPrice: big
   const used = await wallet.getNonce('latest')
 
   if (nonce !== used) {
-    const found = nonce < used ? 'is in a block already' : `is not the next: that has nonce ${used}`
+    const found = nonce < used ? 'is already in a block' : `is not next in line: the next has nonce ${used}`
     throw new WalletError(
       'NOT_STUCK',
       `the transaction of ${wallet.address} with nonce ${nonce} ${found}. Nothing was sent`,

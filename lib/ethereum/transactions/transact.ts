@@ -52,7 +52,7 @@ export async function transact(
 
   let hash = await broadcast(provider, signed)
   let sentAt = Date.now()
-  if (isInteractive) notify(`transaction ${hash} is sent: waiting for a block`)
+  if (isInteractive) notify(`transaction ${hash} sent: waiting for a block`)
 
   const hashes = new Set([hash])
   const { nonce } = Transaction.from(signed)
@@ -72,7 +72,7 @@ export async function transact(
     )
     sentAt = Date.now()
     notify(
-      `transaction ${hash} is in no block yet: waiting on, at no more than ${formatGwei(maxGasPrice)}. ` +
+      `transaction ${hash} is not in a block yet: still waiting, at no more than ${formatGwei(maxGasPrice)}. ` +
         `If you stop this command, it may still be included, unless you replace it: "openpools cancel --nonce ${nonce}"`,
     )
   }
@@ -81,7 +81,7 @@ export async function transact(
     if (Date.now() - sentAt < bumpAfterMs) return
     sentAt = Date.now()
     notify(
-      `transaction ${hash} was sent, but the execution client does not report its status (${getErrorMessage(error)}): waiting on`,
+      `transaction ${hash} was sent, but the execution client does not report its status (${getErrorMessage(error)}): still waiting`,
     )
   }
 
@@ -94,7 +94,7 @@ export async function transact(
   })
   if (receipt !== undefined) return requireSuccess(receipt)
 
-  const message = `transaction ${hash} was sent, but another one of this account has used its nonce ${nonce}: look at that one before you try again`
+  const message = `transaction ${hash} was sent, but another transaction from this account used its nonce ${nonce}: check that one before you try again`
   throw new ReceiptError('NOT_INCLUDED', message, { hash })
 }
 
@@ -127,7 +127,7 @@ async function prepare(
   const [estimate, head] = await Promise.all([wallet.estimateGas(request), provider.getBlock('latest')])
 
   if (shownGas !== undefined && estimate > computeGasLimit({ estimate: shownGas, blockGasLimit: undefined })) {
-    const problem = `a transaction was not sent, as it needs more gas than you have approved (${estimate}, not ${shownGas})`
+    const problem = `a transaction was not sent because it needs more gas than you have approved (${estimate}, not ${shownGas})`
     throw new WalletError('GAS_CHANGED', `${problem}: run the command again to see the new cost`)
   }
 
@@ -149,8 +149,8 @@ type Payment = { readonly provider: Provider; readonly address: string; readonly
  */
 export async function assertBalance({ provider, address, value }: Payment): Promise<void> {
   if (address === computeAddress(TEST_KEY) && !isLocalChain((await provider.getNetwork()).chainId)) {
-    const advice = 'Send nothing to it. Give your own --key-file, or unset OPENPOOLS_KEY_FILE'
-    throw new WalletError('TEST_KEY', `everybody knows the key of the test account ${address}. ${advice}`)
+    const advice = 'Send nothing to it. Use your own --key-file, or unset OPENPOOLS_KEY_FILE'
+    throw new WalletError('TEST_KEY', `the key of the test account ${address} is public. ${advice}`)
   }
 
   const balance = await provider.getBalance(address)

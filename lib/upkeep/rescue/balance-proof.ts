@@ -29,7 +29,7 @@ export async function proveBalancesNow(
   const target = { since: getSlotTimestamp(first) }
   await retryWhileHeldBack(async () => completeBalanceProof(await getContext(), target), {
     retryMs: RETRY_SLOTS * getSlotDurationMs(first.beacon.spec, Date.now()),
-    onHeldBack: (error) => onWaiting(`${getErrorMessage(error)}; trying again`),
+    onHeldBack: (error) => onWaiting(`${getErrorMessage(error)}; retrying`),
   })
 }
 

@@ -12,7 +12,7 @@ const OBSTACLES = {
 type Obstacle = keyof typeof OBSTACLES
 
 export const WIND_DOWN_EFFECT =
-  'A wind-down ends the network for good, for all holders: every validator exits, rewards stop, and everybody has to redeem their part of the ETH.'
+  'A wind-down ends the network permanently, for all holders: every validator exits, rewards stop, and everyone has to redeem their share of the ETH.'
 
 /** Is called in each round in which a rescue is stuck. */
 export type LastResort = (context: TaskContext, obstacle: Obstacle) => Promise<void>
@@ -38,7 +38,7 @@ export function createLastResort({
     progress.onWaiting(
       [
         `The rescue is stuck: ${OBSTACLES[obstacle]}.`,
-        'Another beacon node may be the cure, so try another --beacon-url first.',
+        'The beacon node may be the cause, so try a different --beacon-url first.',
         `If no node helps, run "openpools rescue all --declare-wind-down". ${WIND_DOWN_EFFECT}`,
       ].join('\n'),
     )

@@ -62,7 +62,7 @@ export async function rescue(account: Account, request: RescueRequest): Promise<
     } catch (error) {
       if (isFatal(error, refusal)) throw error
       refusal = formatError(error)
-      progress.onWaiting(`${refusal}; trying again`)
+      progress.onWaiting(`${refusal}; retrying`)
     }
   }
 }
@@ -126,7 +126,7 @@ async function unwrapForRescue(account: Account, { amount, progress }: RescueReq
 export const createWoundDownError = (): StakerError =>
   new StakerError(
     'WOUND_DOWN',
-    'the network is wound down, so you can no longer take out a part of your stake. "openpools rescue all" hands in all of your bETH and wbETH, for your part of all ETH',
+    'the network is wound down, so you can no longer withdraw part of your stake. "openpools rescue all" redeems all of your bETH and wbETH for your share of the ETH',
   )
 
 type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: readonly WithdrawalRequest[] }

@@ -34,7 +34,7 @@ export async function describeWait(
 
   if (free >= 0n) {
     if (payableFrom <= getSlotTimestamp(context)) return undefined
-    return `the ETH is there, but a request is not paid at once, so that nobody outruns a slashing: ${formatWait(context, payableFrom)}`
+    return `the ETH is available, but requests are not paid immediately, so that no one can outrun a slashing: ${formatWait(context, payableFrom)}`
   }
 
   const pendingEther = await read(context, 'poolWithdrawals', 'pendingEther')
@@ -66,7 +66,7 @@ async function describeMissingEther(context: PoolTaskContext, refusal: WaitState
       refusal.error === 'FeeTooLow'
         ? 'the beacon chain has many requests, and its fee for one more is too high'
         : describeRevert({ name: refusal.error, args: refusal.args })
-    return `no pool could be asked for ETH, and the next try is in the next epoch: ${why}${await describeWindDownDeadline(context)}`
+    return `no pool could be asked for ETH, retrying next epoch: ${why}${await describeWindDownDeadline(context)}`
   }
 
   const dated = describeEarliestEther(context, staked)
@@ -75,7 +75,7 @@ async function describeMissingEther(context: PoolTaskContext, refusal: WaitState
   const isQueued = staked.length < live.length || staked.some(({ validator }) => !Number.isFinite(validator.exitEpoch))
   const reason = isQueued
     ? "waiting until a pool is active: its ETH is in Ethereum's entry queue, which can take months"
-    : 'no pool has ETH left to give: the rest waits for new deposits'
+    : 'no pool has ETH left to return: the rest waits for new deposits'
   return `${reason}${await describeWindDownDeadline(context)}`
 }
 
@@ -91,17 +91,17 @@ function describeEarliestEther(context: PoolTaskContext, staked: readonly Staked
   const expiryEpoch = Math.min(...requested.map((pool) => pool.requested + parameters.deadline + 1))
   const first = Math.min(matureEpoch, paid, expiryEpoch)
   if (!Number.isFinite(first)) return undefined
-  if (first === paid) return `waiting for the ETH of a validator that exits: ${formatExpectedEpoch(context, paid)}`
+  if (first === paid) return `waiting for ETH from an exiting validator: ${formatExpectedEpoch(context, paid)}`
   if (first === matureEpoch)
-    return `waiting until a pool is old enough to give ETH: ${formatEpoch(context, matureEpoch)}`
+    return `waiting until a pool is old enough to return ETH: ${formatEpoch(context, matureEpoch)}`
   return `waiting for ETH that is set aside for a new pool; it is free again unless the pool deposits: ${formatEpoch(context, expiryEpoch)}`
 }
 
-/** For a wait without a known end, names the time from which anybody can wind the network down. */
+/** For a wait without a known end, names the time from which anyone can wind the network down. */
 async function describeWindDownDeadline(context: PoolTaskContext): Promise<string> {
   const from = await readUnpaidDeadline(context)
   if (from === undefined) return ''
-  return `; if no ETH is on its way by ${formatTime(from * 1_000)}, anybody can wind the network down`
+  return `; if no ETH is on its way by ${formatTime(from * 1_000)}, anyone can wind the network down`
 }
 
 const formatWait = (context: PoolTaskContext, time: number): string =>

@@ -51,7 +51,7 @@ export async function redeemAfterWindDown(
     progress.onSent(
       'windDown.redeem',
       await send(redeem(network)).catch(rethrowRevert),
-      `took ${formatEth(due)}, your part of what has arrived`,
+      `took ${formatEth(due)}, your share of what has arrived`,
     )
     paid += due
   }

@@ -55,7 +55,7 @@ export function createDepositChain({ rpc, deployment, sender }: Dependencies): D
     async getHead(signal) {
       const head = await rpc.getBlock('latest', signal)
       if (head === undefined)
-        throw new ChainError('BEHIND', 'the execution client has no latest block: wait until it is synced')
+        throw new ChainError('BEHIND', 'the execution client has no latest block: wait for it to sync')
       return head
     },
     async getDepositState(block, signal) {

@@ -79,7 +79,7 @@ export async function startFollower(options: FollowerOptions, signal: AbortSigna
         listener(view)
       } catch (error) {
         failure = getErrorMessage(error)
-        log.error('a part of the operator has failed to process a new block: please report this bug', {
+        log.error('an operator component failed to process a new block: please report this bug', {
           reason: failure,
         })
       }
@@ -119,7 +119,7 @@ const toStoredView = ({ block, state }: FinalizedNetwork): ChainView => ({
 /** Returns the fresh view, or the stored one if reading fails or takes longer than `TIMEOUT_MS`. */
 async function withStoredFallback(fresh: Promise<ChainView>, stored: ChainView, log: Log): Promise<ChainView> {
   const timeout = delay(TIMEOUT_MS, undefined, { ref: false }).then(() => {
-    throw new Error('the execution client does not answer')
+    throw new Error('the execution client is unreachable')
   })
 
   try {
@@ -162,7 +162,7 @@ async function keepPolling(
     } catch (error) {
       if (signal.aborted) return
       if (!isFailing)
-        log.warn('cannot follow the execution client: new draws stay unseen until it answers again', {
+        log.warn('cannot follow the execution client: new draws will be missed until it is reachable again', {
           reason: getErrorMessage(error),
         })
       isFailing = true

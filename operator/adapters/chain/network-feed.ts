@@ -150,7 +150,7 @@ export class NetworkFeed {
     // The client did not return the block. If its head is higher, it has merely pruned the block, which is no error.
     if ((await this.#requireBlock('latest', signal)).number > number) return
 
-    const message = `the execution client does not have block ${number} yet: wait until it is synced. If it is, ${STORE_HINT}`
+    const message = `the execution client does not have block ${number} yet: wait for it to sync. If it is already synced, ${STORE_HINT}`
     throw new ChainError('BEHIND', message, { number })
   }
 
@@ -369,7 +369,7 @@ export class NetworkFeed {
   async #requireBlock(id: number | string, signal?: AbortSignal): Promise<BlockRef> {
     const block = await this.#options.rpc.getBlock(id, signal)
     if (block === undefined)
-      throw new ChainError('BEHIND', `the execution client does not have block ${id}: wait until it is synced`, { id })
+      throw new ChainError('BEHIND', `the execution client does not have block ${id}: wait for it to sync`, { id })
     return block
   }
 }

@@ -48,7 +48,7 @@ function assertSameNetwork(store: Pick<Store, 'get'>, network: NetworkIdentity):
     if (field === 'genesis' ? !isOtherGenesis(bound.genesis, network.genesis) : bound[field] === network[field])
       continue
 
-    const message = `expected the ${field} ${bound[field]} that this data directory was used with, got ${network[field]}: for another network, create new keys in another directory with "openpools init"`
+    const message = `expected the ${field} ${bound[field]} that this data directory was used with, got ${network[field]}: for a different network, create new keys in a separate directory with "openpools init"`
     throw new ChainError('OTHER_CHAIN', message, { field })
   }
 }

@@ -76,7 +76,7 @@ export async function createHost(options: Libp2pOptions, findBudget?: (peerId: s
         await Promise.race([Promise.any(attempts.map(({ connection }) => connection)).catch(() => undefined), aborted])
       if (first !== undefined) return first
       for (const { stop } of attempts) stop.abort()
-      throw new Error('the node does not answer')
+      throw new Error('the node is not responding')
     },
   }
 }

@@ -72,7 +72,7 @@ export function parsePeerAddress(text: string, operator: Address): PeerAddress {
     if (peerId.type !== 'Ed25519') throw new Error('its peer id is not an ed25519 key')
 
     if (peerId.publicKey.verify(encodePossessionMessage(operator), Buffer.from(proof, 'base64url')) !== true) {
-      throw new Error(`without a proof that the peer is of operator ${operator}`)
+      throw new Error(`without proof that the peer belongs to operator ${operator}`)
     }
 
     return { peerId: peerId.toString(), address }

@@ -108,7 +108,7 @@ export class Link {
 
     if (this.#isAwaitingPong) {
       const isDead = Math.min(this.#pingMs, this.#silentMs) >= SILENT_MS || this.#pingMs >= UNANSWERED_MS
-      if (isDead) this.connection.abort(new Error('the peer does not answer'))
+      if (isDead) this.connection.abort(new Error('the peer is not responding'))
     } else if (
       (hasAlternative && this.#hasSent && this.#pingMs >= PING_INTERVAL_MS.busy) ||
       this.#silentMs >= PING_INTERVAL_MS[isWatched || this.#hasSent ? 'watched' : 'idle']

@@ -133,7 +133,7 @@ export async function startNetwork(options: NetworkOptions) {
         try {
           handlers.get(to)?.get(channel)?.(from, bytes)
         } catch (error) {
-          log.error('cannot process a message of a peer, and drops it', {
+          log.error('dropping a peer message that cannot be processed', {
             from,
             channel,
             reason: getErrorMessage(error),

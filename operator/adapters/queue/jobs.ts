@@ -41,7 +41,7 @@ export function createJobRunner(
         ({ done }) => (done ? 'succeeded' : 'skipped'),
       )
       if (!outcome.done)
-        log.debug('job waits', { queue, id: job.id, reason: outcome.reason, retryInMs: outcome.retryInMs })
+        log.debug('job waiting', { queue, id: job.id, reason: outcome.reason, retryInMs: outcome.retryInMs })
       return outcome
     } catch (error) {
       if (!signal.aborted)

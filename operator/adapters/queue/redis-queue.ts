@@ -60,7 +60,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
 
   const onError = (error: unknown): void => {
     if (!hasWarned && !stop.signal.aborted)
-      log.warn('jobs not stored in Redis: they run in this process alone', { reason: getErrorMessage(error) })
+      log.warn('jobs not stored in Redis: they run only in this process', { reason: getErrorMessage(error) })
     hasWarned = true
   }
 
@@ -124,7 +124,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     const mac = Buffer.from(String(stored?.mac))
     const expected = Buffer.from(computeMac(name, String(stored?.text)))
     if (mac.length === expected.length && timingSafeEqual(mac, expected)) return JSON.parse(String(stored?.text))
-    log.error('forged job in Redis dropped: somebody else can write to it, so change its password', { queue: name })
+    log.error('dropped a forged job: someone else can write to Redis, so change its password', { queue: name })
     throw new UnrecoverableError('forged job')
   }
 
@@ -136,7 +136,7 @@ export function openRedisQueue({ url, secret, network, log, paceMs }: Options): 
     },
 
     process(name, concurrency, handler) {
-      if (workers.has(name)) throw new Error(`queue ${name} has a handler already`)
+      if (workers.has(name)) throw new Error(`queue ${name} already has a handler`)
 
       const runner = createJobRunner({ queue: name, concurrency, handler }, log, stop.signal)
       const lockDuration = paceMs ?? LOCK_MS

@@ -58,7 +58,7 @@ export function openStoreQueue({ store, log }: { readonly store: Store; readonly
     },
 
     process(queue, concurrency, handler) {
-      if (runners.has(queue)) throw new Error(`queue ${queue} has a handler already`)
+      if (runners.has(queue)) throw new Error(`queue ${queue} already has a handler`)
       runners.set(queue, createJobRunner({ queue, concurrency, handler }, log, stop.signal))
       for (const [id, text] of store.list(getNamespace(queue))) run(queue, id, text)
     },

@@ -141,7 +141,7 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
   }
 
   const createLostError = () =>
-    new RemoteSignerError('UNREACHABLE', `the connection to the signer process is lost: ${closeReason}`)
+    new RemoteSignerError('UNREACHABLE', `lost the connection to the signer process: ${closeReason}`)
 
   onLines(transport.socket, (line) => {
     silentProbes = 0
@@ -171,7 +171,7 @@ function openConnection(signer: SignerEndpoint | ChildSigner, { onLost, onLogLin
     const isResponseDue = isClosing || pending.size > 0 || (greeting === undefined && !isChild)
     silentProbes = isResponseDue ? silentProbes + 1 : 0
     if (silentProbes > maxSilentProbes)
-      giveUp(`the signer process has not answered for ${(maxSilentProbes * PROBE_INTERVAL_MS) / 1_000} s`)
+      giveUp(`the signer process has not responded for ${(maxSilentProbes * PROBE_INTERVAL_MS) / 1_000} s`)
   }, PROBE_INTERVAL_MS)
 
   const ended = transport.ended.then((reason) => {
@@ -215,8 +215,8 @@ function toConnectError({ host, port }: SignerEndpoint, reason: string): RemoteS
   const label = `the signer process at ${host}:${port}`
   // The signer sends a TLS alert only if the pre-shared key is wrong.
   if (reason.includes('alert'))
-    return new RemoteSignerError('WRONG_ACCESS_KEY', `${label} refuses the access key: copy it again`)
-  return new RemoteSignerError('UNREACHABLE', `${label} does not answer: ${reason}`)
+    return new RemoteSignerError('WRONG_ACCESS_KEY', `${label} rejected the access key: copy it again`)
+  return new RemoteSignerError('UNREACHABLE', `${label} is unreachable: ${reason}`)
 }
 
 function parseResponse(line: string): Omit<Response, 'id'> {
@@ -232,7 +232,7 @@ function parseResponse(line: string): Omit<Response, 'id'> {
   return {
     failure: {
       code: 'BAD_ANSWER',
-      message: 'the answer of the signer process is neither a result nor a failure: run one release everywhere',
+      message: 'the signer process sent an invalid response: run the same release everywhere',
     },
   }
 }

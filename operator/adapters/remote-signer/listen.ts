@@ -41,7 +41,7 @@ export async function listen(
       if (admitted.size >= MAX_PROCESSES) return void socket.destroy()
       admitted.add(socket)
       socket.once('close', () => admitted.delete(socket))
-      log.info('an operator connects', { from: socket.remoteAddress })
+      log.info('operator connecting', { from: socket.remoteAddress })
       serve(socket.setNoDelay(true).setKeepAlive(true, HANDSHAKE_TIMEOUT_MS))
     },
   )

@@ -112,19 +112,19 @@ export function serveKeys({
     const fence = natural(args[0], 'the number of the lease')
     const claimedNetwork = network(args[1], 'the network')
     if (holder !== undefined && fence <= holder.fence)
-      throw new RemoteSignerError('FENCED', 'the lease of this process is out of date: another process works')
+      throw new RemoteSignerError('FENCED', 'this process’s lease is out of date: another process is active')
     admit(claimedNetwork)
 
     if (holder !== undefined && holder.socket !== socket) {
       log.warn(
-        'another operator process has taken over this signer: if that happens often, check that all have the same --redis-url',
+        'another operator process has taken over this signer: if this happens often, check that they all use the same --redis-url',
       )
       // Calls that the previous holder still has in flight get no response.
       holder.socket.destroy()
     }
 
     holder = { fence, socket }
-    log.debug('a process takes over', { fence })
+    log.debug('a process is taking over', { fence })
   }
 
   const perform = (socket: Duplex, { producer, call, args }: Request): unknown => {
@@ -140,7 +140,10 @@ export function serveKeys({
 
     const handler = producer === undefined ? undefined : calls.get(producer)?.get(call)
     if (handler === undefined)
-      throw new RemoteSignerError('BAD_REQUEST', `the signer process knows no call ${call}: run one release everywhere`)
+      throw new RemoteSignerError(
+        'BAD_REQUEST',
+        `the signer process does not support the call ${call}: run the same release everywhere`,
+      )
     if (holder?.socket !== socket) throw new RemoteSignerError('FENCED', 'this process has no lease at the signer')
     return handler(args)
   }
@@ -158,7 +161,7 @@ export function serveKeys({
   }
 
   return (socket) => {
-    socket.on('error', (error) => log.debug('a connection of a process failed', { reason: getErrorMessage(error) }))
+    socket.on('error', (error) => log.debug('an operator connection failed', { reason: getErrorMessage(error) }))
     // When the holder disconnects, its fencing token is forgotten. The token is a time from the Redis server's clock.
     // If that clock was years ahead, remembering the token would lock out all later processes.
     socket.on('close', () => {
@@ -216,7 +219,7 @@ function readWithBackpressure(socket: Duplex, handle: (line: string) => Promise<
  */
 export function toFailure(error: unknown): Failure {
   if (error instanceof OpenPoolsError) return { code: error.code, message: error.message }
-  return { code: 'CALL_FAILED', message: describeFileError(error) ?? 'the signer has failed: its log has the reason' }
+  return { code: 'CALL_FAILED', message: describeFileError(error) ?? 'the signer failed: see its log for the reason' }
 }
 
 /** Like `trackTask`, for the signer's own work. Operators can read its failures, so those go through `toFailure`. */

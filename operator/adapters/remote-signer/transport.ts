@@ -28,7 +28,7 @@ export function dialSigner({ host, port, accessKey }: SignerEndpoint): Transport
   const ended = new Promise<string>((resolve) => {
     socket.on('error', (error) => resolve(getErrorMessage(error)))
     socket.once('close', () =>
-      resolve('the signer process has closed the connection: it has ended, or another process has taken over'),
+      resolve('the signer process closed the connection: it has exited, or another process has taken over'),
     )
   })
   return { socket, ended, kill: () => socket.destroy() }
@@ -45,10 +45,8 @@ export function spawnSigner({ args, env }: ChildSigner, onLogLine: (line: string
   onLines(child.stdout as Readable, onLogLine)
 
   const ended = new Promise<string>((resolve) => {
-    child.on('error', (error) => resolve(`the signer process cannot be started: ${getErrorMessage(error)}`))
-    child.once('close', (status, signal) =>
-      resolve(`the signer process has ended with ${signal ?? `status ${status}`}`),
-    )
+    child.on('error', (error) => resolve(`cannot start the signer process: ${getErrorMessage(error)}`))
+    child.once('close', (status, signal) => resolve(`the signer process exited with ${signal ?? `status ${status}`}`))
   })
   // Socket errors are ignored: the child's exit status is the more useful reason.
   const socket = (child.stdio[PARENT_CHANNEL] as Duplex).on('error', () => undefined)

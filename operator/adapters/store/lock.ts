@@ -7,7 +7,7 @@ import { getSqliteErrorCode, isCorruptionError, SQLITE_BUSY } from '#operator/sq
 
 /**
  * Says why a directory cannot be locked.
- * - DATA_DIR_IN_USE: another process uses the directory
+ * - DATA_DIR_IN_USE: another process is using the directory
  * - CANNOT_LOCK: the directory cannot be written, or its file system has no locks
  */
 class DataDirLockError extends OpenPoolsError<'DATA_DIR_IN_USE' | 'CANNOT_LOCK'> {}
@@ -28,7 +28,7 @@ export function lockDataDir(dataDir: string): { readonly release: () => void } {
   } catch (error) {
     const isBusy = getSqliteErrorCode(error) === SQLITE_BUSY
     const message = isBusy
-      ? `another process uses the directory ${dataDir}: stop it first`
+      ? `another process is using the directory ${dataDir}: stop it first`
       : `cannot lock the directory ${dataDir}: ${describeFileError(error) ?? getErrorMessage(error)}`
     throw new DataDirLockError(isBusy ? 'DATA_DIR_IN_USE' : 'CANNOT_LOCK', message, { dataDir }, { cause: error })
   }

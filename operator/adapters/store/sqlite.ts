@@ -47,7 +47,7 @@ export function openDerivedStore({ path, log }: { readonly path: string; readonl
 
     const file = resolveSymlink(path)
     const aside = `${file}.broken`
-    log.warn('the store is damaged: setting it aside and deriving its content again', {
+    log.warn('the store is damaged: setting it aside and rebuilding it', {
       path,
       aside,
       reason: error.message,
@@ -179,7 +179,7 @@ function withStoreErrors<T>(path: string, action: () => T): T {
       throw new StoreError('TOO_LARGE', `the store ${path}, or its disk, is full`, { path }, { cause: error })
 
     if (isCorruptionError(error)) {
-      const message = `the store ${path} is damaged: restart the operator, which derives its content again`
+      const message = `the store ${path} is damaged: restart the operator, which rebuilds it`
       throw new StoreError('DAMAGED', message, { path }, { cause: error })
     }
 

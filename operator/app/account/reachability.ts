@@ -19,6 +19,6 @@ export function classifyReachability(address: string): 'unreachable' | 'local' |
 export function assertReachable(address: string, chainId: bigint): void {
   if (address === '' || !isPublicChain(chainId) || classifyReachability(address) === 'public') return
 
-  const message = `${address} can be dialed only from its own network, and operators of chain ${chainId} are elsewhere: give --address the public IP address or the DNS name of this machine, or "none"`
+  const message = `${address} is only reachable from its own network, so other operators on chain ${chainId} cannot dial it: set --address to this machine’s public IP address or DNS name, or to "none"`
   throw new AppError('OUT_OF_REACH', message, { address, chainId })
 }

@@ -64,7 +64,7 @@ export async function updatePeerAddresses<P extends { readonly self: ProducerId 
       signal,
     )
     if (outcome.status === 'refused')
-      throw new AppError('REFUSED', `the contract refused the new address: ${outcome.error}`)
+      throw new AppError('REFUSED', `the contract rejected the new address: ${outcome.error}`)
     log.info('address registered', { producer: self, address: wanted })
   }
 }

@@ -33,8 +33,7 @@ const toFailed = (found: string, advice: string, weight: Fault['weight'] = 'lack
   status: 'failed',
   fault: { weight, found, advice },
 })
-const toUnsynced = (found: string, advice = 'wait until it is synced'): CheckResult =>
-  toFailed(found, advice, 'unsynced')
+const toUnsynced = (found: string, advice = 'wait for it to sync'): CheckResult => toFailed(found, advice, 'unsynced')
 
 export type Check<Node> = {
   /** Returns the slots until a node that has passed is checked again. */
@@ -58,7 +57,8 @@ export function runCheck<Node>(
 }
 
 /** Advice for when the clock is right, and a node's slot still differs from the local one. */
-const SLOT_DURATION_HINT = 'If the time is right, slots may have a new length: update the beacon node and this operator'
+const SLOT_DURATION_HINT =
+  'If the clock is correct, the slot duration may have changed: update the beacon node and this operator'
 
 export type CheckedBeaconNode = {
   readonly url: string
@@ -123,11 +123,11 @@ export function compareHeadWithClock(
   const lead = head - Math.max(0, getSlotAt(spec, now + CLOCK_DISPARITY_MS))
   if (lead > tolerance)
     return {
-      found: `has a head that is ${lead === 1 ? '1 slot' : `${lead} slots`} ahead of this clock`,
-      advice: `set the clock (NTP). ${SLOT_DURATION_HINT}`,
+      found: `has a head that is ${lead === 1 ? '1 slot' : `${lead} slots`} ahead of this machine’s clock`,
+      advice: `sync the clock (NTP). ${SLOT_DURATION_HINT}`,
     }
 
-  const advice = `check that it is synced, has peers and is not overloaded, and set this clock (NTP) if it is ahead. ${SLOT_DURATION_HINT}`
+  const advice = `check that it is synced, has peers and is not overloaded, and sync this machine’s clock (NTP) if it is ahead. ${SLOT_DURATION_HINT}`
   if (age > getMaxHeadAgeSlots(spec) + tolerance) return { found: `has a head that is ${age} slots old`, advice }
 
   const isLate = delayMs > Math.max(getSlotDurationMs(spec, now), LATE_MS)
@@ -148,13 +148,14 @@ async function checkSync({ url, spec }: CheckedBeaconNode, signal: AbortSignal):
   if (isOffline && (distance > MAX_SYNC_DISTANCE || response.is_optimistic === true))
     return toUnsynced('has no execution client', 'start the execution client that it uses')
   if (response.is_syncing === true && distance > MAX_SYNC_DISTANCE) return toUnsynced(`is ${distance} slots behind`)
-  if (response.is_optimistic === true) return toUnsynced('waits for its execution client', 'wait until that is synced')
+  if (response.is_optimistic === true)
+    return toUnsynced('is waiting for its execution client', 'wait for the execution client to sync')
 
   const fault = compareHeadWithClock({ spec, head, now: Date.now() })
   if (fault !== undefined) return toUnsynced(fault.found, fault.advice)
   if (!isOffline) return PASSED
 
-  const advice = 'check the connection between the two: without it the node builds no blocks'
+  const advice = 'check the connection between the two: without it the node cannot build blocks'
   return toFailed('follows the chain, but reports its execution client as offline', advice, 'minor')
 }
 
@@ -164,8 +165,7 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
   const done = new AbortController()
   const checkSignal = AbortSignal.any([signal, done.signal])
   const graceMs = Math.max(MIN_EVENT_GRACE_MS, slotMs / 3)
-  const advice =
-    'disable proxy buffering for /eth/v1/events (nginx: proxy_buffering off), or give the URL of the node itself'
+  const advice = 'disable proxy buffering for /eth/v1/events (nginx: proxy_buffering off), or use the node’s own URL'
   const waitForHeadEvent = (topic: string) =>
     new Promise<CheckResult>((resolve, reject) => {
       const handlers = {
@@ -201,10 +201,10 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
       // A syncing node emits no head events.
       if (now.head === head || now.response.is_syncing === true) continue
       await wait(graceMs)
-      return toFailed('has a new head, but its events are held back', advice)
+      return toFailed('has a new head, but its events are delayed', advice)
     }
 
-    return { status: 'unproven', reason: 'no new head has come, so its events were not seen' }
+    return { status: 'unproven', reason: 'no new head arrived, so its events could not be tested' }
   }
 
   return Promise.race([eventArrived, watchHeadByPolling()]).finally(() => done.abort())
@@ -248,7 +248,7 @@ function requestState(url: string, signal: AbortSignal): Promise<Response> {
 async function toStateRefusal(response: Response): Promise<CheckResult> {
   const { message } = toHttpError({ path: STATE_PATH, response, detail: await readText(response) })
   const found = `does not serve full states: ${message}`
-  return toFailed(found, 'turn on its debug API, and let a proxy pass it: balance proofs and pay need it')
+  return toFailed(found, 'enable its debug API, and allow it through any proxy: balance proofs and pay depend on it')
 }
 
 async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {
@@ -260,7 +260,7 @@ async function checkClientSync({ rpc }: CheckedClient, signal: AbortSignal): Pro
   const age = describeOldHead((await readBlock(rpc, 'latest', signal))?.timestamp ?? 0)
   return age === undefined
     ? PASSED
-    : toUnsynced(age, 'wait until it is synced, and check its beacon node and this clock')
+    : toUnsynced(age, 'wait for it to sync, and check its beacon node and this machine’s clock')
 }
 
 /** So many blocks in a row must come after their slot, because a single block can be late for everybody. */
@@ -285,19 +285,19 @@ export const createTimelyHeadCheck = (spec: SlotSchedule): Pick<Check<CheckedCli
       // The first block was there before the check began, so it does not count.
       if (slots.add(slot).size > MAX_LATE_BLOCKS)
         return toFailed(
-          'gets each block only after its slot, so this operator cannot sign the deposit of a new pool',
-          'set this clock (NTP), or use a beacon node that passes each payload on at once',
+          'receives each block only after its slot, so this operator cannot sign a new pool’s deposit',
+          'sync this machine’s clock (NTP), or use a beacon node that forwards each payload immediately',
         )
       await sleep(getSlotDurationMs(spec, now) / HEAD_POLLS_PER_SLOT, undefined, { signal })
     }
 
-    return { status: 'unproven', reason: 'too few new blocks have come to see whether they arrive within their slots' }
+    return { status: 'unproven', reason: 'too few new blocks to tell whether they arrive within their slots' }
   },
 })
 
 /** Checks that the client serves logs. Only those of the latest block are requested: the operator needs no old ones. */
 async function checkLogs({ rpc, registry }: CheckedClient, signal: AbortSignal): Promise<CheckResult> {
-  const advice = 'let it serve eth_getLogs, or use another client'
+  const advice = 'enable eth_getLogs, or use a different client'
 
   try {
     const logs = await rpc.request(
@@ -305,7 +305,7 @@ async function checkLogs({ rpc, registry }: CheckedClient, signal: AbortSignal):
       [{ address: registry, fromBlock: 'latest', toBlock: 'latest' }],
       signal,
     )
-    return Array.isArray(logs) ? PASSED : toFailed('does not serve logs: its answer is not a list', advice)
+    return Array.isArray(logs) ? PASSED : toFailed('does not serve logs: its response is not a list', advice)
   } catch (error) {
     const hasResponded = error instanceof ChainError && (error.code === 'REFUSED' || error.data.status !== undefined)
     if (!hasResponded) throw error

@@ -97,8 +97,8 @@ const MAX_LISTED = 3
 const DISK_FULL_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution client' } as const
 const KINDS = ['beacon', 'execution'] as const
-const TELL_MEMBERS = 'keep this operator running, and tell the silent producers if you know them'
-const SEE_LOG = 'fix that cause. The logs of the operator and of its signer have the details'
+const TELL_MEMBERS = 'keep this operator running, and contact the missing producers if you know them'
+const SEE_LOG = 'fix the cause above. The operator and signer logs have the details'
 
 export const FINDINGS = {
   STARTING: {
@@ -106,8 +106,8 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
-    meaning: 'The operator has not finished its start.',
-    advice: 'wait, or fix what it waits for',
+    meaning: 'The operator is still starting.',
+    advice: 'wait, or fix what it is waiting for',
     find: ({ starting }) => starting !== undefined && `the operator is ${starting}`,
   },
   DISK_FULL: {
@@ -115,17 +115,17 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'disk',
     stops: LEASE,
-    meaning: 'The disk of the data directory is full.',
-    advice: 'free some space. The operator signs nothing that it cannot record, and resumes by itself',
+    meaning: 'The data directory’s disk is full.',
+    advice: 'free up disk space. The operator signs nothing that it cannot record, and resumes automatically',
     find: ({ diskFailure }) => isDiskFull(diskFailure) && 'the data directory has no space left',
   },
   DISK: {
-    title: 'the data directory cannot be written',
+    title: 'the data directory is not writable',
     blame: 'machine',
     subject: 'disk',
     stops: LEASE,
-    meaning: 'The data directory cannot be written.',
-    advice: 'repair the disk, or mount it writable',
+    meaning: 'The data directory is not writable.',
+    advice: 'repair the disk, or remount it read-write',
     find: ({ diskFailure: error }) => error !== undefined && !isDiskFull(error) && getErrorMessage(error),
   },
   RECORDS_LOST: {
@@ -133,35 +133,35 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'operator',
     stops: READINESS,
-    meaning: 'One of several producers is left out, because its slashing protection records are lost.',
-    advice: 'the other producers go on until you do that',
+    meaning: 'One of several producers is disabled because its slashing protection records are lost.',
+    advice: 'run "openpools restore". Your other producers keep running in the meantime',
     find: ({ lost }) => lost,
   },
   NOT_SERVED: {
-    title: 'a producer is not served',
+    title: 'a producer is not running',
     blame: 'machine',
     subject: 'operator',
     stops: READINESS,
-    meaning: 'A producer was registered for this operator after its start.',
+    meaning: 'A producer was registered for this operator after the operator started.',
     advice: 'restart the operator',
     find: ({ view, peerId, lost, ownProducerIds }) =>
       peerId !== undefined &&
       lost.length === 0 &&
       listOthers({ view, ownProducerIds })
         .filter((producer) => hasPeerId(producer, peerId))
-        .map(({ id }) => `producer ${id} is registered for this node, but not served`),
+        .map(({ id }) => `producer ${id} is registered for this node, but is not running on it`),
   },
   NOT_REGISTERED: {
-    title: 'another peer id is registered',
+    title: 'a different peer id is registered',
     blame: 'machine',
     subject: 'operator',
     stops: CHECK_INS,
-    meaning: 'A producer has registered another peer id. The operator registers its own after a start.',
-    advice: 'if that lasts, check its gas and restart it',
+    meaning: 'A producer is registered with a different peer id. The operator registers its own when it starts.',
+    advice: 'if this persists, check the operator’s gas balance and restart it',
     find: (facts) =>
       listServed(facts)
         .filter(({ peerAddress }) => facts.peerId !== undefined && !peerAddress.includes(facts.peerId))
-        .map(({ id }) => `producer ${id} has registered another peer id, so no member accepts this operator`),
+        .map(({ id }) => `producer ${id} is registered with a different peer id, so no member accepts this operator`),
   },
   PRODUCER_LEFT: {
     title: 'the producer has left',
@@ -169,7 +169,7 @@ export const FINDINGS = {
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'No producer needs this operator any more.',
-    advice: 'this operator can be stopped',
+    advice: 'you can stop this operator',
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&
@@ -180,8 +180,8 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'beacon node',
     stops: LEASE,
-    meaning: 'No beacon node answers for this chain.',
-    advice: 'start it, or check --beacon-url',
+    meaning: 'No beacon node is reachable on this chain.',
+    advice: 'start the beacon node, or check --beacon-url',
     find: (facts) => findNodeFaults(facts, 'beacon').down,
   },
   EXECUTION_CLIENT: {
@@ -189,8 +189,8 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'execution client',
     stops: LEASE,
-    meaning: 'No execution client answers for this chain.',
-    advice: 'start it, or check --rpc-url',
+    meaning: 'No execution client is reachable on this chain.',
+    advice: 'start the execution client, or check --rpc-url',
     find: (facts) => findNodeFaults(facts, 'execution').down,
   },
   NOT_SYNCED: {
@@ -198,48 +198,49 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'nodes',
     stops: LEASE,
-    meaning: 'No beacon node, or no execution client, is at the head of the chain, or this clock is wrong.',
-    advice: 'wait until it is synced',
+    meaning:
+      'All beacon nodes or all execution clients are behind the head of the chain, or this machine’s clock is wrong.',
+    advice: 'wait for the node to sync',
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).unsynced).concat(findLateHead(facts)),
   },
   NO_NEW_BLOCK: {
-    title: 'no new block arrives',
+    title: 'no new blocks are arriving',
     blame: 'machine',
     subject: 'execution client',
     stops: LEASE,
-    meaning: 'The operator has read no new block for an epoch.',
-    advice: 'check that it is synced, and the operator’s log',
+    meaning: 'The operator has not seen a new block for an epoch.',
+    advice: 'check that the execution client is synced, and read the operator’s log',
     find: ({ spec, view, now, lastBlockAgoMs }) =>
       spec !== undefined &&
       view !== undefined &&
       lastBlockAgoMs > getMaxHeadAgeSlots(spec) * getSlotDurationMs(spec, now) &&
-      'the execution client shows no new block',
+      'the execution client reports no new blocks',
   },
   NODE_CHECK: {
-    title: 'a node does not serve all that is needed',
+    title: 'a node lacks a required API',
     blame: 'machine',
     subject: 'nodes',
     stops: CHECK_INS,
-    meaning: 'No synced node serves all that the operator needs: events, states and logs.',
-    advice: 'change that node’s settings, or use another',
+    meaning: 'No synced node serves everything that the operator needs: events, states and logs.',
+    advice: 'change that node’s settings, or use a different node',
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).lacking),
   },
   NODE_FAULT: {
-    title: 'a node has a fault',
+    title: 'a node is unhealthy',
     blame: 'machine',
     subject: 'nodes',
     stops: NOTHING,
-    meaning: 'A node is down, differs from the others or fails a check, but the operator has one that works.',
-    advice: 'check that node, so that it can take over',
+    meaning: 'A node is down, disagrees with the others or fails a check, but another node is working.',
+    advice: 'fix that node so that it can serve as a fallback',
     find: (facts) => KINDS.flatMap((kind) => findNodeFaults(facts, kind).minor),
   },
   SIGNED_AHEAD: {
-    title: 'the signer waits for a later epoch',
+    title: 'the signer is waiting for a later epoch',
     blame: 'machine',
     subject: 'signer',
     stops: CHECK_INS,
     meaning: 'The signer treats a future epoch as signed.',
-    advice: 'set the clock if it is behind. If it was ahead at a start or a restore, wait',
+    advice: 'correct the clock if it is behind. If it was ahead during a start or restore, wait',
     // A watermark in the next epoch is normal after a reboot.
     find: ({ spec, now, assumedSignedEpoch: epoch = -1 }) =>
       spec !== undefined &&
@@ -251,16 +252,16 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'signer',
     stops: CHECK_INS,
-    meaning: 'The signer has refused a producer’s attestations for three epochs, although the chain finalizes.',
+    meaning: 'The signer has refused a producer’s attestations for three epochs, although the chain is finalizing.',
     advice: 'check the signer’s disk, its execution client and its log',
     find: (facts) => findStalled(facts).filter(({ isLocal }) => isLocal),
   },
   NOT_ATTESTING: {
-    title: 'this operator attests in no pool',
+    title: 'this operator is not attesting',
     blame: 'unknown',
     subject: 'duties',
     stops: READINESS,
-    meaning: 'This operator holds shares of active pools, but has contributed to no attestation for three epochs.',
+    meaning: 'This operator holds shares of active pools, but has not contributed to an attestation for three epochs.',
     advice: 'see the missed duties in "openpools status --verbose"',
     // While one producer attests, the operator works, and the fault is in the other one's cluster.
     find: (facts) =>
@@ -268,15 +269,16 @@ export const FINDINGS = {
       findStalled(facts).filter(({ isLocal }) => !isLocal),
   },
   NO_QUORUM: {
-    title: 'a pool has no quorum',
+    title: 'a pool has lost quorum',
     blame: 'cluster',
     subject: 'cluster',
     stops: NOTHING,
     isCritical: true,
     isAboutSilence: true,
-    meaning: 'So many other members of a pool are silent that its validator signs nothing.',
+    meaning: 'Too many of a pool’s other members are missing, so its validator cannot sign.',
     advice: TELL_MEMBERS,
-    find: ({ pools }) => findSilentMembers(pools, 'no quorum', (names) => `${names} cannot sign, for lack of members`),
+    find: ({ pools }) =>
+      findSilentMembers(pools, 'no quorum', (names, count) => `${names} ${count === 1 ? 'has' : 'have'} lost quorum`),
   },
   POOL_STOPPED: {
     title: 'a pool has stopped signing',
@@ -285,7 +287,7 @@ export const FINDINGS = {
     stops: NOTHING,
     isCritical: true,
     isAboutSilence: true,
-    meaning: 'A pool has signed none of its last three attestations, and silent members alone do not explain that.',
+    meaning: 'A pool has missed its last three attestations, and missing members alone do not explain why.',
     advice: 'keep this operator running, and see the missed duties in "openpools status --verbose"',
     find: ({ pools }) => findStoppedPools(pools),
   },
@@ -295,17 +297,19 @@ export const FINDINGS = {
     subject: 'cluster',
     stops: NOTHING,
     isAboutSilence: true,
-    meaning: 'This operator has heard no other member in any pool, or a pool has attested without being heard.',
-    advice: 'check this machine’s connection and clock. A block explorer shows whether the validators still attest',
+    meaning:
+      'This operator has not heard from any other member of its pools, or a pool attested without this operator receiving its signatures.',
+    advice:
+      'check this machine’s connection and clock. A block explorer shows whether the validators are still attesting',
     find: ({ pools }) => findCutOff(pools),
   },
   NO_AGREEMENT: {
-    title: 'a cluster does not agree',
+    title: 'a cluster is not reaching consensus',
     blame: 'unknown',
     subject: 'cluster',
     stops: NOTHING,
-    meaning: 'A quorum of a pool was heard, but has not signed the latest attestation.',
-    advice: 'if that lasts, see the missed duties in "openpools status --verbose"',
+    meaning: 'A quorum of a pool’s members is online, but did not sign the latest attestation.',
+    advice: 'if this persists, see the missed duties in "openpools status --verbose"',
     find: ({ pools }) => findDisagreement(pools),
   },
   NO_SPARE_MEMBER: {
@@ -314,17 +318,17 @@ export const FINDINGS = {
     subject: 'cluster',
     stops: NOTHING,
     isAboutSilence: true,
-    meaning: 'A pool signs, but would lose its quorum with one more silent member.',
+    meaning: 'A pool is signing, but would lose quorum if one more member went missing.',
     advice: TELL_MEMBERS,
-    find: ({ pools }) => findSilentMembers(pools, 'no spare', (names) => `one more silent member would stop ${names}`),
+    find: ({ pools }) => findSilentMembers(pools, 'no spare', (names) => `one more missing member would stop ${names}`),
   },
   SEAT_ABSENT: {
-    title: 'this operator misses attestations',
+    title: 'this operator is missing attestations',
     blame: 'unknown',
     subject: 'duties',
     stops: NOTHING,
-    meaning: 'A producer of this operator keeps missing attestations for which enough other members are there.',
-    advice: 'see the missed duties in "openpools status --verbose", because they cost pay',
+    meaning: 'One of this operator’s producers keeps missing attestations, although enough other members are online.',
+    advice: 'see the missed duties in "openpools status --verbose". They reduce your pay',
     find: (facts) => findAbsentSeats(facts.pools) || findLoneStalls(facts),
   },
   NO_SHARE: {
@@ -341,8 +345,8 @@ export const FINDINGS = {
     blame: 'unknown',
     subject: 'cluster',
     stops: NOTHING,
-    meaning: `A pool’s block or payload of the last ${LOST_BLOCK_EPOCHS} epochs is not on the chain.`,
-    advice: 'see the missed duties in "openpools status --verbose". This warning ends by itself',
+    meaning: `A pool’s block or payload from the last ${LOST_BLOCK_EPOCHS} epochs is not on chain.`,
+    advice: 'see the missed duties in "openpools status --verbose". This warning clears automatically',
     find: ({ pools, spec, now }) =>
       spec && findLostBlocks(pools, getSlotAt(spec, now) - LOST_BLOCK_EPOCHS * spec.slotsPerEpoch),
   },
@@ -352,18 +356,18 @@ export const FINDINGS = {
     subject: 'peers',
     stops: CHECK_INS,
     isUnproven: true,
-    meaning: 'An operator without an open port has had no relay for less than 30 seconds.',
+    meaning: 'The operator has no open port, and has been without a relay for less than 30 seconds.',
     advice: 'wait a moment',
     find: ({ isolation }) =>
       isolation?.needsRelay && isolation.ms < CONNECT_MS && 'the operator is looking for a relay',
   },
   SEEKING_PEERS: {
-    title: 'no peer yet',
+    title: 'no peers yet',
     blame: 'unknown',
     subject: 'peers',
     stops: ['check-ins'],
     isUnproven: true,
-    meaning: 'An operator with an open port has had no connection for less than 30 seconds.',
+    meaning: 'The operator has an open port, and has been without a connection for less than 30 seconds.',
     advice: 'wait a moment',
     find: ({ isolation }) =>
       isolation?.needsRelay === false && isolation.ms < CONNECT_MS && 'the operator is looking for peers',
@@ -373,17 +377,17 @@ export const FINDINGS = {
     blame: 'unknown',
     subject: 'peers',
     stops: CHECK_INS,
-    meaning: 'No operator with an open port relays for this one, which has none.',
-    advice: 'if this machine reaches the internet by IPv4, tell those producers, or open a port and give --address',
+    meaning: 'This operator has no open port, and no other operator is relaying for it.',
+    advice: 'if this machine has IPv4 internet access, contact those producers, or open a port and set --address',
     find: (facts) => facts.isolation?.needsRelay && describeIsolation(facts, 'no member can reach this operator'),
   },
   NO_PEERS: {
-    title: 'this operator has no peer',
+    title: 'this operator has no peers',
     blame: 'unknown',
     subject: 'peers',
     stops: CHECK_INS,
-    meaning: 'The network has other operators, and none is connected.',
-    advice: 'check the firewall, and that this machine reaches the internet by IPv4',
+    meaning: 'The network has other operators, but none is connected.',
+    advice: 'check the firewall, and that this machine has IPv4 internet access',
     find: (facts) =>
       facts.isolation?.needsRelay === false && describeIsolation(facts, 'no other operator is connected'),
   },
@@ -392,7 +396,7 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'operator',
     stops: READINESS,
-    meaning: 'Work that duties, check-ins or ceremonies need has failed or hung for three epochs.',
+    meaning: 'A task that duties, check-ins or ceremonies depend on has been failing or hanging for three epochs.',
     advice: SEE_LOG,
     find: (facts) => findTasks(facts, 'needed'),
   },
@@ -401,7 +405,7 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'operator',
     stops: NOTHING,
-    meaning: 'Other work, such as the upkeep or the backup, has failed or hung for three epochs.',
+    meaning: 'Another task, such as upkeep or the backup, has been failing or hanging for three epochs.',
     advice: SEE_LOG,
     find: (facts) => findTasks(facts, 'optional'),
   },
@@ -411,17 +415,17 @@ export const FINDINGS = {
     subject: 'operator',
     stops: NOTHING,
     isUnproven: true,
-    meaning: 'The last run of a task has failed, but only recently, or the task has not been due since.',
-    advice: 'its next success clears this',
+    meaning: 'A task’s last run failed. Either the failure is recent, or the task has not been due since.',
+    advice: 'this clears when the task next succeeds',
     find: (facts) => findTasks(facts, 'unproven'),
   },
   NO_FINALITY: {
-    title: 'finality is late',
+    title: 'finality is delayed',
     blame: 'unknown',
     subject: 'nodes',
     stops: NOTHING,
-    meaning: 'The finalized block has been too old for a ceremony to finish, for three epochs.',
-    advice: 'compare with a block explorer, and check your nodes if the chain does finalize',
+    meaning: 'For three epochs, the finalized block has been too old for a ceremony to finish.',
+    advice: 'look at a block explorer. If the chain is finalizing, check your nodes',
     // Finality is often late for a moment.
     find: ({ view, spec, now }) =>
       view &&
@@ -435,17 +439,17 @@ export const FINDINGS = {
     subject: 'duties',
     stops: NOTHING,
     isAboutSilence: true,
-    meaning: 'A key generation or a rotation is late.',
-    advice: 'keep the operator running, as the clusters try again by themselves',
+    meaning: 'A key generation or rotation is overdue.',
+    advice: 'keep the operator running. The clusters retry automatically',
     find: ({ pools }) => findStalledCeremonies(pools),
   },
   DEPOSIT_STALLED: {
-    title: 'too few members sign a deposit',
+    title: 'a deposit has too few signatures',
     blame: 'cluster',
     subject: 'cluster',
     stops: NOTHING,
     isAboutSilence: true,
-    meaning: 'Too few members have signed the deposit of a new pool, when it was this operator’s turn to send it.',
+    meaning: 'Too few members signed a new pool’s deposit when it was this operator’s turn to send it.',
     advice: 'keep this operator running, and ask those producers to run "openpools doctor"',
     find: ({ pools }) => findStalledDeposits(pools),
   },
@@ -454,33 +458,33 @@ export const FINDINGS = {
     blame: 'machine',
     subject: 'check-in',
     stops: NOTHING,
-    meaning: 'A producer’s own penalties are more than half a bond, so the contract refuses its check-ins.',
-    advice: 'pay them with "openpools add-bond"',
+    meaning: 'A producer’s own penalties exceed half a bond, so the contract rejects its check-ins.',
+    advice: 'pay the penalties with "openpools add-bond"',
     find: ({ producers }) =>
       producers
         .filter(({ hasHighPenalties }) => hasHighPenalties)
-        .map(({ self }) => `the penalties of producer ${self} are more than half a bond`),
+        .map(({ self }) => `producer ${self}’s penalties exceed half a bond`),
   },
   PORT_CLOSED: {
     title: 'the port is closed',
     blame: 'machine',
     subject: 'port',
     stops: NOTHING,
-    meaning: 'Most of the operators that have dialed the registered port have not reached it.',
-    advice: 'open it in the firewall',
+    meaning: 'Most operators that dialed the registered port could not reach it.',
+    advice: 'open the port in the firewall',
     find: ({ reached }) => {
       const { found, advice } = reached ? describeReachability(reached) : {}
       return advice !== undefined && { cause: `the port is ${found}`, advice }
     },
   },
   PORT_UNPROVEN: {
-    title: 'the port is not tested yet',
+    title: 'the port has not been tested yet',
     blame: 'unknown',
     subject: 'port',
     stops: NOTHING,
     isUnproven: true,
     meaning: 'No other operator has dialed the registered port yet.',
-    advice: 'if that lasts, open it in the firewall and forward it in the router',
+    advice: 'if this persists, open the port in the firewall and forward it on the router',
     find: ({ reached }) => reached === null && 'no other operator has dialed the port yet',
   },
   NO_BACKUP: {
@@ -492,38 +496,39 @@ export const FINDINGS = {
     advice: 'run "openpools init" with a --backup-dir that the signer can write to, and restart the signer',
     find: ({ backups }) => {
       const missing = backups?.sharesWithoutBackup ?? 0
-      if (missing > 0) return `${missing === 1 ? '1 share is' : `${missing} shares are`} in no backup`
+      if (missing > 0) return `${missing === 1 ? '1 share is' : `${missing} shares are`} not backed up`
       return backups?.backedUpAt === 0 && 'there is no backup, so a lost disk would cost future shares'
     },
   },
   BACKUP_ON_KEYS_DISK: {
-    title: 'the backup has no disk of its own',
+    title: 'the backup is not on a separate disk',
     blame: 'machine',
     subject: 'backup',
     stops: NOTHING,
     meaning: 'The backup and the keys would be lost together.',
-    advice: 'mount the backup’s disk, or check the signer’s --backup-dir. The signer looks again every ten minutes',
-    find: ({ backups }) => backups?.isBackupOnKeysDisk && 'the backup is on the disk of the keys, or only in memory',
+    advice: 'mount the backup’s disk, or check the signer’s --backup-dir. The signer rechecks every ten minutes',
+    find: ({ backups }) =>
+      backups?.isBackupOnKeysDisk && 'the backup is on the same disk as the keys, or only in memory',
   },
   LOW_BALANCE: {
-    title: 'little ETH is left for gas',
+    title: 'the gas balance is low',
     blame: 'machine',
     subject: 'gas',
     stops: NOTHING,
     meaning: 'The account that pays for gas is nearly empty.',
-    advice: 'send it some ETH',
+    advice: 'send ETH to that account',
     find: ({ gas }) => gas && gas.balance < LOW_BALANCE && `${gas.account} has only ${formatEth(gas.balance)} for gas`,
   },
   UNKNOWN_FORK: {
-    title: 'an update is due',
+    title: 'an update is required',
     blame: 'machine',
     subject: 'operator',
     stops: NOTHING,
-    meaning: 'A beacon node schedules a fork that this release does not know. New pools wait for an update.',
-    advice: 'install a newer release before that day',
+    meaning: 'A beacon node has scheduled a fork that this release does not support. New pools wait until you update.',
+    advice: 'install a newer release before that date',
     find: ({ unknownFork: fork }) =>
       fork &&
-      `this release does not know the fork ${fork.name} of ${new Date(fork.at).toISOString().slice(0, 10)}, which the beacon node ${fork.node} schedules, so new pools wait for an update`,
+      `this release does not support the fork ${fork.name}, which the beacon node ${fork.node} has scheduled for ${new Date(fork.at).toISOString().slice(0, 10)}, so new pools wait for an update`,
   },
 } as const satisfies Readonly<Record<string, Row>>
 
@@ -660,7 +665,7 @@ function findNodeFaults(facts: Facts, kind: keyof Facts['nodes']) {
 
   for (const node of nodes) {
     const label = nodes.length === 1 ? NODE_LABELS[kind] : `${NODE_LABELS[kind]} ${node.name}`
-    const state = node.state === 'otherChain' ? 'on another chain' : node.state === 'behind' ? 'behind' : 'down'
+    const state = node.state === 'otherChain' ? 'on a different chain' : node.state === 'behind' ? 'behind' : 'down'
     if (node.state !== 'up')
       sorted[isSevere.down ? 'down' : 'minor'].push({ title: `${label} is ${state}`, cause: node.reason })
     for (const { weight, found, advice } of isUsable(node) ? node.faults : [])
@@ -709,7 +714,7 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
   if (!isolation.hasIpv4)
     return {
       cause: `${problem}, and this machine has no IPv4 address`,
-      advice: 'connect it by IPv4, which operators need',
+      advice: 'give this machine IPv4 access, which operators require',
     }
 
   const silent = listOthers(facts).flatMap((producer) =>
@@ -717,11 +722,11 @@ function describeIsolation(facts: Facts, problem: string): Case | undefined {
       .filter(hasEndpoint)
       .map(({ address }) => `producer ${producer.id} at ${String(address).split('/p2p/')[0]}`),
   )
-  if (silent.length === 0) return `${problem}, and no other producer that it knows has an open port`
+  if (silent.length === 0) return `${problem}, and no other known producer has an open port`
 
   // A full relay hangs up, which looks the same from here.
   const relays = `${silent.slice(0, MAX_LISTED).join(', ')}${silent.length > MAX_LISTED ? ' and others' : ''}`
-  return `${problem}, and the relays that it knows are unreachable or full: ${relays}`
+  return `${problem}, and all known relays are unreachable or full: ${relays}`
 }
 
 /**
@@ -737,13 +742,17 @@ function findTasks({ tasks, spec, now }: Facts, wanted: 'needed' | 'optional' | 
   const cases = tasks.flatMap(({ name, isOptional, hasSucceeded, runningMs, failure }) => {
     const weight = isOptional ? 'optional' : 'needed'
     if (runningMs >= limitMs)
-      return wanted === weight ? { title: `${name} hangs`, cause: `it began ${formatDuration(runningMs)} ago` } : []
+      return wanted === weight
+        ? { title: `${name} is hanging`, cause: `it started ${formatDuration(runningMs)} ago` }
+        : []
     if (failure === null) return []
 
     const { reason, firstAgoMs, lastAgoMs } = failure
     const isLasting = firstAgoMs >= limitMs && firstAgoMs - lastAgoMs >= epochMs && lastAgoMs < limitMs
     if (isLasting || (name.startsWith(SIGNER_SYNC_TASK) && !hasSucceeded))
-      return wanted === weight ? { title: `${name} has failed for ${formatDuration(firstAgoMs)}`, cause: reason } : []
+      return wanted === weight
+        ? { title: `${name} has been failing for ${formatDuration(firstAgoMs)}`, cause: reason }
+        : []
     return wanted === 'unproven' ? { title: `${name} failed ${formatDuration(lastAgoMs)} ago`, cause: reason } : []
   })
   // An outage fails the same task for each producer. One case of those that differ only in numbers is enough.

@@ -48,7 +48,7 @@ export type HealthSources = {
 
 export const RUNNING = 'running'
 /** The state of a process that takes over when another one of the same operator dies. */
-export const STANDING_BY = 'standing by: another process does the work'
+export const STANDING_BY = 'standing by: another process is active'
 /** If this many heads in a row arrive late, the local clock is probably ahead. */
 const HEAD_DELAY_SAMPLES = 8
 const NO_POOLS: Facts['pools'] = { seats: [], clusters: [], blocks: [] }

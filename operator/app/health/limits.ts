@@ -5,7 +5,7 @@ import type { DialBackCount } from '#operator/ports/peers.ts'
 export const LOW_BALANCE = 5n * 10n ** 16n
 
 export const LOOPBACK_ADVICE =
-  'the address is of this machine alone: check that --listen names the same, and that no other program has the port'
+  'this is a loopback address: check that --listen matches it, and that no other program is using the port'
 
 /** Describes how many peers could dial this operator's port, with advice if most could not. */
 export function describeReachability({ by, of, isLoopback }: DialBackCount): {
@@ -16,6 +16,8 @@ export function describeReachability({ by, of, isLoopback }: DialBackCount): {
   if (2 * by >= of) return { found }
   return {
     found,
-    advice: isLoopback ? LOOPBACK_ADVICE : 'open it in the firewall, forward it in the router, and check the address',
+    advice: isLoopback
+      ? LOOPBACK_ADVICE
+      : 'open the port in the firewall, forward it on the router, and check the address',
   }
 }

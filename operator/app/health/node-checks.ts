@@ -22,7 +22,7 @@ type Nodes = {
 const RETRY_SLOTS = 8
 /** A check that gets no answer this many times in a row is reported, because the node may answer all other requests. */
 const MAX_UNANSWERED = 3
-const UNANSWERED_ADVICE = 'check that the node, and any proxy before it, answers this request in time'
+const UNANSWERED_ADVICE = 'check that the node, and any proxy in front of it, responds to this request in time'
 
 /** Repeats all checks of all nodes until the signal aborts, and logs each change. */
 export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, signal: AbortSignal): NodeFaults {
@@ -41,10 +41,10 @@ export function watchNodes({ beaconUrls, rpcUrls, registry, spec, log }: Nodes, 
         // An unreachable node keeps its last result. The endpoint's health reports that it is down.
         if (result.status === 'failed') {
           const { found, advice } = result.fault
-          if (fault === undefined) log.warn('a node fails a check', { node: redactUrl(url), found, advice })
+          if (fault === undefined) log.warn('node check failed', { node: redactUrl(url), found, advice })
           fault = result.fault
         } else if (result.status === 'passed') {
-          if (fault !== undefined) log.info('a node passes a check again', { node: redactUrl(url) })
+          if (fault !== undefined) log.info('node check passed again', { node: redactUrl(url) })
           fault = undefined
         }
 

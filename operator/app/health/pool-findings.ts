@@ -43,25 +43,31 @@ const namePools = (pools: readonly { readonly poolId: number }[]): string =>
     MAX_LISTED_POOLS,
   )
 
-/** Returns one case for all pools in a state whose other members are silent. `toTitle` gets the names of the pools. */
+/** Returns one case for all pools in a state whose other members are silent. `toTitle` gets the pools' names and count. */
 export function findSilentMembers(
   { clusters }: PoolFacts,
   state: ClusterSummary['state'],
-  toTitle: (pools: string) => string,
+  toTitle: (names: string, count: number) => string,
 ): Case | undefined {
   const found = clusters.filter((cluster) => cluster.state === state && listSilentOthers(cluster).length > 0)
   if (found.length === 0) return undefined
 
   const silent = formatIds('producer', found.flatMap(listSilentOthers))
-  return { title: toTitle(namePools(found)), cause: `nothing came from ${silent} at the latest attestation` }
+  return {
+    title: toTitle(namePools(found), found.length),
+    cause: `no message from ${silent} for the latest attestation`,
+  }
 }
 
 export function findCutOff({ clusters }: PoolFacts): Case | false {
   const found = clusters.filter(({ state }) => state === 'cut off')
   const attesting = found.filter(({ recent }) => recent.at(-1)?.isOnChain)
   if (attesting.length > 0)
-    return `the latest attestation of ${namePools(attesting)} is on the chain, but too few of its signatures came here`
-  return found.length > 0 && 'it hears no other member, so either all of them are down or their messages do not arrive'
+    return `the latest attestation of ${namePools(attesting)} is on chain, but too few of its signatures reached this operator`
+  return (
+    found.length > 0 &&
+    'it has not heard from any other member, so either they are all down or their messages are not arriving'
+  )
 }
 
 /** Finds the pools that have stopped for any reason but a missing quorum, which is critical from the first loss on. */
@@ -77,7 +83,7 @@ export function findDisagreement({ clusters }: PoolFacts): Case | false {
   const found = clusters.filter(({ state }) => state === 'no agreement')
   return (
     found.length > 0 &&
-    `enough members of ${namePools(found)} were heard, but they have not signed the latest attestation`
+    `enough members of ${namePools(found)} were online, but they did not sign the latest attestation`
   )
 }
 
@@ -128,7 +134,7 @@ export function findLostBlocks({ blocks }: PoolFacts, oldestSlot: number): Case 
   const { short, blame } = reasons.reduce((chosen, reason) => (reason.blame === 'machine' ? reason : chosen))
   const count = new Set(lost.map(({ slot }) => slot)).size
   return {
-    title: `${namePools(lost)} lost ${count === 1 ? 'a block' : `${count} blocks`} lately`,
+    title: `${namePools(lost)} recently lost ${count === 1 ? 'a block' : `${count} blocks`}`,
     cause: `the last loss was in slot ${last.slot} (${short})`,
     blame,
   }
@@ -142,7 +148,7 @@ export function findStalledDeposits({ seats }: PoolFacts): Case | undefined {
     'producer',
     found.flatMap(({ deposit }) => deposit?.silent ?? []),
   )
-  return { title: `too few members sign the deposit of ${namePools(found)}`, cause: `no signature came from ${silent}` }
+  return { title: `too few members signed the deposit of ${namePools(found)}`, cause: `no signature from ${silent}` }
 }
 
 export function findStalledCeremonies({ seats }: PoolFacts): readonly Case[] {
@@ -152,7 +158,7 @@ export function findStalledCeremonies({ seats }: PoolFacts): readonly Case[] {
     const end =
       rotationDeadlineAt === null
         ? ''
-        : `. From ${formatTime(rotationDeadlineAt)} on the pool is made to exit, and its term is not paid`
+        : `. After ${formatTime(rotationDeadlineAt)}, the pool is forced to exit and its term is not paid`
     const title = `the ${phase === 'key generation' ? phase : 'rotation'} of pool ${poolId} is stalled`
     return { title, cause: stall.reason + end, blame: STALL_BLAME[stall.code] }
   })

@@ -30,7 +30,7 @@ export function createBeaconHub<Node extends BeaconNode>(
     try {
       deliver()
     } catch (error) {
-      log.error('a part of the operator has failed to process a beacon event: please report this bug', {
+      log.error('an operator component failed to process a beacon event: please report this bug', {
         reason: getErrorMessage(error),
       })
     }

@@ -37,7 +37,7 @@ export function createCrowdingWarner(
 
       const data = { pool: id, producers: filterOwn(cluster), max: computeMaxFaulty(cluster.length) }
       log.warn(
-        'this process serves too many members of one cluster, which stops when it does: move some to another machine',
+        'this process runs too many members of one cluster, so stopping it stops the cluster: move some to another machine',
         data,
       )
     }

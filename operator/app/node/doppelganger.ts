@@ -27,7 +27,7 @@ const TIMEOUT_MS = 3_000
 const PREDECESSOR_EXIT_MS = 2_000
 /** Milliseconds between two heartbeats. */
 export const HEARTBEAT_MS = 5_000
-const SLASHING_WARNING = 'as two at once can get validators slashed'
+const SLASHING_WARNING = 'because running both can get validators slashed'
 
 /**
  * Searches for a doppelganger before this operator starts listening: at its own registered endpoints, and through its
@@ -43,7 +43,7 @@ export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { read
       ...ownAddresses.map((peerAddress) => probePeer(peerAddress, TIMEOUT_MS, [peerAddress.address])),
     ])
     const address = ownAddresses.find((_, index) => probes[index])?.address.toString()
-    if (address !== undefined) return { report, doppelganger: `answers at ${address}` }
+    if (address !== undefined) return { report, doppelganger: `is responding at ${address}` }
     return {
       report,
       doppelganger:
@@ -68,7 +68,7 @@ export async function assertNoDoppelganger({ log, ...query }: PeerQuery & { read
   return slot
 }
 
-const describeConnectedSince = (ms: number): string => `is connected to peers since ${new Date(ms).toISOString()}`
+const describeConnectedSince = (ms: number): string => `has been connected to peers since ${new Date(ms).toISOString()}`
 
 type WatchOptions = {
   readonly network: Pick<P2pNetwork, 'sendHeartbeat'>
@@ -123,13 +123,13 @@ export async function watchDoppelgangers(
 
     if (isForeignHeartbeat && reportedSlot > time.now() + toleranceSlots) {
       return end(
-        `peers have heard this operator in slot ${reportedSlot}, which is still to come here: this machine may be an old copy`,
+        `peers heard from this operator in slot ${reportedSlot}, which is still in the future here: this machine may be an old copy`,
       )
     }
 
     if (isForeignHeartbeat || doppelgangerSince !== undefined) {
       log.error(
-        `DOPPELGANGER: another operator with the same keys has run beside this one: stop it, ${SLASHING_WARNING}`,
+        `DOPPELGANGER: another operator with the same keys has run alongside this one: stop it, ${SLASHING_WARNING}`,
         {
           heardInSlot: reportedSlot,
         },

@@ -134,7 +134,7 @@ type Chains = {
 export function assertSameChain({ spec, chainId }: Chains): void {
   if (spec.depositChainId === chainId) return
 
-  const message = `the beacon node is of chain ${spec.depositChainId}, the execution client of chain ${chainId}: check --beacon-url and --rpc-url`
+  const message = `the beacon node is on chain ${spec.depositChainId}, but the execution client is on chain ${chainId}: check --beacon-url and --rpc-url`
   throw new AppError('OTHER_CHAIN', message, { beacon: spec.depositChainId, execution: chainId })
 }
 
@@ -146,6 +146,6 @@ export function assertSameClock(spec: ChainSpec, chain: ChainFacts): void {
   const { genesisTime, slotsPerEpoch } = chain
   if (genesisTime * 1000 === spec.genesisTimeMs && slotsPerEpoch === spec.slotsPerEpoch) return
 
-  const message = `the deployment is for a chain with genesis at ${genesisTime}, the beacon node's is at ${spec.genesisTimeMs / 1000}: check --registry and --beacon-url`
+  const message = `the deployment is for a chain with genesis at ${genesisTime}, but the beacon node's genesis is at ${spec.genesisTimeMs / 1000}: check --registry and --beacon-url`
   throw new AppError('OTHER_CHAIN', message, { genesisTime, slotsPerEpoch })
 }

@@ -92,5 +92,5 @@ function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readon
   const changes = agreed.map(
     ({ epoch, slotMs }) => `${slotMs} ms from epoch ${epoch}, ${new Date(getEpochStartTime(spec, epoch)).toJSON()}`,
   )
-  log.info('the beacon nodes have another slot schedule than before', { changes })
+  log.info('the beacon nodes’ slot schedule has changed', { changes })
 }

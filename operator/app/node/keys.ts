@@ -98,6 +98,6 @@ export function assertTwoUsers(
     'passwordFile' in keys || [dataDir, dirname(keys.accessKeyFile)].some((dir) => existsSync(join(dir, 'signer')))
   if (!canReadKeys) return
 
-  const message = `chain ${chainId} is a public one, and the operator’s user could read the keys: call "openpools install" as root to give the signer a user of its own, or add --single-user`
+  const message = `chain ${chainId} is public, and the operator’s user could read the keys: run "openpools install" as root to give the signer its own user, or add --single-user`
   throw new AppError('SINGLE_USER', message, { chainId })
 }

@@ -42,7 +42,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
       try {
         await close()
       } catch (error) {
-        log.warn('a part of the process has failed to close: the shutdown continues', {
+        log.warn('a component failed to close: continuing the shutdown', {
           name,
           reason: getErrorMessage(error),
         })
@@ -73,7 +73,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
     if (controller.signal.aborted) log.debug('interrupted', data)
     else if (!(error instanceof ProtectionLostError)) log.error(UNHANDLED_ERROR, data)
     else {
-      log.fatal('ending: nothing can be signed without the slashing protection records', data)
+      log.fatal('exiting: nothing can be signed without the slashing protection records', data)
       stopAndExit('slashing protection records lost', 1)
     }
   }
@@ -91,7 +91,7 @@ export function startLifecycle(log: ProcessLog): Lifecycle {
 
   const fail = (reason: string): void => {
     if (controller.signal.aborted) return
-    log.fatal('ending: start again to take part', { reason })
+    log.fatal('exiting: restart to resume', { reason })
     stopAndExit(reason, 1)
   }
 

@@ -55,7 +55,7 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
   const readHead = async () => {
     const block = await rpc.getBlock('latest', signal)
     if (block === undefined)
-      throw new ChainError('BEHIND', 'the execution client has no latest block: wait until it is synced')
+      throw new ChainError('BEHIND', 'the execution client has no latest block: wait for it to sync')
     return block
   }
 

@@ -68,7 +68,7 @@ export async function resume(
   const { slot, ...vote } = await readChainTime(beacon, clock.now(), signal)
 
   if (heartbeatSlot > slot) {
-    const message = `peers have heard this operator in slot ${heartbeatSlot}, but its clock and beacon node are at slot ${slot}: set the clock`
+    const message = `peers heard from this operator in slot ${heartbeatSlot}, but its clock and beacon node are at slot ${slot}: correct the clock`
     throw new AppError('SYNCING', message, { heard: heartbeatSlot, slot })
   }
 
@@ -119,7 +119,7 @@ export async function resumeAfterClockJumps(options: ResumeOptions, signal: Abor
         if (haveJumped.includes(true)) await resume(options, signal)
       })
     } catch (error) {
-      log.warn('cannot check for a clock jump: if there was one, signing stays paused until the beacon node answers', {
+      log.warn('cannot check for a clock jump: if there was one, signing stays paused until the beacon node responds', {
         reason: getErrorMessage(error),
       })
     }

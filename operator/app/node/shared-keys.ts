@@ -47,7 +47,7 @@ async function letHealthyGoFirst(
   const deadline = performance.now() + timeoutMs
 
   while (!isHealthy() && performance.now() < deadline) {
-    enter('not healthy, and waits a moment in case another of its processes is')
+    enter('unhealthy, and waiting briefly in case another of its processes is healthy')
     await sleep(Math.min(RETRY_MS, timeoutMs), undefined, { signal })
   }
 }
@@ -92,7 +92,7 @@ export async function openSharedKeys(config: RemoteSignerConfig, host: Host): Pr
 
   const claim = async (fence: number, network: NetworkIdentity): Promise<void> => {
     await remote.claim(fence, network)
-    log.info('this process does the work now')
+    log.info('this process is now active')
   }
 
   // Without Redis, each process claims the signer with the fencing token 0. The signer displaces a holder only for a

@@ -192,7 +192,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   reporter.add({ ownProducerIds })
 
   if (producers.length < keys.length) {
-    log.warn('some producers in the data directory are not registered: they are left out until the next start', {
+    log.warn('some producers in the data directory are not registered: skipping them until the next start', {
       registered: ownProducerIds,
     })
   }

@@ -68,7 +68,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
         isComplete = false
         // The disk may be gone, and the earlier copies with it.
         copied.delete(number)
-        log.error('the backup has failed: check --backup-dir and its disk', {
+        log.error('the backup failed: check --backup-dir and its disk', {
           to,
           reason: describeFileError(error) ?? getErrorMessage(error),
         })
@@ -81,7 +81,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
     const [source, target] = await Promise.all([stat(dataDir), stat(to)])
     const lacksOwnDisk = source.dev === target.dev || (await statfs(to)).type === TMPFS_MAGIC
     if (lacksOwnDisk && !isOnKeysDisk)
-      log.warn('the backup is on the disk of the keys, or only in memory: mount its disk, or check --backup-dir', {
+      log.warn('the backup is on the same disk as the keys, or only in memory: mount its disk, or check --backup-dir', {
         to,
       })
     isOnKeysDisk = lacksOwnDisk
@@ -105,7 +105,7 @@ export function startBackups({ dataDir, backupDir, producers, log }: Sources) {
     isDue = true
     if (backupDir === undefined || isRunning) return
     copyWhileDue(backupDir).catch((error: unknown) =>
-      log.error('the backup has failed', { reason: getErrorMessage(error) }),
+      log.error('the backup failed', { reason: getErrorMessage(error) }),
     )
   }
 

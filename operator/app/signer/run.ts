@@ -22,8 +22,8 @@ async function createConnectionHandler(settings: SignerSettings, log: ProcessLog
   const opened = await openSigners({ ...settings, log }, lifecycle.onStop, (): void => backups.update())
 
   const onError = (error: unknown): void => {
-    if (error instanceof OpenPoolsError) log.debug('a call is refused', { reason: error.message })
-    else log.warn('the signer could not complete a request of the operator', { reason: getErrorMessage(error) })
+    if (error instanceof OpenPoolsError) log.debug('call refused', { reason: error.message })
+    else log.warn('the signer could not complete an operator request', { reason: getErrorMessage(error) })
 
     // A full disk is no reason to exit: signing resumes once there is space.
     const isFull = error instanceof Error && getSqliteErrorCode(error.cause) === SQLITE_FULL
@@ -63,7 +63,7 @@ export async function runChild(settings: SignerSettings): Promise<void> {
   const lifecycle = startLifecycle(log)
   const socket = new Socket({ fd: PARENT_CHANNEL }).on('error', () => undefined)
   const exit = (): void => process.exit(0)
-  socket.once('close', () => void lifecycle.stop('the operator has ended').then(exit, exit))
+  socket.once('close', () => void lifecycle.stop('the operator has exited').then(exit, exit))
 
   try {
     const serve = await createConnectionHandler(settings, log, lifecycle)

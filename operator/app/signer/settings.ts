@@ -57,7 +57,7 @@ function resolvePath(text: string, base: string): string {
   if (!/^~(\/|$)/.test(text)) return resolve(base, text)
 
   const home = findHomeDir()
-  if (home === undefined) throw createError('HOME is not set: give --data-dir, and all paths without ~')
+  if (home === undefined) throw createError('HOME is not set: pass --data-dir, and write all paths without ~')
   return resolve(home, `.${text.slice(1)}`)
 }
 
@@ -87,7 +87,7 @@ export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): S
   const dataDir = resolvePath(getOverride('data-dir') ?? '~/.openpools', cwd)
   const configDir = resolvePath(getOverride('config-dir') ?? dataDir, cwd)
   if (isRoot() && isInstalledDataDir(dataDir))
-    throw createError('systemd runs the signer of this machine: "sudo openpools install" starts or restarts it')
+    throw createError('systemd manages the signer on this machine: "sudo openpools install" starts or restarts it')
 
   const file = join(configDir, SETTINGS_FILE)
   const saved = parseSettingsToMap(readIfPresent(file)?.toString('utf8') ?? '', file)
@@ -95,7 +95,7 @@ export function readSettings(argv: readonly string[], env: NodeJS.ProcessEnv): S
   const read = (flag: Flag, expected: string, isValid: (text: string) => boolean, fallback = ''): string => {
     const text = getOverride(flag) ?? saved.get(getVariableName(flag)) ?? fallback
     if (isValid(text)) return text
-    throw createError(`--${flag} (or ${getVariableName(flag)}) is missing or invalid: give ${expected}`)
+    throw createError(`--${flag} (or ${getVariableName(flag)}) is missing or invalid: expected ${expected}`)
   }
 
   const splitUrls = (text: string): readonly string[] => text.split(/,(?=\s*https?:)/).map((url) => url.trim())

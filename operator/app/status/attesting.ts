@@ -114,7 +114,7 @@ export function watchAttesting(
     )
     return {
       state: 'stalled',
-      reason: missed?.detail ?? 'the beacon node has named no duty, or the share does not fit its pool',
+      reason: missed?.detail ?? 'the beacon node reported no duty, or the share does not match its pool',
       // A timeout is no refusal: other members can time their votes so that the deadline falls into a call to the
       // signer. A call that really hangs is reported as a task.
       isSignerRefusing: missed?.reason === 'SIGNER_REFUSED' && missed.detail !== createSignerTimeoutError().message,

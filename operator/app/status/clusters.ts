@@ -86,8 +86,8 @@ export function createMemberLogger(log: Log): (clusters: readonly ClusterSummary
       const fallen = now.filter((id) => !before.includes(id))
       const returned = before.filter((id) => !now.includes(id))
       if (fallen.length > 0)
-        log[state === 'signing' ? 'info' : 'warn']('cluster members have fallen silent', { ...data, producers: fallen })
-      if (returned.length > 0) log.info('cluster members have returned', { ...data, producers: returned })
+        log[state === 'signing' ? 'info' : 'warn']('cluster members went missing', { ...data, producers: fallen })
+      if (returned.length > 0) log.info('cluster members are back', { ...data, producers: returned })
     }
   }
 }

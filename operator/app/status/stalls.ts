@@ -36,7 +36,7 @@ export function describeLateFinality({
   const epoch = getEpochAt(spec, now)
   const finalizedEpoch = getFinalizedEpochAt(spec, view.finalizedTimestamp)
   if (epoch <= getLastSafeSigningEpoch(finalizedEpoch)) return undefined
-  return `the chain does not finalize, or this node does not see it: it is epoch ${epoch}, and epoch ${finalizedEpoch} is the last final one`
+  return `the chain is not finalizing, or this node cannot see it: the current epoch is ${epoch}, and the last finalized one is ${finalizedEpoch}`
 }
 
 /**
@@ -70,14 +70,14 @@ export function findStall(pool: Pool, context: StallContext): Stall | undefined 
   if (ceremony === undefined) {
     return stall(
       'NOT_DRAWN',
-      'the next cluster is not drawn: too few producers have checked in, or no operator has sent the draw',
+      'the next cluster has not been drawn: too few producers have checked in, or no operator has sent the draw',
     )
   }
 
   const record = records.findLast(({ poolId, drawId }) => poolId === pool.id && drawId === ceremony.drawId)
   if (record === undefined)
-    return stall('NO_RESULT', 'no attempt has begun on this node: the draw is not final yet, or the log says why')
-  if (record.outcome !== undefined) return stall('NO_RESULT', `attempt ${record.attempt} has failed: ${record.outcome}`)
+    return stall('NO_RESULT', 'no attempt has started on this node: the draw is not final yet, or the log says why')
+  if (record.outcome !== undefined) return stall('NO_RESULT', `attempt ${record.attempt} failed: ${record.outcome}`)
   if (record.blocker !== null)
     return stall(record.blocker === UNSIGNED_PARTICIPATION ? 'MEMBERS_MISSING' : 'BLOCKED', record.blocker)
 
@@ -89,7 +89,7 @@ export function findStall(pool: Pool, context: StallContext): Stall | undefined 
   const missing = new Set(record.waitingFor.map((member) => producers[member - 1]))
   return stall(
     'MEMBERS_MISSING',
-    `${progress}, and waits for ${describeMissingMembers(record, `the producers ${[...missing].join(', ')}`)}`,
+    `${progress}, waiting for ${describeMissingMembers(record, `producers ${[...missing].join(', ')}`)}`,
   )
 }
 
@@ -136,7 +136,7 @@ export function logStalls(
     for (const [poolId, { stall }] of reported) {
       const isPastDeadline = stall.deadline !== null && epoch > stall.deadline
       if (!isPastDeadline || view.head.pools.get(poolId)?.clusterStage !== 'retired') continue
-      log.error('pool is given up, because its ceremony has missed the deadline', {
+      log.error('pool abandoned because its ceremony missed the deadline', {
         pool: poolId,
         code: stall.code,
         reason: stall.reason,

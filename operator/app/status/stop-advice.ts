@@ -75,12 +75,12 @@ function judgeRelaying({ relaying, clusters }: StopFacts): Partial<Record<'losse
   }
 }
 
-/** Answers "may I stop now?". A stop takes away all of this operator's seats, and the circuits that it relays. */
+/** Answers "is it safe to restart?". A stop takes away all of this operator's seats, and the circuits that it relays. */
 export function adviseOnStop(facts: StopFacts): StopAdvice {
   const { now, role, seesChain, clusters, outlooks, ceremonyPoolIds } = facts
   if (role === 'standby')
     return { verdict: 'yes', reasons: ['this process is a standby, but the active process needs the signer'] }
-  if (role === 'starting') return { verdict: 'unknown', reasons: ['the operator has not finished its start'] }
+  if (role === 'starting') return { verdict: 'unknown', reasons: ['the operator is still starting'] }
 
   const select = (test: (cluster: ClusterSummary) => boolean) => clusters.filter(test).map(({ poolId }) => poolId)
   const isUnseen = ({ state }: ClusterSummary): boolean => ['unknown', 'cut off', 'no agreement'].includes(state)
@@ -93,11 +93,11 @@ export function adviseOnStop(facts: StopFacts): StopAdvice {
   const losses = [
     ...describePools(
       select((cluster) => needsOwnSeats(cluster) && hasQuorum(cluster)),
-      (pools) => `without this operator, ${pools} would have too few members, and would stop signing`,
+      (pools) => `without this operator, ${pools} would lose quorum and stop signing`,
     ),
     ...describePools(
       select((cluster) => needsOwnSeats(cluster) && !hasQuorum(cluster)),
-      (pools) => `too few members sign for ${pools} already, and a stop would delay the recovery`,
+      (pools) => `${pools} already lost quorum, and stopping would delay the recovery`,
     ),
     ...describePools(
       select((cluster) => lacksRemaining(cluster) && !needsOwnSeats(cluster)),
@@ -129,7 +129,7 @@ export function adviseOnStop(facts: StopFacts): StopAdvice {
   const doubts =
     seesChain && outlooks.every(({ isKnown }) => isKnown)
       ? describePools(select(lacksData), (pools) => `this operator has seen too few recent attestations of ${pools}`)
-      : ['this operator does not know the duties of its pools now']
+      : ['this operator does not currently know its pools’ duties']
 
   const [block] = outlooks.flatMap(({ blocks }) => blocks).sort((a, b) => a.at - b.at)
   const when = block && block.at > now ? `in ${formatDuration(block.at - now)}` : 'now'
@@ -151,6 +151,8 @@ export function adviseOnStop(facts: StopFacts): StopAdvice {
   if (reasons.length > 0) return { verdict: 'better not', reasons }
 
   const reason =
-    clusters.length === 0 ? 'no pool needs this operator now' : 'each pool has enough members without this operator'
+    clusters.length === 0
+      ? 'no pool needs this operator right now'
+      : 'each pool has enough members without this operator'
   return { verdict: 'yes', reasons: [reason, ...describeBareQuorums((cluster) => !canHaveSpare(cluster))] }
 }

@@ -48,7 +48,7 @@ export function publishOrWait(
   signal: AbortSignal,
 ): Promise<void> {
   const createError = (): DutyError =>
-    new DutyError('NOT_PUBLISHED', `the member that has built the ${what} has not published it`)
+    new DutyError('NOT_PUBLISHED', `the member that built the ${what} did not publish it`)
   if (!canPublish) return waitUntilPublished(time, { isPublished, createError }, signal)
 
   // Several members may have built the same. A beacon node that has it already may refuse it.

@@ -25,7 +25,7 @@ export async function retryAhead<T>(
     } catch (failure) {
       if (!(failure instanceof DutyError) || signal.aborted || time.now() >= duty.slot) throw failure
       if (attempt === 1)
-        log.warn('duty failed, trying again until its slot', {
+        log.warn('duty failed, retrying until its slot', {
           duty: getDutyId(duty),
           reason: getErrorMessage(failure),
         })
@@ -75,7 +75,7 @@ export async function signWithRetry(
     } catch (failure) {
       if (!(failure instanceof DutyError) || isFinalRefusal(failure) || signal.aborted) throw failure
       if (retries === 0)
-        log.warn('signer refused, trying again until the deadline', {
+        log.warn('signer refused, retrying until the deadline', {
           duty: getDutyId(duty),
           reason: getErrorMessage(failure),
         })

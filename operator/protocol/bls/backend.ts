@@ -37,7 +37,7 @@ export function assertNativeBls(): void {
   if (!blst.verify(message, key.toPublicKey(), key.sign(message), true, true)) {
     throw new BlsError(
       'NO_NATIVE_BACKEND',
-      'the BLS library blst rejects its own signature: install the release for this platform again',
+      'the BLS library blst rejects its own signature: reinstall the release for this platform',
     )
   }
 }

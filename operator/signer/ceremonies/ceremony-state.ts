@@ -50,7 +50,7 @@ export function createCeremonyStates(sealed: SealedStates) {
     get(attempt: AttemptId): CeremonyState {
       const state = states.find(toStateId(attempt))
       if (state === undefined)
-        throw new CeremonyError('NOT_BEGUN', `ceremony ${attemptIdToHex(attempt)} was not begun here`)
+        throw new CeremonyError('NOT_BEGUN', `ceremony ${attemptIdToHex(attempt)} was not started here`)
       return state
     },
     /** Stores a state. It survives a crash of the process once the promise resolves. */

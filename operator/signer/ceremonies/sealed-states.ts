@@ -26,7 +26,7 @@ function unseal(key: KeyObject, id: string, sealed: Buffer): Buffer {
   } catch (cause) {
     throw new CeremonyError(
       'BAD_STATE',
-      `the stored state of ceremony ${id} is damaged or of another signer`,
+      `the stored state of ceremony ${id} is damaged or belongs to another signer`,
       { id },
       { cause },
     )
@@ -95,7 +95,7 @@ export function openSealedStates({
   }
 
   const assertNotErased = (id: string): void => {
-    if (isErased(id)) throw new CeremonyError('CONFLICTING_STEP', `ceremony ${id} is over and erased`, { id })
+    if (isErased(id)) throw new CeremonyError('CONFLICTING_STEP', `ceremony ${id} has ended and was erased`, { id })
   }
 
   shredUnfinished(directory)

@@ -1,7 +1,7 @@
 import type { ProtectionDatabase } from '../protection/database.ts'
 import type { ChainStateStore } from './tracker.ts'
 
-/** Stores the signer's chain state in the database of slashing protection records. */
+/** Stores the signer's chain state in the slashing protection database. */
 export function openChainStateStore(database: ProtectionDatabase): ChainStateStore {
   const read = database.prepare("SELECT value FROM meta WHERE key = 'chain'")
   const write = database.prepare(

@@ -93,7 +93,7 @@ export function createChainTracker(sources: {
 
   const requireChain = (): SignerChain => {
     if (sources.chain !== undefined) return sources.chain
-    throw new ChainError('UNREACHABLE', 'the signer was started without an execution client: give it --rpc-url')
+    throw new ChainError('UNREACHABLE', 'the signer was started without an execution client: pass --rpc-url')
   }
 
   async function read(named: readonly PoolId[]): Promise<ChainState> {
@@ -146,7 +146,7 @@ export function createChainTracker(sources: {
     if (head === undefined)
       throw new ChainError(
         'BEHIND',
-        `the execution client lacks the state of its head ${blocks.head.number}: wait until it is synced`,
+        `the execution client lacks the state of its head ${blocks.head.number}: wait for it to sync`,
       )
 
     // Never go back to an earlier finalized block, even if the client does.

@@ -63,14 +63,17 @@ export function createTrustOrder<Client>({ clients, check, getWaitMs, log }: Opt
   function markFaulty(client: Client, reason: string): void {
     if (faultySince.has(client)) return
     faultySince.set(client, performance.now())
-    log.warn('an execution client of the signer is faulty: if this persists, the next one that works is trusted', {
-      ...describe(client),
-      reason,
-    })
+    log.warn(
+      'one of the signer’s execution clients is faulty: if this persists, the signer trusts the next working one',
+      {
+        ...describe(client),
+        reason,
+      },
+    )
   }
 
   function markWorking(client: Client): void {
-    log.info('an execution client of the signer works again', describe(client))
+    log.info('one of the signer’s execution clients has recovered', describe(client))
     // Later clients are no longer checked, so their old faults must not count toward the wait in the next outage.
     for (const other of clients.slice(clients.indexOf(client))) faultySince.delete(other)
   }
@@ -99,8 +102,7 @@ export function createTrustOrder<Client>({ clients, check, getWaitMs, log }: Opt
 
   return async <T>(read: (client: Client) => Promise<T>, judge: Judge<T>): Promise<T> => {
     const [first] = clients
-    if (first === undefined)
-      throw new ChainError('UNREACHABLE', 'the signer has no execution client: give it --rpc-url')
+    if (first === undefined) throw new ChainError('UNREACHABLE', 'the signer has no execution client: pass --rpc-url')
     if (clients.length === 1) return read(first)
 
     const errors = new Map<Client, unknown>()

@@ -99,7 +99,7 @@ export async function readKeystore(
 ): Promise<NativeSecretKey> {
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined)
-    throw new KeyFileError('BAD_FILE', `the keystore ${path} is missing: put a backup back`, { path })
+    throw new KeyFileError('BAD_FILE', `the keystore ${path} is missing: restore it from a backup`, { path })
 
   try {
     const { crypto, pubkey } = keystoreFile(JSON.parse(text), 'the file')
@@ -121,7 +121,7 @@ export async function readKeystore(
   }
 
   assertNotUtf16(password)
-  throw new KeyFileError('WRONG_PASSWORD', `the password does not open ${path}`, { path })
+  throw new KeyFileError('WRONG_PASSWORD', `wrong password for ${path}`, { path })
 }
 
 /**

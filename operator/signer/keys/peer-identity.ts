@@ -42,7 +42,7 @@ export function openPeerIdentity({
   const path = join(dataDir, PEER_IDENTITY)
   const text = readIfPresent(path)?.toString('utf8')
   if (text === undefined)
-    throw new KeyFileError('NO_KEYS', `there is no peer identity at ${path}: make the keys with "openpools init"`, {
+    throw new KeyFileError('NO_KEYS', `there is no peer identity at ${path}: create the keys with "openpools init"`, {
       path,
     })
   return decryptWallet({ text, password, path })

@@ -41,11 +41,11 @@ function completeWord(start: string): string {
 export function parsePhrase(text: string): RecoveryPhrase {
   const words = (text.toLowerCase().match(/\p{L}+/gu) ?? []).map(completeWord)
   const createError = (reason: string) =>
-    new KeyFileError('BAD_PHRASE', `this is not a recovery phrase of "openpools init", because ${reason}`)
+    new KeyFileError('BAD_PHRASE', `this is not a recovery phrase from "openpools init", because ${reason}`)
   if (words.length !== 24) throw createError(`it has ${words.length} words instead of 24`)
 
   const unknown = words.findIndex((word) => wordlists.en?.getWordIndex(word) === -1)
-  if (unknown >= 0) throw createError(`word ${unknown + 1} is not one of BIP-39: look for a typo`)
+  if (unknown >= 0) throw createError(`word ${unknown + 1} is not a BIP-39 word: check for typos`)
   if (!Mnemonic.isValidMnemonic(words.join(' ')))
     throw createError('its checksum is wrong: check the words and their order')
   return deriveFromMnemonic(Mnemonic.fromPhrase(words.join(' ')))

@@ -216,7 +216,7 @@ async function readShare(
   if (publicShares[memberIndex - 1] !== found) {
     throw new KeyFileError(
       'BAD_FILE',
-      `${path} does not match its keystore, which has the public share ${found} for member ${memberIndex}: put a backup back`,
+      `${path} does not match its keystore, which has the public share ${found} for member ${memberIndex}: restore it from a backup`,
       { path },
     )
   }
@@ -230,7 +230,7 @@ function parseShareFile(path: string): Infer<typeof shareFile> {
   } catch (cause) {
     throw new KeyFileError(
       'BAD_FILE',
-      `${path} is not the description of a pool share: put a backup back`,
+      `${path} is not the description of a pool share: restore it from a backup`,
       { path },
       { cause },
     )

@@ -37,21 +37,20 @@ type Sources = {
 }
 
 /**
- * Returns undefined if a message is about the present or the past, and otherwise the text for "expected a message about
- * …". A hostile operator could keep a signature about the future, and use it long after it was locked out. The slots of
- * duties are checked by `assertNotInFuture` instead.
+ * Returns the error message if a message is about the future. A hostile operator could keep such a signature, and use
+ * it long after it was locked out. The slots of duties are checked by `assertNotInFuture` instead.
  */
 function checkNotInFuture(message: OperatorMessage, state: ChainState, { listAttempts }: Sources): string | undefined {
   if (message.kind === 'CheckIn') {
     return message.timestamp > Math.max(Date.now() / 1_000, state.head.block.timestamp) + MAX_SECONDS_AHEAD
-      ? 'the present'
+      ? 'cannot sign this check-in: its timestamp is in the future'
       : undefined
   }
 
   if (message.kind === 'Participation' || message.kind === 'SeenParticipation') {
     const { secondsPerSlot, slotsPerEpoch } = state.deployment
     return message.termStart > getNextEpoch(state) + MAX_SECONDS_AHEAD / (secondsPerSlot * slotsPerEpoch)
-      ? 'a term that has begun'
+      ? 'cannot sign this participation statement: its term has not started'
       : undefined
   }
 
@@ -62,7 +61,7 @@ function checkNotInFuture(message: OperatorMessage, state: ChainState, { listAtt
   const { poolId, height } = message.instance
   return listAttempts().some((attempt) => attempt.poolId === poolId && getAttemptHeight(attempt) === height)
     ? undefined
-    : 'a ceremony that goes on'
+    : 'cannot sign this QBFT message: the signer has not joined its ceremony'
 }
 
 /**
@@ -94,17 +93,18 @@ export function createTypedOperatorKey({ signOnce, ...key }: GatedKey, sources: 
       const digest = computeMessageDigest(message)
 
       if (!isOwn(message, digest)) {
-        const expected =
-          'context' in message ? 'that the signer has made' : "for the deployment on the signer's execution client"
-        throw new GateError('FOREIGN_MESSAGE', `expected a message ${expected}, got another ${message.kind}`, {
+        const reason =
+          'context' in message
+            ? 'the signer did not create it'
+            : "it is not for the deployment on the signer's execution client"
+        throw new GateError('FOREIGN_MESSAGE', `cannot sign this ${message.kind} message: ${reason}`, {
           kind: message.kind,
         })
       }
 
       const state = sources.getChainState()
-      const expectedTime = state && checkNotInFuture(message, state, sources)
-      if (expectedTime !== undefined)
-        throw new RecordError('TOO_EARLY', `expected a message about ${expectedTime}, got another ${message.kind}`)
+      const refusal = state && checkNotInFuture(message, state, sources)
+      if (refusal !== undefined) throw new RecordError('TOO_EARLY', refusal)
 
       // A copy only says who has sent a message, as a connection does. A record would make it wait for the disk, and
       // would use up the rate limit on records, which votes need.

@@ -102,7 +102,7 @@ function connect(path: string): DatabaseSync {
     if (getSqliteErrorCode(cause) === SQLITE_BUSY) {
       throw new KeyFileError(
         'DATA_DIR_IN_USE',
-        `another process uses the keys beside ${path}: stop it first, each operator runs once`,
+        `another process is using the keys next to ${path}: stop it first, because an operator must run only once`,
         { path },
         { cause },
       )
@@ -127,11 +127,10 @@ export function openDatabase(givenPath: string, id: string) {
   }
 
   if (opened === undefined) {
-    throw new ProtectionLostError(
-      'PROTECTION_LOST',
-      `the database of slashing protection records is missing at ${path}`,
-      { path, id },
-    )
+    throw new ProtectionLostError('PROTECTION_LOST', `the slashing protection database is missing at ${path}`, {
+      path,
+      id,
+    })
   }
 
   assertWritable(path)
@@ -180,7 +179,7 @@ export function openDatabase(givenPath: string, id: string) {
     if (now === undefined || now.ino !== opened.ino || now.dev !== opened.dev) {
       throw new ProtectionLostError(
         'PROTECTION_LOST',
-        `the database of slashing protection records at ${path} was removed or replaced`,
+        `the slashing protection database at ${path} was removed or replaced`,
         { path, id },
       )
     }
@@ -353,8 +352,8 @@ export function openDatabase(givenPath: string, id: string) {
 function createUnusableError(path: string, cause: unknown): ProtectionLostError {
   const isLost = isCorruptionError(cause)
   const message = isLost
-    ? `the database of slashing protection records at ${path} is damaged: ${getErrorMessage(cause)}`
-    : `cannot write the slashing protection records at ${path}: ${describeFileError(cause) ?? getErrorMessage(cause)}. They are still there: check the disk, and put no backup in their place`
+    ? `the slashing protection database at ${path} is damaged: ${getErrorMessage(cause)}`
+    : `cannot write the slashing protection records at ${path}: ${describeFileError(cause) ?? getErrorMessage(cause)}. They are still there: check the disk, and do not replace them with a backup`
   return new ProtectionLostError(isLost ? 'PROTECTION_LOST' : 'CANNOT_WRITE', message, { path }, { cause })
 }
 

@@ -25,7 +25,7 @@ export function createRecordRateLimit(): (body?: Uint8Array) => void {
     if (cost > budget)
       throw new RecordError(
         'TOO_MANY',
-        'the operator asks for more signatures than honest work needs: check whether it is compromised',
+        'the operator is requesting more signatures than honest work needs: check whether it is compromised',
       )
     budget -= cost
   }

@@ -91,15 +91,15 @@ export function createShareTerms(sources: {
     // The head shows no term of the pool. A share from the key generation is the pool's first, so no other cluster
     // comes before it. A share from a rotation must wait until the chain shows its takeover.
     if (head === undefined || head.terms.length === 0) {
-      if (share.origin === 'rotated') return refuseOtherTerm(`nothing is known of the clusters of pool ${poolId}`)
+      if (share.origin === 'rotated') return refuseOtherTerm(`the signer knows no cluster of pool ${poolId}`)
       return checkFinality(share, epoch)
     }
 
     const term = findSigningTerm({ head, finalized: view?.finalized.get(poolId) }, epoch)
-    if (term === undefined) return refuseOtherTerm(`the rotation that epoch ${epoch} falls to is not final`)
+    if (term === undefined) return refuseOtherTerm(`the rotation that covers epoch ${epoch} is not final`)
     if (term.drawId !== drawId)
       return refuseOtherTerm(
-        `epoch ${epoch} is that of the cluster of draw ${term.drawId}, the share is of draw ${drawId}`,
+        `epoch ${epoch} belongs to the cluster of draw ${term.drawId}, but the share is from draw ${drawId}`,
       )
     return checkFinality(share, epoch)
   }

@@ -147,7 +147,7 @@ describe('Clusters', () => {
     assert.deepEqual([await net.clusters.getSeedEpoch(2), await readStage(2)], [epoch + 65_536n, CLUSTER.ceremony])
   })
 
-  it('A86 are not drawn while the chain does not finalize, so no deadline begins', async () => {
+  it('A86 are not drawn while the chain is not finalizing, so no deadline begins', async () => {
     await mineBeforeEpoch(await termEnd())
     await net.clusters.requestDraw(1)
 

@@ -137,7 +137,7 @@ for (const [name, prepare] of Object.entries(CASES)) {
 it('wrap takes the balance as stake has shown it, although a wei is missing', async () => {
   const user = await createUser()
   assert.match((await user.succeed('stake 0.999999999999999999')).stdout, /holds 1 ETH as bETH/)
-  assert.match((await user.run('wrap 1.0000001')).stderr, /that is all it can wrap/)
+  assert.match((await user.run('wrap 1.0000001')).stderr, /cannot wrap more/)
 
   await user.succeed('wrap 1')
 })

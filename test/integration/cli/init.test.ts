@@ -119,7 +119,7 @@ describe('openpools init', () => {
     await t.test('adds no keys of a phrase without a chain that tells whether they were used', async () => {
       const offline = ['init', '--data-dir', join(home, 'offline'), '--phrase-file', join(home, 'offline-phrase')]
       await done(...offline, '--light-kdf')
-      assert.match((await runInHome([...offline, '--count', '2'])).stderr, /give --rpc-url and --registry/)
+      assert.match((await runInHome([...offline, '--count', '2'])).stderr, /pass --rpc-url and --registry/)
     })
 
     await t.test('recovers all producers from the phrase, and they sign nothing until "restore"', async (test) => {
@@ -139,7 +139,7 @@ describe('openpools init', () => {
       assert.deepEqual(recovered.producers, created.producers)
 
       const { stdout: nextSteps } = await runInHome(['init', '--data-dir', next])
-      assert.match(nextSteps, /Not set yet: .*no other machine runs them.*openpools restore/s)
+      assert.match(nextSteps, /Not set yet: .*no other machine is running them.*openpools restore/s)
 
       const password = readFileSync(join(next, 'password'), 'utf8').trim()
       assert.deepEqual(openPeerIdentity({ dataDir: next, password }), openPeerIdentity({ dataDir, password }))
@@ -178,7 +178,7 @@ describe('openpools init', () => {
         assert.equal(readFileSync(file, 'utf8'), original)
 
         for (const [line, expected] of [
-          ['OPENPOOLS_RCP_URL=hush', 'OPENPOOLS_RCP_URL is no setting'],
+          ['OPENPOOLS_RCP_URL=hush', 'Unknown setting: OPENPOOLS_RCP_URL'],
           ['hush', 'the line is neither NAME=value'],
         ]) {
           writeFileSync(file, `${original}${line}\n`)
@@ -195,7 +195,7 @@ describe('openpools init', () => {
     const piped = join(home, 'piped')
     const { status, stdout, stderr } = await runInHome(['init', '--data-dir', piped, '--json'])
     assert.deepEqual([status, stdout, existsSync(piped)], [1, '', false])
-    assert.match(stderr, /^openpools: .*give --phrase-file/)
+    assert.match(stderr, /^openpools: .*pass --phrase-file/)
   })
 
   const skip =
@@ -234,12 +234,12 @@ describe('openpools init', () => {
     await answer(/Address of the network/)
 
     const words = [
-      ...((await answer(/Press Enter/)).split('never shown again')[1]?.matchAll(/\d+ ([a-z]+)/g) ?? []),
+      ...((await answer(/Press Enter/)).split('not be shown again')[1]?.matchAll(/\d+ ([a-z]+)/g) ?? []),
     ].map(([, word]) => word)
     assert.equal(words.length, 24)
 
     await answer(/Word \d+/, () => 'mistyped')
-    assert.match(await answer(/Press Enter/), /That is not the word/)
+    assert.match(await answer(/Press Enter/), /Wrong word/)
     assert.equal(existsSync(join(dir, 'signer')), false)
     for (let prompts = 0; prompts < 3; prompts++)
       await answer(/Word (\d+) of/, ([, number]) => words[Number(number) - 1] ?? '')

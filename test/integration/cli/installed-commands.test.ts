@@ -316,8 +316,8 @@ describe('the commands of an installed operator', { skip }, () => {
     const { beaconUrl } = await startMainnet(test, await readNetwork())
 
     for (const [answer, expected, status] of [
-      ['n', /nothing was done, as the answer was not yes/, 1],
-      ['y', /counts as signed now/, 0],
+      ['n', /nothing was done, because the answer was not yes/, 1],
+      ['y', /now counts as signed/, 0],
     ] as const) {
       const terminal = typeAsRoot(test, ['restore', '--beacon-url', beaconUrl])
       await terminal.waitUntil('the question', () => terminal.getScreen().includes('Go on? [y/N]'))

@@ -78,10 +78,7 @@ describe('openpools', { concurrency: 2 }, () => {
         ['restore', '--datadir', 'x'],
         /^openpools: required option '--data-dir <dir>' not specified\n\('--datadir' is not understood here\)\n/,
       ],
-      [
-        ['leave', '--owner-key-file', SECRET],
-        /^openpools: expected the path of a file, got a secret itself: (?!.*5c5c)/,
-      ],
+      [['leave', '--owner-key-file', SECRET], /^openpools: expected a file path, got the secret itself: (?!.*5c5c)/],
       [['dance'], /^openpools: unknown command 'dance'/],
       [['run', '--http-port', 'abc'], /^(?!.*openpools init)openpools: .*Expected a TCP port/s],
       [['unstake', '1'], /^openpools: required option '--rpc-url <url>' not specified\n.*openpools init/],
@@ -92,14 +89,14 @@ describe('openpools', { concurrency: 2 }, () => {
       ],
       [
         ['register', ...getKeys('a'), ...network, ...ADDRESS],
-        /^openpools: who pays the bond\? Give --owner-key-file, or --print and --owner/,
+        /^openpools: no wallet to pay the bond: pass --owner-key-file, or --print and --owner/,
       ],
       [
         ['register', ...getKeys('a'), ...network, ...ADDRESS, '--print'],
-        /^openpools: whose is the bond\? Give --owner with --print/,
+        /^openpools: the bond has no owner: pass --owner with --print/,
       ],
-      [['leave', ...network], /^openpools: which producer\? Give --data-dir or --producer/],
-      [['leave', ...network, '--producer', '3'], /^openpools: the owner's key is needed: give --owner-key-file and/],
+      [['leave', ...network], /^openpools: no producer given: pass --data-dir or --producer/],
+      [['leave', ...network, '--producer', '3'], /^openpools: the owner's key is needed: pass --owner-key-file and/],
       [
         ['run', ...getKeys('a'), '--rpc-url', 'localhost'],
         /'--rpc-url <url>' argument 'localhost' is invalid\. Expected a URL such as/,
@@ -111,7 +108,7 @@ describe('openpools', { concurrency: 2 }, () => {
       [['run', '--log-level', 'loud'], /Allowed choices are debug, info, warn, error/],
       [
         ['run', '--listen', '/ip4/0.0.0.0/tcp/0'],
-        /Expected a TCP port from 1 to 65535, got 0: others dial the port that was registered/,
+        /Expected a TCP port from 1 to 65535, got 0: others dial the registered port/,
       ],
       [
         ['run', '--max-exit-fee', '0'],
@@ -120,7 +117,7 @@ describe('openpools', { concurrency: 2 }, () => {
       [['init', '--data-dir', ''], /'--data-dir <dir>' argument '' is invalid\. Expected a path/],
       [
         ['init', '--data-dir', passwordFile, '--password-file', passwordFile, '--phrase-file', join(folder, 'unused')],
-        /^openpools: cannot reach .*, because a part of the path is a file/,
+        /^openpools: cannot reach .*, because part of the path is a file/,
       ],
       [
         ['init', '--data-dir', '/proc/x/y', '--password-file', passwordFile, '--phrase-file', join(folder, 'unused')],
@@ -131,7 +128,7 @@ describe('openpools', { concurrency: 2 }, () => {
       ],
       [
         ['init', '--data-dir', join(folder, 'z'), '--password-file', folder],
-        /^openpools: \/.* is a directory, and not a password file/,
+        /^openpools: \/.* is a directory, not a password file/,
       ],
       [[], /^Usage: openpools/],
     ]
@@ -203,7 +200,7 @@ describe('openpools', { concurrency: 2 }, () => {
     const two = await make(2)
     assert.deepEqual([two.length, listOperators(dataDir)], [2, two])
     // Without a chain to ask, further keys of a phrase count as used.
-    await assert.rejects(make(3), /give --rpc-url and --registry/)
+    await assert.rejects(make(3), /pass --rpc-url and --registry/)
 
     const additional = await make(3, '--recover')
     assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
@@ -222,7 +219,7 @@ describe('openpools', { concurrency: 2 }, () => {
     rmSync(other.folder, { recursive: true })
     assert.match(
       refused.stderr,
-      /^openpools: .*many has keys with another password: give the --password-file that they were made with\n$/,
+      /^openpools: .*many has keys with a different password: pass the --password-file that they were created with\n$/,
     )
     assert.deepEqual(listOperators(dataDir), additional)
 
@@ -263,20 +260,20 @@ describe('openpools', { concurrency: 2 }, () => {
     const wrong = await openpools(['run', ...flags, '--beacon-url', NOWHERE])
     rmSync(other.folder, { recursive: true })
     assert.equal(wrong.status, 1)
-    assert.match(wrong.stderr, /^openpools: the password does not open /)
+    assert.match(wrong.stderr, /^openpools: wrong password for /)
   })
 
   it('does not run without keys, and does not register if the node is unreachable', async () => {
     const none = await openpools(['run', ...getKeys('e'), ...network, '--beacon-url', NOWHERE])
     assert.equal(none.status, 1)
-    assert.match(none.stderr, /^openpools: there are no keys in .*: make them with "openpools init"/)
+    assert.match(none.stderr, /^openpools: there are no keys in .*: create them with "openpools init"/)
 
     await openpools([...getInit('f'), '--light-kdf'])
 
     const owner = ['--owner-key-file', join(folder, 'none'), '--owner-password-file', passwordFile]
     const unregistered = await openpools(['register', ...getKeys('f'), ...network, ...owner, ...ADDRESS])
     assert.equal(unregistered.status, 1)
-    assert.match(unregistered.stderr, /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/)
+    assert.match(unregistered.stderr, /^openpools: no execution client is reachable at http:\/\/127\.0\.0\.1:9/)
 
     // On mainnet the others are elsewhere.
     const mainnet = rpcServer({ eth_chainId: () => '0x1' })
@@ -287,21 +284,21 @@ describe('openpools', { concurrency: 2 }, () => {
     await mainnet.stop()
     assert.match(
       unreachable.stderr,
-      /^openpools: \/ip4\/127\.0\.0\.1\/tcp\/9000 can be dialed only from its own network/,
+      /^openpools: \/ip4\/127\.0\.0\.1\/tcp\/9000 is only reachable from its own network/,
     )
   })
 
   it('reports that the operator is unreachable', async () => {
     const { status, stderr } = await openpoolsShared(['status', '--url', NOWHERE])
     assert.equal(status, 1)
-    assert.match(stderr, /^openpools: no operator answers at http:\/\/127\.0\.0\.1:9: /)
+    assert.match(stderr, /^openpools: no operator is reachable at http:\/\/127\.0\.0\.1:9: /)
     assert.match(
       stderr,
-      /wait for its signer: see its log\. Otherwise start it with "openpools run", or give its --url\n$/,
+      /waiting for its signer, so check its log\. Otherwise start it with "openpools run", or pass its --url\n$/,
     )
 
     // `fetch` itself refuses this port.
     const blocked = await openpoolsShared(['status', '--url', 'http://127.0.0.1:1'])
-    assert.match(blocked.stderr, /HTTP is not spoken at this port/)
+    assert.match(blocked.stderr, /this port is blocked for HTTP/)
   })
 })

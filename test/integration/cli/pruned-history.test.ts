@@ -149,7 +149,7 @@ for (const [name, args] of Object.entries(REFUSING)) {
     for (const line of [`${name} ${args}`, `${name} ${args} --print`]) {
       const { status, stdout, stderr } = await run(line, verified)
       assert.deepEqual([status, stdout], [1, ''], line)
-      assert.match(stderr, /the node does not give block/, line)
+      assert.match(stderr, /the node does not serve block/, line)
     }
   })
 }
@@ -297,7 +297,7 @@ it('a built-in deployment passes without old blocks, but only with its own addre
 
 it('a test chain passes without old blocks', async (test) => {
   const node = await connectProvider(await tellLies(test, { name: 'another local chain id' }, NO_OLD_BLOCKS))
-  assert.match((await assertTrusted(node, addresses)).description, /chain for tests/)
+  assert.match((await assertTrusted(node, addresses)).description, /test chain/)
 })
 
 it('openNetwork refuses a node that contradicts its caller’s pins', async (test) => {

@@ -90,6 +90,6 @@ it('formatError prints the revert reason of a stranger’s contract as one short
   for (const reason of [...texts, 'x'.repeat(100_000)]) {
     const data = concat(['0x08c379a0', AbiCoder.defaultAbiCoder().encode(['string'], [reason])])
     const message = formatError(AbiCoder.getBuiltinCallException('call', {}, data))
-    assert.match(message, /^the contract refused: [^\p{Cc}\p{Cf}]{1,500}$/u)
+    assert.match(message, /^the contract reverted: [^\p{Cc}\p{Cf}]{1,500}$/u)
   }
 })

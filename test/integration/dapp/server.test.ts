@@ -209,7 +209,7 @@ it('never reveals the URL of the execution client', async () => {
   client.closeAllConnections()
 
   const answer = await callRpc('eth_call')
-  assert.match(answer, /the execution client does not answer/)
+  assert.match(answer, /the execution client is unreachable/)
   assert.doesNotMatch(answer, /with-a-key/)
 })
 

@@ -50,7 +50,7 @@ describe('scripts for Hardhat', () => {
     for (const [variables, stderr] of [
       [{ AMOUNT: '1,5' }, /^Failed: expected AMOUNT in ETH.*\n$/],
       [{ AMOUNT: '0.0001' }, /^Failed: .*0\.01 ETH.*\n$/],
-      [{ OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }, /^Failed: the node does not answer.*\n$/],
+      [{ OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }, /^Failed: the node is not responding.*\n$/],
     ] as const) {
       // Hardhat prints a line after each build, so the empty output also shows that it compiled nothing.
       await assert.rejects(runScript('stake', variables), { code: 1, stdout: '', stderr })
@@ -63,7 +63,7 @@ describe('scripts for Hardhat', () => {
     assert.match(await runScript('withdraw'), /Request 1 for 1\.999 ETH is queued/)
 
     await network.payRequests()
-    assert.match(await runScript('claim'), /Claimed 1\.999 ETH of request 1/)
+    assert.match(await runScript('claim'), /Claimed 1\.999 ETH from request 1/)
   })
 
   it('withdraw.ts warns against a retry if the node fails after it has accepted the request', async (t) => {

@@ -96,6 +96,6 @@ describe('tools', { concurrency: 2 }, () => {
     const env = { npm_lifecycle_event: 'tool', npm_config_size: 'true' }
     const { code, stderr } = await run('tools/tool.ts mutate', ['--bar', '101'], env)
     assert.equal(code, 1)
-    assert.match(stderr, /^mutate: npm took --size for itself, as "--" is missing/)
+    assert.match(stderr, /^mutate: npm took --size for itself because "--" is missing/)
   })
 })

@@ -44,7 +44,7 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
     })
     assert.deepEqual(
       [sent.filter(Boolean), outcomes.includes('too few partials'), [...warnings]],
-      [[], true, ['cannot send the deposit of a pool yet, and will try again']],
+      [[], true, ['cannot send a pool’s deposit yet, will retry']],
     )
   })
 })

@@ -79,7 +79,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
       await tab.page.route('**/network.json', (route) => route.fulfill({ json: settings }))
       await tab.page.route('**/proof', (route) => route.fulfill({ json: { call: { to, data } } }))
     },
-    fill: ({ tab }) => tab.page.getByText('Do not wait for the next balance proof').click(),
+    fill: ({ tab }) => tab.page.getByText('Skip the wait for the next balance proof').click(),
     button: 'Prove balances',
     result: 'The first transaction is done, but not the next.',
   },
@@ -102,7 +102,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
   claimCdt: {
     screen: 'cdt',
     arrange: (scene) => lockCdt(scene).then(() => scene.chain.earn(ETH / 10n)),
-    button: 'Claim what it earned',
+    button: 'Claim earnings',
   },
   unlockCdt: {
     screen: 'cdt',
@@ -139,7 +139,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
       await chain.advance({ epochs: chain.parameters.term })
       await chain.rotate(1)
     },
-    button: 'Claim the pay',
+    button: 'Claim pay',
   },
   addBond: {
     screen: 'producer',
@@ -155,7 +155,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
     arrange: register,
     fill: async ({ tab }) => {
       await tab.page.getByText('Leave the network').click()
-      await tab.page.getByLabel('to leave for good').check()
+      await tab.page.getByLabel('to leave permanently').check()
     },
     button: /^Leave$/,
   },

@@ -25,7 +25,7 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await waitForText('Direction')
   await page.getByLabel('Amount').fill('3')
   await button('Wrap 3 bETH').click()
-  await waitForText('Done. 3 bETH are now wbETH.')
+  await waitForText('Done. 3 bETH is now wbETH.')
 
   await open('Withdraw')
   await page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
@@ -36,7 +36,7 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
 
   const before = (await user.provider?.getBalance(user)) ?? 0n
   await button(/^Claim 2\.49\d+ ETH/).click()
-  await waitForText(/^Done\. 2\.49\d+ ETH are in your account\./)
+  await waitForText(/^Done\. 2\.49\d+ ETH is in your account\./)
 
   const paid = ((await user.provider?.getBalance(user)) ?? 0n) - before
   assert.ok(paid > parseEther('2.49'), `expected 2.5 ETH less fees, got ${paid} wei`)

@@ -107,8 +107,7 @@ export function testScreenBudgets(chain: LargeNetwork) {
       const tab = await openWithWallet(t)
       assertWithinBudget(t, size, 'load', await measureLoad(tab, route), SCREEN_BUDGETS[name].load)
       if (name === 'producer') await tab.page.getByRole('heading', { name: `Producer ${USER_PRODUCER}` }).waitFor()
-      if (name === 'producer' || name === 'producers')
-        await tab.page.getByRole('table', { name: 'Its seats' }).waitFor()
+      if (name === 'producer' || name === 'producers') await tab.page.getByRole('table', { name: 'Seats' }).waitFor()
 
       await mineAt((latest) => latest + 1)
       await tab.page.evaluate(`document.hidden = false; ${REFRESH}; document.hidden = true`)

@@ -25,7 +25,7 @@ const UPKEEP_STEPS = ['takeSnapshot', 'proveSlashings', 'proveBalances', 'finali
 /** A node can keep a command waiting for ever. The run is stopped after this many more requests than an honest one. */
 const EXTRA_REQUESTS = 25
 /** The beacon node has no states, so these commands come no further than this. */
-const WAITING = /trying again|waiting|not paid at once|took a snapshot/
+const WAITING = /retrying|waiting|not paid immediately|took a snapshot/
 /** More than any honest run needs to send its own transactions. */
 const MAX_REQUESTS = 150
 

@@ -38,8 +38,8 @@ describe('isRevert and formatError', () => {
   it('recognize a revert in each client’s format', async () => {
     const reverts: readonly (readonly [refusal: RpcRefusal, message: string])[] = [
       [new RpcRefusal(3, 'execution reverted', UNKNOWN), 'There is no producer 9.'],
-      [new RpcRefusal(3, 'execution failed'), 'the contract refused, without a reason'],
-      [new RpcRefusal(-32000, 'execution reverted'), 'the contract refused, without a reason'],
+      [new RpcRefusal(3, 'execution failed'), 'the contract reverted without a reason'],
+      [new RpcRefusal(-32000, 'execution reverted'), 'the contract reverted without a reason'],
       [new RpcRefusal(-32015, 'VM execution error.', `Reverted ${UNKNOWN}`), 'There is no producer 9.'],
     ]
 

@@ -18,10 +18,10 @@ const describeChanged = (changes: Partial<Launch>): string => describeLaunch({ .
 test('describeLaunch lists all that a first pool lacks, and rounds the ETH up', () => {
   assert.equal(
     describeChanged({ producers: createProducers(5, { hasOpenPort: false }), freeEther: parseEther('20.000000001') }),
-    '5 of 7 producers have checked in; 12 ETH more are needed; nobody has an open port',
+    '5 of 7 producers have checked in; 12 ETH more is needed; no one has an open port',
   )
-  assert.equal(describeChanged({ freeEther: READY.minPoolSize - 1n }), '0.01 ETH more are needed')
-  assert.equal(describeChanged({ freeEther: parseEther('-1') }), '33 ETH more are needed')
+  assert.equal(describeChanged({ freeEther: READY.minPoolSize - 1n }), '0.01 ETH more is needed')
+  assert.equal(describeChanged({ freeEther: parseEther('-1') }), '33 ETH more is needed')
   assert.equal(describeChanged({}), 'an operator has to request the first pool')
 })
 
@@ -45,7 +45,7 @@ test('describeLaunch asks for no more ETH once a pool is requested, and for an o
   const requested = { freeEther: 0n, producers: createProducers(7, { hasOpenPort: false }) }
   assert.equal(
     describeChanged({ ...requested, step: 'keyGeneration' }),
-    'the first cluster is generating its key; nobody has an open port',
+    'the first cluster is generating its key; no one has an open port',
   )
   assert.equal(describeChanged({ ...requested, step: 'entryQueue' }), 'the first deposit is in Ethereum’s entry queue')
 })

@@ -17,7 +17,7 @@ async function getOpenError(
   answers: Readonly<Record<string, object>>,
   registry?: string,
 ): Promise<Partial<ClientError>> {
-  const down = { error: { code: -32_603, message: 'the execution client does not answer' } }
+  const down = { error: { code: -32_603, message: 'the execution client is unreachable' } }
   const server = createServer((request, response) => {
     const chunks: Buffer[] = []
     request.on('data', (chunk: Buffer) => chunks.push(chunk))

@@ -16,8 +16,8 @@ it('checkDeposit explains why a deposit would revert', () => {
       parseEther(amount),
     )
   assert.equal(reason('5'), undefined)
-  assert.match(reason('0.001') ?? '', /^The smallest deposit is 0\.01 ETH/)
-  assert.match(reason('5.1') ?? '', /^Only 5 ETH can be staked now\. Stakes are limited by the producers’ bonds/)
+  assert.match(reason('0.001') ?? '', /^The minimum deposit is 0\.01 ETH/)
+  assert.match(reason('5.1') ?? '', /^Only 5 ETH can be staked now\. Staking is capped by the producers’ bonds/)
   assert.match(reason('1', { maxDeposit: 0n }) ?? '', /^The network is full for now/)
   assert.match(reason('1', { isStale: true }) ?? '', /^The price is stale/)
   // `maxDeposit` is 0 during a slashing pause, but the pause is the reason to show.
@@ -36,7 +36,7 @@ it('checkWithdrawal compares the minimum with the amount after the exit fee, as 
       },
     )
   assert.equal(reason(10_000n), undefined)
-  assert.match(reason(9_999n) ?? '', /^The smallest withdrawal/)
+  assert.match(reason(9_999n) ?? '', /^The minimum withdrawal/)
 })
 
 it('checkWithdrawal accepts the deposited amount although rounding has taken a wei', () => {
@@ -72,7 +72,7 @@ it('explainError returns a wallet’s own message, without the wrapping of ether
 it('getStalePriceWarning warns while the price is stale, unless the network is wound down', () => {
   assert.match(
     getStalePriceWarning({ isStale: true, isWoundDown: false }) ?? '',
-    /bonds no longer bear.*"openpools prove-balances"/,
+    /bonds will no longer absorb.*"openpools prove-balances"/,
   )
   assert.equal(getStalePriceWarning({ isStale: false, isWoundDown: false }), undefined)
   assert.equal(getStalePriceWarning({ isStale: true, isWoundDown: true }), undefined)

@@ -42,7 +42,7 @@ it('the page and the commands show the same short sentence for every custom erro
       const sentence = explainError(revert)
       assert.match(sentence, /^[^\p{Cc}\p{Cf}]{10,500}\.$/u, name)
       assert.doesNotMatch(sentence, /undefined|NaN|Invalid Date/, name)
-      assert.equal(sentence.startsWith(`The contract refused with ${name}`), !(name in REVERT_MESSAGES), name)
+      assert.equal(sentence.startsWith(`The contract reverted with ${name}`), !(name in REVERT_MESSAGES), name)
       assert.equal(formatError(revert), sentence)
     }
   }
@@ -51,14 +51,14 @@ it('the page and the commands show the same short sentence for every custom erro
 it('a message has amounts in ETH or CDT, and times in UTC', () => {
   assert.equal(
     explain('producers', 'WrongBond', [parseEther('4'), parseEther('2')]),
-    'The bond is 4 ETH for everybody, and not 2 ETH.',
+    'The bond is 4 ETH for everyone, not 2 ETH.',
   )
-  assert.match(explain('cdtStaking', 'AmountTooLarge', [1n, parseEther('1'), MaxUint256]), /^Only 1 CDT are locked/)
+  assert.match(explain('cdtStaking', 'AmountTooLarge', [1n, parseEther('1'), MaxUint256]), /^Only 1 CDT is locked/)
   assert.match(explain('producers', 'BondLocked', [3n, 1_800_000_000n]), /until 2027-01-15 08:00 UTC\.$/)
 })
 
 it('an error without a message is shown by its name and arguments', () => {
-  assert.equal(explain('clusters', 'NoDrawDue', [3n]), 'The contract refused with NoDrawDue (poolId 3).')
+  assert.equal(explain('clusters', 'NoDrawDue', [3n]), 'The contract reverted with NoDrawDue (poolId 3).')
 })
 
 it('the errors that the tokens inherit have messages too', () => {
@@ -82,7 +82,7 @@ it('decodeRevert ignores short data, missing arguments, and a reason that a stra
 
   for (const data of ['0x', '0x12', '0x12345678', selector, reason]) {
     assert.equal(decodeRevert(data), undefined)
-    assert.equal(explainError(createRevert(data)), 'The contract refused this. Nothing was changed.')
+    assert.equal(explainError(createRevert(data)), 'The contract rejected this. Nothing was changed.')
   }
 })
 

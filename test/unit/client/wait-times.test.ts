@@ -163,15 +163,15 @@ describe('getWithdrawalNotices', () => {
   it('names the fee, the payout and the minimum wait', async () => {
     const notices = await getNotices('10', createOverview('100'), createView([{}], '100'))
     assert.match(notices['You receive'] ?? '', /^9\.995 ETH, or less/)
-    assert.match(notices['Exit fee'] ?? '', /^0\.005 ETH \(0\.05 %\)/)
-    assert.match(notices.Wait ?? '', /^The ETH is there\..* at least 1 hour after the request/)
+    assert.match(notices['Exit fee'] ?? '', /^0\.005 ETH \(0\.05%\)/)
+    assert.match(notices.Wait ?? '', /^The ETH is available\..* at least 1 hour after the request/)
   })
 
   it('names the queues of Ethereum that the ETH has to pass', async () => {
     const chain = createView([{}, { stage: 'deposited' }])
     assert.match(
       (await getNotices('100', createOverview('0'), chain)).Wait ?? '',
-      /^No ETH is free\. Validators give ETH back through Ethereum’s exit queue/,
+      /^No ETH is free\. Validators return ETH through Ethereum’s exit queue/,
     )
     assert.match((await getNotices('101', createOverview('0'), chain)).Wait ?? '', /entry queue first/)
   })
@@ -182,7 +182,7 @@ describe('getWithdrawalNotices', () => {
       createOverview('0', { allocatedEther: parseEther('100') }),
       createView([{}, { stage: 'requested' }], '100'),
     )
-    assert.match(notices.Wait ?? '', /No withdrawal takes the 100 ETH that are allocated.*entry queue first/)
+    assert.match(notices.Wait ?? '', /The 100 ETH allocated to new pools cannot be used.*entry queue first/)
   })
 
   it('says that the wait is unknown without an estimate, and still names the payout, the fee and the finality', async () => {

@@ -61,7 +61,7 @@ it('connectPrivateChain rejects a public chain, and connects to a private one', 
     return connectPrivateChain({ rpcUrl: execution.url, beaconUrl: beacon.url }, { keyFile })
   }
 
-  await assert.rejects(connectTo(1), { code: 'BAD_ARGUMENT', message: /chain 1 is a public one/ })
+  await assert.rejects(connectTo(1), { code: 'BAD_ARGUMENT', message: /chain 1 is public/ })
 
   const { account, provider, chain } = await connectTo(32_382)
   t.after(() => provider.destroy())

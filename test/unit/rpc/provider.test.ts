@@ -36,7 +36,7 @@ describe('NodeProvider', { concurrency: true }, () => {
         provider.call({ to }).catch(explainError),
         openNetwork(provider, to).catch(explainError),
       ])) {
-        assert.match(String(message), /^Ethereum does not answer/)
+        assert.match(String(message), /^Cannot reach Ethereum/)
       }
     })
   }
@@ -57,7 +57,7 @@ describe('NodeProvider', { concurrency: true }, () => {
       })
       assert.deepEqual(
         [await provider.call({ to }).catch(explainError), requests],
-        ['The smallest deposit is 0.01 ETH.', 1],
+        ['The minimum deposit is 0.01 ETH.', 1],
       )
     }
   })

@@ -43,7 +43,10 @@ describe('the words of execution clients', () => {
       { request: () => Promise.reject(refuse(-32_004, 'Upfront cost exceeds account balance')) },
       1,
     )
-    assert.match(String(await provider.send('eth_sendRawTransaction', ['0x']).catch(explainRefusal)), /too little ETH/)
+    assert.match(
+      String(await provider.send('eth_sendRawTransaction', ['0x']).catch(explainRefusal)),
+      /does not have enough ETH/,
+    )
   })
 
   it('reveal the Engine API, by its port or by its demand for a token', () => {

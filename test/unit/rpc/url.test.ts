@@ -50,7 +50,7 @@ describe('an execution client behind a password', () => {
       () => connectProvider(secret),
     ]) {
       await assert.rejects(request, (error: Error) => {
-        assert.match(error.message, /^no execution client answers at http:\/\/127\.0\.0\.1:\d+: /)
+        assert.match(error.message, /^no execution client is reachable at http:\/\/127\.0\.0\.1:\d+: /)
         return !/p(@|%40)ss/.test(inspect(error))
       })
     }

@@ -143,10 +143,8 @@ describe('startUpkeep', () => {
     }).start(1)
     await fixture.blocks(PRODUCERS * TURN_BLOCKS * 2)
 
-    const failures = () => fixture.log.lines.filter((line) => line.startsWith('upkeep failed, and will be tried again'))
-    assert.deepEqual(failures(), [
-      'upkeep failed, and will be tried again {"task":"finalize","reason":"connection refused"}',
-    ])
+    const failures = () => fixture.log.lines.filter((line) => line.startsWith('upkeep failed, will retry'))
+    assert.deepEqual(failures(), ['upkeep failed, will retry {"task":"finalize","reason":"connection refused"}'])
 
     fixture.answers['withdrawalQueue.finalize'] = 1n
     fixture.due.set('withdrawalQueue.finalize', () => undefined)

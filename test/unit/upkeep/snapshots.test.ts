@@ -178,7 +178,7 @@ describe('a balance proof of three calls', () => {
     )
     assert.ok(accounting.isComplete)
     assert.equal(fixture.sent.length, 4, 'no step is paid twice')
-    assert.match(reasons[2] ?? '', /above the limit of 30 gwei.*--max-gas-price; trying again$/)
+    assert.match(reasons[2] ?? '', /above the limit of 30 gwei.*--max-gas-price; retrying$/)
   })
 
   it('is finished by one operator when a state is dropped in the middle', async () => {

@@ -15,7 +15,7 @@ const OUTCOMES = [
   { outcome: 'captured', title: 't members: it has the key' },
 ] as const
 
-const tickFormat = (value: number): string => `${plain(Number((value * 100).toPrecision(3)))} %`
+const tickFormat = (value: number): string => `${plain(Number((value * 100).toPrecision(3)))}%`
 
 /** The odds that one owner can get a pool slashed or captures its key, over its share of all producers. */
 export function oddsChart(): Chart {

@@ -24,10 +24,10 @@ export function returnsChart(network: ModelNetwork): Chart {
     title: 'What a producer earns beyond a liquid staking token',
     note: `Gas at ${BASELINE.gasPrice} gwei. Dashed: other networks at ${percent(BASELINE.rewards, 2)} rewards, each with the best bond of ${EITHER.format(BONDS.map(String))} ETH.`,
     description:
-      'The yearly return on a bond rises in proportion to the stakers’ ETH for each bonded ETH. Dashed lines show other networks.',
+      'The yearly return on a bond rises in proportion to the staked ETH per bonded ETH. Dashed lines show other networks.',
     plot: {
       x: {
-        label: 'stakers’ ETH for each bonded ETH',
+        label: 'staked ETH per bonded ETH',
         domain: [0, full],
         ticks: [1, 5, 10, 15, 20, full],
         tickFormat: (value) => (value === full ? `${plain(value)} (full)` : plain(value)),

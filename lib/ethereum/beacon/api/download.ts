@@ -50,7 +50,7 @@ export async function limitDownload<T>(
   const progress = { receivedBytes: 0, totalBytes: 0, elapsedMs: 0, silentMs: 0 }
 
   const fail = (code: BeaconError['code'], problem: string): void => {
-    const message = `the download of a beacon state ${problem} (${describeProgress(progress)})`
+    const message = `the beacon state download ${problem} (${describeProgress(progress)})`
     stop.abort(new BeaconError(code, message, { receivedBytes: progress.receivedBytes }))
   }
 
@@ -83,7 +83,7 @@ export async function limitDownload<T>(
   try {
     return await download(meter, stop.signal)
   } catch (error) {
-    if (progress.receivedBytes > 0) fail('UNREACHABLE', `broke off: ${getFetchErrorMessage(error)}`)
+    if (progress.receivedBytes > 0) fail('UNREACHABLE', `was interrupted: ${getFetchErrorMessage(error)}`)
     // The signal keeps its first reason, so a limit that has ended the download is what is reported.
     stop.signal.throwIfAborted()
     throw error

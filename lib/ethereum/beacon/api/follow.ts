@@ -58,7 +58,7 @@ export async function follow(source: Source, handlers: FollowHandlers, signal: A
       }
 
       await readHeads(idleMs, { onOpen, onEvent: (event) => deliver.parse(event) }, signal)
-      source.log.debug('beacon events ended, connecting again')
+      source.log.debug('beacon event stream ended, reconnecting')
     } catch (error) {
       if (!signal.aborted)
         source.log.debug('beacon events interrupted', { reason: getErrorMessage(error), retryInMs: retryDelayMs })
@@ -136,7 +136,7 @@ function createDelivery(
 
         if (type === 'finalized_checkpoint') delivery.finalized(parseFinalized(JSON.parse(data)))
       } catch (error) {
-        log.warn('cannot process an event of the beacon node, and skips it', {
+        log.warn('skipping a beacon node event that cannot be processed', {
           type,
           reason: getErrorMessage(error),
           event: data.slice(0, 200),

@@ -17,9 +17,13 @@ export function applyPreset(spec: ChainSpec): void {
   if (applied === fingerprint) return
 
   if (applied !== undefined) {
-    throw new BeaconError('OTHER_CHAIN', 'this process already runs with another preset: restart it for this chain', {
-      base,
-    })
+    throw new BeaconError(
+      'OTHER_CHAIN',
+      'this process is already running with a different preset: restart it for this chain',
+      {
+        base,
+      },
+    )
   }
 
   setActivePreset(base as PresetName, overrides)
@@ -32,7 +36,7 @@ function readPreset(spec: ChainSpec): ReturnType<typeof presetFromJson> {
   } catch (error) {
     throw new BeaconError(
       'MALFORMED',
-      `the beacon node's spec holds a preset value that is no number`,
+      `the beacon node's spec holds a preset value that is not a number`,
       {},
       { cause: error },
     )

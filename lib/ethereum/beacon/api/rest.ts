@@ -22,7 +22,7 @@ export function buildUrl(url: string, path: string): URL {
     const extra = joined.pathname.slice(superfluous.index)
     throw new BeaconError(
       'WRONG_ENDPOINT',
-      `leave ${extra} off the beacon node's URL: the operator adds the paths of the API itself`,
+      `remove ${extra} from the beacon node's URL: the operator adds the API paths itself`,
     )
   }
 
@@ -55,7 +55,7 @@ export async function getData({ url, path, timeoutMs }: RestRequest, signal?: Ab
     if (timeout.aborted)
       throw new BeaconError(
         'TIMEOUT',
-        `${path}: no answer within ${timeoutMs} ms`,
+        `${path}: timed out after ${timeoutMs} ms`,
         { path, timeoutMs },
         { cause: error },
       )
@@ -92,7 +92,7 @@ export function toHttpError({ path, response: { status, headers }, detail }: Fai
 export function toUnreachableError(path: string, error: unknown): BeaconError {
   return new BeaconError(
     'UNREACHABLE',
-    `${path}: the beacon node does not answer: ${getFetchErrorMessage(error)}`,
+    `${path}: the beacon node is unreachable: ${getFetchErrorMessage(error)}`,
     { path },
     { cause: error },
   )

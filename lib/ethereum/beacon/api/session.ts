@@ -173,9 +173,9 @@ export class BeaconSession {
       this.#config = toBeaconConfig(spec)
       this.#client = createClient(this.url, this.#config)
       this.#spec = spec
-      this.#log.info('the beacon node has another fork schedule than before', Object.fromEntries(changed))
+      this.#log.info('the beacon node’s fork schedule has changed', Object.fromEntries(changed))
     } catch (error) {
-      this.#log.warn('cannot read the fork schedule that the beacon node has now', { reason: getErrorMessage(error) })
+      this.#log.warn('cannot read the beacon node’s current fork schedule', { reason: getErrorMessage(error) })
     }
   }
 
@@ -218,14 +218,14 @@ export class BeaconSession {
       const aborted = isErrorAborted(error) || (error instanceof DOMException && error.name === 'AbortError')
 
       if (error instanceof TimeoutError || aborted) {
-        this.health.set('down', `${name}: no answer within ${timeoutMs} ms`)
-        throw new BeaconError('TIMEOUT', `${name}: no answer within ${timeoutMs} ms`, { timeoutMs }, { cause: error })
+        this.health.set('down', `${name}: timed out after ${timeoutMs} ms`)
+        throw new BeaconError('TIMEOUT', `${name}: timed out after ${timeoutMs} ms`, { timeoutMs }, { cause: error })
       }
 
       if (isFetchError(error) || error instanceof TypeError) throw toUnreachableError(name, error)
       throw new BeaconError(
         'MALFORMED',
-        `${name}: cannot read the answer: ${getErrorMessage(error)}`,
+        `${name}: cannot read the response: ${getErrorMessage(error)}`,
         {},
         { cause: error },
       )
@@ -248,7 +248,7 @@ function read<A extends ApiResult, T>({ name, read }: BeaconRequest<A, T>, respo
     if (error instanceof BeaconError) throw error
     throw new BeaconError(
       'MALFORMED',
-      `${name}: cannot read the answer: ${getErrorMessage(error)}`,
+      `${name}: cannot read the response: ${getErrorMessage(error)}`,
       {},
       { cause: error },
     )

@@ -98,7 +98,9 @@ export function decodeBuilderBlock(bytes: Uint8Array): BlockFields {
 function assertPayloadMatchesBlock(pairs: Readonly<Record<string, readonly [got: unknown, expected: unknown]>>): void {
   for (const [what, [got, expected]] of Object.entries(pairs)) {
     if (got !== expected)
-      throw new Error(`the payload is of another block: expected ${what} ${String(expected)}, got ${String(got)}`)
+      throw new Error(
+        `the payload belongs to a different block: expected ${what} ${String(expected)}, got ${String(got)}`,
+      )
   }
 }
 

@@ -90,6 +90,6 @@ export function toHeaderWithRoot(
  */
 export function getFullBlockBytes({ fullSsz, slot }: ProducedBlock): Uint8Array {
   if (fullSsz === undefined)
-    throw new BeaconError('NOT_FOUND', `another member has built the block of slot ${slot}`, { slot })
+    throw new BeaconError('NOT_FOUND', `another member built the block for slot ${slot}`, { slot })
   return fullSsz
 }

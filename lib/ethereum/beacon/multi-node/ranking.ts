@@ -23,7 +23,7 @@ const MAX_FINALITY_LAG_EPOCHS = 1
 const LATE_SLOTS = 4
 
 const SPLIT_REASONS: Readonly<Record<SplitStatus, string>> = {
-  outvoted: 'chain split: most of the other nodes are on another chain',
+  outvoted: 'chain split: most other nodes are on a different chain',
   tied: 'chain split: the nodes are on different chains, and none has a majority',
 }
 
@@ -246,13 +246,11 @@ type Newest = {
 function describeLag({ heads, finalized }: NodeStatus, newest: Newest): string | undefined {
   const head = heads.at(-1)
   if (head === undefined) return undefined
-  if (head.slot > newest.last) return `its head is of slot ${head.slot}, which has not begun`
+  if (head.slot > newest.last) return `its head is at slot ${head.slot}, which has not started`
 
   const slots = newest.slot - head.slot
-  if (slots > MAX_HEAD_LAG_SLOTS) return `its head is ${slots} slots older than that of another node`
+  if (slots > MAX_HEAD_LAG_SLOTS) return `its head is ${slots} slots behind another node’s`
 
   const epochs = newest.epoch - (finalized?.epoch ?? newest.epoch)
-  return epochs > MAX_FINALITY_LAG_EPOCHS
-    ? `its finality is ${epochs} epochs older than that of another node`
-    : undefined
+  return epochs > MAX_FINALITY_LAG_EPOCHS ? `its finality is ${epochs} epochs behind another node’s` : undefined
 }

@@ -47,7 +47,7 @@ describe('openpools deploy', () => {
     const clients = ['--rpc-url', 'http://127.0.0.1:9', '--beacon-url', 'http://127.0.0.1:9']
     const { code, output } = await run(...clients, '--key-file', keyFile, '--network', 'mainnet')
     assert.equal(code, 1)
-    assert.match(output, /^openpools: \S+: the beacon node does not answer: /)
+    assert.match(output, /^openpools: \S+: the beacon node is unreachable: /)
     assert.ok(!output.includes(KEY.slice(2)))
   })
 
@@ -65,7 +65,7 @@ describe('openpools deploy', () => {
       const { output } = await run(...clients, '--key-file', keyFile, '--network', network)
       assert.equal(
         output,
-        `openpools: --network ${network} is not for chain 1, with epochs of 32 slots: choose mainnet, or give --parameters a set of your own\n`,
+        `openpools: --network ${network} is not for chain 1, with epochs of 32 slots: choose mainnet, or pass your own set with --parameters\n`,
       )
     }
   })

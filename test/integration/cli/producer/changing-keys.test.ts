@@ -68,7 +68,7 @@ for (const [command, listings] of [
             () => {},
           )
         : buildRegistrationTransactions({ ...request, owner: toAddress(owner.address) })
-    await assert.rejects(attempt, { code: 'REFUSED', message: /have changed while this command read them/ })
+    await assert.rejects(attempt, { code: 'REFUSED', message: /changed while this command was reading them/ })
     assert.equal(await chain.provider.getBalance(owner.address), parseEther('100'))
   })
 }

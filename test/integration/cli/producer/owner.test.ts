@@ -117,7 +117,7 @@ describe("the owner's commands", () => {
       register({ ...request, address: newAddress }, approve, () => undefined),
       { code: 'ALREADY_REGISTERED' },
     )
-    assert.match(prompts.at(-2) ?? '', /after you have left\n.*bears a loss of any pool before stakers do/)
+    assert.match(prompts.at(-2) ?? '', /after you leave\n.*bears a loss of any pool before stakers do/)
 
     // The second one leaves again.
     const leaving = {
@@ -130,7 +130,7 @@ describe("the owner's commands", () => {
     const { status: standing, refusal, bondUnlocksAt } = await leave(leaving, listener)
     const known = await chain.producers.producer(id + 1)
     assert.deepEqual([standing, refusal, bondUnlocksAt], ['leaving', 'BondLocked', Number(known.bondUnlocksAt) * 1_000])
-    assert.ok(prompts.at(-1)?.includes(`is free from ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
+    assert.ok(prompts.at(-1)?.includes(`unlocks on ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
     await assert.rejects(buildAddBondTransaction(leaving), { code: 'REFUSED', message: /has left/ })
   })
 
@@ -151,7 +151,7 @@ describe("the owner's commands", () => {
 
     const low = await renderText(1)
     assert.match(low, /^Send some ETH to 0x[0-9a-f]{40}: it pays for gas\.$/m)
-    assert.match(low, /^Start the operator, or restart it if it runs already:/m)
+    assert.match(low, /^Start the operator, or restart it if it is already running:/m)
 
     await (await payer.sendTransaction({ to: readPublicKeys(keys.dataDir).operatorAddress, value: ETH / 2n })).wait()
     assert.doesNotMatch(await renderText(2), /for gas/)

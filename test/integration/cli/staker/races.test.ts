@@ -146,7 +146,10 @@ describe('a balance proof that a staker sends', () => {
 
   it('gives up if the chain refuses a step that it still needs', async () => {
     const { work, firstPools } = createWork(() => 'refused')
-    await assert.rejects(completeBalanceProof(work, need), { code: 'REFUSED', message: /^The contract refused/ })
+    await assert.rejects(completeBalanceProof(work, need), {
+      code: 'REFUSED',
+      message: /^The contract (rejected|reverted)/,
+    })
     assert.deepEqual(firstPools(), [1, 1])
   })
 })

@@ -57,10 +57,10 @@ describe('the staker’s commands with bad arguments', () => {
       ['rescue', ...network, '--key-file', 'key'],
       /^openpools: required option '--beacon-url <url>' not specified\nThis command needs a beacon node/,
     ],
-    [['claim', ...network], /^openpools: which account pays\? Give --key-file, or --print and --from/],
-    [['balance', ...network], /^openpools: which account\? Give its address, or --key-file/],
+    [['claim', ...network], /^openpools: no account to pay with: pass --key-file, or --print and --from/],
+    [['balance', ...network], /^openpools: no account given: pass its address, or --key-file/],
     [['balance', ...network, '0x12'], /^openpools: .*Expected an address \(0x and 40 hex digits\)/],
-    [['balance', ...network, OTHER_ADDRESS], /^openpools: no execution client answers at http:\/\/127\.0\.0\.1:9/],
+    [['balance', ...network, OTHER_ADDRESS], /^openpools: no execution client is reachable at http:\/\/127\.0\.0\.1:9/],
   ]
   for (const [args, expected] of cases)
     it(`says what is wrong with "${args.join(' ')}"`, () => assertFails(args, expected))
@@ -72,7 +72,7 @@ it('says that "--" is missing when npm has kept the flags, before anything is se
       execFile(command, args, { env: { ...process.env, ...env } }, (_error, stdout, stderr) => resolve(stdout + stderr))
     })
   const expectedHint = (program: string, flag: string) =>
-    `${program}: npm took ${flag} for itself, as "--" is missing: write "npm run ${program} -- " and then the rest`
+    `${program}: npm took ${flag} for itself because "--" is missing: write "npm run ${program} -- " and then the rest`
   const byNpm = await run('npm', ['run', '--silent', 'openpools', 'stake', '1', '--json'], { npm_config_yes: 'true' })
   assert.ok(byNpm.includes(expectedHint('openpools', '--json')), byNpm)
 
@@ -136,8 +136,8 @@ describe('the staker’s commands on a real chain', () => {
 
   it('explain each refusal in a sentence, with amounts in ETH', async () => {
     await assertFails(['withdraw', 'all'], /^openpools: 0x\w{40} holds no bETH: stake first/, env)
-    await assertFails(['stake', '0.001'], /^openpools: The smallest deposit is 0\.01 ETH\.\n/, env)
-    await assertFails(['stake', '100'], /^openpools: Only 91\.99 ETH can be staked now\. Stakes are limited/, env)
+    await assertFails(['stake', '0.001'], /^openpools: The minimum deposit is 0\.01 ETH\.\n/, env)
+    await assertFails(['stake', '100'], /^openpools: Only 91\.99 ETH can be staked now\. Staking is capped/, env)
     await assertFails(
       ['stake', '99999999999'],
       /^openpools: 0x\w{40} holds \S+ ETH, less than the 99999999999 ETH to send/,
@@ -152,7 +152,7 @@ describe('the staker’s commands on a real chain', () => {
     await assertFails(['claim'], /^openpools: 0x\w{40} has nothing to claim now\n/, env)
     await assertFails(['claim', '99'], /^openpools: There is no open request 99\./, env)
     await assertFails(['cdt', 'claim', '99'], /^openpools: There is no position 99\./, env)
-    await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds 0 CDT: that is all it can lock\n/, env)
+    await assertFails(['cdt', 'lock', '1'], /^openpools: 0x\w{40} holds only 0 CDT, and cannot lock more\n/, env)
 
     const wrongRegistryArgs = ['balance', OTHER_ADDRESS, '--registry', OTHER_ADDRESS]
     await assertFails(wrongRegistryArgs, /^openpools: There is no Open Pools network at 0x\w{40} on chain \d+\.\n/, env)
@@ -160,7 +160,7 @@ describe('the staker’s commands on a real chain', () => {
     const { OPENPOOLS_REGISTRY: _, ...others } = env
     await assertFails(
       ['balance', OTHER_ADDRESS],
-      /^openpools: No Open Pools network is published for chain \d+\. To use another, /,
+      /^openpools: No Open Pools network is published for chain \d+\. To use an unpublished one, /,
       others,
     )
     await assertFails(
@@ -187,7 +187,7 @@ describe('the staker’s commands on a real chain', () => {
     )
     await assertFails(['stake', '0.5'], /^End date: .*December 2028/m, env)
     for (const args of [['rescue'], ['prove-balances'], ['cancel', '--nonce', '0']])
-      await assertFails(args, / {2}gas +(up to about .*|about .*\n.*no limit.*\n.*)\n.*add --yes/, env)
+      await assertFails(args, / {2}gas +(up to about .*|about .*\n.*not a limit.*\n.*)\n.*add --yes/, env)
     assert.equal(await provider.getTransactionCount(address, 'pending'), 0)
   })
 
@@ -241,29 +241,29 @@ describe('the staker’s commands on a real chain', () => {
       await assertFails(['withdraw', '0.6'], /^openpools: You have 0\.5 ETH staked, less than 0\.6 ETH\.\n/, env)
       await assertFails(
         ['withdraw', '0.000000000000000001'],
-        /^openpools: The smallest withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
+        /^openpools: The minimum withdrawal is 0\.000000001 ETH, after the exit fee\.\n/,
         env,
       )
 
       const notices =
-        /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is there\..*\nFinal: .*cannot be cancelled/m
+        /^You receive: 0\.49975 ETH.*\nExit fee: 0\.00025 ETH .*\nWait: The ETH is available\..*\nFinal: .*cannot be cancelled/m
       await assertFails(['withdraw', 'all'], notices, env)
 
       const requested = await runCommand(['withdraw', '--yes', 'all'], env)
       assert.match(
         requested.stdout,
-        /^request 1 for 0\.49975 ETH is queued; "openpools requests" tells how far it is/,
+        /^request 1 for 0\.49975 ETH is queued; track it with "openpools requests"/,
         requested.stderr,
       )
       assert.equal((await json('balance')).wrapped, '0')
 
       const expected =
-        /^request 1 for 0\.49975 ETH waits for a balance proof, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
+        /^request 1 for 0\.49975 ETH is waiting for a balance proof, ready (between 20\S+ \d\d:\d\d UTC and|at about) 20\S+ \d\d:\d\d UTC\n$/
       assert.match((await runCommand(['requests'], env)).stdout, expected)
 
       await assertFails(
         ['claim'],
-        /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH waits for a balance proof\. "openpools claim --wait" waits/,
+        /^openpools: 0x\w{40} has nothing to claim now: request 1 for 0\.49975 ETH is waiting for a balance proof\. "openpools claim --wait" waits/,
         env,
       )
       await assertFails(['claim', '1'], /has nothing to claim now: request 1 /, env)

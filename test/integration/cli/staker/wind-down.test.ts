@@ -33,7 +33,7 @@ function rescue(t: TestContext, line: string, { url } = beacon) {
   t.after(restore)
 
   const args = `rescue ${line} --yes --beacon-url ${url}`.split(' ')
-  return openpoolsShared(args, user.env, { stopAt: /trying again|asked for/ })
+  return openpoolsShared(args, user.env, { stopAt: /retrying|asked for/ })
 }
 
 const assertStakeKept = async () => assert.ok((await chain.stakingPool.balanceOf(user.address)) > 8n * ETH)
@@ -65,7 +65,7 @@ it('a stuck rescue names the flag instead of declaring a wind-down', async (t) =
   const { stdout } = await rescue(t, '1')
 
   assert.equal(await chain.stakingPool.isWoundDown(), false)
-  assert.match(stdout, /is stuck: no proof.*--beacon-url.*--declare-wind-down.*all holders.*trying again/s)
+  assert.match(stdout, /is stuck: no proof.*--beacon-url.*--declare-wind-down.*all holders.*retrying/s)
 })
 
 it('a stuck rescue declares a wind-down with the flag, as its summary says', async (t) => {
@@ -118,7 +118,7 @@ it('rescue all redeems the whole stake after a wind-down, as its summary says', 
   const { stderr } = await rescue(t, 'all')
 
   assert.equal(await chain.stakingPool.sharesOf(user.address), 0n)
-  assert.match(stderr, /is wound down.*hands in all of your bETH/)
+  assert.match(stderr, /is wound down.*redeems all of your bETH/)
 })
 
 it('rescue all neither requests nor declares if its summary has shown a redemption', async (t) => {

@@ -181,7 +181,7 @@ describe('assertTrusted', () => {
       code: 'NOT_VERIFIED',
       message: /--test-chain 8453/,
     })
-    assert.match((await assertTrusted(provider, { registry, testChain: 8_453n })).description, /chain for tests/)
+    assert.match((await assertTrusted(provider, { registry, testChain: 8_453n })).description, /test chain/)
   })
 
   it('stops every command if one contract has foreign code, even on a local chain', async (test) => {

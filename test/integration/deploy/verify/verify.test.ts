@@ -158,7 +158,7 @@ describe('openpools deploy and verify on a real chain', () => {
     for (const name of CONTRACT_NAMES)
       assert.match(stdout, new RegExp(`^${name} +${addresses[name]} +0x[0-9a-f]{64} +as compiled$`, 'm'))
     assert.match(stdout, /^maxPoolSize +96 ETH$/m)
-    assert.match(stdout, /^fee +10 %$/m)
+    assert.match(stdout, /^fee +10%$/m)
     assert.match(stdout, /^term +20 epochs$/m)
     assert.match(stdout, /^unbondingPeriod +\d+ s \(\d+ minutes; 40 epochs at genesis\)$/m)
     assert.match(stdout, /SLOTNUM \(EIP-7843\).*adoptSlotNumber/)
@@ -196,7 +196,7 @@ describe('openpools deploy and verify on a real chain', () => {
     const flags = ['verify', ...clients, '--registry', (JSON.parse(deployed.stdout) as NetworkAddresses).registry]
     const verified = await openpoolsShared([...flags, '--parameters', own])
     assert.equal(verified.status, 0, verified.stderr)
-    assert.match(verified.stdout, /with the parameters of \S+own\.json: a set of its author, not of this project\./)
+    assert.match(verified.stdout, /with the parameters of \S+own\.json: a custom set, not one of this project’s\./)
     assert.match(verified.stdout, /^minDeposit +0\.02 ETH$/m)
 
     const { stderr } = await openpoolsShared(flags)
@@ -207,7 +207,7 @@ describe('openpools deploy and verify on a real chain', () => {
     for (const other of [addresses.stakingPool, `0x${'11'.repeat(20)}`]) {
       const { status, stderr } = await openpoolsShared(['verify', ...clients, '--registry', other])
       assert.equal(status, 1)
-      assert.match(stderr, /^openpools: there is no registry of an Open Pools deployment at 0x[0-9a-fA-F]{40}\n$/)
+      assert.match(stderr, /^openpools: there is no Open Pools registry at 0x[0-9a-fA-F]{40}\n$/)
     }
   })
 

@@ -50,7 +50,7 @@ describe('connecting to a wrong URL', () => {
     )
     await moved.start()
 
-    const message = /redirects to https:\/\/new\.example \(HTTP \d+\): give the new address/
+    const message = /redirects to https:\/\/new\.example \(HTTP \d+\): use the new address/
     await assert.rejects(loadBeaconSpec(moved.url), { code: 'WRONG_ENDPOINT', message })
     // It may end by itself.
     status = 302
@@ -64,7 +64,7 @@ describe('connecting to a wrong URL', () => {
       ['/token/eth/v1/', '/eth/v1/'],
       ['/eth/v2/beacon/blocks/head', '/eth/v2/beacon/blocks/head'],
     ]) {
-      const message = `leave ${extra} off the beacon node's URL: the operator adds the paths of the API itself`
+      const message = `remove ${extra} from the beacon node's URL: the operator adds the API paths itself`
       await assert.rejects(loadBeaconSpec(`${beacon.url}${path}`), { code: 'WRONG_ENDPOINT', message })
     }
   })
@@ -92,7 +92,7 @@ describe('connecting to a wrong URL', () => {
       [
         429,
         { jsonrpc: '2.0', id: 1, error: { code: -32005, message: 'rate exceeded' } },
-        /status 429 Too Many Requests: it wants fewer/,
+        /status 429 Too Many Requests: it is rate-limiting/,
       ],
       [502, '', /status 502 Bad Gateway: it is down or busy/],
     ] as const

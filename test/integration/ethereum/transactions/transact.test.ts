@@ -150,6 +150,6 @@ describe('transact on a real execution client, over an unreliable connection', (
     )
     const sentence = await notification.promise
     await mine()
-    assert.equal(sentence, `transaction ${(await sending).hash} is sent: waiting for a block`)
+    assert.equal(sentence, `transaction ${(await sending).hash} sent: waiting for a block`)
   })
 })

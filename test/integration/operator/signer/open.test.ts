@@ -139,7 +139,7 @@ describe('createSigner and openSigner', () => {
   })
 })
 
-describe('losing the database of slashing protection records', () => {
+describe('losing the slashing protection database', () => {
   it('stops the node from starting, and nothing makes a new one', async (test) => {
     const { dataDir, signer } = await newSigner(test)
     signer.inner.operatorKey.signOnce(signOnceKey, filledRoot(1))

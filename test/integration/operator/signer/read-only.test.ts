@@ -23,6 +23,6 @@ it('the signer reports a read-only data directory as such, and not as lost slash
   const mounted = 'mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@"'
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', '--input-type=module', '-e', script]
   const { stdout } = await promisify(execFile)('unshare', ['-rm', 'sh', '-c', mounted, dataDir, ...node])
-  assert.match(stdout, /^CANNOT_WRITE .*its file system is read-only.*put no backup in their place/)
+  assert.match(stdout, /^CANNOT_WRITE .*its file system is read-only.*do not replace them with a backup/)
   assert.deepEqual(readFileSync(records), before)
 })

@@ -9,7 +9,7 @@ import type { Share, ShareStore } from '#operator/signer/keys/share-store.ts'
 import { createDatabase, openDatabase, type ProtectionDatabase } from '#operator/signer/protection/database.ts'
 import { memoryFolder } from '#test/support/memory-folder.ts'
 
-/** What outlives a producer's processes. Files are maps here; the database of slashing protection records is the shipped one. */
+/** What outlives a producer's processes. Files are maps here; the slashing protection database is the shipped one. */
 export type Disk = {
   readonly states: Map<string, Uint8Array>
   readonly erased: Set<string>

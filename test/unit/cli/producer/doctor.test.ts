@@ -53,17 +53,17 @@ async function runChecks(t: TestContext, syncing: object, overrides: Partial<Doc
 describe('runDoctor', () => {
   it('reports a fault of the beacon node or the clock, with advice', async (t) => {
     const cases: readonly (readonly [syncing: object, found: RegExp, advice: RegExp | undefined])[] = [
-      [{ head_slot: slotNow() }, /^synced, gives events/, undefined],
+      [{ head_slot: slotNow() }, /^synced, serves events/, undefined],
       [{ head_slot: slotNow() - 2, sync_distance: '2' }, /^synced/, undefined],
-      [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait until/],
+      [{ head_slot: slotNow() - 900, sync_distance: '900', is_syncing: true }, /^is 900 slots behind$/, /^wait for/],
       [{ head_slot: slotNow(), el_offline: true }, /^follows the chain, but/, /^check the connection/],
       [
         { head_slot: slotNow() - 9, sync_distance: '9', el_offline: true },
         /^has no execution client$/,
         /^start the execution client/,
       ],
-      [{ head_slot: slotNow(), is_optimistic: true }, /^waits for its execution client$/, /^wait until/],
-      [{ head_slot: slotNow() + 50 }, /\d+ slots ahead of this clock$/, /NTP/],
+      [{ head_slot: slotNow(), is_optimistic: true }, /^is waiting for its execution client$/, /^wait for/],
+      [{ head_slot: slotNow() + 50 }, /\d+ slots ahead of this machine’s clock$/, /NTP/],
       [{ head_slot: slotNow() - 50 }, /head that is \d+ slots old$/, /NTP/],
     ]
 
@@ -103,7 +103,7 @@ describe('runDoctor', () => {
       ['beacon node', 'execution client', 'network', 'custody', 'gas', 'port', 'operator', 'backup', 'disk', 'memory'],
     )
     for (const what of ['execution client', 'gas'])
-      assert.match(findings.get(what)?.advice ?? '', /no execution client answers/)
+      assert.match(findings.get(what)?.advice ?? '', /no execution client is reachable/)
     assert.equal(findings.get('network')?.advice, 'fix the nodes first')
   })
 
@@ -119,7 +119,7 @@ describe('runDoctor', () => {
     for (const host of ['127.0.0.1', '127.0.0.2']) {
       assert.match(
         findings.get(`execution client http://${host}:9`)?.advice ?? '',
-        new RegExp(`no execution client answers at http://${host}:9`),
+        new RegExp(`no execution client is reachable at http://${host}:9`),
       )
     }
 
@@ -151,7 +151,7 @@ describe('runDoctor', () => {
       return `${finding?.found}; ${finding?.advice}`
     }
 
-    assert.equal(await found({ eth_getLogs: () => [] }), 'synced, of chain 1; undefined')
+    assert.equal(await found({ eth_getLogs: () => [] }), 'synced, on chain 1; undefined')
 
     const dayOld = { ...block, timestamp: `0x${(Number(block.timestamp) - 86_400).toString(16)}` }
     assert.match(await found({ eth_getLogs: () => [], eth_getBlockByNumber: () => dayOld }), /^has a head that is 24 h/)
@@ -159,7 +159,7 @@ describe('runDoctor', () => {
     // Reth gives its current block as the highest.
     const reth = { currentBlock: '0x9', highestBlock: '0x9', stages: [{ name: 'Headers', block: '0x1c29' }] }
     assert.match(await found({ eth_getLogs: () => [], eth_syncing: () => reth }), /^is syncing/)
-    assert.match(await found({}), /^does not serve logs: .*; let it serve eth_getLogs/)
+    assert.match(await found({}), /^does not serve logs: .*; enable eth_getLogs/)
   })
 
   it('tells an open port from a closed one, whether or not a program listens there already', async (t) => {
@@ -171,7 +171,7 @@ describe('runDoctor', () => {
     const operator = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
     t.after(() => operator.close())
     assert.equal((await portAt('127.0.0.1'))?.advice, undefined)
-    assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^the address is of this machine alone/)
+    assert.match((await portAt('127.0.0.2'))?.advice ?? '', /^this is a loopback address/)
   })
 
   it('reports why the running operator is not ready or does not check in', async (t) => {
@@ -242,11 +242,14 @@ describe('runDoctor', () => {
       return `${finding?.found}; ${finding?.advice}`
     }
 
-    assert.equal(await found(running.url), 'runs with its signer, and is ready; undefined')
-    assert.match(await found(NOWHERE), /^does not run, or its signer does not; .*no operator answers.*"openpools run\b/)
+    assert.equal(await found(running.url), 'is running with its signer, and is ready; undefined')
+    assert.match(
+      await found(NOWHERE),
+      /^is not running, or its signer is not; .*no operator is reachable.*"openpools run\b/,
+    )
 
     operator = `0x${'22'.repeat(20)}`
-    assert.match(await found(running.url), /^does not run.*; an operator with other keys answers/)
+    assert.match(await found(running.url), /^is not running.*; an operator with different keys is responding/)
   })
 
   it('works without access to the keys, using the address from the running operator', async (t) => {
@@ -257,7 +260,7 @@ describe('runDoctor', () => {
     t.after(() => running.stop())
 
     const findings = await runChecks(t, { head_slot: slotNow() }, { url: running.url })
-    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'runs with its signer, and is ready' })
+    assert.deepEqual(findings.get('operator'), { what: 'operator', found: 'is running with its signer, and is ready' })
   })
 
   it("prefers the running operator's dial-back results to a local dial", async (t) => {
@@ -284,7 +287,7 @@ describe('runDoctor', () => {
     })
 
     for (const answer of [await found(operatorAddress, null), await found(`0x${'22'.repeat(20)}`, { by: 0, of: 3 })]) {
-      assert.match(answer?.found ?? '', /dialed from here alone$/)
+      assert.match(answer?.found ?? '', /tested only from this machine$/)
       assert.equal(getVerdict(answer ?? assert.fail()), 'not proven')
     }
   })

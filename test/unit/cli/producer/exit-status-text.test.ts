@@ -15,12 +15,12 @@ const LEAVING: ExitStatus = {
 }
 
 it('formatExitStatus names the producer in the next command, because a data directory can have several', () => {
-  assert.match(formatExitStatus(LEAVING).join(' '), /"openpools leave --take-bond --producer 9" does/)
+  assert.match(formatExitStatus(LEAVING).join(' '), /"openpools leave --take-bond --producer 9"/)
 })
 
 it('formatExitStatus shows when the bond unlocks, before and after leaving', () => {
   for (const refusal of ['HasNotLeft', 'BondLocked'] as const)
-    assert.match(formatExitStatus({ ...LEAVING, refusal }).join(' '), /free from 2027-03-13 09:30 UTC on/)
+    assert.match(formatExitStatus({ ...LEAVING, refusal }).join(' '), /unlocks on 2027-03-13 09:30 UTC/)
   assert.match(
     formatExitStatus({ ...LEAVING, refusal: 'SlashingPauseActive' }).join(' '),
     /No bond can be withdrawn until/,

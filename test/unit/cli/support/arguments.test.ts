@@ -55,7 +55,7 @@ it('parsePath never echoes a secret that was typed instead of a path', () => {
       () => parsePath(secret),
       (error: Error) =>
         !(error instanceof InvalidArgumentError) &&
-        /got a secret itself/.test(error.message) &&
+        /got the secret itself/.test(error.message) &&
         !error.message.includes(secret),
     )
   }

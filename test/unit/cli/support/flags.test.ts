@@ -71,7 +71,7 @@ describe('flags', () => {
       '/ip4/1.2.3.4',
     ])
     assert.throws(() => parseMultiaddr('/ip4/0.0.0.0/tcp/0'), {
-      message: /^Expected a TCP port from 1 to 65535, got 0: others dial the port/,
+      message: /^Expected a TCP port from 1 to 65535, got 0: others dial the registered port/,
     })
   })
 

@@ -47,8 +47,8 @@ it('the launcher runs through a symlink in any directory, and its grouped help l
     NODE_OPTIONS: `--import=${resolve('test/support/log-loaded.ts')}`,
   }
   const help = execFileSync('./pools', ['--help'], { cwd, env, encoding: 'utf8' })
-  assert.match(help, /^Usage: \.\/pools \[.*^For stakers:\n {2}stake .*^For producers:\n.*^For anybody:\n {2}verify /ms)
-  assert.doesNotMatch(execFileSync('./pools', ['cdt', '--help'], { cwd, encoding: 'utf8' }), /For anybody/)
+  assert.match(help, /^Usage: \.\/pools \[.*^For stakers:\n {2}stake .*^For producers:\n.*^For anyone:\n {2}verify /ms)
+  assert.doesNotMatch(execFileSync('./pools', ['cdt', '--help'], { cwd, encoding: 'utf8' }), /For anyone/)
 
   const loaded = readFileSync(env.LOADED_LOG, 'utf8')
   assert.match(loaded, /cli\/staker\/commands\.ts/)

@@ -29,7 +29,7 @@ describe('ports of a local chain', () => {
     await assertPortFree({ host, port: free, name: '--engine-port' })
 
     const port = await occupyPort()
-    const message = `cannot listen on port ${port} of ${host}: it is taken; give another --execution-port, or 0 for any that is free`
+    const message = `cannot listen on port ${port} of ${host}: it is already in use; choose a different --execution-port, or 0 for any free port`
     await assert.rejects(assertPortFree({ host, port, name: '--execution-port' }), { message })
 
     const stderr = await new Promise<string>((resolve) => {

@@ -92,7 +92,7 @@ describe('ChainRpc', () => {
     await moved.start()
     await assert.rejects(ChainRpc.connect({ url: moved.url }), {
       code: 'WRONG_ENDPOINT',
-      message: "the execution client's URL redirects to https://rpc.example (HTTP 301): give the new address instead",
+      message: "the execution client's URL redirects to https://rpc.example (HTTP 301): use the new address instead",
     })
     await moved.stop()
   })

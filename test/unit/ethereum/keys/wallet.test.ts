@@ -27,13 +27,9 @@ it('openWallet reports a key or password file that is missing or a directory', (
   const file = createFile('braces', '{}')
   const absent = join(directory, 'absent')
   const cases: readonly (readonly [files: KeyFiles, code: string, message: string])[] = [
-    [{ keyFile: directory, passwordFile: file }, 'BAD_FILE', `${directory} is a directory, and not a key file`],
+    [{ keyFile: directory, passwordFile: file }, 'BAD_FILE', `${directory} is a directory, not a key file`],
     [{ keyFile: absent, passwordFile: file }, 'BAD_FILE', `cannot find a key file at ${absent}`],
-    [
-      { keyFile: file, passwordFile: directory },
-      'BAD_PASSWORD',
-      `${directory} is a directory, and not a password file`,
-    ],
+    [{ keyFile: file, passwordFile: directory }, 'BAD_PASSWORD', `${directory} is a directory, not a password file`],
   ]
   for (const [files, code, message] of cases) assert.throws(() => openWallet(files), { code, message })
   assert.throws(() => readOperatorPassword(absent), {
@@ -53,7 +49,7 @@ it('openWallet opens an encrypted file or a plain key, and never echoes a malfor
   for (const keyFiles of files) assert.equal(openWallet(keyFiles).address, address)
   assert.throws(() => openWallet({ keyFile: encrypted }), {
     code: 'BAD_PASSWORD',
-    message: /is encrypted: give the file with its password/,
+    message: /is encrypted: pass its password file/,
   })
 
   const mistyped = createFile('mistyped', privateKey.slice(0, -1))

@@ -50,7 +50,7 @@ describe('transact, while the transaction is not included', () => {
     await mine()
 
     const { hash } = await sending
-    assert.ok(messages.every((message) => message.startsWith(`transaction ${hash} is in no block yet`)))
+    assert.ok(messages.every((message) => message.startsWith(`transaction ${hash} is not in a block yet`)))
   })
 
   it('raises the fee with the gas price, and transfers only once', async (t) => {

@@ -19,10 +19,10 @@ it('startHttp names the flags to change if it cannot listen', async () => {
   const { port } = other.address() as AddressInfo
   const status = () => assert.fail('nobody asks')
   const start = (host: string) => startHttp({ host, port, status, metrics: {} as NodeMetrics, page: status })
-  const advice = '; give another --http-host or --http-port'
+  const advice = '; choose a different --http-host or --http-port'
   await assert.rejects(start('127.0.0.1'), {
     code: 'CANNOT_LISTEN',
-    message: `cannot serve HTTP on 127.0.0.1:${port}: the port is taken${advice}`,
+    message: `cannot serve HTTP on 127.0.0.1:${port}: the port is already in use${advice}`,
   })
   await assert.rejects(start('203.0.113.7'), {
     code: 'CANNOT_LISTEN',

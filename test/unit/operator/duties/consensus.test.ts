@@ -426,7 +426,7 @@ describe('Consensus', () => {
       const decision = setUp(attestationDuty, { [stalled]: () => new Promise(() => {}) }).agree(1, {}, end)
       await settle()
       end.abort()
-      await assert.rejects(decision, { code: 'SIGNER_REFUSED', message: /has not answered in time/ })
+      await assert.rejects(decision, { code: 'SIGNER_REFUSED', message: /timed out/ })
     }
   })
 

@@ -216,7 +216,7 @@ describe('DutyTable', () => {
     await table.ensure('attester', epoch(3), signal)
     assert.deepEqual(
       lines.map(({ message }) => message),
-      ['cannot fetch duties from the beacon node, and will try again'],
+      ['cannot fetch duties from the beacon node, will retry'],
     )
 
     answer.fails = undefined

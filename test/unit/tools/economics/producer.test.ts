@@ -20,7 +20,7 @@ const anyRewards = fc.double({ min: 0.02, max: 0.05, noNaN: true })
 const anyGasPrice = fc.double({ min: 0.1, max: 20, noNaN: true })
 
 describe('a producer’s return', () => {
-  it('passes the bar: two thirds of the validators’ rewards more, with 10 stakers’ ETH for each bonded ETH', () => {
+  it('passes the bar: two thirds of the validators’ rewards more, with 10 staked ETH per bonded ETH', () => {
     assert.ok(
       computeExcessReturn(mainnet, { bond: mainnet.bond, leverage: 10 }, BASELINE) >= (2 / 3) * BASELINE.rewards,
     )

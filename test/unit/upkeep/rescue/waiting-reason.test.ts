@@ -58,19 +58,19 @@ describe('describeWait, for a request that lacks 40 ETH, names', () => {
     [
       'a young pool',
       { validator: { activationEpoch: EPOCH - 246 } },
-      /^waiting until a pool is old enough to give ETH: in about 1 hour/,
+      /^waiting until a pool is old enough to return ETH: in about 1 hour/,
     ],
     ['a validator that is not active', { validator: { activationEpoch: Number.POSITIVE_INFINITY } }, /entry queue/],
     ['the next epoch, if a pool is old enough', {}, /^waiting for the next epoch: then a pool can be asked/],
     [
       'a validator that exits without a request',
       { validator: { exitEpoch: 990, withdrawableEpoch: 1_246 } },
-      /exits: in about 1 day/,
+      /exiting validator: in about 1 day/,
     ],
     [
       'new deposits or the wind-down, if all pools are empty',
       { validator: { exitEpoch: 9, withdrawableEpoch: 265, balance: 0n as never } },
-      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anybody can wind the network down/,
+      /^no pool has ETH left.* by 1970-07-21 00:00 UTC, anyone can wind the network down/,
     ],
   ]
 

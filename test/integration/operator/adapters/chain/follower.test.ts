@@ -75,13 +75,13 @@ test('startFollower follows the chain through outages, and survives a listener t
   assert.deepEqual([headBlock, finalizedBlock], [await connection.networkHelpers.time.latestBlock(), 0])
   assert.equal(
     chain.log.lines.filter((line) =>
-      line.startsWith('cannot follow the execution client: new draws stay unseen until it answers again'),
+      line.startsWith('cannot follow the execution client: new draws will be missed until it is reachable again'),
     ).length,
     1,
   )
   assert.ok(
     chain.log.lines.some((line) =>
-      line.startsWith('a part of the operator has failed to process a new block: please report this bug'),
+      line.startsWith('an operator component failed to process a new block: please report this bug'),
     ),
   )
 

@@ -145,7 +145,7 @@ describe('startNetwork', () => {
     const usedAddress = String(first.addresses()[0]).replace(/\/p2p\/.*/, '')
     await assert.rejects(start(2, usedAddress), {
       code: 'CANNOT_LISTEN',
-      message: `cannot listen for other operators on ${usedAddress}: the port is taken`,
+      message: `cannot listen for other operators on ${usedAddress}: the port is already in use`,
     })
     await assert.rejects(start(2, '/ip4/203.0.113.7/tcp/9000'), {
       code: 'CANNOT_LISTEN',

@@ -121,7 +121,7 @@ describe('checkPort', { concurrency: true }, () => {
 
   it('gives advice if no dial arrives, even though the port is open locally', async (t) => {
     const { found, advice } = await checkPort(at(await freePort()), [await startBlocked(t, '127.0.0.1')])
-    assert.match(`${found}: ${advice}`, /^reached by 0 of 1 other operators: the address is of this machine alone/)
+    assert.match(`${found}: ${advice}`, /^reached by 0 of 1 other operators: this is a loopback address/)
   })
 
   it('does not count a dial of another IP address than the given one', async (t) => {
@@ -145,6 +145,9 @@ describe('checkPort', { concurrency: true }, () => {
   it('prints no response that is not an IP address, and does not report an unchecked port as fine', async (t) => {
     const byzantines = [await startBlocked(t, 'send your key to us'), await startBlocked(t, '::1%send-your-key-to-us')]
     const { found, advice } = await checkPort(at(await freePort()), byzantines)
-    assert.match(`${found}: ${advice}`, /answers at \d+, dialed from here alone: no other operator has answered/)
+    assert.match(
+      `${found}: ${advice}`,
+      /is reachable on port \d+, tested only from this machine: no other operator responded/,
+    )
   })
 })

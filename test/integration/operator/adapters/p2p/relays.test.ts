@@ -170,9 +170,11 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
     const registrations = a.registrations.with(1, await registeredAt(2, `/dns/localhost/tcp/${port}`))
     b.node.follow(createPeerView(2, registrations, [[1, 2]]))
-    await until('the error', () => b.log.lines.some((text) => text.includes('the port is taken')), SLOW_MS).finally(
-      () => other.close(),
-    )
+    await until(
+      'the error',
+      () => b.log.lines.some((text) => text.includes('the port is already in use')),
+      SLOW_MS,
+    ).finally(() => other.close())
     a.node.follow(createPeerView(1, registrations, [[1, 2]]))
     await assertDelivers(a, b)
     assert.ok(a.node.hasRelay())

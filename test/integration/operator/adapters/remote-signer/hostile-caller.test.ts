@@ -122,7 +122,7 @@ describe('serveKeys with a hostile caller that holds the lease', () => {
   it('hides the message of an unexpected error', async () => {
     const { request } = await createCaller(() => JSON.parse('a secret'))
     const { failure } = await request('shares.sync')
-    assert.deepEqual(failure, { code: 'CALL_FAILED', message: 'the signer has failed: its log has the reason' })
+    assert.deepEqual(failure, { code: 'CALL_FAILED', message: 'the signer failed: see its log for the reason' })
   })
 
   it('closes the connection for a line that would cost much time or memory', async () => {

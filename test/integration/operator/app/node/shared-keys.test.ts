@@ -58,7 +58,7 @@ it('an unhealthy process that starts first leaves the work to a healthy one', as
   const work = { network: NETWORK, canWork: () => true, enter: () => {} }
   const state = Promise.withResolvers<string>()
   const takeover = unhealthy.takeOver({ ...work, isHealthy: () => false, enter: state.resolve })
-  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^not healthy/)
+  assert.match(await Promise.race([state.promise, takeover.then(() => 'works')]), /^unhealthy/)
 
   await healthy.takeOver(work)
   assert.equal(await healthy.producers[0]?.hasClockJumped(), false)

@@ -40,10 +40,10 @@ describe('formatCeremonyTable', () => {
     assert.match(text, /^ {2}cluster +1: producer 5, 2: producer 9 \(this one\), 3: producer 1, 4: producer 2$/m)
     assert.match(
       text,
-      /^ {2}waits for +member 3 \(producer 1\), member 4 \(producer 2\); it goes on without them in 4 s$/m,
+      /^ {2}waiting for +member 3 \(producer 1\), member 4 \(producer 2\); it continues without them in 4 s$/m,
     )
     assert.match(text, /^ {2}time left +3 min 20 s$/m)
-    assert.match(formatTable([{ ...open, deadlineAt: NOW - 1 }]), /time left +none: its deadline is over/)
+    assert.match(formatTable([{ ...open, deadlineAt: NOW - 1 }]), /time left +none: the deadline has passed/)
     assert.match(formatTable([{ ...open, timeoutAt: null }]), /member 4 \(producer 2\)$/m)
     assert.doesNotMatch(text, /dealings of|complaint|fault/)
   })
@@ -52,7 +52,7 @@ describe('formatCeremonyTable', () => {
     const pools = [7, 8].map((poolId) => ({ poolId, phase: 'key generation' }))
     const text = formatTable([open], [...pools, { poolId: 9, phase: 'active' }])
     assert.deepEqual(text.match(/^pool \d, key generation: .*$/gm), [
-      'pool 8, key generation: begins once the draw of its cluster is final',
+      'pool 8, key generation: starts once its cluster’s draw is final',
     ])
   })
 
@@ -77,18 +77,18 @@ describe('formatCeremonyTable', () => {
       text,
       /^ {2}new cluster +1: producer 5, 2: producer 9 \(this one\)\n {2}old cluster +3: producer 1, 4: producer 2$/m,
     )
-    assert.match(text, /^ {2}waits for +member 3 \(producer 1\)/m)
+    assert.match(text, /^ {2}waiting for +member 3 \(producer 1\)/m)
     assert.match(
-      formatTable([{ ...rotation, blocker: 'the chain does not finalize' }]),
-      /^ {2}waits for +its own next step: the chain does not finalize$/m,
+      formatTable([{ ...rotation, blocker: 'the chain is not finalizing' }]),
+      /^ {2}waiting for +its own next step: the chain is not finalizing$/m,
     )
     assert.match(
       formatTable([{ ...rotation, stage: 'publish', waitingFor: [] }]),
-      /^ {2}waits for +its result to come on chain$/m,
+      /^ {2}waiting for +its result to land on chain$/m,
     )
     assert.match(
       formatTable([{ ...rotation, isRegistered: true }]),
-      /^ {2}waits for +its result, which is on chain, to become final$/m,
+      /^ {2}waiting for +its on-chain result to finalize$/m,
     )
   })
 

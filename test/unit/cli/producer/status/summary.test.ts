@@ -78,14 +78,11 @@ describe('formatSummary', () => {
   })
 
   it('names the silent members', () => {
-    assert.match(
-      toText(healthy),
-      /^All is well.* Pool 1 13 of 16 sign, 11 are needed\. Not heard: producers 6, 9, 12\./,
-    )
+    assert.match(toText(healthy), /^All is well.* Pool 1 13 of 16 signing, 11 needed\. Missing: producers 6, 9, 12\./)
   })
 
   it('lists only the pools that need attention among many', () => {
-    assert.match(toText(large), /Who signs\? Pool 77 Not signing\. 10 of 16 [^P]* Other pools: 199 signing/)
+    assert.match(toText(large), /Who is signing\? Pool 77 Not signing: 10 of 16 [^P]* Other pools: 199 signing/)
   })
 
   it('lists a pool among many that lacks the signature of this operator', () => {
@@ -94,7 +91,7 @@ describe('formatSummary', () => {
 
   it('does not call a ready operator unready because a pool has stopped', () => {
     const findings = [mockFinding({ code: 'POOL_STOPPED', blame: 'unknown', stops: [] })]
-    assert.match(toText(createStatus([], { findings })), /^A pool has stopped, and the fault may be here or elsewhere/)
+    assert.match(toText(createStatus([], { findings })), /^A pool has stopped, and the cause may be here or elsewhere/)
   })
 
   for (const [count, headline] of [
@@ -117,7 +114,7 @@ describe('formatSummary', () => {
 
   it('names the first of several producers that cannot be drawn, and counts the others', () => {
     const producers = [PRODUCER, ...[2, 3].map((producerId) => ({ ...PRODUCER, producerId, drawable: null }))]
-    assert.match(toText(createStatus([], { producers })), /New seats producer 2 .*\. 1 more cannot be drawn now$/)
+    assert.match(toText(createStatus([], { producers })), /New seats producer 2 .*\. 1 more cannot be drawn right now$/)
   })
 
   for (const [codes, state] of [
@@ -132,7 +129,7 @@ describe('formatSummary', () => {
   }
 
   it('says that an operator which hears nobody may be cut off', () => {
-    assert.match(toText(createStatus([[]], { clusters: toClusters([SEATS['cut off']]) })), /may be cut off itself/)
+    assert.match(toText(createStatus([[]], { clusters: toClusters([SEATS['cut off']]) })), /may be cut off/)
   })
 
   it('shows the running terms as an upper limit, with the first of their ends', () => {

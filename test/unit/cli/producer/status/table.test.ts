@@ -122,7 +122,7 @@ describe('formatStatusTable', () => {
     const waiting = { ...POOL, poolId: 2, phase: 'deposit', deposit: { tries: 3, last: 'missed' } }
     const lines = formatStatusTable(createStatus({ consensusMs, pools: [POOL, waiting], duties }), NOW)
     const text = lines.join('\n')
-    assert.match(text, /^ +2 +3 +deposit: tries: 3, the last: missed +3 1 7 5 /m)
+    assert.match(text, /^ +2 +3 +deposit: attempts: 3, latest: missed +3 1 7 5 /m)
     assert.match(text, /^state +running, ready$/m)
     assert.match(text, /^for gas +0\.5 ETH$/m)
     assert.match(text, /^peers +5 of 6 connected$/m)
@@ -133,7 +133,7 @@ describe('formatStatusTable', () => {
       /^ +3 +0x(cd){20} +2 +3\.5 ETH as bETH, 25 CDT since 2025-06-01 +1\.5 ETH as bETH, 20 CDT +2026-01-01 00:00 UTC +can be drawn until 2026-01-29 00:00 UTC$/m,
     )
     assert.match(text, /^balance proof +1 min 20 s ago$/m)
-    assert.match(text, /^consensus +51 ms, 95 % within 96 ms \(100\)$/m)
+    assert.match(text, /^consensus +51 ms, 95% within 96 ms \(100\)$/m)
     assert.match(text, /^signature +–$/m)
     assert.match(text, /^ +1 +3 +active +3 1 7 5 +17 +yes +2026-02-03 04:05 UTC +0x8a8a8a8a8a…010101$/m)
     assert.match(text, /^ +attestations +40 +39 +1 +38 +0$/m)
@@ -148,7 +148,7 @@ describe('formatStatusTable', () => {
     const ceremonies = [{ ...CEREMONY, attempt: 1, outcome: 'no dealing of member 3' }, CEREMONY]
     const text = formatStatusTable(createStatus({ ceremonies }), NOW).join('\n')
     assert.match(text, /^ceremonies\n {2}pool 7, producer 3, rotation, draw 2, attempt 2\n {4}stage +agree /m)
-    assert.match(text, /^ {4}waits for +member 2 \(producer 1\)$/m)
+    assert.match(text, /^ {4}waiting for +member 2 \(producer 1\)$/m)
     assert.match(text, /^ {2}pool 7, .* draw 2: failed at "agree": no dealing of member 3$/m)
     assert.match(formatStatusTable(createStatus({})).join('\n'), /^ceremonies: none$/m)
   })
@@ -161,7 +161,7 @@ describe('formatStatusTable', () => {
     assert.match(getPort({ hasAddress: false }), /other operators relay for this one$/)
     assert.match(
       getPort({ hasAddress: false, findings: [{ ...FINDING, subject: 'peers' }] }),
-      /no operator relays for this one yet$/,
+      /no operator is relaying for this one yet$/,
     )
   })
 
@@ -173,7 +173,7 @@ describe('formatStatusTable', () => {
     assert.match(getLine({ checkedInAt: null, drawable: null }), /never +cannot be drawn until it checks in$/)
     assert.match(
       getLine({ drawable: { from: Date.UTC(2026, 0, 15), until: Date.UTC(2026, 0, 29) } }),
-      /from 2026-01-15 00:00 UTC on$/,
+      /from 2026-01-15 00:00 UTC$/,
     )
     assert.match(
       getLine({ drawable: { from: 0, until: NOW }, checkInObstacle: 'PENALTIES' }),
@@ -181,7 +181,7 @@ describe('formatStatusTable', () => {
     )
     assert.match(
       getLine({ bondUnlocksAt: Date.UTC(2026, 2, 20) }),
-      /from 2026-03-20 00:00 UTC on, "openpools leave --take-bond --producer 3"/,
+      /unlocks on 2026-03-20 00:00 UTC: then run "openpools leave --take-bond --producer 3"/,
     )
     assert.match(getLine({ bondUnlocksAt: Date.UTC(2026, 2, 20), isBondWithdrawn: true }), /its owner has the bond/)
   })
@@ -196,7 +196,7 @@ describe('formatStatusTable', () => {
     assert.match(text, /^state +running, not ready$/m)
     assert.match(text, /^producers: none$/m)
     assert.match(text, /^beacon node +down since 2026-01-02T00:00:00\.000Z$/m)
-    assert.match(text, /^execution +on another chain since 1970/m)
+    assert.match(text, /^execution +on a different chain since 1970/m)
     assert.match(text, /^head +slot –, block –$/m)
     assert.match(text, /^pools: none$/m)
   })
@@ -288,7 +288,7 @@ describe('readStatus', () => {
 
   it('gives `install` the advice on stopping', async () => {
     answer = () => [200, createStatus({})]
-    assert.deepEqual(await readStopAdvice(server.url), ['May the operator stop now? No. Pool 1 would stop.'])
+    assert.deepEqual(await readStopAdvice(server.url), ['Safe to restart the operator? No. Pool 1 would stop.'])
   })
 
   for (const field of ['clusters', 'stop']) {
@@ -322,8 +322,8 @@ describe('readStatus', () => {
 it('formatSummary says what the network waits for, and nothing of it once there is a validator', () => {
   const findRow = (change: object) => formatSummary(createStatus(change)).find((line) => line.startsWith('  Network'))
   assert.match(
-    findRow({ networkWaitsFor: 'nobody has an open port' }) ?? '',
-    /no validator yet: nobody has an open port$/,
+    findRow({ networkWaitsFor: 'no one has an open port' }) ?? '',
+    /no validator yet: no one has an open port$/,
   )
   assert.equal(findRow({ networkWaitsFor: null }), undefined)
 })

@@ -130,7 +130,7 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
       // The block hash is one array in both places.
       contents.executionPayloadEnvelope.payload.blockHash = hexToBytes(root('12'))
       change(contents)
-      await assert.rejects(read(contents), { code: 'MALFORMED', message: /the payload is of another block/ })
+      await assert.rejects(read(contents), { code: 'MALFORMED', message: /the payload belongs to a different block/ })
     }
   })
 

@@ -64,7 +64,7 @@ describe('joinBeaconNodes: requests', () => {
   })
 
   it('go to the next node if the first has a new head, but fails the sync check', async () => {
-    const { both, second, heads } = pair(['waits for its execution client'])
+    const { both, second, heads } = pair(['is waiting for its execution client'])
     heads(NOW)
     second.answers.getFinality = 'of the second'
     assert.equal(await both.getFinality(), 'of the second')
@@ -244,7 +244,7 @@ describe('joinBeaconNodes: events', () => {
       [NOW - 3, NOW - 2, NOW - 1, NOW].map((slot) => `head ${slot}`),
     )
     assert.deepEqual(getStates(nodes), ['behind', 'up'])
-    assert.match(nodes.both.health()[0]?.reason ?? '', /^its head is 3 slots older/)
+    assert.match(nodes.both.health()[0]?.reason ?? '', /^its head is 3 slots behind/)
   })
 
   it('do not come from a node that is syncing, or is on a branch without finality', async () => {

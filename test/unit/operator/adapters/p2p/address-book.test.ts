@@ -56,7 +56,7 @@ describe('AddressBook', async () => {
     for (let times = 0; times < 3; times++)
       assert.deepEqual(listEntries(book, [thief, malformed, lost, two]), [{ producers: [2], ports: [1] }])
     assert.equal(log.lines.length, 3)
-    assert.match(log.lines[0] ?? '', /without a proof that the peer is of operator 0x0{39}4/)
+    assert.match(log.lines[0] ?? '', /without proof that the peer belongs to operator 0x0{39}4/)
     assert.match(log.lines[2] ?? '', /its peer id is that of this node, which does not serve it/)
   })
 })

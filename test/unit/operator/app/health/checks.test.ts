@@ -20,9 +20,9 @@ import { partialMock } from '#test/support/mock.ts'
 const registry = toAddress(`0x${'11'.repeat(20)}`)
 const spec = { genesisTimeMs: Number(MAINNET_GENESIS.genesis_time) * 1_000, slotDurationMs: 1_000, slotsPerEpoch: 32 }
 const FAULTS = {
-  optimistic: /waits for its execution client/,
-  'events held back': /its events are held back/,
-  'headers held back': /its events are held back/,
+  optimistic: /is waiting for its execution client/,
+  'events held back': /its events are delayed/,
+  'headers held back': /its events are delayed/,
   'events refused': /does not serve events: .*403/,
   'states refused': /does not serve full states: .*403/,
 } as const
@@ -116,9 +116,9 @@ describe('doctor and a running operator', { concurrency: true }, () => {
       [(await startNode(t, 'optimistic')).url, (await startNode(t, 'none')).url],
       states,
     )
-    await until('the fault is found', () => log.lines.some((line) => line.startsWith('a node fails a check')))
+    await until('the fault is found', () => log.lines.some((line) => line.startsWith('node check failed')))
     assert.deepEqual(reasons(), [])
-    assert.match(warnings().join(), /^the beacon node http:\S+ waits for its execution client$/)
+    assert.match(warnings().join(), /^the beacon node http:\S+ is waiting for its execution client$/)
 
     states[1] = 'down'
     assert.match(reasons().join(), FAULTS.optimistic)

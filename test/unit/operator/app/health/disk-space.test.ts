@@ -37,5 +37,5 @@ it('doctor does not call a disk full that reports no size', async (t) => {
   const findings = await runDoctor({ dataDir: createTempDir(t), beaconUrls: [url], rpcUrls: [url], url, registry })
   const { found = '', advice = '' } = findings.find(({ what }) => what === 'disk') ?? {}
   assert.match(found, /^does not report its free space, a synced write/)
-  assert.doesNotMatch(advice, /free some space/)
+  assert.doesNotMatch(advice, /free up disk space/)
 })

@@ -87,13 +87,13 @@ const CASES: Readonly<
 > = {
   STARTING: [{ starting: 'waiting for Redis' }, /is waiting for Redis/],
   DISK_FULL: [{ diskFailure: { code: 'ENOSPC' } }, /disk is full/],
-  DISK: [{ diskFailure: new Error('EROFS') }, /cannot be written: EROFS/],
+  DISK: [{ diskFailure: new Error('EROFS') }, /is not writable: EROFS/],
   RECORDS_LOST: [{ lost: ['run "openpools restore"'] }, /restore/],
   NOT_SERVED: [{ view: viewOf([own, added, { ...other, peerAddress: added.peerAddress }]) }, /: producer 3 /],
-  NOT_REGISTERED: [{ view: viewOf([{ ...own, peerAddress: other.peerAddress }]) }, /another peer id/],
+  NOT_REGISTERED: [{ view: viewOf([{ ...own, peerAddress: other.peerAddress }]) }, /different peer id/],
   PRODUCER_LEFT: [{ view: viewOf([{ ...own, isBondWithdrawn: true }]) }, /withdrawn its bond/],
   BEACON_NODE: [{ nodes: { beacon: [down], execution: [up] } }, /^the beacon node is down: ECONNREFUSED$/],
-  EXECUTION_CLIENT: [withClients({ ...down, state: 'otherChain' }), /is on another chain/],
+  EXECUTION_CLIENT: [withClients({ ...down, state: 'otherChain' }), /is on a different chain/],
   NOT_SYNCED: [withClients(failing('unsynced')), /: the execution client is odd$/],
   NO_NEW_BLOCK: [{ lastBlockAgoMs: EPOCH_MS + 1 }, /no new block/],
   NODE_CHECK: [withClients(failing('lacking')), /: the execution client is odd$/],
@@ -105,21 +105,21 @@ const CASES: Readonly<
   SEEKING_PEERS: [{ isolation: { ...isolation, ms: 0, needsRelay: false } }, /looking for peers/],
   NO_RELAY: [{ isolation }, /unreachable or full: producer 2 at \/ip4\/203\.0\.113\.2\/tcp\/8640$/],
   NO_PEERS: [{ isolation: { ...isolation, needsRelay: false, hasIpv4: false } }, /has no IPv4 address/],
-  TASK_FAILS: [{ tasks: [hanging] }, /^work hangs/, 'others'],
-  OPTIONAL_TASK_FAILS: [{ tasks: [{ ...hanging, isOptional: true }] }, /^work hangs/, 'others'],
+  TASK_FAILS: [{ tasks: [hanging] }, /^work is hanging/, 'others'],
+  OPTIONAL_TASK_FAILS: [{ tasks: [{ ...hanging, isOptional: true }] }, /^work is hanging/, 'others'],
   TASK_UNPROVEN: [
     { tasks: [{ ...hanging, runningMs: 0, failure: { reason: 'why', firstAgoMs: 0, lastAgoMs: 0 } }] },
     /why$/,
     'others',
   ],
-  NO_FINALITY: [{ view: viewOf([own, other], 50) }, /does not finalize/, 'others'],
+  NO_FINALITY: [{ view: viewOf([own, other], 50) }, /is not finalizing/, 'others'],
   CEREMONY_STALLED: [
     withPools({ seats: [{ ...seat, stall: { code: 'MEMBERS_MISSING', reason: 'why' } }] }),
     /rotation of pool 1 is stalled: why$/,
     'others',
   ],
   DEPOSIT_STALLED: [withPools({ seats: [{ ...seat, deposit: { silent: [4, 2] } }] }), /producers 2, 4$/, 'others'],
-  HIGH_PENALTIES: [{ producers: [{ self: 1, state: 'idle', hasHighPenalties: true }] }, /of producer 1 /],
+  HIGH_PENALTIES: [{ producers: [{ self: 1, state: 'idle', hasHighPenalties: true }] }, /producer 1’s /],
   NO_QUORUM: [withCluster('no quorum'), /^pool 1 .*producers 2, 3, 4, 5, 6, 7 /, 'others'],
   POOL_STOPPED: [withCluster('no agreement', 3), /last 3 attestations of pool 1 /, 'others'],
   CUT_OFF: [withCluster('cut off'), /may be cut off/, 'others'],
@@ -127,15 +127,15 @@ const CASES: Readonly<
   NO_SPARE_MEMBER: [withCluster('no spare'), /producers 2, 3, 4, 5, 6 /, 'others'],
   SEAT_ABSENT: [withPools({ clusters: toClusters([mockSeat([1])]) }), /of producer 1$/, 'others'],
   NO_SHARE: [withPools({ seats: [{ ...seat, share: false }] }), /producer 1 cannot sign for pool 1/, 'others'],
-  BLOCK_LOST: [withPools({ blocks: [lostBlock, lostBlock] }), /^pool 1 lost a block .*RANDAO/, 'others'],
+  BLOCK_LOST: [withPools({ blocks: [lostBlock, lostBlock] }), /^pool 1 recently lost a block.*RANDAO/, 'others'],
   PORT_CLOSED: [{ reached: { by: 1, of: 3 } }, /reached by 1 of 3/, 'others'],
   PORT_UNPROVEN: [{ reached: null }, /has dialed/, 'others'],
-  NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /: 2 shares are in no backup/],
-  BACKUP_ON_KEYS_DISK: [{ backups: { ...backups, isBackupOnKeysDisk: true } }, /disk of the keys/],
+  NO_BACKUP: [{ backups: { ...backups, sharesWithoutBackup: 2 } }, /: 2 shares are not backed up/],
+  BACKUP_ON_KEYS_DISK: [{ backups: { ...backups, isBackupOnKeysDisk: true } }, /same disk as the keys/],
   LOW_BALANCE: [{ gas: { account: '0xab', balance: 0n } }, /: 0xab has only 0 ETH/, 'others'],
   UNKNOWN_FORK: [
     { unknownFork: { name: 'heze', at: 0, node: 'http://b' } },
-    /fork heze of 1970-01-01.*http:..b .*new pools wait/,
+    /fork heze.*http:..b .*1970-01-01.*new pools wait/,
     'others',
   ],
 }
@@ -194,8 +194,8 @@ describe('listFindings', () => {
   }
 
   for (const [isOnChain, cause] of [
-    [true, /^the latest attestation of pool 1 is on the chain/],
-    [false, /^it hears no other member/],
+    [true, /^the latest attestation of pool 1 is on chain/],
+    [false, /^it has not heard from any other member/],
   ] as const) {
     it(`tells an operator that is cut off ${isOnChain ? 'that its pool still attests' : 'only that it hears no one'}`, () => {
       const unheard = mockSeat(listIds(16, 2), { isOnChain })
@@ -249,7 +249,7 @@ describe('listFindings', () => {
     assert.deepEqual([rows.length, rows.filter(({ stops }) => stops.some((stopped) => stopped === 'lease'))], [4, []])
   })
 
-  it('lets a producer check in whose signer refuses while the chain does not finalize', () => {
+  it('lets a producer check in whose signer refuses while the chain is not finalizing', () => {
     const change = { ...CASES.SIGNER_REFUSES[0], ...CASES.NO_FINALITY[0] }
     assert.deepEqual(findCodes(change), ['NOT_ATTESTING', 'NO_FINALITY'])
   })

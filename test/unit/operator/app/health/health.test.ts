@@ -222,7 +222,7 @@ describe('Health', () => {
   it('is not ready with a clock that is 24 s behind or ahead', async () => {
     const behind = await running({ aheadMs: -24_000 })
     assert.deepEqual(listIssues(behind.health), [
-      { code: 'NOT_SYNCED', reason: 'the beacon node has a head that is 2 slots ahead of this clock' },
+      { code: 'NOT_SYNCED', reason: 'the beacon node has a head that is 2 slots ahead of this machine’s clock' },
     ])
 
     const ahead = await running({ aheadMs: 24_000 })

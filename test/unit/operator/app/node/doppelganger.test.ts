@@ -40,7 +40,7 @@ describe('assertNoDoppelganger', { concurrency: true }, () => {
 
   it('finds a doppelganger at its registered address, without any peer', async (t) => {
     const { node, registration } = await start(t, 1)
-    await assert.rejects(check([registration]), { code: 'DOPPELGANGER', message: /answers at .*: stop it first/ })
+    await assert.rejects(check([registration]), { code: 'DOPPELGANGER', message: /is responding at .*: stop it first/ })
 
     // A process that has just lost its work to this one needs a moment to end.
     const alone = check([registration])
@@ -57,7 +57,7 @@ describe('assertNoDoppelganger', { concurrency: true }, () => {
     await doppelganger.sendHeartbeat(slot(77), AbortSignal.timeout(10_000))
     await assert.rejects(check(peers), {
       code: 'DOPPELGANGER',
-      message: /is connected to peers since 1970-.*: stop it first/,
+      message: /has been connected to peers since 1970-.*: stop it first/,
     })
     await doppelganger.close()
     assert.equal(await check(peers), 77)
@@ -140,7 +140,7 @@ describe('watchDoppelgangers', () => {
 
   it('exits if peers report a heartbeat from the future, as after a snapshot was resumed', async () => {
     assert.equal((await watch([{ slot: 1_005 }])).end, '')
-    assert.match((await watch([{ slot: 1_006 }])).end, /heard this operator in slot 1006/)
+    assert.match((await watch([{ slot: 1_006 }])).end, /heard from this operator in slot 1006/)
   })
 
   it('signs no heartbeat far beyond the head, whatever its clock says', async () => {

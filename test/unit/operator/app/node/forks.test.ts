@@ -49,7 +49,7 @@ it('watchForks applies a new slot schedule, which a running clock then follows',
   watchForks({ urls: [server.url], spec, log }, stop.signal)
   await until('shorter slots', () => getSlotLength(600_000 * 32) === 10_000)
   assert.equal(getSlotLength(600_000 * 32 - 1), 12_000)
-  assert.match(log.lines.join('\n'), /another slot schedule.*10000 ms from epoch 600000, 2028-03-/)
+  assert.match(log.lines.join('\n'), /slot schedule has changed.*10000 ms from epoch 600000, 2028-03-/)
 })
 
 /** Watches a node that is down, and one that serves mainnet's spec as `change` leaves it. */

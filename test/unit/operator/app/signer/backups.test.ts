@@ -30,7 +30,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   test.after(backups.stop)
   await until('the first copy', () => backups.status().backedUpAt > 0)
   await until('the warning', () => lines.length > 0)
-  assert.match(lines[0]?.message ?? '', /^the backup is on the disk of the keys/)
+  assert.match(lines[0]?.message ?? '', /^the backup is on the same disk as the keys/)
   assert.equal(backups.status().isBackupOnKeysDisk, true)
 
   rmSync(backupDir, { recursive: true })
@@ -40,7 +40,7 @@ it('startBackups copies a new share, reports a failure, and catches up when the 
   backups.update()
   await until('the failure', () => lines.length > 1)
   assert.equal(backups.status().sharesWithoutBackup, 1)
-  assert.match(lines[1]?.message ?? '', /^the backup has failed/)
+  assert.match(lines[1]?.message ?? '', /^the backup failed/)
 
   rmSync(backupDir)
   test.mock.timers.tick(BACKUP_CHECK_MS)

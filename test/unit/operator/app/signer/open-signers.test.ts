@@ -42,10 +42,7 @@ it('openSigners opens the other producers if one has damaged slashing protection
     [3, addresses[2]],
   ])
   assert.equal(lost.length, 1)
-  assert.match(
-    lost[0] ?? '',
-    /^the database of slashing protection records at .* is damaged: .*run "openpools restore"/,
-  )
+  assert.match(lost[0] ?? '', /^the slashing protection database at .* is damaged: .*run "openpools restore"/)
   for (const at of [1, 2]) corrupt(at)
   await assert.rejects(open(), { code: 'PROTECTION_LOST', message: /run "openpools restore"/ })
 })

@@ -99,7 +99,7 @@ describe('watchAttesting', () => {
   it('reports a stall even if no attestation is ever scheduled', async () => {
     const { read, pass } = await watch()
     assert.equal(await pass(3), 'attesting attesting stalled')
-    assert.match(JSON.stringify(read()), /named no duty/)
+    assert.match(JSON.stringify(read()), /reported no duty/)
   })
 
   it('expects no attestations of a producer that has missed its ceremony', async () => {

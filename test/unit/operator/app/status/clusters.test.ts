@@ -44,7 +44,7 @@ describe('createMemberLogger', () => {
 
   it('logs each change of a member once', () => {
     const lines = play([[], [6], [6], [], []].map((silent) => mockSeat(silent)))
-    assert.match(lines.join('\n'), /^.*fallen silent.*\[6\]\}\n.*returned.*\[6\]\}$/)
+    assert.match(lines.join('\n'), /^.*went missing.*\[6\]\}\n.*are back.*\[6\]\}$/)
   })
 
   it('accuses nobody while the operator may be cut off', () => assert.deepEqual(play([SEATS['cut off']]), []))

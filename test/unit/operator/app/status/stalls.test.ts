@@ -54,17 +54,17 @@ describe('findStall', () => {
     assert.equal(getStall({ ...serving, clusterStage: 'retired' }), undefined)
   })
 
-  it('blames finality, and no member, while the chain does not finalize', () => {
+  it('blames finality, and no member, while the chain is not finalizing', () => {
     const stall = getStall(rotating, { lag: 9, records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'NO_FINALITY')
     assert.doesNotMatch(stall.reason, /producers/)
   })
 
   it("gives this node's own obstacle before any member that is missing", () => {
-    const records = [createRecord({ waitingFor, blocker: 'no proof of the balance: 503' })]
+    const records = [createRecord({ waitingFor, blocker: 'no balance proof: 503' })]
     assert.deepEqual(getStall(rotating, { records }), {
       code: 'BLOCKED',
-      reason: 'no proof of the balance: 503',
+      reason: 'no balance proof: 503',
       deadline: DRAWN + 7 * DAY,
     })
   })
@@ -79,12 +79,12 @@ describe('findStall', () => {
   it('names the producers that are missing, of both clusters', () => {
     const stall = getStall(rotating, { records: [createRecord({ waitingFor })] })
     assert.equal(stall?.code, 'MEMBERS_MISSING')
-    assert.match(stall.reason, /the producers 6, 3$/)
+    assert.match(stall.reason, /producers 6, 3$/)
   })
 
   it('says that the draw is missing, that no attempt runs, or why the last one failed', () => {
     assert.equal(getStall(serving)?.code, 'NOT_DRAWN')
-    assert.match(getStall(rotating, { records: [createRecord({ drawId: 1 })] })?.reason ?? '', /no attempt has begun/)
+    assert.match(getStall(rotating, { records: [createRecord({ drawId: 1 })] })?.reason ?? '', /no attempt has started/)
     assert.match(
       getStall(rotating, { records: [createRecord({ outcome: 'the disk is full' })] })?.reason ?? '',
       /attempt 5 .* disk is full/,
