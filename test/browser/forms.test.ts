@@ -316,7 +316,8 @@ describe('the page', {
         const preview = await tab.page.getByText(/^about .* wbETH$/).textContent()
         await tab.button(`Wrap ${amount} bETH`).click()
         await tab.waitForText(`Done. ${amount} bETH is now wbETH.`)
-        assert.deepEqual([tab.wallet.signatures, tab.wallet.transactionRequests], [index + 1, index + 1])
+        assert.equal(tab.wallet.signatures, index + 1)
+        assert.equal(tab.wallet.transactionRequests, index + 1)
 
         const received = (await getWrapper(tab.user).balanceOf(tab.user)) - before
         // The price moves a little until the transaction's block.
@@ -457,7 +458,8 @@ describe('the page', {
       await tab.button(/^Stake$/).waitFor()
 
       const [added] = tab.wallet.addedChains
-      assert.deepEqual([added?.chainId, added?.rpcUrls], [toQuantity(chain.chainId), [chain.rpcUrl]])
+      assert.deepEqual(added?.chainId, toQuantity(chain.chainId))
+      assert.deepEqual(added?.rpcUrls, [chain.rpcUrl])
     })
 
     it('says what to do by hand if the wallet cannot switch, and never offers it the public node', async () => {

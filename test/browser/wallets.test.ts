@@ -473,7 +473,8 @@ describe('the page with real wallets', {
 
     const rows = await downloadTaxFile(tab.page)
     assert.ok(whole > 3n * ETH)
-    assert.deepEqual([sumRewards(rows), rows.at(-1)?.stake], [whole - 3n * ETH, whole])
+    assert.equal(sumRewards(rows), whole - 3n * ETH)
+    assert.deepEqual(rows.at(-1)?.stake, whole)
     // Unwrapping does not change the stake, so it has no row.
     assert.equal(rows.filter(({ type }) => type !== 'reward').length, 1)
 

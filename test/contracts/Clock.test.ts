@@ -12,10 +12,9 @@ describe('Clock', () => {
     const { clock, beacon } = net
     // With a gas limit the call is mined, also where coverage would first estimate it. So both chains get a block.
     await assertReverts(clock.adoptSlotNumber({ gasLimit: 1_000_000 }), 'NoSlotNumber')
-    assert.deepEqual(
-      [await clock.slot(), await clock.epoch(), await clock.usesSlotNumber()],
-      [BigInt(beacon.slot), BigInt(beacon.epoch), false],
-    )
+    assert.deepEqual(await clock.slot(), BigInt(beacon.slot))
+    assert.deepEqual(await clock.epoch(), BigInt(beacon.epoch))
+    assert.equal(await clock.usesSlotNumber(), false)
   })
 
   it('adopts SLOTNUM once, and only a number that neither goes back nor is above the seconds since genesis', async () => {

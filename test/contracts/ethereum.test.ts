@@ -64,7 +64,9 @@ describe('The simulated beacon chain', () => {
     pass(chain, 2)
 
     const validator = chain.validators.get(getKey(1)) ?? assert.fail()
-    assert.deepEqual([validator.index, validator.balance, chain.getTotalOwed(OWNER)], [2_091_800, 480 * ETH, 0])
+    assert.equal(validator.index, 2_091_800)
+    assert.equal(validator.balance, 480 * ETH)
+    assert.equal(chain.getTotalOwed(OWNER), 0)
 
     chain.deposit(getDeposit(1, 5))
     pass(chain, 51 * EPOCHS_A_DAY - 1)
@@ -82,7 +84,9 @@ describe('The simulated beacon chain', () => {
 
     const { balance } = validator
     pass(chain, 10)
-    assert.deepEqual([chain.validators.size, validator.balance, chain.finalizedEpoch], [1, balance, 298])
+    assert.equal(chain.validators.size, 1)
+    assert.deepEqual(validator.balance, balance)
+    assert.equal(chain.finalizedEpoch, 298)
 
     validator.isOffline = true
     pass(chain, 1_000)
@@ -127,7 +131,8 @@ describe('The simulated beacon chain', () => {
     const { chain, validator } = running()
     request(chain, 10)
     chain.block(at(chain.pendingPartials, 0).withdrawable * 32)
-    assert.deepEqual([validator.balance, chain.getTotalOwed(OWNER)], [470 * ETH, 480 * ETH])
+    assert.equal(validator.balance, 470 * ETH)
+    assert.equal(chain.getTotalOwed(OWNER), 480 * ETH)
 
     Object.assign(validator, { withdrawable: 0 })
     chain.change({ sweepDays: 1e-9 })
@@ -139,7 +144,8 @@ describe('The simulated beacon chain', () => {
     const slotSchedule = [12, 10, 8].map((seconds, i) => ({ epoch: i * 1_000, seconds }))
     const chain = new BeaconChain(mainnetRules({ slotSchedule, entryQueueDays: 20 }))
     const elapsed = 32_000 * 22 + 5 * 8
-    assert.deepEqual([secondsAt(chain.rules, 64_005), slotAt(chain.rules, elapsed + 7)], [elapsed, 64_005])
+    assert.deepEqual(secondsAt(chain.rules, 64_005), elapsed)
+    assert.equal(slotAt(chain.rules, elapsed + 7), 64_005)
 
     chain.deposit(getDeposit(1, 32))
     while (chain.validators.size === 0) pass(chain, 1)
@@ -233,7 +239,8 @@ for (const layout of ['fixed', 'progressive'] as const) {
 
       await restore()
       await ethereum.mine()
-      assert.deepEqual([beacon.validators.size, (await open()).state.findDeposit(sent)], [0, 91_801])
+      assert.equal(beacon.validators.size, 0)
+      assert.equal((await open()).state.findDeposit(sent), 91_801)
     })
   })
 }

@@ -57,7 +57,8 @@ describe('The shipped upkeep, with mainnet.json behind an entry queue of 51 days
       'pools in the queue count as what was sent',
     )
     assert.deepEqual(await live(51), ['report', 'report'])
-    assert.deepEqual([await readStage(1), await readStage(2)], [STAGE.indexed, STAGE.indexed])
+    assert.equal(await readStage(1), STAGE.indexed)
+    assert.equal(await readStage(2), STAGE.indexed)
 
     assert.deepEqual(await live(3), ['requestDraw', 'requestDraw'])
     assert.deepEqual(omitRoutine(await later({ epochs: 9 })), ['draw'])

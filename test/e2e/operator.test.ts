@@ -156,12 +156,15 @@ it('operator on a real chain', async (t) => {
     const [transaction = assert.fail(), gas] = lines.map(
       (line) => JSON.parse(line) as Record<keyof UnsentTransaction, string>,
     )
-    assert.deepEqual([transaction.value, gas?.value], [String(4n * 10n ** 18n), String(10n ** 17n)])
+    assert.deepEqual(transaction.value, String(4n * 10n ** 18n))
+    assert.deepEqual(gas?.value, String(10n ** 17n))
 
     const provider = await connectProvider(chain.executionUrl)
     // The page sends it too.
     const [read] = parsePrintedCalls(await openNetwork(provider, registry), printed.stdout) ?? []
-    assert.deepEqual([read?.title, read?.owner, read?.call.data], ['Register a producer', address, transaction.data])
+    assert.equal(read?.title, 'Register a producer')
+    assert.deepEqual(read?.owner, address)
+    assert.deepEqual(read?.call.data, transaction.data)
 
     const receipt = await (await wallet(8).connect(provider).sendTransaction(transaction)).wait()
     provider.destroy()
@@ -274,7 +277,8 @@ it('operator on a real chain', async (t) => {
 
   await t.test('checks in by itself, so that it can be drawn', async () => {
     const { producers } = await first.until('a check-in', (status) => (status.producers[0]?.drawable ?? null) !== null)
-    assert.deepEqual([producers[0]?.checkInObstacle, producers[0]?.bondUnlocksAt], [null, null])
+    assert.equal(producers[0]?.checkInObstacle, null)
+    assert.equal(producers[0]?.bondUnlocksAt, null)
   })
 
   await t.test('finds nothing wrong with its nodes, port and gas', async () => {
@@ -368,7 +372,8 @@ it('operator on a real chain', async (t) => {
       await beacon.plugIn()
 
       const startStatus = await second.until('running', ({ state }) => state === 'running')
-      assert.deepEqual([startStatus.ready, startStatus.producers.length], [false, 1])
+      assert.equal(startStatus.ready, false)
+      assert.equal(startStatus.producers.length, 1)
       assert.ok(startStatus.notReady.some(({ code }) => code === 'EXECUTION_CLIENT'))
 
       await execution.plugIn()
@@ -396,10 +401,9 @@ it('operator on a real chain', async (t) => {
     assert.match(requested.stdout, /^Its bond unlocks on 20\d\d-/m)
 
     const leaveStatus = JSON.parse((await leave('--status', '--json')).stdout) as LeaveOutcome
-    assert.deepEqual(
-      [leaveStatus.status, leaveStatus.refusal, leaveStatus.transaction],
-      ['leaving', 'BondLocked', null],
-    )
+    assert.equal(leaveStatus.status, 'leaving')
+    assert.equal(leaveStatus.refusal, 'BondLocked')
+    assert.equal(leaveStatus.transaction, null)
 
     const repeated = await leave(...(await ownerFlags(2)))
     assert.doesNotMatch(repeated.stdout, /Asked to leave/)

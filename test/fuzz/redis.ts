@@ -58,7 +58,10 @@ const jobs: Target = {
       await outsider.hset(key, field, noise.json(JSON.parse((await outsider.hget(key, field)) ?? '')))
       await outsider.multi().hdel(`${queue}:meta`, 'paused').zadd(`${queue}:marker`, 0, '0').exec()
       await until('the job behind it runs', () => ran.some((job) => job.id === next))
-      for (const job of ran) assert.deepEqual([Number(job.id) <= count, job.data], [true, data], 'a forged job runs')
+      for (const job of ran) {
+        assert.equal(Number(job.id) <= count, true, 'a forged job runs')
+        assert.deepEqual(job.data, data, 'a forged job runs')
+      }
       if (ran.some((job) => job.id === id)) return 'read'
       return log.lines.length > 0 ? 'refused' : 'lost'
     }

@@ -108,7 +108,8 @@ describe('a Byzantine member on real sockets', { timeout: 2_400_000 }, () => {
   })
 
   it('has not made the others sign anything slashable', () => {
-    assert.deepEqual([reader.violations, tap.unread], [[], 0])
+    assert.deepEqual(reader.violations, [])
+    assert.equal(tap.unread, 0)
     assert.ok(tap.read > 0)
   })
 })

@@ -72,7 +72,8 @@ describe('five nodes behind routers, with delay and loss', { skip: noHomes ?? fa
     for (const child of children) child.stdin.write(`${JSON.stringify(cards)}\n`)
     await waitForFullMesh(t, 'all have met')
     await until('two circuits', () => (getPeer(4, 5)?.relays.length ?? 0) >= 2 && getPeer(4, 2)?.by === 'tcp', SLOW_MS)
-    assert.deepEqual([getPeer(4, 5)?.by, getPeer(4, 3)?.by], ['relay', 'relay'])
+    assert.equal(getPeer(4, 5)?.by, 'relay')
+    assert.equal(getPeer(4, 3)?.by, 'relay')
   })
 
   it('go on when the line of a relay breaks', async (t) => {

@@ -29,7 +29,8 @@ describe('one operator of several producers', { timeout: 2_400_000 }, () => {
     const { operator, status } = await findMultiProducerOperator()
     assert.equal(status.producers.length, 3)
     // There is one network with one other node, whatever the number of producers.
-    assert.deepEqual([status.peersConnected, status.peersKnown], [1, 1])
+    assert.equal(status.peersConnected, 1)
+    assert.equal(status.peersKnown, 1)
 
     const [pool] = status.pools
     assert.equal(pool?.members.length, 4)

@@ -234,10 +234,8 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     // An operator learns of its own transaction a moment after the chain.
     const reports = await network.pools.queryFilter(network.pools.filters.PoolReported(), 0)
     await eventually('the last receipt', async () => sent('pools.report') >= reports.length)
-    assert.deepEqual(
-      [sent('pools.requestPool'), sent('pools.report')],
-      [Number(await network.pools.lastPoolId()), reports.length],
-    )
+    assert.deepEqual(sent('pools.requestPool'), Number(await network.pools.lastPoolId()))
+    assert.equal(sent('pools.report'), reports.length)
     assert.ok(sent('accounting.proveBalances') <= sent('accounting.takeSnapshot') + 1, JSON.stringify([...done]))
   })
 })

@@ -161,7 +161,8 @@ describe('a cluster of 16 in a chain split', () => {
   it('attests on the valid chain with 5 nodes on the invalid one, though they lead first, and alerts those alone', async () => {
     const { attestation, reasons, alerted } = await attest(split(5))
     assert.equal(attestation?.data.target.root, getBlockRoot('valid', FIRST))
-    assert.deepEqual([reasons, alerted], [[], [1, 2, 3, 4, 5]])
+    assert.deepEqual(reasons, [])
+    assert.deepEqual(alerted, [1, 2, 3, 4, 5])
   })
 
   it('signs no late attestation for a chain of fewer than 11 either', async () => {
@@ -182,10 +183,13 @@ describe('a cluster of 16 on one chain', () => {
 
   it('reports no split if nodes are only behind', async () => {
     const few = await attest((turn) => (turn <= 5 ? stuck : {}))
-    assert.deepEqual([few.attestation?.data.target.root, few.alerted], [getBlockRoot('valid', FIRST), []])
+    assert.deepEqual(few.attestation?.data.target.root, getBlockRoot('valid', FIRST))
+    assert.deepEqual(few.alerted, [])
 
     const many = await attest((turn) => (turn <= 8 ? stuck : {}))
-    assert.deepEqual([many.attestation, many.alerted, many.reasons.includes('CHAIN_SPLIT')], [undefined, [], false])
+    assert.equal(many.attestation, undefined)
+    assert.deepEqual(many.alerted, [])
+    assert.equal(many.reasons.includes('CHAIN_SPLIT'), false)
   })
 
   it('attests before aggregators need it, when the first block of the epoch comes late to some, also to the leaders', async () => {
@@ -207,6 +211,7 @@ describe('a cluster of 16 on one chain', () => {
       (turn) => ({ getDelayMs: (slot) => (slot === FIRST && turn % 2 === 0 ? 12_900 : 1_000) }),
       FIRST,
     )
-    assert.deepEqual([attestation?.data.target.root, alerted], [getBlockRoot('valid', FIRST), []])
+    assert.deepEqual(attestation?.data.target.root, getBlockRoot('valid', FIRST))
+    assert.deepEqual(alerted, [])
   })
 })

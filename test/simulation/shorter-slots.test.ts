@@ -174,12 +174,14 @@ const listFailedSlots = (published: readonly Published[], part: number): readonl
 describe('a cluster through slots of 12, 10 and 8 s', () => {
   it('proposes and attests once in every slot, in time', async () => {
     const { blocks, attestations } = await runCluster(() => true)
-    assert.deepEqual([listFailedSlots(blocks, 1 / 4), listFailedSlots(attestations, 1 / 3)], [[], []])
+    assert.deepEqual(listFailedSlots(blocks, 1 / 4), [])
+    assert.deepEqual(listFailedSlots(attestations, 1 / 3), [])
   })
 
   it('keeps working if one member never learns the new slot lengths', async () => {
     const { blocks, attestations } = await runCluster((self) => self !== SIZE)
-    assert.deepEqual([listFailedSlots(blocks, 1 / 3), listFailedSlots(attestations, 2 / 3)], [[], []])
+    assert.deepEqual(listFailedSlots(blocks, 1 / 3), [])
+    assert.deepEqual(listFailedSlots(attestations, 2 / 3), [])
   })
 
   it('misses every block of 8 s, and none of 12 s, if no member learns it', async () => {

@@ -33,7 +33,8 @@ describe('rotations under simulation', () => {
       change: { ...QUIET, clusters, epochs: 50 },
     })
     assert.deepEqual(violations, [])
-    assert.deepEqual([completed, failed], [3, 0])
+    assert.equal(completed, 3)
+    assert.equal(failed, 0)
   })
 
   it('keep the key through ten disjoint clusters, and erase the secrets of each finished term', async () => {
@@ -43,17 +44,22 @@ describe('rotations under simulation', () => {
       change: { ...QUIET, producers: 44, clusters, epochs: 130 },
     })
     assert.deepEqual(violations, [])
-    assert.deepEqual([completed, failed], [10, 0])
+    assert.equal(completed, 10)
+    assert.equal(failed, 0)
   })
 
   it('A65 endorse nothing while the participation is not signed, report that blocker, and keep attesting', async () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const change = { ...QUIET, clusters, epochs: 34 }
     const late = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: 7 } })
-    assert.deepEqual([late.violations, late.completed, late.pledgeEpoch], [[], 1, 3 + 7])
+    assert.deepEqual(late.violations, [])
+    assert.equal(late.completed, 1)
+    assert.equal(late.pledgeEpoch, 3 + 7)
 
     const never = await runRotations({ seed: 2, change: { ...change, unsignedEpochs: Infinity } })
-    assert.deepEqual([never.violations, never.completed, never.pledgeEpoch], [[], 0, Infinity])
+    assert.deepEqual(never.violations, [])
+    assert.equal(never.completed, 0)
+    assert.deepEqual(never.pledgeEpoch, Infinity)
     assert.deepEqual(never.blockers, [UNSIGNED_PARTICIPATION])
   })
 
@@ -61,7 +67,9 @@ describe('rotations under simulation', () => {
     const clusters = [cluster(1, 2, 3, 4), cluster(5, 6, 7, 8)]
     const change = { ...QUIET, producers: 9, clusters, away: cluster(1, 2, 3, 4, 9), epochs: 24 }
     const { violations, completed, pledgeEpoch, warnings } = await runRotations({ seed: 2, change })
-    assert.deepEqual([violations, completed, pledgeEpoch], [[], 0, Infinity])
+    assert.deepEqual(violations, [])
+    assert.equal(completed, 0)
+    assert.deepEqual(pledgeEpoch, Infinity)
     assert.match(warnings.join(), /1: ceremony failed .*unfair draw: only 4 of 9 producers were checked in/)
   })
 
@@ -71,11 +79,15 @@ describe('rotations under simulation', () => {
     const periods = { deadline: 40, attemptLength: 8 }
     const change = { ...QUIET, clusters, periods, sendsFrom: 10, late: { from: 10, to: 28, by: Infinity }, epochs: 50 }
     const canonical = await runRotations({ seed: 2, change })
-    assert.deepEqual([canonical.violations, canonical.completed, canonical.durationEpochs], [[], 1, [7]])
+    assert.deepEqual(canonical.violations, [])
+    assert.equal(canonical.completed, 1)
+    assert.deepEqual(canonical.durationEpochs, [7])
 
     const script: RotationPlan['script'] = (chain) => chain.epoch === 20 && chain.reorganize()
     const reorged = await runRotations({ seed: 2, change: { ...change, script } })
-    assert.deepEqual([reorged.violations, reorged.completed, reorged.reorganized], [[], 1, 1])
+    assert.deepEqual(reorged.violations, [])
+    assert.equal(reorged.completed, 1)
+    assert.equal(reorged.reorganized, 1)
     assert.ok(reorged.failed >= 3)
   })
 
@@ -86,7 +98,8 @@ describe('rotations under simulation', () => {
       seed: 2,
       change: { ...QUIET, clusters, sendsFrom: 30, script, epochs: 24 },
     })
-    assert.deepEqual([violations, members], [[], [1, 2, 3, 4]])
+    assert.deepEqual(violations, [])
+    assert.deepEqual(members, [1, 2, 3, 4])
     assert.ok(pledgeEpoch < 9)
   })
 
@@ -101,7 +114,8 @@ describe('rotations under simulation', () => {
           change: { ...QUIET, faults: new Map([[byzantine, fault]]), clusters, epochs: 44 },
         })
         assert.deepEqual(violations, [], `${fault} by ${byzantine}`)
-        assert.deepEqual([completed, failed], [2, 0], `${fault} by ${byzantine}`)
+        assert.equal(completed, 2, `${fault} by ${byzantine}`)
+        assert.equal(failed, 0, `${fault} by ${byzantine}`)
       }
     }
   })
@@ -114,7 +128,9 @@ describe('rotations under simulation', () => {
       seed: 4,
       change: { ...QUIET, faults, clusters, periods, epochs: 44 },
     })
-    assert.deepEqual([violations, completed, failed], [[], 1, 1])
+    assert.deepEqual(violations, [])
+    assert.equal(completed, 1)
+    assert.equal(failed, 1)
     assert.ok(
       durationEpochs.every((epochs) => epochs >= 20 && epochs < 28),
       `${durationEpochs}`,
@@ -152,7 +168,8 @@ describe('rotations under simulation', () => {
           change: { ...QUIET, faults, clusters, epochs: 26 },
         })
         assert.deepEqual(violations, [], `${fault} as member ${index + 1}`)
-        assert.deepEqual([completed, failed], [1, 0], `${fault} as member ${index + 1}`)
+        assert.equal(completed, 1, `${fault} as member ${index + 1}`)
+        assert.equal(failed, 0, `${fault} as member ${index + 1}`)
       }
     }
   })

@@ -67,7 +67,8 @@ async function assertOurs(net: Network, ether: number): Promise<void> {
   await net.wait({ epochs: 12 })
 
   const { withdrawalCredentials, balance } = await net.getValidator(1)
-  assert.deepEqual([withdrawalCredentials, balance], [await net.stakingPool.withdrawalCredentials(), ether * 1e9])
+  assert.deepEqual(withdrawalCredentials, await net.stakingPool.withdrawalCredentials())
+  assert.equal(balance, ether * 1e9)
 }
 
 describe('Thieves that know a whole group key', () => {

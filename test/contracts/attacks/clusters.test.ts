@@ -95,7 +95,8 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
 
     const participation = PLACES.map((index) => (online.includes(index) ? 10_000 : 0))
     await net.endTerm(1, { participation, signers: online, result: { members: online, dealers: online } })
-    assert.deepEqual([[...(await net.clusters.getMembers(1))], await charges()], [[...next], []])
+    assert.deepEqual([...(await net.clusters.getMembers(1))], [...next])
+    assert.deepEqual(await charges(), [])
   })
 
   it('A26 a pool whose seven members idle and veto the rotation exits after 63 days, and stakers lose no ETH', async () => {
@@ -118,7 +119,8 @@ describe('Attacks of clusters and their members, with mainnet.json', () => {
 
     await net.report(1)
     await net.advance({ days: 11 })
-    assert.deepEqual([validator.balance, await net.reportAll()], [0, [1]])
+    assert.equal(validator.balance, 0)
+    assert.deepEqual(await net.reportAll(), [1])
 
     let paid = 0n
 

@@ -36,10 +36,8 @@ async function addClosed(net: Network, count: number): Promise<void> {
     SLOTS.numbers,
     BigInt(await ethers.provider.getStorage(pools, 0)) + packed([count, 32]),
   )
-  assert.deepEqual(
-    [await pools.lastPoolId(), (await pools.pool(FIRST)).stage],
-    [BigInt(FIRST + count - 1), STAGE.closed],
-  )
+  assert.deepEqual(await pools.lastPoolId(), BigInt(FIRST + count - 1))
+  assert.equal((await pools.pool(FIRST)).stage, STAGE.closed)
 }
 
 /** Writes into storage that so many pools owe a gwei each. */

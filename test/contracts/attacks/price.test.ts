@@ -73,7 +73,8 @@ describe('Attacks on the price', () => {
 
     // The staking pool and the fee recipient hold the holders' ETH.
     assert.equal(await proveProfit(net), 500n * ETH)
-    assert.deepEqual([await getSharePrice(net), await stakingPool.reserve()], [ETH, 450n * ETH])
+    assert.equal(await getSharePrice(net), ETH)
+    assert.equal(await stakingPool.reserve(), 450n * ETH)
 
     await net.wait({ epochs: 100 })
     assert.equal(await stakingPool.reserve(), 450n * ETH - (100n * 1_440n * ETH * parameters.maxGrowth) / 1_000_000n)
@@ -224,10 +225,9 @@ describe('A loss', () => {
     await restore()
 
     assert.deepEqual(await lose(GWEI), [[minimum, true]])
-    assert.deepEqual(
-      [await getBonds(net), await producers.activeBondShares(), await stakingPool.maxDeposit()],
-      [0n, 0n, 0n],
-    )
+    assert.equal(await getBonds(net), 0n)
+    assert.equal(await producers.activeBondShares(), 0n)
+    assert.equal(await stakingPool.maxDeposit(), 0n)
 
     await producers.addBond(remaining.id, { value: parameters.bond })
     await net.register()
@@ -238,10 +238,9 @@ describe('A loss', () => {
 
     await producers.withdrawBond(leaver.id)
     assertNear(await getBonds(net), 2n * parameters.bond, parameters.poolPenalty + ETH / 2n)
-    assert.deepEqual(
-      [await producers.activeBondShares(), await producers.totalBondShares()],
-      Array(2).fill(await stakingPool.sharesOf(producers)),
-    )
+    const heldShares = await stakingPool.sharesOf(producers)
+    assert.equal(await producers.activeBondShares(), heldShares)
+    assert.equal(await producers.totalBondShares(), heldShares)
 
     await assertReverts(producers.coverLoss(1n), 'Unauthorized')
   })
@@ -250,10 +249,8 @@ describe('A loss', () => {
     const net = await running()
     await slash(net, [1])
     await net.report(1)
-    assert.deepEqual(
-      [await getSharePrice(net), await net.stakingPool.reserve()],
-      [ETH, 4n * net.parameters.poolPenalty],
-    )
+    assert.equal(await getSharePrice(net), ETH)
+    assert.equal(await net.stakingPool.reserve(), 4n * net.parameters.poolPenalty)
 
     await net.proveBalances()
     assert.equal(await getSharePrice(net), ETH)

@@ -261,7 +261,8 @@ const RULES: Readonly<Record<string, (load: () => Promise<Network>) => void>> = 
       const net = await load()
       const cover = await net.stakingPool.balanceOf(net.producers)
 
-      assert.deepEqual([await isPausedBy(net, cover), await isPausedBy(net, cover + 1n)], [false, true])
+      assert.equal(await isPausedBy(net, cover), false)
+      assert.equal(await isPausedBy(net, cover + 1n), true)
     })
 
     it('does not count the bond of a producer that has left as cover', async () => {

@@ -106,10 +106,9 @@ describe('After a mass slashing, with mainnet.json', () => {
     await assertReverts(net.deposit(poolId), 'SlashingPauseActive')
     await net.advance({ days: 17 })
 
-    assert.deepEqual(
-      [await stakingPool.isSlashingPaused(), await stakingPool.maxDeposit(), await accounting.payableUntil()],
-      [true, 0n, 0n],
-    )
+    assert.equal(await stakingPool.isSlashingPaused(), true)
+    assert.equal(await stakingPool.maxDeposit(), 0n)
+    assert.equal(await accounting.payableUntil(), 0n)
     assert.equal(await updatedAt(), lastGood)
 
     const charged = (await net.getCluster(5)).findLast((member) => member.id !== id)?.id ?? 0n

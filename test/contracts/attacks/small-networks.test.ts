@@ -64,7 +64,8 @@ describe('A small network, with mainnet.json', () => {
     }
 
     assertAtMost(stake, await redeemAfterWindDown())
-    assert.deepEqual([await net.producers.totalBondShares(), await windDown.redeemable(net.producers)], [0n, 0n])
+    assert.equal(await net.producers.totalBondShares(), 0n)
+    assert.equal(await windDown.redeemable(net.producers), 0n)
 
     await restore()
     await net.proveBalances(staker)

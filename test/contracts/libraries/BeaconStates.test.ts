@@ -99,7 +99,8 @@ describe('BeaconStates: agreement with the consensus spec', () => {
   for (const { fork, content, stateRoot, blockRoot, proofs } of specStates) {
     it(`of a ${fork} state with ${content.balances?.length} balances`, async () => {
       const state = beaconState(content)
-      assert.deepEqual([state.state.header.stateRoot, state.blockRoot], [stateRoot, blockRoot])
+      assert.deepEqual(state.state.header.stateRoot, stateRoot)
+      assert.deepEqual(state.blockRoot, blockRoot)
 
       for (const [name, { gindex, branch }] of Object.entries(proofs)) {
         const [field = '', element] = name.split(' ')

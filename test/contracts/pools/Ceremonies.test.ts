@@ -133,7 +133,9 @@ describe('Ceremonies', () => {
       await net.rotate(1)
 
       const found = await net.clusters.cluster(1)
-      assert.deepEqual([found.previousDrawId, found.previousTakeover, found.drawId], [2n, takeover, 4n])
+      assert.equal(found.previousDrawId, 2n)
+      assert.deepEqual(found.previousTakeover, takeover)
+      assert.equal(found.drawId, 4n)
       assert.deepEqual([...(await net.clusters.getCeremony(1)).dealers], [...next])
     })
 

@@ -52,20 +52,20 @@ describe('Clusters', () => {
     await net.draw()
 
     const drawn = await net.clusters.cluster(2)
-    assert.deepEqual(
-      [drawn.stage, drawn.members.length, new Set(drawn.next).size, drawn.latestDrawId],
-      [CLUSTER.ceremony, 0, 4, 2n],
-    )
+    assert.deepEqual(drawn.stage, CLUSTER.ceremony)
+    assert.equal(drawn.members.length, 0)
+    assert.equal(new Set(drawn.next).size, 4)
+    assert.equal(drawn.latestDrawId, 2n)
 
     await expect(net.completeDkg(2))
       .to.emit(net.clusters, 'TermBegun')
       .withArgs(2n, 2n, 0n, [...drawn.next])
 
     const { stage, members, next, termStart } = await net.clusters.cluster(2)
-    assert.deepEqual(
-      [stage, [...members], next.length, termStart],
-      [CLUSTER.serving, [...drawn.next], 0, BigInt(net.beacon.epoch)],
-    )
+    assert.deepEqual(stage, CLUSTER.serving)
+    assert.deepEqual([...members], [...drawn.next])
+    assert.equal(next.length, 0)
+    assert.deepEqual(termStart, BigInt(net.beacon.epoch))
   })
 
   it('A69 are drawn only where enough producers have been there for long enough', async () => {
@@ -144,7 +144,8 @@ describe('Clusters', () => {
 
     await net.ethereum.mine()
     await net.draw()
-    assert.deepEqual([await net.clusters.getSeedEpoch(2), await readStage(2)], [epoch + 65_536n, CLUSTER.ceremony])
+    assert.equal(await net.clusters.getSeedEpoch(2), epoch + 65_536n)
+    assert.deepEqual(await readStage(2), CLUSTER.ceremony)
   })
 
   it('A86 are not drawn while the chain is not finalizing, so no deadline begins', async () => {
@@ -193,10 +194,9 @@ describe('Clusters', () => {
 
     const sent = await net.clusters.draw(await net.seedProof(), 99)
     await expect(sent).to.emit(net.clusters, 'DrawCancelled').withArgs(2n, 2n, 5n)
-    assert.deepEqual(
-      [(await net.pools.pool(2)).stage, await readStage(2), await net.stakingPool.freeEther()],
-      [STAGE.expired, CLUSTER.retired, free],
-    )
+    assert.equal((await net.pools.pool(2)).stage, STAGE.expired)
+    assert.deepEqual(await readStage(2), CLUSTER.retired)
+    assert.deepEqual(await net.stakingPool.freeEther(), free)
     // A term needs no more than a cluster.
     assert.equal(await readStage(1), CLUSTER.ceremony)
   })
@@ -222,7 +222,8 @@ describe('Clusters', () => {
     await expect(net.clusters.draw(await net.seedProof(), 99))
       .to.emit(net.clusters, 'DrawCancelled')
       .withArgs(2n, 1n, 0n)
-    assert.deepEqual([await readStage(1), (await net.clusters.getMembers(1)).length], [CLUSTER.retired, 4])
+    assert.deepEqual(await readStage(1), CLUSTER.retired)
+    assert.equal((await net.clusters.getMembers(1)).length, 4)
   })
 
   it('A27 A34 nobody gets out of a draw by leaving after its request', async () => {

@@ -39,24 +39,19 @@ describe('Withdrawals from pools', () => {
     const confirmed = await getEvents(net.confirmWithdrawal(1), poolWithdrawals, 'BeaconWithdrawalConfirmed')
     const dueEpoch = BigInt(beacon.pendingPartials[0]?.withdrawable ?? 0)
     assert.deepEqual(confirmed.flat(), [1n, 448n * ETH, dueEpoch])
-    assert.deepEqual(
-      [(await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch, await poolWithdrawals.pendingEther()],
-      [dueEpoch, 448n * ETH],
-    )
+    assert.deepEqual((await poolWithdrawals.lastBeaconWithdrawal(1)).dueEpoch, dueEpoch)
+    assert.equal(await poolWithdrawals.pendingEther(), 448n * ETH)
 
     const mayHaveWithdrawn = (epoch: bigint, poolId = 1) => poolWithdrawals.mayHaveWithdrawn(poolId, epoch)
     const last = dueEpoch + parameters.sweepTime
-    assert.deepEqual(
-      [await mayHaveWithdrawn(last), await mayHaveWithdrawn(last + 1n), await mayHaveWithdrawn(0n, 2)],
-      [true, false, false],
-    )
+    assert.equal(await mayHaveWithdrawn(last), true)
+    assert.equal(await mayHaveWithdrawn(last + 1n), false)
+    assert.equal(await mayHaveWithdrawn(0n, 2), false)
 
     await net.toEpoch(dueEpoch + GRACE_EPOCHS + 1n)
     await net.proveBalances()
-    assert.deepEqual(
-      [(await net.withdrawalQueue.request(requestId)).isPaid, await poolWithdrawals.pendingEther()],
-      [true, 0n],
-    )
+    assert.equal((await net.withdrawalQueue.request(requestId)).isPaid, true)
+    assert.equal(await poolWithdrawals.pendingEther(), 0n)
   })
 
   it('has a pool exit that would keep less, and goes on with the next', async () => {
@@ -105,10 +100,8 @@ describe('Withdrawals from pools', () => {
     const net = await running()
     await move(net, 1, GWEI - 448n * ETH)
     await createShortfall(net, 1n)
-    assert.deepEqual(
-      [await requestFromPools(net), await net.poolWithdrawals.pendingEther()],
-      [[[1n, GWEI, false]], GWEI],
-    )
+    assert.deepEqual(await requestFromPools(net), [[1n, GWEI, false]])
+    assert.equal(await net.poolWithdrawals.pendingEther(), GWEI)
   })
 
   it('counts a withdrawal that is confirmed after its window as pending again, and once', async () => {
@@ -161,7 +154,8 @@ describe('Withdrawals from pools', () => {
     assert.deepEqual(await requestFromPools(net), [[2n, 50n * ETH, false]])
 
     const { dueEpoch, partialUntil } = await poolWithdrawals.lastBeaconWithdrawal(1)
-    assert.deepEqual([dueEpoch, partialUntil], [BigInt((await net.getValidator(1)).withdrawable), 0n])
+    assert.deepEqual(dueEpoch, BigInt((await net.getValidator(1)).withdrawable))
+    assert.equal(partialUntil, 0n)
     assert.equal(await poolWithdrawals.pendingEther(), 530n * ETH)
   })
 
@@ -260,7 +254,8 @@ describe('Withdrawals from pools', () => {
     assert.deepEqual(await requestFromPools(net), [[1n, 60n * ETH, false]])
 
     await net.ethereum.mine()
-    assert.deepEqual([beacon.pendingPartials.length, await poolWithdrawals.pendingEther()], [1, 60n * ETH])
+    assert.equal(beacon.pendingPartials.length, 1)
+    assert.equal(await poolWithdrawals.pendingEther(), 60n * ETH)
   })
 
   it('A23 records no withdrawal if the EIP-7002 contract is missing or reverts, or if the excess fee cannot be refunded', async () => {

@@ -54,11 +54,13 @@ describe('A request for a pool', () => {
     await assertReverts(pools.requestPool(), 'NotEnoughFreeEther', 64n * ETH, 64n * ETH - 1n)
     await net.stake(ETH + 6n)
     assert.deepEqual([...((await getEvents(pools.requestPool(), pools, 'PoolRequested'))[0] ?? [])], [1n, 65n * ETH])
-    assert.deepEqual([await stakingPool.allocatedEther(), await stakingPool.freeEther()], [65n * ETH, 5n])
+    assert.equal(await stakingPool.allocatedEther(), 65n * ETH)
+    assert.equal(await stakingPool.freeEther(), 5n)
 
     await net.stake(500n * ETH)
     await net.requestPool()
-    assert.deepEqual([(await pools.pool(2)).sent * GWEI, await stakingPool.freeEther()], [480n * ETH, 20n * ETH + 5n])
+    assert.equal((await pools.pool(2)).sent * GWEI, 480n * ETH)
+    assert.equal(await stakingPool.freeEther(), 20n * ETH + 5n)
   })
 
   it('needs an eighth of the total assets without open requests, and no more than maxPoolSize', async () => {
@@ -89,7 +91,8 @@ describe('A request for a pool', () => {
 
     const first = await net.withdrawalQueue.request(1)
     const last = await net.withdrawalQueue.request(second)
-    assert.deepEqual([first.isPaid, last.claimable], [true, 0n])
+    assert.equal(first.isPaid, true)
+    assert.equal(last.claimable, 0n)
 
     await net.draw()
     await net.completeDkg(1)
@@ -113,8 +116,10 @@ describe('A request for a pool', () => {
     await net.toEpoch(last + 1n)
     await assertReverts(net.deposit(1), 'TooLate', last, last + 1n)
     assert.deepEqual((await getEvents(pools.expire(1), pools, 'PoolExpired')).flat(), [1n])
-    assert.deepEqual([await readStage(net, 1), await net.clusters.isRetired(1)], [STAGE.expired, true])
-    assert.deepEqual([await stakingPool.allocatedEther(), await stakingPool.freeEther()], [0n, 100n * ETH + GWEI])
+    assert.equal(await readStage(net, 1), STAGE.expired)
+    assert.equal(await net.clusters.isRetired(1), true)
+    assert.equal(await stakingPool.allocatedEther(), 0n)
+    assert.equal(await stakingPool.freeEther(), 100n * ETH + GWEI)
     assert.deepEqual(await readPenalties(net), [])
     for (const poolId of [1, 2]) await assertReverts(pools.expire(poolId), 'NotRequested', poolId)
     await assertReverts(net.deposit(1), 'NotRequested', 1)
@@ -127,7 +132,8 @@ describe('A request for a pool', () => {
     await net.stake(76n * ETH)
     await net.requestPool()
     await net.draw()
-    assert.deepEqual([await readStage(net, 1), await net.stakingPool.allocatedEther()], [STAGE.expired, 0n])
+    assert.equal(await readStage(net, 1), STAGE.expired)
+    assert.equal(await net.stakingPool.allocatedEther(), 0n)
   })
 
   it('is neither made nor deposited while the price is out of date, or after the end', async () => {
@@ -157,12 +163,11 @@ describe('The deposit of a pool', () => {
     const [event] = await getEvents(net.deposit(1), pools, 'PoolDeposited')
     const { groupKey, tweak, publicKey } = await pools.keys(1)
     const groupSecret = await net.getGroupSecret(1)
-    assert.deepEqual(
-      [groupKey, publicKey],
-      [compressed(groupSecret), compressed(toSecretKey(toScalar(groupSecret) + tweak))],
-    )
+    assert.deepEqual(groupKey, compressed(groupSecret))
+    assert.deepEqual(publicKey, compressed(toSecretKey(toScalar(groupSecret) + tweak)))
     assert.deepEqual([...(event ?? [])], [1n, publicKey, tweak, 100n * ETH + GWEI])
-    assert.deepEqual([await stakingPool.allocatedEther(), await pools.firstDepositAt()], [0n, BigInt(net.ethereum.now)])
+    assert.equal(await stakingPool.allocatedEther(), 0n)
+    assert.deepEqual(await pools.firstDepositAt(), BigInt(net.ethereum.now))
     assert.equal(beacon.getTotalOwed(net.addresses.stakingPool), 100e9 + 1)
 
     await assertReverts(net.deposit(1), 'NotRequested', 1)
@@ -225,10 +230,9 @@ describe('A report of a pool', () => {
     assert.deepEqual(reported.flat(), [1n, STAGE.indexed, proof.record.index, false])
 
     const { stage, validator } = await net.pools.pool(1)
-    assert.deepEqual(
-      [stage, validator, await net.payroll.earningEther()],
-      [STAGE.indexed, proof.record.index, 480n * ETH],
-    )
+    assert.equal(stage, STAGE.indexed)
+    assert.deepEqual(validator, proof.record.index)
+    assert.equal(await net.payroll.earningEther(), 480n * ETH)
 
     await assertReverts(net.report(1), 'NothingToReport', 1)
   })
@@ -261,7 +265,8 @@ describe('A report of a pool', () => {
     await net.toEpoch((await net.getValidator(1)).withdrawable)
     await move(net, 1, -480n * ETH)
     await net.report(1)
-    assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.closed, []])
+    assert.equal(await readStage(net, 1), STAGE.closed)
+    assert.deepEqual(await readPenalties(net), [])
   })
 
   it('A28 A46 penalizes each member once for an exit that nobody asked for, and not again for a slashing', async () => {
@@ -292,7 +297,8 @@ describe('A report of a pool', () => {
     await move(net, 1, -465n * ETH)
     await net.wait({ epochs: 2 })
     await net.report(1)
-    assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.exiting, []])
+    assert.equal(await readStage(net, 1), STAGE.exiting)
+    assert.deepEqual(await readPenalties(net), [])
 
     await net.wait({ epochs: 8 })
     await net.report(1)
@@ -320,7 +326,8 @@ describe('A report of a pool', () => {
     assert.equal((await getEvents(net.report(1), net.pools, 'PoolReported'))[0]?.[3], true)
 
     await assertReverts(net.report(1), 'NothingToReport', 1)
-    assert.deepEqual([await readStage(net, 1), await readPenalties(net)], [STAGE.stopped, four(FAULT.slashed, net)])
+    assert.equal(await readStage(net, 1), STAGE.stopped)
+    assert.deepEqual(await readPenalties(net), four(FAULT.slashed, net))
 
     const { penaltyEpoch } = await net.pools.pool(1)
     const validator = await net.getValidator(1)

@@ -79,7 +79,8 @@ describe('Bonds', () => {
     await expect(charge([1, 2], eth(5)))
       .to.emit(net.producers, 'BondPenalized')
       .withArgs(2n, FAULT.slashed, 0n, 0n)
-    assert.deepEqual([await readBondValue(1), await readBondValue(3)], [0n, eth(4)])
+    assert.equal(await readBondValue(1), 0n)
+    assert.deepEqual(await readBondValue(3), eth(4))
   })
 
   it('gives a twentieth of a reported penalty to the reporter', async () => {
@@ -161,7 +162,8 @@ describe('Bonds', () => {
 
   it('takes a penalty of one wei, and a top-up of one wei', async () => {
     await charge([1], 1n)
-    assert.deepEqual([await readBondValue(1), await net.stakingPool.reserve()], [eth(4) - 1n, 1n])
+    assert.equal(await readBondValue(1), eth(4) - 1n)
+    assert.equal(await net.stakingPool.reserve(), 1n)
 
     await net.producers.addBond(1, { value: 1n })
     assert.equal(await readBondValue(1), eth(4))

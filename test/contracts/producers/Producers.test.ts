@@ -59,17 +59,16 @@ describe('Producers', () => {
       await expect(net.producers.register(...registration, BOND)).to.emit(net.producers, 'ProducerRegistered')
 
       const found = await net.producers.producer(8)
-      assert.deepEqual(
-        [found.owner, found.operator, found.shares, found.peerAddress],
-        [keys.owner, keys.operator, BOND.value, ADDRESS],
-      )
+      assert.deepEqual(found.owner, keys.owner)
+      assert.deepEqual(found.operator, keys.operator)
+      assert.deepEqual(found.shares, BOND.value)
+      assert.deepEqual(found.peerAddress, ADDRESS)
       assert.deepEqual([...found.signingKey], Object.values(g1(keys.key.toPublicKey())))
       // Registration is no check-in.
-      assert.deepEqual([found.eligibleFrom, found.eligibleUntil], [found.registered + 14n * 86_400n, 0n])
-      assert.deepEqual(
-        [await net.producers.getProducerId(keys.operator), await net.producers.lastProducerId()],
-        [8n, 8n],
-      )
+      assert.equal(found.eligibleFrom, found.registered + 14n * 86_400n)
+      assert.equal(found.eligibleUntil, 0n)
+      assert.equal(await net.producers.getProducerId(keys.operator), 8n)
+      assert.equal(await net.producers.lastProducerId(), 8n)
 
       await refuses(net.producers.producer(9), 'UnknownProducer').withArgs(9n)
     })
@@ -209,10 +208,12 @@ describe('Producers', () => {
     assert.equal(bondUnlocksAt, 0n)
 
     await nextAt(eligibleFrom)
-    assert.deepEqual([await producers.mayHaveEligible(7), await producers.mayHaveEligible(8)], [true, false])
+    assert.equal(await producers.mayHaveEligible(7), true)
+    assert.equal(await producers.mayHaveEligible(8), false)
 
     await net.ethereum.mine()
-    assert.deepEqual([await producers.mayHaveEligible(8), await producers.mayHaveEligible(9)], [true, false])
+    assert.equal(await producers.mayHaveEligible(8), true)
+    assert.equal(await producers.mayHaveEligible(9), false)
 
     await leave(first)
     assert.equal(await producers.mayHaveEligible(8), false)
@@ -225,8 +226,10 @@ describe('Producers', () => {
     const times = [eligibleFrom - 1n, eligibleFrom, eligibleUntil - 1n, eligibleUntil]
     const isFound = await Promise.all(times.map(async (time) => (await walk(time)).found.includes(1n)))
     assert.deepEqual(isFound, [false, true, true, false])
-    for (const { found, walked } of [await walk(eligibleUntil - 1n, 3), await walk(eligibleUntil - 1n, 7, 3)])
-      assert.deepEqual([found.length, walked], [3, 3n])
+    for (const { found, walked } of [await walk(eligibleUntil - 1n, 3), await walk(eligibleUntil - 1n, 7, 3)]) {
+      assert.equal(found.length, 3)
+      assert.equal(walked, 3n)
+    }
   })
 
   it('sum their keys, and no key of a producer that does not exist', async () => {
@@ -270,10 +273,9 @@ describe('Producers', () => {
         await expect(checkIn([first], older)).not.to.emit(net.producers, 'CheckedIn')
 
       const { checkedIn, eligibleFrom, eligibleUntil } = await net.producers.producer(1)
-      assert.deepEqual(
-        [checkedIn, eligibleFrom, eligibleUntil],
-        [BigInt(time), before.eligibleFrom, BigInt(time + VALIDITY)],
-      )
+      assert.deepEqual(checkedIn, BigInt(time))
+      assert.deepEqual(eligibleFrom, before.eligibleFrom)
+      assert.deepEqual(eligibleUntil, BigInt(time + VALIDITY))
     })
 
     it("A18 is refused for a future or stale time, a stranger's key, another contract, or a producer that has left", async () => {
@@ -350,7 +352,8 @@ describe('Producers', () => {
       await refuses(leave(first), 'HasLeft')
 
       const { leftAt, bondUnlocksAt, eligibleUntil } = await net.producers.producer(1)
-      assert.deepEqual([bondUnlocksAt, eligibleUntil], [leftAt + 77n * 86_400n, leftAt + 1n])
+      assert.equal(bondUnlocksAt, leftAt + 77n * 86_400n)
+      assert.equal(eligibleUntil, leftAt + 1n)
 
       await nextAt(bondUnlocksAt - 12n)
       await refuses(net.producers.withdrawBond(1), 'BondLocked').withArgs(1n, bondUnlocksAt)
@@ -369,7 +372,8 @@ describe('Producers', () => {
       await owned.leaveNetwork(1)
 
       const after = await net.producers.producer(1)
-      assert.deepEqual([after.leftAt, after.eligibleUntil], [eligibleUntil, eligibleUntil])
+      assert.deepEqual(after.leftAt, eligibleUntil)
+      assert.deepEqual(after.eligibleUntil, eligibleUntil)
     })
 
     it('A47 releases the bond at once after the wind-down', async () => {
@@ -378,7 +382,8 @@ describe('Producers', () => {
       await net.windDown.declare()
       for (const { id } of net.members) await net.producers.withdrawBond(id)
       assert.equal((await net.producers.queryFilter(net.producers.filters.ProducerLeft())).length, net.members.length)
-      assert.deepEqual([await net.producers.totalBondShares(), await net.producers.activeBondShares()], [0n, 0n])
+      assert.equal(await net.producers.totalBondShares(), 0n)
+      assert.equal(await net.producers.activeBondShares(), 0n)
     })
 
     it('A36 frees the list entry: a newcomer takes it, or anybody removes it while no draw is open', async () => {
@@ -401,7 +406,8 @@ describe('Producers', () => {
 
       const walk = { seed: net.ethers.ZeroHash, listLength: 7, timestamp: net.ethereum.now, from: 0, to: 7, max: 9 }
       const [found] = await net.producers.eligible(walk)
-      assert.deepEqual([await net.producers.listLength(), new Set(found)], [7n, new Set([2n, 4n, 5n, 6n, 7n, 8n, 10n])])
+      assert.equal(await net.producers.listLength(), 7n)
+      assert.deepEqual(new Set(found), new Set([2n, 4n, 5n, 6n, 7n, 8n, 10n]))
     })
 
     it('gives a newcomer the list entry of a producer whose check-in expired at the request of the open draw', async () => {

@@ -411,7 +411,8 @@ describe('Accounting', () => {
         const [{ price, parts } = assert.fail()] = await getEvents(pieces.last, payroll, 'BalanceProofPaid')
 
         // The snapshot and the last call count as 28 parts, and each pool as one.
-        assert.deepEqual([parts, (await payroll.claimableUpkeep(stranger, 1)).shares], [28n + 5n, 4n * price])
+        assert.equal(parts, 28n + 5n)
+        assert.equal((await payroll.claimableUpkeep(stranger, 1)).shares, 4n * price)
       })
     })
   })
@@ -507,10 +508,8 @@ describe('Accounting', () => {
 
       await net.proveBalances()
 
-      assert.deepEqual(
-        [(await net.pools.pool(4)).stage, (await net.pools.pool(5)).stage],
-        [STAGE.deposited, STAGE.indexed],
-      )
+      assert.equal((await net.pools.pool(4)).stage, STAGE.deposited)
+      assert.equal((await net.pools.pool(5)).stage, STAGE.indexed)
     })
 
     it('A58 A74 counts as a gift of 480 ETH once it has left the entry queue', async () => {
@@ -703,7 +702,8 @@ describe('Accounting', () => {
       it('pauses as of its snapshot', async () => {
         const { stakingPool, accounting, pausedAt } = await beforePenalty()
 
-        assert.deepEqual([await stakingPool.isSlashingPaused(), await accounting.lastPausedAt()], [true, pausedAt])
+        assert.equal(await stakingPool.isSlashingPaused(), true)
+        assert.deepEqual(await accounting.lastPausedAt(), pausedAt)
       })
 
       it('makes no request payable', async () => {
@@ -723,7 +723,8 @@ describe('Accounting', () => {
       it('ends the pause, whose time stays on record', async () => {
         const { stakingPool, accounting, pausedAt } = await atPenalty()
 
-        assert.deepEqual([await stakingPool.isSlashingPaused(), await accounting.lastPausedAt()], [false, pausedAt])
+        assert.equal(await stakingPool.isSlashingPaused(), false)
+        assert.deepEqual(await accounting.lastPausedAt(), pausedAt)
       })
 
       it('makes the requests payable that are at least minRequestAge old', async () => {

@@ -19,17 +19,17 @@ describe('The fee recipient', () => {
     assert.equal(await ethers.provider.getBalance(feeRecipient), ETH)
 
     const [forwarded] = await getEvents(feeRecipient.connect(thief).forward(), feeRecipient, 'Forwarded')
-    assert.deepEqual(
-      [forwarded?.[0], await ethers.provider.getBalance(feeRecipient), await stakingPool.totalShares()],
-      [ETH, 0n, shares],
-    )
+    assert.equal(forwarded?.[0], ETH)
+    assert.equal(await ethers.provider.getBalance(feeRecipient), 0n)
+    assert.deepEqual(await stakingPool.totalShares(), shares)
   })
 
   it('forwards even a single wei, and announces nothing when it is empty', async () => {
     const { feeRecipient, addRewards, addresses } = await noPools()
     const forward = async () => (await getEvents(feeRecipient.forward(), feeRecipient, 'Forwarded')).flat()
     await addRewards(1n, addresses.feeRecipient)
-    assert.deepEqual([await forward(), await forward()], [[1n], []])
+    assert.deepEqual(await forward(), [1n])
+    assert.deepEqual(await forward(), [])
   })
 
   it('has its execution rewards counted once, whoever forwards them', async () => {
@@ -42,7 +42,8 @@ describe('The fee recipient', () => {
     await net.addRewards(2n * ETH, addresses.feeRecipient)
     await feeRecipient.forward()
     await net.addRewards(ETH, addresses.feeRecipient)
-    assert.deepEqual([await proveProfit(), await proveProfit()], [6n * ETH, 0n])
+    assert.equal(await proveProfit(), 6n * ETH)
+    assert.equal(await proveProfit(), 0n)
   })
 
   it('pays holders the execution rewards that come after the end of the network', async () => {

@@ -62,7 +62,8 @@ describe('The payroll', () => {
     await net.makePools()
 
     const { fee, lockers, pools } = await gain(10n * ETH)
-    assert.deepEqual([fee, lockers], [ETH, 0n])
+    assert.equal(fee, ETH)
+    assert.equal(lockers, 0n)
 
     expect(pools).to.be.closeTo((ETH * 9n) / 10n, 10n ** 7n)
     assert.deepEqual(await Promise.all([1, 2, 3, 4].map(earned)), [
@@ -78,7 +79,8 @@ describe('The payroll', () => {
     assert.equal(await net.payroll.earningEther(), 640n * ETH)
 
     const second = await gain(10n * ETH)
-    assert.deepEqual([await earned(1), await earned(3)], [0n, pools / 7n + second.pools / 4n])
+    assert.equal(await earned(1), 0n)
+    assert.equal(await earned(3), pools / 7n + second.pools / 4n)
   })
 
   it('weighs a pool by its balance at the start of each term', async () => {
@@ -102,7 +104,8 @@ describe('The payroll', () => {
     await net.wait({ days: 1 })
 
     const { fee, lockers, pools } = await gain(10n * ETH)
-    assert.deepEqual([lockers, await net.stakingPool.sharesOf(net.cdtStaking)], [fee / 5n, fee / 5n])
+    assert.equal(lockers, fee / 5n)
+    assert.equal(await net.stakingPool.sharesOf(net.cdtStaking), fee / 5n)
 
     // A tenth is set aside for upkeep.
     expect(pools).to.be.closeTo((fee * 7n) / 10n, 10n ** 7n)
@@ -133,7 +136,8 @@ describe('The payroll', () => {
 
     const price = await net.payroll.priceAt(net.ethereum.now + 12, 3)
     const paid = await getEvent(net.proveBalances(net.stranger), 'BalanceProofPaid')
-    assert.deepEqual([paid?.price, paid?.parts], [price, parts])
+    assert.deepEqual(paid?.price, price)
+    assert.deepEqual(paid?.parts, parts)
     for (let i = 0; i < 2; i++) await net.payroll.connect(net.stranger).claimUpkeep([])
     assert.equal(await net.stakingPool.sharesOf(net.stranger), price * parts)
   })
@@ -164,7 +168,8 @@ describe('The payroll', () => {
         net.accounting.connect(net.thief).proveBalances(...(await net.buildProofArgs(snapshotId))),
         'BalanceProofPaid',
       )) ?? assert.fail()
-    assert.deepEqual([await getUpkeep(net.stranger), await getUpkeep(net.thief)], [2n * price, (FIXED + 1n) * price])
+    assert.equal(await getUpkeep(net.stranger), 2n * price)
+    assert.equal(await getUpkeep(net.thief), (FIXED + 1n) * price)
     assert.deepEqual([...(await net.payroll.claimableUpkeep(net.stranger, 9)).snapshotIds], [snapshotId])
 
     await net.payroll.connect(net.stranger).claimUpkeep([snapshotId, snapshotId])
@@ -242,7 +247,8 @@ describe('The payroll', () => {
     await distribute(103n, from, 390n * weight)
     // Half of the fund of 40 weights pays 40 parts, and a quarter of the other half is spare.
     assert.deepEqual(await distribute(104n, from + BigInt(DAY / 2), 0n), [5n * weight, weight / 2n])
-    assert.deepEqual([await getUpkeep(stranger), await payroll.auctionFrom()], [15n * weight, from + BigInt(1.5 * DAY)])
+    assert.equal(await getUpkeep(stranger), 15n * weight)
+    assert.equal(await payroll.auctionFrom(), from + BigInt(1.5 * DAY))
     assert.equal(await payroll.priceAt(from + BigInt(9 * DAY), 2), weight / 2n)
   })
 
@@ -312,11 +318,14 @@ describe('The payroll', () => {
     }
 
     const find = async (limit: number) => [...(await net.payroll.claimableUpkeep(net.stranger, limit)).snapshotIds]
-    assert.deepEqual([await find(0), await find(2), await find(3)], [[], snapshotIds.slice(0, 1), snapshotIds])
+    assert.deepEqual(await find(0), [])
+    assert.deepEqual(await find(2), snapshotIds.slice(0, 1))
+    assert.deepEqual(await find(3), snapshotIds)
 
     const claimable = await getUpkeep(net.stranger)
     await net.payroll.connect(net.stranger).claimUpkeep([0n, ...snapshotIds])
-    assert.deepEqual([await net.stakingPool.sharesOf(net.stranger), await getUpkeep(net.stranger)], [claimable, 0n])
+    assert.deepEqual(await net.stakingPool.sharesOf(net.stranger), claimable)
+    assert.equal(await getUpkeep(net.stranger), 0n)
   })
 
   it('A09 A73 whatever is done, upkeep costs no more than its part of the fee, and all pay is there', async () => {

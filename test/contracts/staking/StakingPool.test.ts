@@ -82,7 +82,8 @@ describe('StakingPool', () => {
 
       await pool.depositFor(stranger, { value: eth('2') })
 
-      assert.deepEqual([await pool.balanceOf(stranger), await pool.balanceOf(staker)], [eth('2'), eth('10')])
+      assert.deepEqual(await pool.balanceOf(stranger), eth('2'))
+      assert.deepEqual(await pool.balanceOf(staker), eth('10'))
     })
 
     it('emits Transfer, SharesTransferred and Deposited', async () => {
@@ -251,7 +252,8 @@ describe('StakingPool', () => {
     it('converts wei to 0 shares when no assets are left', async () => {
       const { pool } = await totalLoss()
 
-      assert.deepEqual([await pool.totalSupply(), await pool.getSharesByPooledEth(1n)], [0n, 0n])
+      assert.equal(await pool.totalSupply(), 0n)
+      assert.equal(await pool.getSharesByPooledEth(1n), 0n)
     })
 
     it('takes no fee, so that the whole gain waits in the reserve', async () => {
@@ -261,7 +263,8 @@ describe('StakingPool', () => {
 
       await book(ETH - all)
 
-      assert.deepEqual([await pool.sharesOf(payroll), await pool.reserve()], [0n, ETH - 1n])
+      assert.equal(await pool.sharesOf(payroll), 0n)
+      assert.equal(await pool.reserve(), ETH - 1n)
     })
   })
 
@@ -291,7 +294,8 @@ describe('StakingPool', () => {
 
       await pool.transfer(stranger, balance)
 
-      assert.deepEqual([await pool.sharesOf(staker), await pool.sharesOf(stranger)], [0n, shares])
+      assert.equal(await pool.sharesOf(staker), 0n)
+      assert.deepEqual(await pool.sharesOf(stranger), shares)
     })
   })
 
@@ -312,7 +316,8 @@ describe('StakingPool', () => {
 
       await pool.connect(stranger).transferSharesFrom(staker, stranger, ETH)
 
-      assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [eth('0.6'), ETH])
+      assert.deepEqual(await pool.allowance(staker, stranger), eth('0.6'))
+      assert.equal(await pool.sharesOf(stranger), ETH)
     })
 
     it('lets transferFrom add the shares of its amount to the receiver’s, rounded up', async () => {
@@ -323,7 +328,8 @@ describe('StakingPool', () => {
       await pool.connect(stranger).transferFrom(staker, stranger, eth('0.6'))
 
       const shares = ETH + (await pool.getSharesByPooledEth(eth('0.6'))) + 1n
-      assert.deepEqual([await pool.allowance(staker, stranger), await pool.sharesOf(stranger)], [0n, shares])
+      assert.equal(await pool.allowance(staker, stranger), 0n)
+      assert.deepEqual(await pool.sharesOf(stranger), shares)
     })
   })
 
@@ -358,7 +364,8 @@ describe('StakingPool', () => {
 
       await net.request()
 
-      assert.deepEqual([await pool.balanceOf(staker), await pool.lastRequestId()], [0n, 2n])
+      assert.equal(await pool.balanceOf(staker), 0n)
+      assert.equal(await pool.lastRequestId(), 2n)
 
       assertNear(await pool.freeEther(), free - eth('9.995'), 0n)
     })
@@ -413,10 +420,9 @@ describe('StakingPool', () => {
 
         for (const profit of profits) await book(profit)
 
-        assert.deepEqual(
-          [await pool.sharesOf(payroll), await pool.reserve(), await pool.sharesOf(producers)],
-          [fee, reserve, bonds],
-        )
+        assert.deepEqual(await pool.sharesOf(payroll), fee)
+        assert.deepEqual(await pool.reserve(), reserve)
+        assert.deepEqual(await pool.sharesOf(producers), bonds)
       })
     }
 
@@ -449,7 +455,9 @@ describe('StakingPool', () => {
 
       const [booked] = await getEvents(book(-100n * ETH), pool, 'ProfitBooked')
 
-      assert.deepEqual([booked?.[0], await pool.totalSupply(), await pool.reserve()], [-44n * ETH - GWEI, 0n, 0n])
+      assert.equal(booked?.[0], -44n * ETH - GWEI)
+      assert.equal(await pool.totalSupply(), 0n)
+      assert.equal(await pool.reserve(), 0n)
     })
 
     it('burns nothing for a loss when no bonds are left', async () => {
@@ -458,10 +466,8 @@ describe('StakingPool', () => {
 
       const sent = await book(-25n * ETH)
 
-      assert.deepEqual(
-        [await getEvents(sent, pool, 'Transfer'), await getEvents(sent, producers, 'LossCovered')],
-        [[], []],
-      )
+      assert.deepEqual(await getEvents(sent, pool, 'Transfer'), [])
+      assert.deepEqual(await getEvents(sent, producers, 'LossCovered'), [])
       assert.equal(await pool.totalSupply(), 9n * ETH + GWEI)
     })
   })
@@ -484,7 +490,8 @@ describe('StakingPool', () => {
         await net.wait({ epochs: 5 })
 
         const released = (perEpoch * BigInt(net.ethereum.now - since)) / BigInt(net.toSeconds(1n))
-        assert.deepEqual([await pool.totalSupply(), await pool.reserve()], [total + ETH + released, reserve - released])
+        assert.equal(await pool.totalSupply(), total + ETH + released)
+        assert.equal(await pool.reserve(), reserve - released)
       })
     }
   })
@@ -504,7 +511,8 @@ describe('StakingPool', () => {
       await asProducers.burnToReserve(ETH, 1n)
       await asProducers.burnToReserve(ETH, 2n * ETH)
 
-      assert.deepEqual([await pool.reserve(), await pool.sharesOf(producers)], [ETH + 1n, 23n * ETH - 1n])
+      assert.equal(await pool.reserve(), ETH + 1n)
+      assert.equal(await pool.sharesOf(producers), 23n * ETH - 1n)
     })
   })
 
@@ -605,7 +613,8 @@ describe('StakingPool', () => {
     it('shows that it is closed for deposits', async () => {
       const { pool } = await woundDown()
 
-      assert.deepEqual([await pool.maxDeposit(), await pool.isWoundDown()], [0n, true])
+      assert.equal(await pool.maxDeposit(), 0n)
+      assert.equal(await pool.isWoundDown(), true)
     })
 
     const refused: Calls = {

@@ -83,13 +83,12 @@ describe('The pay of a term', () => {
 
       const { owner } = net.getMember(id)
       // One share stays in its slot.
-      assert.deepEqual(
-        [await net.stakingPool.sharesOf(owner), await net.cdt.balanceOf(owner)],
-        [part ? part - 1n : 0n, cdt],
-      )
+      assert.deepEqual(await net.stakingPool.sharesOf(owner), part ? part - 1n : 0n)
+      assert.deepEqual(await net.cdt.balanceOf(owner), cdt)
     }
 
-    assert.deepEqual([paid.returned, (await net.payroll.earned(1))[0]], [returned, 0n])
+    assert.deepEqual(paid.returned, returned)
+    assert.equal((await net.payroll.earned(1))[0], 0n)
     assert.equal(await net.stakingPool.totalShares(), totalShares - returned)
     // Exactly the CDT of the members was minted.
     assert.equal(await net.cdt.balanceOf(net.payroll), 0n)
@@ -106,7 +105,8 @@ describe('The pay of a term', () => {
     await net.endTerm(1)
 
     const { shares, cdt } = await getEvent(net.payroll.claimPay(id), 'PayClaimed')
-    assert.deepEqual([shares, cdt > 0n], [0n, true])
+    assert.equal(shares, 0n)
+    assert.equal(cdt > 0n, true)
   })
 
   it('A40 A65 needs t members of this cluster, who sign for this pool and term', async () => {
@@ -221,7 +221,9 @@ describe('The pay of a term', () => {
       await grow(-fall)
 
       const { shares, cdt } = await getEvent(net.endTerm(1), 'TermMeasured')
-      assert.deepEqual([shares, cdt, await readPenalties()], [0n, 0n, each(charge)])
+      assert.equal(shares, 0n)
+      assert.equal(cdt, 0n)
+      assert.deepEqual(await readPenalties(), each(charge))
 
       const others = net.members.map(({ id }) => id).filter((id) => !members.includes(id))
       assert.deepEqual(await readPenalties(others), each(0n))
@@ -252,7 +254,9 @@ describe('The pay of a term', () => {
 
     const [earned] = await net.payroll.earned(1)
     const { before, balance, shares } = await getEvent(net.endTerm(1), 'TermMeasured')
-    assert.deepEqual([balance < before, shares, await readPenalties()], [true, earned, each(0n)])
+    assert.equal(balance < before, true)
+    assert.deepEqual(shares, earned)
+    assert.deepEqual(await readPenalties(), each(0n))
 
     await nextDrawId()
     await grow(0n)
@@ -264,10 +268,8 @@ describe('The pay of a term', () => {
 
     const [earned] = await net.payroll.earned(1)
     await expect(net.exitPool(1)).to.emit(net.payroll, 'PayReturned').withArgs(1n, earned)
-    assert.deepEqual(
-      [await readPenalties(), [...(await net.payroll.claimablePay(at(members, 0)))]],
-      [each(0n), [0n, 0n]],
-    )
+    assert.deepEqual(await readPenalties(), each(0n))
+    assert.deepEqual([...(await net.payroll.claimablePay(at(members, 0)))], [0n, 0n])
   })
 
   it('A28 A65 costs a member one penalty at most, if its pool idles, misses the deadline, idles on, and is slashed', async () => {
@@ -301,7 +303,11 @@ describe('The pay of a term', () => {
     await slash()
 
     const charges = await getEvents(net.report(1), net.producers, 'BondPenalized')
-    assert.deepEqual([charges.map(({ fault }) => fault), await readPenalties()], [each(FAULT.slashed), each(CHARGE)])
+    assert.deepEqual(
+      charges.map(({ fault }) => fault),
+      each(FAULT.slashed),
+    )
+    assert.deepEqual(await readPenalties(), each(CHARGE))
   })
 
   describe('that is the last', () => {
@@ -311,10 +317,9 @@ describe('The pay of a term', () => {
 
       const { shares } = await getEvent(stop(), 'TermMeasured')
       await net.advance({ days: 3 })
-      assert.deepEqual(
-        [shares > 0n, (await net.payroll.earned(1)).shares, await net.payroll.earningEther()],
-        [true, shares, 0n],
-      )
+      assert.equal(shares > 0n, true)
+      assert.deepEqual((await net.payroll.earned(1)).shares, shares)
+      assert.equal(await net.payroll.earningEther(), 0n)
 
       await refuses(net.payroll.endLastTerm(1, forfeited), 'InvalidClusterSignature')
 
@@ -339,7 +344,8 @@ describe('The pay of a term', () => {
       await net.wait({ epochs: 100 })
 
       const { shares, cdt } = await getEvent(net.report(1), 'TermMeasured')
-      assert.deepEqual([shares, cdt > 0n], [0n, true])
+      assert.equal(shares, 0n)
+      assert.equal(cdt > 0n, true)
 
       await net.payroll.endLastTerm(1, await net.buildParticipationArgs(1))
       assert.equal((await net.payroll.claimablePay(at(members, 0))).cdt, cdt / 4n)

@@ -61,7 +61,8 @@ describe('WithdrawalQueue', () => {
 
       await queue.requestWithdrawal(eth('10'))
 
-      assert.deepEqual([await pool.sharesOf(queue), await pool.sharesOf(owner)], [eth('10'), eth('20')])
+      assert.deepEqual(await pool.sharesOf(queue), eth('10'))
+      assert.deepEqual(await pool.sharesOf(owner), eth('20'))
     })
 
     it('sets waitingSince if the queue was empty', async () => {
@@ -127,7 +128,8 @@ describe('WithdrawalQueue', () => {
     it('leaves the whole exit fee to the stakers who stay', async () => {
       const { pool, payroll } = await paidInFull()
 
-      assert.deepEqual([await pool.reserve(), await pool.sharesOf(payroll)], [eth('0.005'), 0n])
+      assert.deepEqual(await pool.reserve(), eth('0.005'))
+      assert.equal(await pool.sharesOf(payroll), 0n)
     })
 
     it('clears waitingSince when it pays the last request', async () => {
@@ -148,7 +150,8 @@ describe('WithdrawalQueue', () => {
       await net.accounting.proveBalances(...(await net.buildProofArgs(snapshotId)))
       await queue.finalize()
 
-      assert.deepEqual([(await queue.request(1n)).isPaid, (await queue.request(2n)).claimable], [true, 0n])
+      assert.equal((await queue.request(1n)).isPaid, true)
+      assert.equal((await queue.request(2n)).claimable, 0n)
     })
 
     it('does nothing after the wind-down, if no request is payable', async () => {
@@ -210,7 +213,10 @@ describe('WithdrawalQueue', () => {
 
       const { claimable, value, shares, isPaid } = await queue.request(1n)
 
-      assert.deepEqual([claimable, value, shares, isPaid], [eth('4.9975'), eth('14.9925'), eth('15'), false])
+      assert.deepEqual(claimable, eth('4.9975'))
+      assert.deepEqual(value, eth('14.9925'))
+      assert.deepEqual(shares, eth('15'))
+      assert.equal(isPaid, false)
     })
 
     it('lets its owner claim the quarter at once', async () => {
@@ -233,7 +239,8 @@ describe('WithdrawalQueue', () => {
 
       await queue.finalize()
 
-      assert.deepEqual([(await queue.request(1n)).claimable, await queue.nextRequestId()], [eth('14.9925'), 2n])
+      assert.deepEqual((await queue.request(1n)).claimable, eth('14.9925'))
+      assert.equal(await queue.nextRequestId(), 2n)
     })
 
     it('is counted by the call of finalize that pays the rest', async () => {
@@ -274,10 +281,8 @@ describe('WithdrawalQueue', () => {
 
       await finalizeRequests(net)
 
-      assert.deepEqual(
-        [(await queue.request(1n)).claimable, await pool.reserve()],
-        [eth('26.9865'), queueBalance - eth('26.9865')],
-      )
+      assert.deepEqual((await queue.request(1n)).claimable, eth('26.9865'))
+      assert.equal(await pool.reserve(), queueBalance - eth('26.9865'))
     })
 
     it('holds back no more ETH after a gain, also when earlier requests were paid', async () => {
@@ -376,17 +381,16 @@ describe('WithdrawalQueue', () => {
 
         await attacker.act(queue, 0n, encodeClaim(id))
 
-        assert.deepEqual(
-          [await attacker.succeeded(), await ethers.provider.getBalance(attacker)],
-          [false, eth('0.9995')],
-        )
+        assert.equal(await attacker.succeeded(), false)
+        assert.deepEqual(await ethers.provider.getBalance(attacker), eth('0.9995'))
       })
     }
 
     it('A29 A75 gets no more ETH by taking a snapshot from inside the payment', async () => {
       const { ethers, attacker } = await snapshotInsideClaim()
 
-      assert.deepEqual([await attacker.succeeded(), await ethers.provider.getBalance(attacker)], [true, eth('0.9995')])
+      assert.equal(await attacker.succeeded(), true)
+      assert.deepEqual(await ethers.provider.getBalance(attacker), eth('0.9995'))
     })
 
     it('A29 A75 books no gain or loss with a snapshot from inside the payment', async () => {
@@ -470,7 +474,8 @@ describe('WithdrawalQueue', () => {
       await queue.reclaimShares(1)
 
       const { isPaid, claimable } = await queue.request(1)
-      assert.deepEqual([isPaid, claimable], [true, eth('5')])
+      assert.equal(isPaid, true)
+      assert.deepEqual(claimable, eth('5'))
     })
 
     it('lets the paid part be claimed only once', async () => {
@@ -487,7 +492,8 @@ describe('WithdrawalQueue', () => {
 
       await queue.connect(thief).reclaimShares(2)
 
-      assert.deepEqual([(await queue.request(1)).claimable, (await queue.request(2)).claimable], [eth('5'), 0n])
+      assert.deepEqual((await queue.request(1)).claimable, eth('5'))
+      assert.equal((await queue.request(2)).claimable, 0n)
     })
   })
 

@@ -89,6 +89,7 @@ describe('The amount of a withdrawal request, at an uneven share price', () => {
     const calls = withdraw(network, overview, { ...(await getPosition(network, view, address)), address }, 'all')
     await net.stake(10n * ETH, net.thief)
     for (const call of calls) await net.thief.sendTransaction(call)
-    assert.deepEqual([await net.stakingPool.sharesOf(address), await net.wrappedBondEther.balanceOf(address)], [0n, 0n])
+    assert.equal(await net.stakingPool.sharesOf(address), 0n)
+    assert.equal(await net.wrappedBondEther.balanceOf(address), 0n)
   })
 })

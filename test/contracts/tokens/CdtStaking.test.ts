@@ -116,7 +116,8 @@ describe('Locked CDT', () => {
     assert.equal(await cdt.balanceOf(alice), 10n ** 6n * CDT - 6n * CDT)
 
     const { amount, start } = await cdtStaking.position(1)
-    assert.deepEqual([amount, start], [6n * CDT, BigInt(run.getSlotTime(0))])
+    assert.equal(amount, 6n * CDT)
+    assert.deepEqual(start, BigInt(run.getSlotTime(0)))
 
     await token.unlock(1, 6n * CDT)
     assert.equal(await cdtStaking.coinSeconds(), 0n)
@@ -132,10 +133,8 @@ describe('Locked CDT', () => {
     await expect(token.claim(1)).not.to.emit(cdtStaking, 'Claimed')
 
     const unlockableAt = BigInt(run.getSlotTime(MIN_LOCK))
-    assert.deepEqual(
-      [(await token.position(1)).unlockableAt, (await token.position(2)).unlockableAt],
-      [unlockableAt, 0n],
-    )
+    assert.deepEqual((await token.position(1)).unlockableAt, unlockableAt)
+    assert.equal((await token.position(2)).unlockableAt, 0n)
 
     await run.addRewards(ETH)
 

@@ -25,7 +25,9 @@ describe('The price of wbETH for exchanges and lending markets', () => {
 
     const [last = 0n, counted = 0n, time] = rounds.at(-1) ?? []
     const [id, answer, , updatedAt] = await rateAdapter.latestRoundData()
-    assert.deepEqual([id, answer, updatedAt], [last, await wrappedBondEther.convertToAssets(ETH), time])
+    assert.deepEqual(id, last)
+    assert.deepEqual(answer, await wrappedBondEther.convertToAssets(ETH))
+    assert.deepEqual(updatedAt, time)
     assert.ok(answer > counted, `${answer}`)
     for (const round of rounds) assert.deepEqual([...(await rateAdapter.getRoundData(round[0] ?? 0n))], round)
     assert.equal((await rateAdapter.getRoundData(1n))[1], ETH)

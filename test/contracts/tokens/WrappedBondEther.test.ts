@@ -33,10 +33,9 @@ describe('wbETH', () => {
     const assets = await wrapped.convertToAssets(10n * ETH)
     assert.equal(assets, await stakingPool.getPooledEthByShares(10n * ETH))
     assert.ok(assets > before + ETH / 12n, `${assets}`)
-    assert.deepEqual(
-      [await wrapped.decimals(), await wrapped.symbol(), await wrapped.asset()],
-      [18n, 'wbETH', stakingPool.target],
-    )
+    assert.equal(await wrapped.decimals(), 18n)
+    assert.equal(await wrapped.symbol(), 'wbETH')
+    assert.deepEqual(await wrapped.asset(), stakingPool.target)
   })
 
   it('is worth nothing, and still answers, when all ETH is lost', async () => {
@@ -44,7 +43,8 @@ describe('wbETH', () => {
     const { wrapped } = all
     await all.stakingPool.connect(await all.as(all.accounting)).bookProfit(-(10n ** 30n), 0n, 1n, 0n)
     assert.equal(await all.stakingPool.totalSupply(), 0n)
-    assert.deepEqual([await wrapped.convertToShares(ETH), await wrapped.convertToAssets(ETH)], [0n, 0n])
+    assert.equal(await wrapped.convertToShares(ETH), 0n)
+    assert.equal(await wrapped.convertToAssets(ETH), 0n)
   })
 
   it('A07 a gift before the first deposit moves no price and takes nothing from a depositor', async () => {
@@ -167,8 +167,10 @@ describe('wbETH', () => {
     await expect(wrapped.connect(bob).redeem(ETH, alice, bob))
       .to.emit(wrapped, 'Withdraw')
       .withArgs(bob.address, alice.address, bob.address, await run.stakingPool.getPooledEthByShares(ETH), ETH)
-    assert.deepEqual([await token.previewMint(1n), await token.previewRedeem(1n)], [2n, 1n])
-    assert.deepEqual([await token.previewDeposit(1n), await token.previewWithdraw(1n)], [0n, 1n])
+    assert.equal(await token.previewMint(1n), 2n)
+    assert.equal(await token.previewRedeem(1n), 1n)
+    assert.equal(await token.previewDeposit(1n), 0n)
+    assert.equal(await token.previewWithdraw(1n), 1n)
   })
 
   it('wraps with a permit, though somebody else sent it first; wbETH has permits of its own', async () => {

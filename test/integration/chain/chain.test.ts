@@ -443,6 +443,7 @@ it('local Ethereum in Fulu', async (t) => {
   await t.test('ends with an error when the execution client dies', async () => {
     process.kill(chain.executionPid, 'SIGKILL')
     assert.equal(await chain.ended, 1)
-    assert.deepEqual([alive(chain.executionPid), alive(chain.pid)], [false, false])
+    assert.equal(alive(chain.executionPid), false)
+    assert.equal(alive(chain.pid), false)
   })
 })

@@ -137,7 +137,8 @@ describe('the reader of signatures', () => {
 
     const message = { slot: '9', proposer_index: '7', parent_root: '0x03', state_root: '0x04', body: {} }
     assert.equal(await send(blocks, { signed_block: { message, signature: '0x' }, kzg_proofs: [], blobs: [] }), 200)
-    assert.deepEqual([reader.count, reader.violations], [2, []])
+    assert.equal(reader.count, 2)
+    assert.deepEqual(reader.violations, [])
 
     // An operator sends SSZ again as JSON when it is refused.
     assert.equal(await send(attestations, [], 'application/octet-stream'), 415)
@@ -146,7 +147,9 @@ describe('the reader of signatures', () => {
     await send(attestations, [{ attester_index: '7', data: { ...data, beacon_block_root: '0x05' } }])
     // After Gloas a block is sent without a wrapper.
     await send(blocks, { message: { ...message, state_root: '0x06' } })
-    assert.deepEqual([reader.violations.length, tap.read, tap.unread], [2, 4, 0])
+    assert.equal(reader.violations.length, 2)
+    assert.equal(tap.read, 4)
+    assert.equal(tap.unread, 0)
 
     await send(blocks, {})
     assert.equal(tap.unread, 1)

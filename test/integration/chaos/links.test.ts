@@ -58,10 +58,8 @@ it('a cut drops the packets between two members alone, until it heals', { skip, 
   one.send(3, 'beside')
   three.send(2, 'beside')
   await Promise.all([three.waitForMessage(1, 'beside'), two.waitForMessage(3, 'beside')])
-  assert.deepEqual(
-    [one.received, two.received],
-    [[], [`before from ${getOuterHost(1)}`, `beside from ${getOuterHost(3)}`]],
-  )
+  assert.deepEqual(one.received, [])
+  assert.deepEqual(two.received, [`before from ${getOuterHost(1)}`, `beside from ${getOuterHost(3)}`])
 
   links.heal([1, 2])
   await Promise.all([two.waitForMessage(1, 'old connection'), one.waitForMessage(2, 'new connection')])

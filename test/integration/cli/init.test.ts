@@ -194,7 +194,9 @@ describe('openpools init', () => {
   it('prints no phrase into a pipe', async () => {
     const piped = join(home, 'piped')
     const { status, stdout, stderr } = await runInHome(['init', '--data-dir', piped, '--json'])
-    assert.deepEqual([status, stdout, existsSync(piped)], [1, '', false])
+    assert.equal(status, 1)
+    assert.equal(stdout, '')
+    assert.equal(existsSync(piped), false)
     assert.match(stderr, /^openpools: .*pass --phrase-file/)
   })
 

@@ -331,7 +331,8 @@ describe('the commands of an installed operator', { skip }, () => {
     const child = 'for (const print of [console.log, console.error]) print("a\\x1b[2J\\u202eb")'
     const parent = `(await import('#cli/support/signer-user.ts')).startSignerUserProcess(['--eval', process.argv[1]])`
     const { stdout, stderr } = spawnSync(process.execPath, ['--eval', parent, child], { encoding: 'utf8' })
-    assert.deepEqual([stdout, stderr], ['a [2J b\n', 'a [2J b\n'])
+    assert.equal(stdout, 'a [2J b\n')
+    assert.equal(stderr, 'a [2J b\n')
   })
 
   it('slashing-protection exports to a file of root’s', async (test) => {

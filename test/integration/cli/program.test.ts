@@ -198,12 +198,15 @@ describe('openpools', { concurrency: 2 }, () => {
     const listOperators = (of: string) =>
       listProducerDirs(of).map((producerDir) => readPublicKeys(producerDir).operatorAddress)
     const two = await make(2)
-    assert.deepEqual([two.length, listOperators(dataDir)], [2, two])
+    assert.equal(two.length, 2)
+    assert.deepEqual(listOperators(dataDir), two)
     // Without a chain to ask, further keys of a phrase count as used.
     await assert.rejects(make(3), /pass --rpc-url and --registry/)
 
     const additional = await make(3, '--recover')
-    assert.deepEqual([additional.slice(0, 2), additional.length, listOperators(dataDir)], [two, 3, additional])
+    assert.deepEqual(additional.slice(0, 2), two)
+    assert.equal(additional.length, 3)
+    assert.deepEqual(listOperators(dataDir), additional)
     assert.deepEqual(await make(1), additional)
 
     const other = createPasswordFolder('another password')

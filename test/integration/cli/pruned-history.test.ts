@@ -148,7 +148,8 @@ for (const [name, args] of Object.entries(REFUSING)) {
   it(`${name} does not accept the record, with or without --print`, async () => {
     for (const line of [`${name} ${args}`, `${name} ${args} --print`]) {
       const { status, stdout, stderr } = await run(line, verified)
-      assert.deepEqual([status, stdout], [1, ''], line)
+      assert.equal(status, 1, line)
+      assert.equal(stdout, '', line)
       assert.match(stderr, /the node does not serve block/, line)
     }
   })

@@ -98,6 +98,7 @@ describe('openpools as a Unix service', { skip: !existsSync('/dev/full') && 'thi
       env: createCleanEnv(),
       encoding: 'utf8',
     })
-    assert.deepEqual([status, stderr], [1, 'openpools: cannot write to stdout (ENOSPC): some output is lost\n'])
+    assert.equal(status, 1)
+    assert.equal(stderr, 'openpools: cannot write to stdout (ENOSPC): some output is lost\n')
   })
 })

@@ -83,7 +83,8 @@ describe('the client against the real contracts', () => {
     await chain.proveBalances()
 
     const { stage, claimable } = await stageNow()
-    assert.deepEqual([stage, claimable], ['ready', ETH - computeExitFee(network, ETH)])
+    assert.equal(stage, 'ready')
+    assert.equal(claimable, ETH - computeExitFee(network, ETH))
 
     const { view, seen: overview } = await readState()
     const moved = await getMovements(network, view, chain.staker.address)
@@ -163,7 +164,9 @@ describe('the client against the real contracts', () => {
 
     const { view, seen: overview } = await readState()
     const [term, ...others] = await getPaidTerms(network, view, overview, at(members, 1))
-    assert.deepEqual([term?.poolId, term?.participation, others], [1, 0.975, []])
+    assert.equal(term?.poolId, 1)
+    assert.equal(term?.participation, 0.975)
+    assert.deepEqual(others, [])
 
     const missing = (term?.ether ?? 0n) - (await getClaimablePay(view, overview, at(members, 1))).ether
     assert.ok((term?.ether ?? 0n) > 0n && missing >= 0n && missing <= 2n, `${missing} wei differ`)
@@ -215,10 +218,10 @@ describe('the client against the real contracts', () => {
       proof.pools.map(({ kind, amount }) => [kind, amount]),
       [...(await Promise.all([1, 2, 3].map(balanceOf))).map((amount) => ['validator', amount]), ['deposit', 96n * ETH]],
     )
-    assert.deepEqual(
-      [proof.transactions.length, sums.proven, sums.since, sums.difference],
-      [2, proof.assets, 5n * ETH, 0n],
-    )
+    assert.equal(proof.transactions.length, 2)
+    assert.deepEqual(sums.proven, proof.assets)
+    assert.equal(sums.since, 5n * ETH)
+    assert.equal(sums.difference, 0n)
     assert.ok(overview.reserve > 0n)
     assert.equal(
       computeReserves({ ...proof, pools: proof.pools.slice(0, 3) }, overview, netDeposits).difference,
@@ -273,7 +276,8 @@ describe('the client against the real contracts', () => {
       proof.pools.map(({ kind }) => kind),
       ['validator', 'unread', 'unread'],
     )
-    assert.deepEqual([sums.unread / ETH, sums.difference], [192n, 0n])
+    assert.equal(sums.unread / ETH, 192n)
+    assert.equal(sums.difference, 0n)
   })
 
   it('openLastBalanceProof survives calldata that lacks a part which the contract does not read', async () => {

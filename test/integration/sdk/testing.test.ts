@@ -47,7 +47,9 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
   beforeEach(() => restore())
 
   it('starts with an active pool, and with bonds that cover a loss', async () => {
-    assert.deepEqual([await readStages(network), await network.cover(), await price()], [['indexed'], 128n * ETH, ETH])
+    assert.deepEqual(await readStages(network), ['indexed'])
+    assert.equal(await network.cover(), 128n * ETH)
+    assert.equal(await price(), ETH)
   })
 
   it('gain books the exact amount, and the price follows as time passes', async () => {
@@ -57,16 +59,16 @@ describe('deployTestNetwork on an empty Hardhat network', () => {
     const totalAssets = await pool.totalSupply()
     const reserve = await pool.reserve()
     await network.passTime(2 * DAY)
-    assert.deepEqual(
-      [await readLastProfit(pool), await pool.totalSupply(), await pool.reserve()],
-      [0n, totalAssets + reserve, 0n],
-    )
+    assert.equal(await readLastProfit(pool), 0n)
+    assert.equal(await pool.totalSupply(), totalAssets + reserve)
+    assert.equal(await pool.reserve(), 0n)
     assert.ok((await price()) > ETH)
   })
 
   it('lose lowers the price only by the part beyond the cover', async () => {
     await network.lose(ETH + 1n)
-    assert.deepEqual([await readLastProfit(pool), await price()], [-ETH - 1n, ETH])
+    assert.equal(await readLastProfit(pool), -ETH - 1n)
+    assert.equal(await price(), ETH)
 
     const cover = await network.cover()
     await network.lose(cover + ((await pool.totalSupply()) - cover) / 2n)
@@ -162,7 +164,8 @@ describe('openTestNetwork on a network with a history', () => {
     }
 
     await network.activatePools()
-    assert.deepEqual([await readStages(network), await readLastProfit(net.stakingPool)], [Array(4).fill('indexed'), 0n])
+    assert.deepEqual(await readStages(network), Array(4).fill('indexed'))
+    assert.equal(await readLastProfit(net.stakingPool), 0n)
   })
 
   it('payRequests takes ETH from validators and from the entry queue, and books no gain', async () => {
@@ -171,10 +174,9 @@ describe('openTestNetwork on a network with a history', () => {
     await network.payRequests()
 
     const { isPaid, claimable } = await net.withdrawalQueue.request(1)
-    assert.deepEqual(
-      [isPaid, claimable / 10n ** 9n, await readLastProfit(net.stakingPool)],
-      [true, 249_875_000_000n, 0n],
-    )
+    assert.equal(isPaid, true)
+    assert.equal(claimable / 10n ** 9n, 249_875_000_000n)
+    assert.equal(await readLastProfit(net.stakingPool), 0n)
   })
 
   it('payRequests expires a late pool to free its ETH', async () => {
@@ -182,10 +184,8 @@ describe('openTestNetwork on a network with a history', () => {
     await network.passTime(8 * DAY)
     await request(MaxUint256)
     await network.payRequests()
-    assert.deepEqual(
-      [(await net.withdrawalQueue.request(1)).isPaid, at(await readStages(network), 3)],
-      [true, 'expired'],
-    )
+    assert.equal((await net.withdrawalQueue.request(1)).isPaid, true)
+    assert.equal(at(await readStages(network), 3), 'expired')
   })
 })
 
@@ -198,7 +198,8 @@ for (const isPaused of [false, true]) {
     await net.reportAll()
     await net.proveBalances()
     await (await openTestNetwork(net.connection.provider, net.addresses.registry)).gain(ETH)
-    assert.deepEqual([await readLastProfit(net.stakingPool), await net.stakingPool.isSlashingPaused()], [ETH, isPaused])
+    assert.equal(await readLastProfit(net.stakingPool), ETH)
+    assert.deepEqual(await net.stakingPool.isSlashingPaused(), isPaused)
   })
 }
 

@@ -59,12 +59,14 @@ describe('tools', { concurrency: 2 }, () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
     it(`${name} only prints its help for --help, and an error for an unknown flag`, async () => {
       const help = await run(script, ['--help'])
-      assert.deepEqual([help.code, help.stderr], [0, ''])
+      assert.equal(help.code, 0)
+      assert.equal(help.stderr, '')
       assert.ok(help.stdout.length > 0 && help.stdout.length < 3_000)
       assert.doesNotMatch(help.stdout, /^(ok|FAIL) /m)
 
       const bogus = await run(script, ['--bogus'])
-      assert.deepEqual([bogus.code, bogus.stdout], [1, ''])
+      assert.equal(bogus.code, 1)
+      assert.equal(bogus.stdout, '')
       assert.equal(bogus.stderr, `${name}: unknown option '--bogus'\nSee ${typed(name)} --help.\n`)
     })
   }

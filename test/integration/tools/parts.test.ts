@@ -87,7 +87,8 @@ describe('npm test', { timeout: 500_000 }, () => {
       return spawnSync(process.execPath, ['tools/test.ts', '--suite', 'integration', 'signer/read-only'], { env })
     }
 
-    assert.deepEqual([run('').status, run('1').status], [0, 1])
+    assert.equal(run('').status, 0)
+    assert.equal(run('1').status, 1)
   })
 
   it('shows the tests of node:test that fail, with their errors, and the error of a file that does not load', async () => {

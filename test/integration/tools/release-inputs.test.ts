@@ -71,7 +71,8 @@ for (const [attack, path, code] of [
     const root = copyProject(test)
     const { status, stderr } = releaseWith(root, code)
     assert.ok(stderr.includes(`changed while the page was built: ${path}.`), stderr)
-    assert.deepEqual([status, existsSync(join(root, 'cache/release'))], [1, false])
+    assert.equal(status, 1)
+    assert.equal(existsSync(join(root, 'cache/release')), false)
   })
 }
 

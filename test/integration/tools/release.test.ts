@@ -92,7 +92,8 @@ for (const launcher of ['openpools', 'operator/packaging/openpools']) {
     writeFileSync(join(bin, 'node'), '#!/bin/sh\ntouch started', { mode: 0o755 })
 
     const { status } = spawnSync(join(ROOT, launcher), { cwd, env: { PATH: `${bin}:${process.env.PATH}` } })
-    assert.deepEqual([status, existsSync(join(cwd, 'started'))], [1, false])
+    assert.equal(status, 1)
+    assert.equal(existsSync(join(cwd, 'started')), false)
   })
 }
 
@@ -154,7 +155,9 @@ it('systemd takes the units of the release', (test) => {
 
   // It only warns of a line that it does not know.
   const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' })
-  assert.deepEqual([status, stdout, stderr], [0, '', ''])
+  assert.equal(status, 0)
+  assert.equal(stdout, '')
+  assert.equal(stderr, '')
 })
 
 it('systemd opens no file of a service for the units, and parses no settings', () => {
@@ -169,17 +172,17 @@ it('systemd opens no file of a service for the units, and parses no settings', (
 it('the units and the compose file give the operator another user than the signer, and not the key directory', () => {
   const [operator, signer] = UNITS.map((name) => parseEnv(packaged(name).replace(/^\[.*$/gm, '')))
   for (const name of ['User', 'StateDirectory']) assert.notEqual(operator?.[name], signer?.[name], name)
-  assert.deepEqual(
-    [signer?.StateDirectoryMode, operator?.InaccessiblePaths],
-    ['0700', `/var/lib/${signer?.StateDirectory}`],
-  )
+  assert.equal(signer?.StateDirectoryMode, '0700')
+  assert.equal(operator?.InaccessiblePaths, `/var/lib/${signer?.StateDirectory}`)
 
   const readService = (name: string): string =>
     new RegExp(`^ {2}${name}:\n( {4}.*\n)+`, 'm').exec(packaged('compose.yaml'))?.[0] ?? ''
   const keeper = readService('openpools-signer')
   const worker = readService('openpools')
-  assert.deepEqual([/user: (.*)/.exec(keeper)?.[1], /user: (.*)/.exec(worker)?.[1]], ['node', 'operator-user'])
-  assert.deepEqual([keeper.includes('keys:/data'), worker.includes('/data')], [true, false])
+  assert.equal(/user: (.*)/.exec(keeper)?.[1], 'node')
+  assert.equal(/user: (.*)/.exec(worker)?.[1], 'operator-user')
+  assert.equal(keeper.includes('keys:/data'), true)
+  assert.equal(worker.includes('/data'), false)
 })
 
 it('two builds have the same archive and list of packages, whatever their directory, time, umask and order', (test) => {
@@ -221,6 +224,7 @@ it('two builds have the same archive and list of packages, whatever their direct
 
   const [{ purl, licenses, hashes }, node] = first.sbom.components
   assert.deepEqual(node.hashes, [{ alg: 'SHA-256', content: NODE_PINS['linux-x64'].sha256 }])
-  assert.deepEqual([purl, licenses], ['pkg:npm/%40some/part@2.0.0', [{ license: { id: 'MIT' } }]])
+  assert.equal(purl, 'pkg:npm/%40some/part@2.0.0')
+  assert.deepEqual(licenses, [{ license: { id: 'MIT' } }])
   assert.deepEqual(hashes, [{ alg: 'SHA-512', content: digest.toString('hex') }])
 })

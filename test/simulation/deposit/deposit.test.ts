@@ -16,10 +16,10 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
 
   it('needs one transaction in the very next block, if nothing is in the way', async () => {
     const { deposits, sent, reverted, warnings } = await runDeposits({ seed: 1, conditions: QUIET })
-    assert.deepEqual(
-      [deposits, sent.filter(Boolean), reverted, [...warnings]],
-      [[{ tries: 1, slots: 1 }], [1], { early: 0, late: 0 }, []],
-    )
+    assert.deepEqual(deposits, [{ tries: 1, slots: 1 }])
+    assert.deepEqual(sent.filter(Boolean), [1])
+    assert.deepEqual(reverted, { early: 0, late: 0 })
+    assert.deepEqual([...warnings], [])
   })
 
   for (const behavior of ['silent', 'forges', 'shirks'] as const) {
@@ -30,7 +30,8 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
         byzantine: Array(5).fill(behavior),
         areByzantineInTurn: true,
       })
-      assert.deepEqual([deposits, reverted.late], [[{ tries: 2, slots: 2 }], 0])
+      assert.deepEqual(deposits, [{ tries: 2, slots: 2 }])
+      assert.equal(reverted.late, 0)
       assert.equal(warnings.has('a cluster member sent a bad partial signature'), behavior === 'forges')
     })
   }
@@ -42,17 +43,20 @@ describe('a cluster of 16, with payloads as late as in Gloas', () => {
       byzantine: Array(6).fill('silent'),
       slots: 4,
     })
-    assert.deepEqual(
-      [sent.filter(Boolean), outcomes.includes('too few partials'), [...warnings]],
-      [[], true, ['cannot send a pool’s deposit yet, will retry']],
-    )
+    assert.deepEqual(sent.filter(Boolean), [])
+    assert.equal(outcomes.includes('too few partials'), true)
+    assert.deepEqual([...warnings], ['cannot send a pool’s deposit yet, will retry'])
   })
 })
 
 describe('pools that wait for their deposit', () => {
   it('take turns without invalidating each other’s deposits, even beside dead clusters', async () => {
     const { deposits, reverted } = await runDeposits({ seed: 1, size: 4, pools: 12, dead: 4, conditions: QUIET })
-    assert.deepEqual([deposits.map(({ tries }) => tries), reverted], [Array(12).fill(1), { early: 0, late: 0 }])
+    assert.deepEqual(
+      deposits.map(({ tries }) => tries),
+      Array(12).fill(1),
+    )
+    assert.deepEqual(reverted, { early: 0, late: 0 })
   })
 
   it('back off if an attacker front-runs every deposit, and their transactions revert early', async () => {
@@ -61,7 +65,9 @@ describe('pools that wait for their deposit', () => {
       size: 4,
       conditions: { ...QUIET, isAttacked: true },
     })
-    assert.deepEqual([deposits, signatures, reverted.late], [[], 64, 0])
+    assert.deepEqual(deposits, [])
+    assert.equal(signatures, 64)
+    assert.equal(reverted.late, 0)
     // Backoffs of 1, 2, 4 … slots.
     assert.ok(
       sent.every((count) => count >= 4 && count <= 7),
@@ -93,7 +99,8 @@ describe('pools that wait for their deposit', () => {
   for (const [condition, change] of Object.entries(refusing)) {
     it(`sign nothing ${condition}`, async () => {
       const { signatures, outcomes } = await runDeposits({ seed: 1, size: 4, conditions: QUIET, slots: 3, ...change })
-      assert.deepEqual([signatures, outcomes.includes('price not current')], [0, change.price !== undefined])
+      assert.equal(signatures, 0)
+      assert.equal(outcomes.includes('price not current'), change.price !== undefined)
     })
   }
 

@@ -383,7 +383,9 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
   await test.test('get no share of forged or too few dealings, nor of another key', async () => {
     const { dealing, signature } = at(chosen, 0)
     const forged = { dealing: withBadShare(dealing), signature }
-    assert.deepEqual([dealing.dealer, dealing.commitments.length, dealing.ciphertexts.length], [5, 3, 4])
+    assert.equal(dealing.dealer, 5)
+    assert.equal(dealing.commitments.length, 3)
+    assert.equal(dealing.ciphertexts.length, 4)
 
     await assertRefused('NOT_SIGNED', () => signer5.ceremony.open(ROTATION, forged, at(nextJoins, 1).proof))
     await assertRefused('NOT_SIGNED', () => signer5.ceremony.commit(ROTATION, chosen.with(0, forged), key.publicShares))
@@ -433,10 +435,8 @@ it('signers with hostile operators, and one seat of the attacker: the operators'
 
       await signer1.ceremony.endorse(ROTATION, result, holders)
       assert.equal(signer1.signer.inner.operatorKey.flush(), undefined, 'the pledge is on disk')
-      assert.deepEqual(
-        [getRefusalCode(signer1, 1, beyond - 1), getRefusalCode(signer1, 1, beyond)],
-        [undefined, 'FINALITY_BEHIND'],
-      )
+      assert.equal(getRefusalCode(signer1, 1, beyond - 1), undefined)
+      assert.equal(getRefusalCode(signer1, 1, beyond), 'FINALITY_BEHIND')
     },
   )
 

@@ -75,10 +75,10 @@ it('hostile operators get a double vote from honest signers with six own seats o
   }
 
   for (const [ownSeats, epoch, expected] of [
-    [5, EPOCH - 1, [true, false]],
-    [6, EPOCH, [true, true]],
+    [5, EPOCH - 1, { firstVote: true, conflictingVote: false }],
+    [6, EPOCH, { firstVote: true, conflictingVote: true }],
   ] as const) {
     const vote = (mark: number) => obtain(attestationRequest(epoch - 1, epoch, { drawId: 0, mark }), ownSeats)
-    assert.deepEqual([await vote(1), await vote(2)], expected, `${ownSeats} own seats`)
+    assert.deepEqual({ firstVote: await vote(1), conflictingVote: await vote(2) }, expected, `${ownSeats} own seats`)
   }
 })

@@ -40,7 +40,8 @@ describe('attempts at a key generation', () => {
     const failed = { registered: false, reason: 'no join key of member 2' }
 
     for (const { stages, ended, signer } of others) {
-      assert.deepEqual([stages, ended], [['join'], [failed, failed]])
+      assert.deepEqual(stages, ['join'])
+      assert.deepEqual(ended, [failed, failed])
       assert.deepEqual(
         signer.inner.ceremonyStates.listAttempts().map(({ attempt }) => attempt),
         [3],
@@ -108,7 +109,8 @@ describe('attempts at a key generation', () => {
     assert.equal(first.ended.length, 2)
 
     await advanceToEpoch(sim, 30)
-    assert.deepEqual([first.ended.length, first.signer.inner.ceremonyStates.listAttempts()], [2, []])
+    assert.equal(first.ended.length, 2)
+    assert.deepEqual(first.signer.inner.ceremonyStates.listAttempts(), [])
   })
 })
 
@@ -122,7 +124,8 @@ describe('an attempt whose last epoch has passed, but is not final', () => {
 
     const sendAttempts = new Map(sim.chain.sendAttempts)
     await advanceToEpoch(sim, 20)
-    assert.deepEqual([first.ended.length, sim.chain.sendAttempts], [0, sendAttempts])
+    assert.equal(first.ended.length, 0)
+    assert.deepEqual(sim.chain.sendAttempts, sendAttempts)
 
     sim.chain.lag = 0
     await advanceToEpoch(sim, 22)
@@ -156,7 +159,8 @@ describe('an attempt whose last epoch has passed, but is not final', () => {
     first.kill()
     await first.start()
     await advanceToEpoch(sim, 16)
-    assert.deepEqual([first.ended.length, first.stages], [1, ['join']])
+    assert.equal(first.ended.length, 1)
+    assert.deepEqual(first.stages, ['join'])
   })
 
   it('ends if the node no longer follows the pool', async (test) => {

@@ -148,7 +148,8 @@ describe('key generations', () => {
     assertCompleted(sim, { holders: others })
 
     for (const { progress, warnings } of others) {
-      assert.deepEqual([progress?.qualified, progress?.faults], [[1, 3, 4], []])
+      assert.deepEqual(progress?.qualified, [1, 3, 4])
+      assert.deepEqual(progress?.faults, [])
       assert.deepEqual(warnings, [])
     }
 

@@ -89,7 +89,8 @@ export async function addPools(net: Network, { active = 0, queued = 0 }): Promis
   const last = first + active + queued - 1
   await write(net, addresses.pools, NUMBERS, packed([serial, 0], [last, 32], [net.ethereum.now, 64]))
   await net.ethereum.mine()
-  assert.deepEqual([await pools.lastPoolId(), await pools.publicKey(last)], [BigInt(last), getKey(last)])
+  assert.deepEqual(await pools.lastPoolId(), BigInt(last))
+  assert.deepEqual(await pools.publicKey(last), getKey(last))
   assert.equal((await pools.pool(last)).sent, BigInt(gwei))
 }
 

@@ -162,7 +162,8 @@ export function testPage(isSelected: (lie: Lie) => boolean, actions: readonly Ac
                 continue
 
               const wanted = expected.shift() ?? assert.fail(`it prompts for ${method} too often`)
-              assert.deepEqual([to, method], [wanted.to, wanted.method])
+              assert.deepEqual(to, wanted.to)
+              assert.deepEqual(method, wanted.method)
               if (!EXCEPTIONS.arguments.includes(name)) assert.equal(args, wanted.args)
               if (!EXCEPTIONS.amount.includes(name)) assert.equal(value, wanted.value)
               else

@@ -106,10 +106,9 @@ export async function plantProducers(
 
   const { id, operator, peerAddress } = producers.at(-1) ?? assert.fail('expected a producer')
   const [found] = await getViews(target).producers([id])
-  assert.deepEqual(
-    [found?.operator.toLowerCase(), found?.peerAddress, found?.shares],
-    [operator.toLowerCase(), peerAddress, BOND],
-  )
+  assert.deepEqual(found?.operator.toLowerCase(), operator.toLowerCase())
+  assert.deepEqual(found?.peerAddress, peerAddress)
+  assert.deepEqual(found?.shares, BOND)
 }
 
 /** Adds full pools that earn, or replaces them. `last` is the highest id. */
@@ -150,5 +149,6 @@ export async function plantPools(target: StorageTarget, pools: readonly PlantedP
 
   const { id, members, keys = SOME_KEYS } = pools.at(-1) ?? assert.fail('expected a pool')
   const [found] = await getViews(target).pools([id])
-  assert.deepEqual([String(found?.cluster.members), found?.[2].publicKey], [String(members), keys.publicKey])
+  assert.deepEqual(String(found?.cluster.members), String(members))
+  assert.deepEqual(found?.[2].publicKey, keys.publicKey)
 }

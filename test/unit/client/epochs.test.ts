@@ -6,10 +6,8 @@ const genesis = { genesisTime: 1_000, secondsPerEpoch: 384, slotsPerEpoch: 32 }
 
 it('getEpochStartTime extrapolates from the anchor with the current epoch length', () => {
   const anchor = { epoch: 700_000, time: 1_870_000_000, secondsPerEpoch: 320 }
-  assert.deepEqual(
-    [getEpochStartTime(anchor, 700_270n), getEpochStartTime(anchor, 699_999)],
-    [1_870_086_400, 1_869_999_680],
-  )
+  assert.equal(getEpochStartTime(anchor, 700_270n), 1_870_086_400)
+  assert.equal(getEpochStartTime(anchor, 699_999), 1_869_999_680)
 })
 
 it('computeEpochAnchor returns the start of the block’s epoch, without reading the parent, while slots are as at genesis', async () => {

@@ -45,7 +45,8 @@ describe('isRevert and formatError', () => {
 
     for (const [by, message] of reverts) {
       const error = await refused(by)
-      assert.deepEqual([isRevert(error), formatError(error)], [true, message])
+      assert.equal(isRevert(error), true)
+      assert.deepEqual(formatError(error), message)
     }
   })
 
@@ -56,7 +57,8 @@ describe('isRevert and formatError', () => {
       [-32000, 'missing trie node 12ab (path )'],
     ] as const) {
       const error = await refused(new RpcRefusal(code, message))
-      assert.deepEqual([isRevert(error), formatError(error)], [false, `the execution client refused: ${message}`])
+      assert.equal(isRevert(error), false)
+      assert.equal(formatError(error), `the execution client refused: ${message}`)
 
       const call = async (): Promise<Hex> => (await provider.call({ to })) as Hex
       await assert.rejects(readDeployment(call, to), { code: 'REFUSED' })

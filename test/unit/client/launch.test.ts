@@ -71,8 +71,7 @@ test('getLaunch reads only the oldest of 1,000 producers, unless they are not en
   }
 
   const [all, newest] = [() => true, (id: number) => id > 900]
-  assert.deepEqual(
-    [await countRead(all, all), await countRead(newest, all), await countRead(all, newest)],
-    [14, 1_000, 1_000],
-  )
+  assert.equal(await countRead(all, all), 14)
+  assert.equal(await countRead(newest, all), 1_000)
+  assert.equal(await countRead(all, newest), 1_000)
 })

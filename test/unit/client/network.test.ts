@@ -66,12 +66,14 @@ test('openNetwork throws FRESH_FORK on a Hardhat fork that has mined no block', 
 
 test('openNetwork without an address uses the published registry of the chain', async () => {
   const { code, data } = await getOpenError({ ...noContract, eth_chainId: { result: '0x7a69' } })
-  assert.deepEqual([code, data], ['NOT_PUBLISHED', { chainId: 31_337n }])
+  assert.equal(code, 'NOT_PUBLISHED')
+  assert.deepEqual(data, { chainId: 31_337n })
 
   Object.assign(PUBLISHED_DEPLOYMENTS, { 1: { creator: '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266', nonce: 0 } })
 
   const { code: missing, data: details } = await getOpenError(noContract)
-  assert.deepEqual([missing, details], ['NO_NETWORK', { registry: REGISTRY, chainId: 1n }])
+  assert.equal(missing, 'NO_NETWORK')
+  assert.deepEqual(details, { registry: REGISTRY, chainId: 1n })
 
   Reflect.deleteProperty(PUBLISHED_DEPLOYMENTS, 1)
 })

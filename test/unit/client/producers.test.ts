@@ -51,10 +51,9 @@ it('findDrawObstacle explains why a producer cannot be drawn', () => {
   )
   assert.equal(obstacle(15, { left: { at: 12, bondUnlocksAt: 99 } }), 'left')
   // Penalties block the next check-in, but do not cancel the last one.
-  assert.deepEqual(
-    [obstacle(15, { penalties: 201n }), obstacle(20, { penalties: 201n }), obstacle(20, { penalties: 200n })],
-    [undefined, 'penalties', 'noCheckIn'],
-  )
+  assert.equal(obstacle(15, { penalties: 201n }), undefined)
+  assert.equal(obstacle(20, { penalties: 201n }), 'penalties')
+  assert.equal(obstacle(20, { penalties: 200n }), 'noCheckIn')
 })
 
 it('computeMissingBond returns the gap to the full bond, or the penalties if rewards have closed that gap', () => {

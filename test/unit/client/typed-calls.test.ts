@@ -17,7 +17,8 @@ describe('createContractReader', () => {
     const shares: bigint = await read('stakingPool', 'sharesOf', OWNER)
     // @ts-expect-error The result is a boolean.
     const isWoundDown: bigint = await read('stakingPool', 'isWoundDown')
-    assert.deepEqual([shares, isWoundDown], [1n, true])
+    assert.equal(shares, 1n)
+    assert.equal(isWoundDown, true)
   })
 
   it('does not compile with a misspelt method', async () => {

@@ -7,7 +7,8 @@ const render = (markdown: string) => renderMarkdown(markdown, (url, label) => `[
 describe('renderMarkdown', () => {
   it('gives a heading the anchor that GitHub gives it, in every document', () => {
     const heading = '<h2 id="run-init-twice">Run <code>init</code>, twice?</h2>'
-    assert.deepEqual([render('## Run `init`, twice?'), render('## Run `init`, twice?')], [heading, heading])
+    assert.deepEqual(render('## Run `init`, twice?'), heading)
+    assert.deepEqual(render('## Run `init`, twice?'), heading)
   })
 
   it('passes inline and reference links to the caller', () => {

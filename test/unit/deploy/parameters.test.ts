@@ -30,7 +30,9 @@ describe('parameters', () => {
 
   it('are flattened into one object of bigints', () => {
     const { maxPoolSize, activationDelay, maxLeverage } = readParameters('mainnet')
-    assert.deepEqual([maxPoolSize, activationDelay, maxLeverage], [480n * 10n ** 18n, 14n * 225n, 24n])
+    assert.equal(maxPoolSize, 480n * 10n ** 18n)
+    assert.equal(activationDelay, 14n * 225n)
+    assert.equal(maxLeverage, 24n)
   })
 
   it('have the same names on each network', () => {

@@ -34,13 +34,8 @@ describe('openThread', () => {
     t.mock.timers.tick(300)
 
     const [first, endless, last] = await all
-    assert.deepEqual(
-      [first, last],
-      [
-        { status: 'fulfilled', value: 2 },
-        { status: 'fulfilled', value: 4 },
-      ],
-    )
+    assert.deepEqual(first, { status: 'fulfilled', value: 2 })
+    assert.deepEqual(last, { status: 'fulfilled', value: 4 })
     assert.ok(endless?.status === 'rejected')
     assert.equal(endless.reason.code, 'THREAD_TOO_SLOW')
     assert.equal(endless.reason.message, 'cannot double a number within 300 ms')

@@ -55,10 +55,8 @@ describe('NodeProvider', { concurrency: true }, () => {
         requests++
         throw error
       })
-      assert.deepEqual(
-        [await provider.call({ to }).catch(explainError), requests],
-        ['The minimum deposit is 0.01 ETH.', 1],
-      )
+      assert.equal(await provider.call({ to }).catch(explainError), 'The minimum deposit is 0.01 ETH.')
+      assert.equal(requests, 1)
     }
   })
 

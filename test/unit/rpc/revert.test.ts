@@ -23,7 +23,8 @@ describe('the words of execution clients', () => {
 
   it('never mean "pruned" if the client is busy', () => {
     for (const error of busy) {
-      assert.deepEqual([isMissingData(error), isTransient(error)], [false, true], error.message)
+      assert.equal(isMissingData(error), false, error.message)
+      assert.equal(isTransient(error), true, error.message)
       assert.throws(() => ignorePruned(error))
     }
 

@@ -19,7 +19,9 @@ it('steady time trips no limit in a stall, and each one while the process waits'
   // The thread neither works nor waits for events, as when it gets no processor.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LIMIT_MS + 200)
   await sleep(5)
-  assert.deepEqual([[...tripped], ticks, Date.now() - startedAt < LIMIT_MS], [[], 0, true])
+  assert.deepEqual([...tripped], [])
+  assert.equal(ticks, 0)
+  assert.equal(Date.now() - startedAt < LIMIT_MS, true)
 
   await until('all limits', () => tripped.size >= 4).finally(() => clearInterval(ticking))
   assert.deepEqual([...tripped].sort(), ['interval', 'signal', 'sleep', 'timer'])

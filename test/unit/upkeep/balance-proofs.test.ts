@@ -93,7 +93,9 @@ describe('balanceProofTask', () => {
     await fixture.turns(2)
 
     const { validators, queued, first, size } = getProofCall('proveBalances', fixture.sent.at(-1)?.call)
-    assert.deepEqual([first, size, validators], [1, 2, [8]])
+    assert.equal(first, 1)
+    assert.equal(size, 2)
+    assert.deepEqual(validators, [8])
     assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
     assert.deepEqual(fixture.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
   })

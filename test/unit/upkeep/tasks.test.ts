@@ -107,7 +107,9 @@ describe('Tasks with proofs', () => {
 
     const { call } = fixture.sent[0] ?? assert.fail('nothing sent')
     const { shortfall, candidates } = getProofCall('withdraw', call)
-    assert.deepEqual([shortfall, candidates, call.value], [40n * ETHER, [2, 1], 14n])
+    assert.equal(shortfall, 40n * ETHER)
+    assert.deepEqual(candidates, [2, 1])
+    assert.equal(call.value, 14n)
 
     // The fee for many pools together may be more than any operator has.
     fixture.wallet = 20n
@@ -172,7 +174,8 @@ describe('windDownTask', () => {
     assert.deepEqual(fixture.labels(), ['windDown.declare', 'poolWithdrawals.exitAll'])
 
     const { args, value } = fixture.sent[1]?.call ?? assert.fail('nothing sent')
-    assert.deepEqual([args, value], [[[1]], 7n])
+    assert.deepEqual(args, [[1]])
+    assert.equal(value, 7n)
   })
 
   it('declares the wind-down if a request is older than `unpaidAfter`, but not while ETH is on its way', async () => {

@@ -109,7 +109,8 @@ describe('the network of the keys', () => {
     admit(network)
     await sync()
     await sync()
-    assert.deepEqual([readKeysNetwork(dataDir), onBound.mock.callCount()], [network, 1])
+    assert.deepEqual(readKeysNetwork(dataDir), network)
+    assert.equal(onBound.mock.callCount(), 1)
     assert.throws(() => admit({ ...network, chainId: '1' }), { code: 'OTHER_CHAIN' })
   })
 

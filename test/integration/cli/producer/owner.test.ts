@@ -129,7 +129,9 @@ describe("the owner's commands", () => {
     const listener = { wallet: { keyFile }, wait: false, approve, onProgress() {}, onError() {} }
     const { status: standing, refusal, bondUnlocksAt } = await leave(leaving, listener)
     const known = await chain.producers.producer(id + 1)
-    assert.deepEqual([standing, refusal, bondUnlocksAt], ['leaving', 'BondLocked', Number(known.bondUnlocksAt) * 1_000])
+    assert.equal(standing, 'leaving')
+    assert.equal(refusal, 'BondLocked')
+    assert.equal(bondUnlocksAt, Number(known.bondUnlocksAt) * 1_000)
     assert.ok(prompts.at(-1)?.includes(`unlocks on ${new Date(bondUnlocksAt).getUTCFullYear()}-`))
     await assert.rejects(buildAddBondTransaction(leaving), { code: 'REFUSED', message: /has left/ })
   })

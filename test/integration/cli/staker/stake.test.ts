@@ -304,7 +304,8 @@ describe('the staker’s commands on a real chain', () => {
     assert.match(String(paid), /^(5|4)\d{17}$/)
 
     const { balance, wrapped } = await json('balance')
-    assert.deepEqual([balance, wrapped], ['0', '0'])
+    assert.equal(balance, '0')
+    assert.equal(wrapped, '0')
   })
 
   it('--print prints transactions for another wallet, and for rescue only the step that is due', async () => {

@@ -95,7 +95,8 @@ for (const line of ['1', '1 --print']) {
 
     const { status, stdout, stderr } = await rescue(t, line)
 
-    assert.deepEqual([status, stdout], [1, ''])
+    assert.equal(status, 1)
+    assert.equal(stdout, '')
     assert.match(stderr, /rescue all/)
 
     await assertStakeKept()

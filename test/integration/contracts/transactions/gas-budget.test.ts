@@ -77,9 +77,11 @@ describe('TransactionSender with a GasBudget', () => {
       code: 'HELD_BACK',
       message: /30 gwei.*--max-gas-price/,
     })
+    assert.deepEqual(await own(), before)
+    assert.equal(logged('held back by'), 1)
     assert.deepEqual(
-      [await own(), logged('held back by'), budget.status().heldBack.map(({ label }) => label)],
-      [before, 1, ['test.1']],
+      budget.status().heldBack.map(({ label }) => label),
+      ['test.1'],
     )
     assert.equal((await sender.send(transfer(1n, DEADLINE_URGENCY))).status, 'included')
     assert.deepEqual(budget.status().heldBack, [])
@@ -160,7 +162,9 @@ describe('TransactionSender with a GasBudget', () => {
     await rpc.request('hardhat_setStorageAt', [to, '0x0', `0x${'1'.padStart(64, '0')}`])
 
     const { status, hash } = await whileMining(10n, sending)
-    assert.deepEqual([status, hash, logged('raising its fee')], ['refused', undefined, 0])
+    assert.equal(status, 'refused')
+    assert.equal(hash, undefined)
+    assert.equal(logged('raising its fee'), 0)
   })
 
   it('outbids an unknown pending transaction from before a restore', async (t) => {

@@ -123,7 +123,9 @@ describe('TransactionSender on a real execution client', () => {
     await mine()
 
     const [outcome, same] = await Promise.all(sends)
-    assert.deepEqual([outcome?.status, same, await readNonce()], ['refused', outcome, nonce + 1])
+    assert.equal(outcome?.status, 'refused')
+    assert.deepEqual(same, outcome)
+    assert.equal(await readNonce(), nonce + 1)
 
     const { gas, maxPriorityFeePerGas } = (await execution.rpc('eth_getTransactionByHash', [outcome?.hash])) as Record<
       string,

@@ -222,7 +222,8 @@ describe('assertTrusted', () => {
       `page --write ${join(dir, 'page')}`,
     ]) {
       const { status, stdout, stderr } = await openpoolsShared(line.split(' '), env)
-      assert.deepEqual([status, stdout], [1, ''], line)
+      assert.equal(status, 1, line)
+      assert.equal(stdout, '', line)
       assert.match(stderr, refusal, line)
     }
 

@@ -19,7 +19,8 @@ export function describeDutyBlame(size: number): void {
             missed.filter(({ reason = 'INTERNAL' }) => MISSED_DUTY_REASONS[reason].blame !== 'cluster'),
             [],
           )
-          assert.deepEqual([cluster?.state, cluster?.silent], ['no quorum', victims])
+          assert.equal(cluster?.state, 'no quorum')
+          assert.deepEqual(cluster?.silent, victims)
         })
       }
     }
@@ -44,7 +45,8 @@ export function describeDutyBlame(size: number): void {
 
     it('names one dead member while the pool goes on signing', async () => {
       const { victims, cluster } = await runOutage({ size, type: 'attestation', stage: 'wait', dead: 1 })
-      assert.deepEqual([cluster?.recent.at(-1)?.isSigned, cluster?.silent], [true, victims])
+      assert.equal(cluster?.recent.at(-1)?.isSigned, true)
+      assert.deepEqual(cluster?.silent, victims)
     })
 
     it('does not count members that agree, but then do not sign', async () => {

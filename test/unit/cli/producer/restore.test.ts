@@ -35,7 +35,8 @@ describe('restore', () => {
 
     const { slot, sourceEpoch, targetEpoch } = await restore({ ...request, from: backup })
     assert.ok(slot >= before && slot <= slotNow())
-    assert.deepEqual([sourceEpoch, targetEpoch], [targetEpoch - 1, Math.floor(slot / 32)])
+    assert.equal(sourceEpoch, targetEpoch - 1)
+    assert.deepEqual(targetEpoch, Math.floor(slot / 32))
 
     writeFileSync(join(dataDir, 'signer', 'protection.sqlite'), 'a sector that went bad'.repeat(1_000))
     await restore(request)

@@ -71,10 +71,8 @@ describe('BeaconNode with a node that omits everything optional', () => {
         routes.set(`GET /eth/v3/validator/blocks/${slot}`, answer)
 
         const block = await node.produceBlock(slot, SIGNATURE)
-        assert.deepEqual(
-          [block.fork, block.blockRoot],
-          [fork, bytesToHex(ssz[fork].BeaconBlock.hashTreeRoot(contents.block))],
-        )
+        assert.deepEqual(block.fork, fork)
+        assert.deepEqual(block.blockRoot, bytesToHex(ssz[fork].BeaconBlock.hashTreeRoot(contents.block)))
       }
     }
 
@@ -123,7 +121,8 @@ describe('BeaconNode with a node that omits everything optional', () => {
       routes.set('GET /eth/v2/debug/beacon/states/head', answer)
 
       const { fork, bytes } = (await node.getStateSsz('head')) ?? assert.fail()
-      assert.deepEqual([fork, bytesToHex(bytes)], ['fulu', bytesToHex(ssz.fulu.BeaconState.serialize(state))])
+      assert.equal(fork, 'fulu')
+      assert.deepEqual(bytesToHex(bytes), bytesToHex(ssz.fulu.BeaconState.serialize(state)))
     }
   })
 
@@ -177,12 +176,14 @@ describe('BeaconNode with a node that omits everything optional', () => {
       routes.set(`POST /eth/v1/validator/duties/attester/${epoch}`, answer('0a'))
     }
 
-    assert.deepEqual([await readRoot(2), await readRoot(9)], [root('01'), root('02')])
+    assert.deepEqual(await readRoot(2), root('01'))
+    assert.deepEqual(await readRoot(9), root('02'))
 
     for (const status of REFUSALS) {
       routes.set('GET /eth/v1/validator/duties/proposer/2', refuse(status))
       routes.set('GET /eth/v2/validator/duties/proposer/9', refuse(status))
-      assert.deepEqual([await readRoot(2), await readRoot(9)], [root('02'), root('0a')])
+      assert.deepEqual(await readRoot(2), root('02'))
+      assert.deepEqual(await readRoot(9), root('0a'))
     }
   })
 
@@ -238,7 +239,8 @@ describe('BeaconNode with a node that omits everything optional', () => {
 
   it('returns no header for an empty slot if the node responds with the previous block', async () => {
     for (const slot of [20, 21]) served.data(`/eth/v1/beacon/headers/${slot}`, headerAt(20))
-    assert.deepEqual([(await node.getHeader('20'))?.slot, await node.getHeader('21')], [20, undefined])
+    assert.equal((await node.getHeader('20'))?.slot, 20)
+    assert.equal(await node.getHeader('21'), undefined)
   })
 
   it('follows heads by either topic, with or without dependent roots', async (test) => {

@@ -140,7 +140,8 @@ describe('BeaconNode over the standard REST API', () => {
 
       // What members agree on is short, and is the same block. They cannot publish it.
       const { fullSsz: whole, value: paid, ...agreed } = fromSsz
-      assert.deepEqual([await node.readBlock(agreed), paid], [agreed, 12n])
+      assert.deepEqual(await node.readBlock(agreed), agreed)
+      assert.equal(paid, 12n)
       assert.ok(whole !== undefined && whole.length > 131_072 && agreed.ssz.length < 1_000)
       await assert.rejects(async () => node.publishBlock(agreed, SIGNATURE), { code: 'NOT_FOUND' })
 

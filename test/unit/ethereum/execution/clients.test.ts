@@ -56,7 +56,8 @@ describe('ExecutionClients', () => {
     const two = await startClient(t)
     const { clients, states } = await connect(t, [one.server, two.server])
     assert.equal(await clients.request('eth_call', []), '0x01')
-    assert.deepEqual([one.requests, two.requests], [['eth_call'], []])
+    assert.deepEqual(one.requests, ['eth_call'])
+    assert.deepEqual(two.requests, [])
 
     await one.server.stop()
     assert.equal(await clients.request('eth_call', []), '0x01')
@@ -86,7 +87,8 @@ describe('ExecutionClients', () => {
     const { clients } = await connect(t, [one.server, two.server])
     one.state.refusal = new RpcRefusal(-32_000, 'the pool is full')
     assert.equal(await clients.request('eth_sendRawTransaction', [TRANSACTION]), hash('bb'))
-    assert.deepEqual([one.requests, two.requests], [['eth_sendRawTransaction'], ['eth_sendRawTransaction']])
+    assert.deepEqual(one.requests, ['eth_sendRawTransaction'])
+    assert.deepEqual(two.requests, ['eth_sendRawTransaction'])
 
     // The second may have taken it, so the sender must not give the nonce to another transaction.
     await two.server.stop()
@@ -116,7 +118,8 @@ describe('ExecutionClients', () => {
 
     const { clients } = await connect(t, [one.server, two.server])
     await clients.request('eth_call', [])
-    assert.deepEqual([one.requests, two.requests], [[], ['eth_call']])
+    assert.deepEqual(one.requests, [])
+    assert.deepEqual(two.requests, ['eth_call'])
   })
 
   it('does not use a client of another chain than the best one', async (t) => {
@@ -128,7 +131,11 @@ describe('ExecutionClients', () => {
       t.signal,
     )
     await clients.request('eth_call', [])
-    assert.deepEqual([clients.health().map(({ state }) => state), one.requests], [['otherChain', 'up'], []])
+    assert.deepEqual(
+      clients.health().map(({ state }) => state),
+      ['otherChain', 'up'],
+    )
+    assert.deepEqual(one.requests, [])
   })
 
   it('does not read from a client whose chain lacks the finalized block, however new its head is', async (t) => {
@@ -167,7 +174,8 @@ describe('ExecutionClients', () => {
     await assert.rejects(clients.request('eth_call', []), { code: 'UNREACHABLE' })
     await two.server.start()
     await assert.rejects(clients.request('eth_call', []), { code: 'OTHER_CHAIN' })
-    assert.deepEqual([states(), two.requests], [['down', 'otherChain'], []])
+    assert.deepEqual(states(), ['down', 'otherChain'])
+    assert.deepEqual(two.requests, [])
 
     await one.server.start()
     assert.equal(await clients.request('eth_call', []), '0x01')

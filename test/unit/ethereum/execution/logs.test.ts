@@ -95,7 +95,8 @@ test('readBlockLogs reads a head with a full bloom twice if it has no events, an
     return request.mock.callCount()
   }
 
-  assert.deepEqual([await countReads([]), await countReads([createLog(1)])], [2, 1])
+  assert.equal(await countReads([]), 2)
+  assert.equal(await countReads([createLog(1)]), 1)
 })
 
 test('RateLimiter spaces requests after the server has rate-limited one', async () => {

@@ -23,16 +23,13 @@ describe('the slot clock', () => {
 
     for (let slot = 0; slot < 8 * 32; slot++) {
       const length = slot < 64 ? 12_000 : slot < 160 ? 10_000 : 8_000
-      assert.deepEqual(
-        [getSlotStartTime(schedule, slot), getSlotStartTime(schedule, slot + 3 / 4)],
-        [time, time + (length * 3) / 4],
-      )
+      assert.deepEqual(getSlotStartTime(schedule, slot), time)
+      assert.equal(getSlotStartTime(schedule, slot + 3 / 4), time + (length * 3) / 4)
 
       for (const at of [time, time + length - 1]) {
-        assert.deepEqual(
-          [getSlotAt(schedule, at), getEpochAt(schedule, at), getSlotDurationMs(schedule, at)],
-          [slot, slot >> 5, length],
-        )
+        assert.deepEqual(getSlotAt(schedule, at), slot)
+        assert.equal(getEpochAt(schedule, at), slot >> 5)
+        assert.deepEqual(getSlotDurationMs(schedule, at), length)
       }
 
       time += length
@@ -50,10 +47,9 @@ describe('the slot clock', () => {
   })
 
   it('counts backwards before genesis', () => {
-    assert.deepEqual(
-      [getSlotAt(schedule, GENESIS - 1), getEpochAt(schedule, GENESIS - 1), getSlotStartTime(schedule, -1)],
-      [-1, -1, GENESIS - 12_000],
-    )
+    assert.equal(getSlotAt(schedule, GENESIS - 1), -1)
+    assert.equal(getEpochAt(schedule, GENESIS - 1), -1)
+    assert.equal(getSlotStartTime(schedule, -1), GENESIS - 12_000)
   })
 
   it('gives the time of the Merge on mainnet, whatever slot durations follow', () => {

@@ -25,7 +25,8 @@ it('bumpFees raises both fees by at least 10 %, until the priority fee reaches i
 
 it('capFirstFees tries the floor of the priority fee only if the ceiling allows a replacement', () => {
   const getTip = (baseFee: bigint) => capFirstFees(computeFees(baseFee, 0n), 30n * GWEI).maxPriorityFeePerGas
-  assert.deepEqual([getTip(GWEI), getTip(20n * GWEI)], [GWEI / 100n, GWEI])
+  assert.equal(getTip(GWEI), GWEI / 100n)
+  assert.equal(getTip(20n * GWEI), GWEI)
 })
 
 it('bumpFees stops at the ceiling if clients accept that as a replacement', () => {

@@ -18,7 +18,8 @@ it('protectDataDir closes the directories that a copy has left open to all, but 
   const log = recordingLog()
   const getMode = (dir: string): string => (statSync(dir).mode & 0o7777).toString(8)
   protectDataDir(dataDir, log)
-  assert.deepEqual([dirs.map(getMode), log.lines.length], [['700', '700', '700'], 3])
+  assert.deepEqual(dirs.map(getMode), ['700', '700', '700'])
+  assert.equal(log.lines.length, 3)
 
   chmodSync(dataDir, 0o1777)
   protectDataDir(dataDir, log)

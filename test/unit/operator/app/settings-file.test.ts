@@ -49,9 +49,8 @@ it('the signer reads its settings and its access key from --config-dir, with the
   writeFileSync(join(dataDir, 'settings.env'), 'OPENPOOLS_LOG_LEVEL=error\n')
 
   const { logLevel, accessKeyFile, passwordFile } = read('export OPENPOOLS_LOG_LEVEL=debug # why\n')
-  assert.deepEqual(
-    [logLevel, accessKeyFile, passwordFile],
-    ['debug', join(configDir, 'signer-access.key'), join(dataDir, 'password')],
-  )
+  assert.equal(logLevel, 'debug')
+  assert.deepEqual(accessKeyFile, join(configDir, 'signer-access.key'))
+  assert.deepEqual(passwordFile, join(dataDir, 'password'))
   assert.throws(() => read('OPENPOOLS_BACKUP_DIR=/mnt/disk#2\n'), { code: 'BAD_SETTING' })
 })

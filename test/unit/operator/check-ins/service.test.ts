@@ -127,11 +127,13 @@ describe('startCheckIns', () => {
 
     const getObstacle = start()
     await pass(2)
-    assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_READY'])
+    assert.equal(tries.length, 0)
+    assert.equal(getObstacle(1 as ProducerId), 'NOT_READY')
 
     fixture.isReady = true
     await pass(1)
-    assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [1, undefined])
+    assert.equal(tries.length, 1)
+    assert.equal(getObstacle(1 as ProducerId), undefined)
   })
 
   it('waits for the first peer, and checks in in the next block', async () => {
@@ -140,7 +142,8 @@ describe('startCheckIns', () => {
 
     const getObstacle = start()
     await pass(2)
-    assert.deepEqual([tries.length, getObstacle(1 as ProducerId)], [0, 'NOT_REACHED'])
+    assert.equal(tries.length, 0)
+    assert.equal(getObstacle(1 as ProducerId), 'NOT_REACHED')
 
     fixture.isIsolated = false
     await pass(1 / 24)

@@ -51,7 +51,8 @@ describe('the selection of pools and senders for deposits', () => {
   it('can select any member at the first try, and selects more than f members at later tries', () => {
     const at = (slot: number, tries: number) =>
       selectSenders({ poolId: 1 as PoolId, members: upTo<ProducerId>(16), slot, tries })
-    assert.deepEqual([at(1, 1).length, new Set(at(1, 2)).size], [1, 6])
+    assert.equal(at(1, 1).length, 1)
+    assert.equal(new Set(at(1, 2)).size, 6)
     assert.equal(new Set(upTo(200).flatMap((slot) => at(slot, 1))).size, 16)
   })
 

@@ -182,7 +182,8 @@ describe('startDisputes', () => {
 
   it('encodes the signed dealing and each kind of evidence as the contract takes them', () => {
     const { contract, method, args } = buildDisputeCall(dispute)
-    assert.deepEqual([contract, method], ['dkgDisputes', 'disputeDealing'])
+    assert.equal(contract, 'dkgDisputes')
+    assert.equal(method, 'disputeDealing')
     assert.ok(getInterface('dkgDisputes').encodeFunctionData(method, args))
 
     const [poolId, dealing, complaint] = args as readonly [number, Record<string, unknown>, Record<string, unknown>]
@@ -199,7 +200,8 @@ describe('startDisputes', () => {
       [{ publicShares: '0xab' }, 'disputeConstantTerm', '0xab'],
     ] as const) {
       const other = buildDisputeCall({ ...dispute, against })
-      assert.deepEqual([other.method, other.args], [expected, [4, dealing, last]])
+      assert.deepEqual(other.method, expected)
+      assert.deepEqual(other.args, [4, dealing, last])
       assert.ok(getInterface('dkgDisputes').encodeFunctionData(other.method, other.args))
     }
   })

@@ -291,7 +291,9 @@ describe('Consensus', () => {
         return replayed
       }
 
-      assert.deepEqual([await countReplayed(163), await countReplayed(164), await countReplayed(170)], [1, 0, 1])
+      assert.equal(await countReplayed(163), 1)
+      assert.equal(await countReplayed(164), 0)
+      assert.equal(await countReplayed(170), 1)
     })
   })
 

@@ -91,7 +91,8 @@ describe('DutyTable', () => {
     answer.slot = 101
     answer.root = root('second')
     for (let slots = 0; slots < 2; slots++) await table.ensure('attester', epoch(3), signal)
-    assert.deepEqual([calls.length, table.getAttestations(epoch(3))[0]?.slot], [4, 101])
+    assert.equal(calls.length, 4)
+    assert.equal(table.getAttestations(epoch(3))[0]?.slot, 101)
   })
 
   it('returns proposals and preferences one epoch ahead from Gloas on', async () => {
@@ -151,11 +152,8 @@ describe('DutyTable', () => {
       answer.head = { root: root('head'), slot: slot(headSlot) }
       answer.slot = 36 * 32 + 5
       for (const kind of ['attester', 'proposer'] as const) await table.ensure(kind, epoch(36), signal)
-      assert.deepEqual(
-        [table.getAttestations(epoch(36)).length, table.getProposals(epoch(36)).length],
-        [known, known],
-        `head ${headSlot}`,
-      )
+      assert.equal(table.getAttestations(epoch(36)).length, known, `head ${headSlot}`)
+      assert.equal(table.getProposals(epoch(36)).length, known, `head ${headSlot}`)
     }
 
     assert.deepEqual(calls, ['attester 36', 'proposer 36'])
@@ -167,7 +165,8 @@ describe('DutyTable', () => {
     answer.root = root('last of epoch 1')
     await table.ensure('proposer', epoch(3), signal)
     assert.equal(head('last of epoch 2', 'last of epoch 1'), undefined)
-    assert.deepEqual([calls, lines], [['proposer 3'], []])
+    assert.deepEqual(calls, ['proposer 3'])
+    assert.deepEqual(lines, [])
 
     // Another block came after all: it decides.
     answer.root = root('late one of epoch 2')
@@ -221,7 +220,8 @@ describe('DutyTable', () => {
 
     answer.fails = undefined
     await table.ensure('attester', epoch(3), signal)
-    assert.deepEqual([calls.length, table.getAttestations(epoch(3)).length], [2, 1])
+    assert.equal(calls.length, 2)
+    assert.equal(table.getAttestations(epoch(3)).length, 1)
   })
 
   it('retries a past epoch until the beacon node refuses it', async () => {

@@ -63,7 +63,8 @@ describe('buildLateAttestation', () => {
   it('uses earlier blocks if slots were missed', async () => {
     const { beacon } = createChain({ head: 110, missed: [95, 96, 99, 100] })
     const { beaconBlockRoot, target } = await buildLateAttestation(beacon, slot(100))
-    assert.deepEqual([beaconBlockRoot, target.root], [root('block 98'), root('block 94')])
+    assert.deepEqual(beaconBlockRoot, root('block 98'))
+    assert.deepEqual(target.root, root('block 94'))
 
     const quiet = await buildLateAttestation(createChain({ head: 97 }).beacon, slot(100))
     assert.equal(quiet.beaconBlockRoot, root('block 97'))

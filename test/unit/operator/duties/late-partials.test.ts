@@ -81,7 +81,8 @@ describe('the five late partial signatures of a cluster of 16', () => {
     it(`count for the honest members alone, beside ${name}`, async (t) => {
       const { uncounted, blamed } = await collect(t, forged)
       const forgers = Object.keys(forged).map(Number)
-      assert.deepEqual([uncounted, blamed], [forgers, forgers])
+      assert.deepEqual(uncounted, forgers)
+      assert.deepEqual(blamed, forgers)
     })
   }
 })

@@ -134,7 +134,8 @@ describe('Partials', () => {
 
     const wanted = (): number =>
       sent.filter(({ bytes }) => decodePartialBody(decodeDutyFrame(bytes).body).wanted).length
-    assert.deepEqual([sent.length, wanted()], [3, 0])
+    assert.equal(sent.length, 3)
+    assert.equal(wanted(), 0)
 
     await clock.advanceTo(100)
     assert.equal(wanted(), 3)

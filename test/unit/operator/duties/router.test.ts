@@ -132,7 +132,8 @@ describe('createDutyRouter', () => {
         ssz: new Uint8Array(2048),
       }),
     )
-    assert.deepEqual([delivered, events], [[], Array(3).fill('messageDropped malformed')])
+    assert.deepEqual(delivered, [])
+    assert.deepEqual(events, Array(3).fill('messageDropped malformed'))
   })
 
   it('logs a producer whose messages are dropped, in few lines', () => {

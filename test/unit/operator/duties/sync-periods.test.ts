@@ -115,7 +115,8 @@ describe('SyncPeriods', () => {
     const { periods, pool, pools, requests, answer, lines } = setUp()
     answer.fails = true
     await periods.ensure(epoch(3), signal)
-    assert.deepEqual([requests.length, lines.length], [2, 2])
+    assert.equal(requests.length, 2)
+    assert.equal(lines.length, 2)
 
     answer.fails = false
     await periods.ensure(epoch(3), signal)

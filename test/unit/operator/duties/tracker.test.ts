@@ -103,9 +103,11 @@ describe('DutyTracker, in a reorg', () => {
 
       await follow(`${withoutDuty} 140`)
       tracker.prune(slot(165))
-      assert.deepEqual([isIncluded(), events], [false, [`notIncluded ${duty.type}`]])
+      assert.equal(isIncluded(), false)
+      assert.deepEqual(events, [`notIncluded ${duty.type}`])
       assert.equal(lines.at(-1)?.data.reason, 'NOT_INCLUDED')
-      assert.deepEqual([tracker.records()[0]?.state, tracker.records()[0]?.reason], ['missed', 'NOT_INCLUDED'])
+      assert.equal(tracker.records()[0]?.state, 'missed')
+      assert.equal(tracker.records()[0]?.reason, 'NOT_INCLUDED')
     })
 
     it(`counts the ${duty.type} once if "${withDuty}" wins against "${withoutDuty}" in the end`, async () => {
@@ -113,7 +115,8 @@ describe('DutyTracker, in a reorg', () => {
       await follow(withDuty, withoutDuty)
       await Promise.all([follow(`${withDuty} 140`), follow(`${withDuty} 140 141`)])
       tracker.prune(slot(300))
-      assert.deepEqual([isIncluded(), events], [true, counted])
+      assert.equal(isIncluded(), true)
+      assert.deepEqual(events, counted)
     })
   }
 
@@ -130,7 +133,8 @@ describe('DutyTracker, in a reorg', () => {
       const { tracker, events, follow, isIncluded } = track(proposal)
       await follow('99 100+', ...laterHeads)
       tracker.prune(slot(165))
-      assert.deepEqual([isIncluded(), events], [undefined, []])
+      assert.equal(isIncluded(), undefined)
+      assert.deepEqual(events, [])
     }
   })
 })
@@ -143,7 +147,8 @@ describe('DutyTracker, for a duty that the beacon node rejects', () => {
         if (isRefusedFirst) tracker.missed(duty, refusal)
         await follow('99 100+ 101+')
         if (!isRefusedFirst) tracker.missed(duty, refusal)
-        assert.deepEqual([isIncluded(), events], [true, [`completed ${duty.type}`]])
+        assert.equal(isIncluded(), true)
+        assert.deepEqual(events, [`completed ${duty.type}`])
       }
     })
 
@@ -173,7 +178,8 @@ describe('DutyTracker, for a sync message', () => {
       const { tracker, events, follow, isIncluded } = track(syncMessage)
       await follow(...heads)
       tracker.prune(slot(300))
-      assert.deepEqual([isIncluded(), events], [undefined, []])
+      assert.equal(isIncluded(), undefined)
+      assert.deepEqual(events, [])
     }
   })
 })
@@ -195,6 +201,7 @@ describe('DutyTracker.onHead', () => {
   it('logs a block that it cannot read, and finds a duty in a later one', async () => {
     const { lines, follow, isIncluded } = track(attestation)
     await follow('99 101? 102+')
-    assert.deepEqual([isIncluded(), lines.at(-1)?.data.reason], [true, 'the state is pruned'])
+    assert.equal(isIncluded(), true)
+    assert.equal(lines.at(-1)?.data.reason, 'the state is pruned')
   })
 })

@@ -104,10 +104,9 @@ describe('ParticipationTracker', () => {
 
     const signed = { participation: [1, 2, 3, 4], votes: [] }
     open().saveSigned(TERM, signed)
-    assert.deepEqual(
-      [open().getObserved(TERM, members), open().getSigned(TERM), store.size()],
-      [[10_000, 10_000, 10_000, 5_000], signed, 1],
-    )
+    assert.deepEqual(open().getObserved(TERM, members), [10_000, 10_000, 10_000, 5_000])
+    assert.deepEqual(open().getSigned(TERM), signed)
+    assert.equal(store.size(), 1)
 
     open().save(({ poolId, termStart }) => poolId === 1 && termStart === 10)
     assert.equal(store.size(), 0)

@@ -259,7 +259,8 @@ describe('startPay', () => {
     fixture.pool = { ...fixture.pool, ceremony: undefined, stage: 'stopped', termStart: 101 as Epoch }
     fixture.earned = 9n
     await pass(2)
-    assert.deepEqual([sent, messages.at(-1)?.term.termStart], [[], 101])
+    assert.deepEqual(sent, [])
+    assert.equal(messages.at(-1)?.term.termStart, 101)
   })
 
   for (const stage of ['stopped', 'closed'] as const) {
@@ -270,17 +271,17 @@ describe('startPay', () => {
       await pass(1)
       receive(3, createSignedMessage([1, 2, 3]))
       await pass(1)
-      assert.deepEqual(
-        [sent[0]?.method, findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs)],
-        ['endLastTerm', undefined],
-      )
+      assert.equal(sent[0]?.method, 'endLastTerm')
+      assert.equal(findRevertReason(KNOWN, sent[0]?.args[1] as ParticipationArgs), undefined)
 
       await pass(4)
 
       const counts = () => [sent.length, reads.filter((method) => method === 'earned').length]
       const before = counts()
       await pass(4)
-      assert.deepEqual([counts(), sent.length, store.size()], [before, 1, 0])
+      assert.deepEqual(counts(), before)
+      assert.equal(sent.length, 1)
+      assert.equal(store.size(), 0)
     })
   }
 

@@ -102,7 +102,8 @@ export async function assertKnown(dataDir: string): Promise<void> {
 
   const store = openStore(join(dataDir, STATE_FILE))
   const read = new NetworkStore({ store, identity, registry: address }).read()
-  assert.deepEqual([read?.block, read?.state.producers.get(toProducerId(1))?.operator], [block, address])
+  assert.deepEqual(read?.block, block)
+  assert.deepEqual(read?.state.producers.get(toProducerId(1))?.operator, address)
   assert.deepEqual(new PendingTransactions({ store, chainId: 7n, address }).all(), [transaction])
   assert.deepEqual(createTracker(store).getObserved(term, duty.members), [10_000, 0])
 

@@ -62,10 +62,9 @@ describe('a producer’s return', () => {
 
 describe('the cap on pay', () => {
   it('spares a cluster that misses a tenth, and leaves nothing to one that misses two thirds', () => {
-    assert.deepEqual(
-      [computeKeptPay(mainnet, 0), computeKeptPay(mainnet, 0.1), computeKeptPay(mainnet, 2 / 3)],
-      [1, 1, 0],
-    )
+    assert.equal(computeKeptPay(mainnet, 0), 1)
+    assert.equal(computeKeptPay(mainnet, 0.1), 1)
+    assert.equal(computeKeptPay(mainnet, 2 / 3), 0)
   })
 
   it('is an eighth of what is left of the growth', () => {

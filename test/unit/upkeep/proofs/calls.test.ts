@@ -123,7 +123,8 @@ describe('buildProvenCall: proveBalances', () => {
 
   it('lists queued pools in the order of the deposit queue', () => {
     const { queued, deposits } = getProof(from, { queued: [createQueued(4, '11'), createQueued(5, '33')] })
-    assert.deepEqual([queued, deposits], [[5, 4], from.state.provePendingDeposits([0, 2])])
+    assert.deepEqual(queued, [5, 4])
+    assert.deepEqual(deposits, from.state.provePendingDeposits([0, 2]))
   })
 
   it('returns a report first if a pool has left the queue', () => {
@@ -131,7 +132,8 @@ describe('buildProvenCall: proveBalances', () => {
     assert.ok(call?.method === 'report')
 
     const [id, proof] = call.args
-    assert.deepEqual([id, proof.record], [5, from.state.proveValidator(toValidatorIndex(1))])
+    assert.equal(id, 5)
+    assert.deepEqual(proof.record, from.state.proveValidator(toValidatorIndex(1)))
   })
 
   it('throws if the state has neither a pool’s deposit nor its validator', () => {
@@ -216,10 +218,8 @@ describe('buildProvenCall: withdrawals', () => {
     assert.equal(buildConfirmation(from, 1, { requestEpoch: EPOCH }), undefined)
 
     const confirmation = buildConfirmation(from, 1, { requestEpoch: EPOCH - 1 })
-    assert.deepEqual(
-      [confirmation?.method, confirmation?.args[3]],
-      ['confirmWithdrawal', from.state.provePendingWithdrawal(2)],
-    )
+    assert.equal(confirmation?.method, 'confirmWithdrawal')
+    assert.deepEqual(confirmation?.args[3], from.state.provePendingWithdrawal(2))
     assert.equal(buildConfirmation(anchored([{ ether: 96 }, { ether: 96 }], [0]), 1, { requestEpoch: 1 }), undefined)
   })
 })
@@ -232,9 +232,7 @@ describe('buildProvenCall: draw', () => {
     const [proof] = getArgs(from, { kind: 'draw', maxCandidates: 128, seedEpoch: toEpoch(EPOCH - 3) }) as unknown as [
       Readonly<Record<string, unknown>>,
     ]
-    assert.deepEqual(
-      [proof.randao, proof.finality],
-      [from.state.proveRandaoMix(toEpoch(EPOCH - 3)), from.state.proveFinalizedEpoch()],
-    )
+    assert.deepEqual(proof.randao, from.state.proveRandaoMix(toEpoch(EPOCH - 3)))
+    assert.deepEqual(proof.finality, from.state.proveFinalizedEpoch())
   })
 })

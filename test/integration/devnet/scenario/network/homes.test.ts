@@ -22,7 +22,8 @@ it('the mainnet profile covers the whole range of round-trip times, and has eigh
   const trips = homes.flatMap((home) =>
     homes.filter((other) => other !== home).map((other) => computeRoundTripMs(home, other, homes.length)),
   )
-  assert.deepEqual([Math.min(...trips), Math.max(...trips)], [LINK.minRoundTripMs, LINK.maxRoundTripMs])
+  assert.deepEqual(Math.min(...trips), LINK.minRoundTripMs)
+  assert.deepEqual(Math.max(...trips), LINK.maxRoundTripMs)
   assert.equal(homes.filter((home) => !hasOpenPort(profile, home - 1)).length, 8)
 })
 

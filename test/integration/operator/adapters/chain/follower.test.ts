@@ -72,7 +72,8 @@ test('startFollower follows the chain through outages, and survives a listener t
   await fixture.register(1, { checksIn: false })
 
   const { headBlock, finalizedBlock } = await second
-  assert.deepEqual([headBlock, finalizedBlock], [await connection.networkHelpers.time.latestBlock(), 0])
+  assert.deepEqual(headBlock, await connection.networkHelpers.time.latestBlock())
+  assert.equal(finalizedBlock, 0)
   assert.equal(
     chain.log.lines.filter((line) =>
       line.startsWith('cannot follow the execution client: new draws will be missed until it is reachable again'),

@@ -115,10 +115,8 @@ test('NetworkFeed matches the contracts after each step in the lifecycle of prod
     identity: chain.rpc.identity,
     registry: toAddress(fixture.addresses.registry),
   }).read()?.state
-  assert.deepEqual(
-    [saved?.producers.get(toProducerId(1))?.penalties, saved?.pools.get(toPoolId(1))?.amount],
-    [last.producers.get(toProducerId(1))?.penalties, parameters.maxPoolSize / 10n ** 9n],
-  )
+  assert.deepEqual(saved?.producers.get(toProducerId(1))?.penalties, last.producers.get(toProducerId(1))?.penalties)
+  assert.equal(saved?.pools.get(toPoolId(1))?.amount, parameters.maxPoolSize / 10n ** 9n)
 })
 
 test('NetworkFeed reads the finalized state at a first start, and catches up after a restart', async (t) => {
@@ -128,13 +126,8 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   await helpers.register()
 
   const first = await chain.follow(store)
-  assert.deepEqual(
-    [listIds(first.final.state), listIds(first.head.state)],
-    [
-      [1, 2, 3],
-      [1, 2, 3, 4],
-    ],
-  )
+  assert.deepEqual(listIds(first.final.state), [1, 2, 3])
+  assert.deepEqual(listIds(first.head.state), [1, 2, 3, 4])
   assert.equal(await first.poll(), false, 'nothing has moved')
 
   // More blocks than are followed one by one.
@@ -142,13 +135,8 @@ test('NetworkFeed reads the finalized state at a first start, and catches up aft
   for (let i = 0; i < 150; i++) await helpers.mine()
 
   const restarted = await chain.follow(store)
-  assert.deepEqual(
-    [listIds(restarted.final.state), listIds(restarted.head.state)],
-    [
-      [1, 2, 3],
-      [1, 2, 3, 4, 5],
-    ],
-  )
+  assert.deepEqual(listIds(restarted.final.state), [1, 2, 3])
+  assert.deepEqual(listIds(restarted.head.state), [1, 2, 3, 4, 5])
 
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
@@ -199,7 +187,8 @@ test('NetworkFeed finds logs that the client served late when their block is fin
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await feed.poll()
-  assert.deepEqual([listIds(feed.head.state), listIds(feed.final.state)], [[1], [1]])
+  assert.deepEqual(listIds(feed.head.state), [1])
+  assert.deepEqual(listIds(feed.final.state), [1])
 })
 
 test('NetworkFeed sees each change of a pool with a held share, even if the client loses logs', async (t) => {
@@ -255,13 +244,8 @@ test('NetworkFeed uses the saved state or the head while the client lacks the fi
   }
 
   const restarted = await chain.follow(store)
-  assert.deepEqual(
-    [listIds(restarted.final.state), listIds(restarted.head.state)],
-    [
-      [1, 2],
-      [1, 2],
-    ],
-  )
+  assert.deepEqual(listIds(restarted.final.state), [1, 2])
+  assert.deepEqual(listIds(restarted.head.state), [1, 2])
 
   await helpers.mine()
   await restarted.poll()
@@ -291,12 +275,14 @@ test('NetworkFeed starts and follows the head if the finalized block is in the m
   await early.poll()
 
   const late = await chain.follow(newStore(t))
-  assert.deepEqual([listIds(early.head.state), listIds(late.head.state)], [[1], [1]])
+  assert.deepEqual(listIds(early.head.state), [1])
+  assert.deepEqual(listIds(late.head.state), [1])
 
   chain.final = await helpers.time.latestBlock()
   await helpers.mine()
   await Promise.all([early.poll(), late.poll()])
-  assert.deepEqual([listIds(early.final.state), listIds(late.final.state)], [[1], [1]])
+  assert.deepEqual(listIds(early.final.state), [1])
+  assert.deepEqual(listIds(late.final.state), [1])
 })
 
 test("NetworkFeed yields a pool's duties with an empty store, even if the client lacks the finalized state", async (t) => {
@@ -316,10 +302,9 @@ test("NetworkFeed yields a pool's duties with an empty store, even if the client
 
   const feed = await chain.follow(newStore(t))
   const pool = feed.final.state.pools.get(toPoolId(1))
-  assert.deepEqual(
-    [pool?.validatorIndex, pool?.terms, feed.final.block.number],
-    [(await fixture.getValidator(1)).index, [{ drawId: 1, from: 0 }], chain.final],
-  )
+  assert.deepEqual(pool?.validatorIndex, (await fixture.getValidator(1)).index)
+  assert.deepEqual(pool?.terms, [{ drawId: 1, from: 0 }])
+  assert.deepEqual(feed.final.block.number, chain.final)
   assert.deepEqual(feed.head.state, await chain.all('latest'))
 })
 
@@ -414,7 +399,8 @@ test('NetworkFeed stays cheap with a peer address that is not UTF-8, and thousan
   await feed.poll()
   assert.equal(feed.head.state.producers.get(toProducerId(1))?.peerAddress, '')
   assert.equal(feed.head.state.producers.get(toProducerId(2))?.peerAddress, '/ip4/127.0.0.1/tcp/9000')
-  assert.deepEqual([chain.callCounts.get('eth_getLogs'), chain.callCounts.get('eth_call')], [1, 2])
+  assert.equal(chain.callCounts.get('eth_getLogs'), 1)
+  assert.equal(chain.callCounts.get('eth_call'), 2)
 })
 
 test('NetworkFeed does not blame the client if the finalized block is any of the deployment’s', async (t) => {
@@ -431,7 +417,9 @@ test('NetworkFeed does not blame the client if the finalized block is any of the
     await running.poll()
 
     const started = await chain.follow(newStore(t))
-    assert.deepEqual([listIds(running.head.state), listIds(started.head.state), chain.log.lines], [[1], [1], []])
+    assert.deepEqual(listIds(running.head.state), [1])
+    assert.deepEqual(listIds(started.head.state), [1])
+    assert.deepEqual(chain.log.lines, [])
   }
 })
 

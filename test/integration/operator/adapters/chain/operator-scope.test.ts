@@ -105,7 +105,8 @@ describe('NetworkFeed in a large network', () => {
 
     const read = (name: string) =>
       calls.reduce((sum, call) => sum + (call.startsWith(`${name} `) ? Number(call.split(' ')[1]) : 0), 0)
-    assert.deepEqual([read('pools'), read('poolsFor')], [1, POOLS])
+    assert.equal(read('pools'), 1)
+    assert.deepEqual(read('poolsFor'), POOLS)
     assert.ok(read('producers') <= 1 + 32 + SAMPLED_PRODUCERS)
   })
 
@@ -182,7 +183,8 @@ describe('sampleProducers', () => {
     const shared = (ids: readonly number[]) => drawn.filter((id) => ids.includes(id)).length
     assert.equal(new Set(drawn).size, SAMPLED_PRODUCERS)
     assert.ok(drawn.some((id) => id < 20_000) && drawn.some((id) => id > 75_000) && drawn.every((id) => id <= 95_000))
-    assert.deepEqual([shared(sampleProducers('b', 95_000)), shared(sampleProducers('a', 96_000)) >= 30], [0, true])
+    assert.equal(shared(sampleProducers('b', 95_000)), 0)
+    assert.equal(shared(sampleProducers('a', 96_000)) >= 30, true)
     assert.deepEqual(sampleProducers('a', Math.max(...drawn)), drawn)
   })
 })

@@ -268,6 +268,7 @@ describe('transport-level limits', () => {
     await until('the first message', () => received.length === 1)
     decrypted.send(envelope(2))
     await until('the second message', () => received.length === 2)
-    assert.deepEqual([received, refusals()], [[1, 2], []])
+    assert.deepEqual(received, [1, 2])
+    assert.deepEqual(refusals(), [])
   })
 })

@@ -193,7 +193,8 @@ describe('Heartbeats', { concurrency: true }, () => {
     assert.equal(await send(1), -1)
 
     const [first] = listStreams()
-    assert.deepEqual([await send(2), await send(3)], [1, 2])
+    assert.equal(await send(2), 1)
+    assert.equal(await send(3), 2)
     assert.deepEqual(
       listStreams().map(({ id }) => id),
       [first?.id],

@@ -160,7 +160,8 @@ describe('an unknown peer', () => {
     assert.equal((await sendRequest(silent, circuitTo(member))).status, '')
 
     await until('the end of all', () => outsiders.every(({ connection }) => connection.status !== 'open'), SLOW_MS)
-    assert.deepEqual([member.connection.status, member.circuits], ['open', []])
+    assert.equal(member.connection.status, 'open')
+    assert.deepEqual(member.circuits, [])
   })
 })
 
@@ -214,7 +215,9 @@ describe('Relay', () => {
       const sent = await flood(local, Buffer.alloc(bytes), 2 * maxBytes)
       await until('the end of the circuit', () => home.node.load().circuits === 0, SLOW_MS)
       assert.ok(sent > maxBytes / 8, `${sent} bytes`)
-      assert.deepEqual([a.connection.status, b.connection.status, listRefusals(home)], ['open', 'open', []])
+      assert.equal(a.connection.status, 'open')
+      assert.equal(b.connection.status, 'open')
+      assert.deepEqual(listRefusals(home), [])
     })
   }
 })
@@ -249,7 +252,8 @@ describe('inbound peers', () => {
     assert.match(listRefusals(home).join(), /bytes from an inbound peer.*bytes from all inbound peers/)
 
     await assertDelivers(member, home)
-    assert.deepEqual([quiet.connection.status, listRefusals(home).length], ['open', LOUD])
+    assert.equal(quiet.connection.status, 'open')
+    assert.equal(listRefusals(home).length, LOUD)
   })
 
   it('are disconnected for too many messages, and readmitted as soon as they are known to be members', async (t) => {

@@ -137,7 +137,9 @@ describe('startNetwork', () => {
     const header = encodeEnvelopeHeader({ from: toProducerId(3), to: node.self, bytes: bytes('') })
     stream.send(Buffer.concat([encodeFrameHeader(header.length + 1), header, Buffer.of(7)]))
     await until('the echo', () => echoes.length > 0)
-    assert.deepEqual([echoes, connection.status, node.status()[0]?.bannedUntil], [[known], 'open', 0])
+    assert.deepEqual(echoes, [known])
+    assert.equal(connection.status, 'open')
+    assert.equal(node.status()[0]?.bannedUntil, 0)
   })
 
   it('throws with the address and the reason if it cannot listen', async () => {

@@ -108,7 +108,8 @@ describe('servePortChecks', () => {
       ...requests,
       sendRawRequest(node, Uint8Array.of(0, 9), new Uint8Array(2 ** 24)),
     ])
-    assert.deepEqual([silence, half], ['', ''])
+    assert.equal(silence, '')
+    assert.equal(half, '')
     assert.equal(await requestDial(node, multiaddr(at(9))), '127.0.0.1')
   })
 })

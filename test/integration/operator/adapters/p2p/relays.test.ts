@@ -54,13 +54,17 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
     await until('a connection', () => hidden.isDirect(open.self) && open.isDirect(hidden.self), SLOW_MS)
 
-    for (const peer of [hidden, open])
-      assert.deepEqual([peer.hasOpenPort(hidden.self), peer.hasOpenPort(open.self)], [false, true])
+    for (const peer of [hidden, open]) {
+      assert.equal(peer.hasOpenPort(hidden.self), false)
+      assert.equal(peer.hasOpenPort(open.self), true)
+    }
   })
 
   it('connect through two members that have one', async (t) => {
     const [a, b, ...open] = await startTestNetwork(t, ['hidden', 'hidden', 'open', 'open', 'open'], [[1, 2, 3, 4, 5]])
-    assert.deepEqual([a.node.addresses(), a.node.hasEndpoint(), open[0]?.node.hasEndpoint()], [[], false, true])
+    assert.deepEqual(a.node.addresses(), [])
+    assert.equal(a.node.hasEndpoint(), false)
+    assert.equal(open[0]?.node.hasEndpoint(), true)
 
     await waitForCircuits(a, b, 2)
     await until('all members', () => open.every((other) => getPeerStatus(a, other)?.by === 'tcp'))
@@ -162,7 +166,8 @@ describe('nodes without an open port', { concurrency: true }, () => {
 
   it('report that there is no relay, and listen once they have registered a port and it is free', async (t) => {
     const [a, b] = await startTestNetwork(t, ['hidden', 'hidden'], [[1, 2]])
-    assert.deepEqual([a.node.hasRelay(), getPeerStatus(a, b)?.connected], [false, false])
+    assert.equal(a.node.hasRelay(), false)
+    assert.equal(getPeerStatus(a, b)?.connected, false)
 
     const [port] = await reserveFreePorts({ host: '127.0.0.1', count: 1 })
     const other = createServer().listen(port, '0.0.0.0')

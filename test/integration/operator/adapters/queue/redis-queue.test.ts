@@ -67,7 +67,8 @@ describe('openRedisQueue', { skip: WITHOUT_REDIS, concurrency: true }, () => {
     await next.add('q', '7:1', { pool: 8 })
     await next.add('q', '12', {})
     await next.hasRun('12')
-    assert.deepEqual([first.processed, next.ids()], [[{ id: '7:1', data: { pool: 7 }, attempt: 1 }], ['12']])
+    assert.deepEqual(first.processed, [{ id: '7:1', data: { pool: 7 }, attempt: 1 }])
+    assert.deepEqual(next.ids(), ['12'])
   })
 
   for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {

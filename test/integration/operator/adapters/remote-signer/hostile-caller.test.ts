@@ -49,7 +49,8 @@ async function createCaller(handler?: () => unknown) {
   const lines = createInterface(connection.callerEnd)[Symbol.asyncIterator]()
   const next = async (): Promise<Response> => decodeLine((await lines.next()).value ?? '') as Response
   // The greeting comes, and the answer of the claim.
-  assert.deepEqual([(await next()).id, (await next()).failure], [0, undefined])
+  assert.equal((await next()).id, 0)
+  assert.equal((await next()).failure, undefined)
 
   const request = (call: string, args?: readonly unknown[]): Promise<Response> => {
     connection.send(call, args)

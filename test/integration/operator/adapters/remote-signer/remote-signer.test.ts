@@ -38,7 +38,8 @@ it('encodeLine and decodeLine round-trip values that JSON lacks', () => {
   assert.deepEqual(decodeLine(encodeLine(value)), value)
 
   const [bytes, empty] = decodeLine(encodeLine([Buffer.from([7]), undefined])) as unknown[]
-  assert.deepEqual([bytes, empty], [new Uint8Array([7]), undefined])
+  assert.deepEqual(bytes, new Uint8Array([7]))
+  assert.equal(empty, undefined)
   assert.equal(encodeLine(value).includes('\n'), false)
 })
 
@@ -237,7 +238,8 @@ describe('a signer process', () => {
     await assert.rejects(hasClockJumped(), withCode('BUSY'))
     // This timer fires, and the shares are known, though no call has ended.
     await settle()
-    assert.deepEqual([answers, shares.pools().length], [0, 1])
+    assert.equal(answers, 0)
+    assert.equal(shares.pools().length, 1)
 
     signer.child.kill('SIGCONT')
     await Promise.all(calls)

@@ -46,14 +46,9 @@ function countEpochsInQueue(entryQueueEpochs: number, gloasEpoch = NO_GLOAS): nu
 
 describe('createGenesisState', () => {
   it('creates an entry queue that delays a deposit by entryQueueEpochs beyond finality, also after Gloas', () => {
-    assert.deepEqual(
-      [
-        countEpochsInQueue(0),
-        countEpochsInQueue(1),
-        countEpochsInQueue(DEFAULT_OPTIONS.entryQueueEpochs),
-        countEpochsInQueue(3, 2),
-      ],
-      [3, 4, 6, 6],
-    )
+    assert.equal(countEpochsInQueue(0), 3)
+    assert.equal(countEpochsInQueue(1), 4)
+    assert.equal(countEpochsInQueue(DEFAULT_OPTIONS.entryQueueEpochs), 6)
+    assert.equal(countEpochsInQueue(3, 2), 6)
   })
 })

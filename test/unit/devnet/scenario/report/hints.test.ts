@@ -28,7 +28,8 @@ it('formatHints names an operator that chooseLeaver never picks, in its status a
   const operators = [operator(1), operator(2)]
   // operator-2 has fewer seats, but users are told to watch it.
   const { leaver, seats } = chooseLeaver({ operators, pools: [{ members: [1, 2] }, { members: [1] }] })
-  assert.deepEqual([leaver.name, seats], ['operator-1', 2])
+  assert.equal(leaver.name, 'operator-1')
+  assert.equal(seats, 2)
 
   const network = {
     executionUrl: 'http://execution',

@@ -80,13 +80,8 @@ describe('follow, with an event stream that sends only heartbeats', () => {
     chain.head = async () => headAt(17)
     chain.finalized = 3
     await until('the next poll', () => epochs.length === 2)
-    assert.deepEqual(
-      [heads, epochs],
-      [
-        [9, 17],
-        [1, 3],
-      ],
-    )
+    assert.deepEqual(heads, [9, 17])
+    assert.deepEqual(epochs, [1, 3])
   })
 
   it('delivers finality even if the head cannot be read', async (t) => {

@@ -15,7 +15,8 @@ describe('the slot schedule of a beacon node', () => {
     t.after(() => server.stop())
 
     const { slotDurationMs, slotChanges } = await loadBeaconSpec(server.url)
-    assert.deepEqual([slotDurationMs, slotChanges], [12_000, [{ epoch: 600_000, slotMs: 10_000 }]])
+    assert.equal(slotDurationMs, 12_000)
+    assert.deepEqual(slotChanges, [{ epoch: 600_000, slotMs: 10_000 }])
   })
 
   it('is read from per-fork values if there is no list', () => {

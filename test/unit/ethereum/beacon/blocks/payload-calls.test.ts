@@ -162,7 +162,9 @@ describe('BeaconNode with separate payloads (Gloas)', () => {
     })
 
     const block = await node.produceBlock(SLOT, SIGNATURE)
-    assert.deepEqual([block.blinded, block.bid?.value, block.envelope], [true, 2n * 10n ** 18n, undefined])
+    assert.equal(block.blinded, true)
+    assert.equal(block.bid?.value, 2n * 10n ** 18n)
+    assert.equal(block.envelope, undefined)
     assert.equal(block.feeRecipient, `0x${'fd'.repeat(20)}`)
 
     let published: unknown

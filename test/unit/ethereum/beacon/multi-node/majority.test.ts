@@ -98,7 +98,8 @@ describe('joinBeaconNodes in a chain split', () => {
       [VALID, sameHead],
     ]) {
       const { source, lateSource, disputed } = createNodes(...chains)
-      assert.deepEqual([await source(), await lateSource()], ['CHAIN_SPLIT', 'CHAIN_SPLIT'])
+      assert.equal(await source(), 'CHAIN_SPLIT')
+      assert.equal(await lateSource(), 'CHAIN_SPLIT')
       assert.ok(disputed().every(Boolean))
     }
 
@@ -138,7 +139,8 @@ describe('joinBeaconNodes in a chain split', () => {
     const { source, disputed, node } = createNodes(INVALID, VALID)
     await source()
     for (const at of [0, 1]) follow(node(at), { ...VALID, head: NOW })
-    assert.deepEqual([disputed(), await source()], [[false, false], VALID.source])
+    assert.deepEqual(disputed(), [false, false])
+    assert.deepEqual(await source(), VALID.source)
   })
 
   it('sees no split if nodes only lag, by epochs or by the first block of this epoch', async () => {

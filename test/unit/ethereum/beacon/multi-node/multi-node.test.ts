@@ -140,7 +140,8 @@ describe('joinBeaconNodes: requests', () => {
     await publish()
     first.answers.publishBlock = refuse
     await publish()
-    assert.deepEqual([first.calls, second.calls], [Array(2).fill('publishBlock'), Array(2).fill('publishBlock')])
+    assert.deepEqual(first.calls, Array(2).fill('publishBlock'))
+    assert.deepEqual(second.calls, Array(2).fill('publishBlock'))
 
     // A refusal is final, unless the node that is well does not answer.
     second.setState('down')

@@ -102,7 +102,8 @@ describe('five Byzantine members as relays', () => {
     await pass(5, advance)
     isBack = true
     await pass(10, advance)
-    assert.deepEqual([peer.status.connected, peer.relays], [true, ['honest']])
+    assert.equal(peer.status.connected, true)
+    assert.deepEqual(peer.relays, ['honest'])
   })
 
   it('cannot make a node build so many circuits that its peer bans it', async (t) => {
@@ -208,7 +209,8 @@ describe('Peer.send of a signed copy', () => {
       peer.send('duty', VOTE)
       await pass(1, () => {})
 
-      assert.deepEqual([peer.status.sent, peer.status.dropped], [allowed + 1, 10])
+      assert.equal(peer.status.sent, allowed + 1)
+      assert.equal(peer.status.dropped, 10)
     })
   }
 

@@ -36,7 +36,9 @@ describe('limitSending', () => {
       for (let pieces = 0; pieces < toPeer.pieces.burst; pieces++) byzantine.send(Buffer.alloc(30))
     for (let votes = 0; votes < 20; votes++) honest.send(Buffer.alloc(300))
     await nextTurn()
-    assert.deepEqual([honest.sent, honest.isEnded, byzantineEnds.at(-1)?.isEnded], [20, false, true])
+    assert.equal(honest.sent, 20)
+    assert.equal(honest.isEnded, false)
+    assert.equal(byzantineEnds.at(-1)?.isEnded, true)
     assert.ok(
       byzantineEnds.reduce((sum, { sent }) => sum + sent, 0) <=
         toPeer.pieces.burst + byzantineEnds.length * guaranteedPerCircuit.pieces.burst,

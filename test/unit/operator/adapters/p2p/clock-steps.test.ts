@@ -22,7 +22,8 @@ describe('Peer', () => {
     })
 
     t.mock.timers.setTime(11 * HOUR_MS)
-    assert.deepEqual([peer.isBanned, peer.status.bannedUntil], [true, 11 * HOUR_MS + 60_000])
+    assert.equal(peer.isBanned, true)
+    assert.equal(peer.status.bannedUntil, 11 * HOUR_MS + 60_000)
 
     t.mock.timers.setTime(9 * HOUR_MS)
     elapsedMs += 60_000

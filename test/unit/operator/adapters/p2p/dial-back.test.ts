@@ -113,6 +113,8 @@ describe('DialBack', () => {
     const dialBack = new DialBack()
     const admitted = (now: number) =>
       Array.from({ length: 100 }, (_, peer) => dialBack.tryAdmit(`${peer}`, now)).filter(Boolean).length
-    assert.deepEqual([admitted(0), admitted(60_000), admitted(120_000)], [20, 0, 20])
+    assert.equal(admitted(0), 20)
+    assert.equal(admitted(60_000), 0)
+    assert.equal(admitted(120_000), 20)
   })
 })

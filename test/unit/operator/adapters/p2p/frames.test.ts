@@ -75,7 +75,8 @@ describe('rate limits of a channel', () => {
         stream.dispatchEvent(Object.assign(new Event('message'), { data }))
       }
 
-      assert.deepEqual([received.length, inbox.dropped], [passing, 2 * passing])
+      assert.equal(received.length, passing)
+      assert.equal(inbox.dropped, 2 * passing)
       assert.equal(received[0]?.buffer.byteLength, size, 'a message that is kept holds no more memory than its own')
     })
   }

@@ -159,7 +159,8 @@ describe('a node with 300 cluster members', () => {
     for (const silence of silencers.slice(-2)) silence()
     used.send('duty', { from: SELF, to: SELF, bytes: Uint8Array.of(1) })
     await run(10_000)
-    assert.deepEqual([used.links.length, unused.links.length], [0, 1])
+    assert.equal(used.links.length, 0)
+    assert.equal(unused.links.length, 1)
 
     await run(40_000)
     assert.equal(unused.links.length, 0)

@@ -14,5 +14,6 @@ it('a Link gives up a connection whose transport has ended during the handshake,
   })
   const link = new Link(connection, () => {})
   for (let ticks = 0; ticks < 100 && !isAborted; ticks++) link.tick(true)
-  assert.deepEqual([link.isHealthy, isAborted], [false, true])
+  assert.equal(link.isHealthy, false)
+  assert.equal(isAborted, true)
 })

@@ -102,10 +102,8 @@ describe('PeerSet among 10,000 producers', () => {
     }
 
     await until('all dials', hasDialedAll, 60_000)
-    assert.deepEqual(
-      [peers.all.length, peers.all.filter(({ isMember }) => isMember).length],
-      [31 + SPARES + WITNESSES.wanted, 31],
-    )
+    assert.equal(peers.all.length, 31 + SPARES + WITNESSES.wanted)
+    assert.equal(peers.all.filter(({ isMember }) => isMember).length, 31)
     assert.ok(calls.flat().length <= 200, `${calls.flat().length} were read`)
 
     // The seats end. A message to a member keeps it one.
@@ -143,7 +141,11 @@ describe('PeerSet among 10,000 producers', () => {
     const draw = async (self: number, last: number, seed = 'pool') =>
       (await createBook(self, last).book.draw(Buffer.from(seed), 6)).flatMap(({ producers }) => producers)
     const drawn = await draw(1, 10_000)
-    assert.deepEqual([drawn.length, drawn.filter((id) => id % 2 === 1)], [6, []])
+    assert.equal(drawn.length, 6)
+    assert.deepEqual(
+      drawn.filter((id) => id % 2 === 1),
+      [],
+    )
     assert.deepEqual(await draw(3, 10_005), drawn)
     assert.notDeepEqual(await draw(1, 10_000, 'another pool'), drawn)
   })
@@ -168,7 +170,8 @@ describe('PeerSet among 10,000 producers', () => {
     const admit = async (id: number, claimedId = id) =>
       peers.admit(await derivePeerId(createSeed(id)), toProducerId(claimedId))
     const inboundPeers = await Promise.all(upTo(MAX_INBOUND_PEERS, 5_000).map((id) => admit(id)))
-    assert.deepEqual([calls.length, await admit(6_000, 5_000)], [1, undefined])
+    assert.equal(calls.length, 1)
+    assert.equal(await admit(6_000, 5_000), undefined)
 
     const connect = (peer: Peer | undefined = assert.fail('refused')): void => {
       peer.links = Array.from({ length: 4 }, () =>

@@ -102,7 +102,8 @@ describe('doctor and a running operator', { concurrency: true }, () => {
       assert.match(finding?.found ?? '', sentence)
 
       await until('it is not ready', () => reasons().length > 0)
-      assert.deepEqual([reasons(), rest], [[`the beacon node ${finding?.found}: ${finding?.advice}`], []])
+      assert.deepEqual(reasons(), [`the beacon node ${finding?.found}: ${finding?.advice}`])
+      assert.deepEqual(rest, [])
       if (fault !== 'optimistic') return
       node.fault = 'none'
       await until('it is ready again', () => reasons().length === 0)
@@ -144,7 +145,8 @@ it('a client that refuses eth_syncing is judged by the age of its head', async (
     return (await runCheck(EXECUTION_CHECKS[0] ?? assert.fail(), { rpc: { request }, registry }, t.signal)).status
   }
 
-  assert.deepEqual([await check(86_400), await check(0)], ['failed', 'passed'])
+  assert.equal(await check(86_400), 'failed')
+  assert.equal(await check(0), 'passed')
 })
 
 describe('createTimelyHeadCheck', () => {

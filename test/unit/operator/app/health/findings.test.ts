@@ -146,7 +146,8 @@ describe('listFindings', () => {
   for (const [code, [change, message, byOthers]] of Object.entries(CASES)) {
     it(`finds ${code} alone, given its cause`, () => {
       const [finding, ...rest] = find(change)
-      assert.deepEqual([finding?.code, rest], [code, []])
+      assert.deepEqual(finding?.code, code)
+      assert.deepEqual(rest, [])
       assert.match(`${finding?.title}: ${finding?.cause}`, message)
       if (byOthers)
         assert.deepEqual(
@@ -246,7 +247,11 @@ describe('listFindings', () => {
 
   it('keeps the lease of a holder that reaches no peer', () => {
     const rows = Object.values(FINDINGS).filter(({ subject }) => subject === 'peers')
-    assert.deepEqual([rows.length, rows.filter(({ stops }) => stops.some((stopped) => stopped === 'lease'))], [4, []])
+    assert.equal(rows.length, 4)
+    assert.deepEqual(
+      rows.filter(({ stops }) => stops.some((stopped) => stopped === 'lease')),
+      [],
+    )
   })
 
   it('lets a producer check in whose signer refuses while the chain is not finalizing', () => {

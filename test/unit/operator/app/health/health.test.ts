@@ -156,13 +156,15 @@ describe('Health', () => {
     assert.equal(health.findObstacles('check-ins').length > 0, false)
 
     producers.set(2, { id: 2, isBondWithdrawn: false, peerAddress: '' })
-    assert.deepEqual([codes(), health.findObstacles('check-ins').length > 0], [[], true])
+    assert.deepEqual(codes(), [])
+    assert.equal(health.findObstacles('check-ins').length > 0, true)
 
     await arrive(113)
     assert.deepEqual(codes(), ['NO_PEERS'])
 
     connections = 1
-    assert.deepEqual([codes(), health.findObstacles('check-ins').length > 0], [[], false])
+    assert.deepEqual(codes(), [])
+    assert.equal(health.findObstacles('check-ins').length > 0, false)
   })
 
   it('stops the check-ins of only that producer whose signer refuses', async () => {
@@ -189,7 +191,8 @@ describe('Health', () => {
     const relayReason = () => listIssues(health).find(({ code }) => code.endsWith('_RELAY'))?.reason
     const initialReason = relayReason()
     await stepClock(3_600_000)
-    assert.deepEqual([codes(), relayReason()], [['NOT_SYNCED', 'SEEKING_RELAY'], initialReason])
+    assert.deepEqual(codes(), ['NOT_SYNCED', 'SEEKING_RELAY'])
+    assert.deepEqual(relayReason(), initialReason)
 
     await stepClock(-7_200_000)
     await clock.advanceTo(clock.now() + 40 * SLOT_MS)
@@ -211,10 +214,8 @@ describe('Health', () => {
       hasRelay = at % 2 === 0
     }
 
-    assert.deepEqual(
-      [lines, listIssues(health)],
-      [[], [{ code: 'SEEKING_RELAY', reason: 'the operator is looking for a relay' }]],
-    )
+    assert.deepEqual(lines, [])
+    assert.deepEqual(listIssues(health), [{ code: 'SEEKING_RELAY', reason: 'the operator is looking for a relay' }])
     for (let at = 116; at < 119; at++) await arrive(at)
     assert.match(JSON.stringify(lines), /not ready.*no member can reach this operator/)
   })

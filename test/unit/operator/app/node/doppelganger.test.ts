@@ -126,7 +126,8 @@ describe('watchDoppelgangers', () => {
       { doppelgangerSince: SINCE + 1 },
       {},
     ])
-    assert.deepEqual([end, assumeSignedCalls], ['', 2])
+    assert.equal(end, '')
+    assert.equal(assumeSignedCalls, 2)
   })
 
   it('raises the watermark once for a foreign heartbeat, however often a peer reports it', async () => {

@@ -66,7 +66,8 @@ describe('findRegistered and toPeerView', () => {
       return toPeerView({ ...state, pools: new Map([[pool.id, pool]]) }, []).registered.length
     }
 
-    assert.deepEqual([peersAt('exiting'), peersAt('closed')], [4, 3])
+    assert.equal(peersAt('exiting'), 4)
+    assert.equal(peersAt('closed'), 3)
   })
 })
 

@@ -32,9 +32,12 @@ it('readSettings prefers a flag to the environment, and that to the settings fil
 
   const env = { OPENPOOLS_DATA_DIR: dataDir, OPENPOOLS_SIGNER_PORT: '2', OPENPOOLS_SIGNER_HOST: '::1' }
   const { rpcUrls, registry, passwordFile, backupDir, host, port } = readSettings(['--signer-port=3'], env)
-  assert.deepEqual([rpcUrls, registry], [['http://a:1/x,y', 'http://b:2'], REGISTRY.toLowerCase()])
+  assert.deepEqual(rpcUrls, ['http://a:1/x,y', 'http://b:2'])
+  assert.deepEqual(registry, REGISTRY.toLowerCase())
   assert.equal(backupDir, '/mnt/b')
-  assert.deepEqual([passwordFile, host, port], [join(dataDir, 'secrets/word'), '::1', 3])
+  assert.deepEqual(passwordFile, join(dataDir, 'secrets/word'))
+  assert.equal(host, '::1')
+  assert.equal(port, 3)
   assert.deepEqual(readSettings(['--rpc-url', 'http://c', '--rpc-url', 'http://d'], env).rpcUrls, [
     'http://c',
     'http://d',

@@ -66,7 +66,8 @@ describe('duty statistics and metrics', () => {
 
     const { consensusMs, dutyMs } = summary()
     assert.equal(consensusMs.length, 1_000)
-    assert.deepEqual([consensusMs[0], consensusMs.at(-1)], [200.12, 1_199.12])
+    assert.equal(consensusMs[0], 200.12)
+    assert.equal(consensusMs.at(-1), 1_199.12)
     assert.deepEqual(dutyMs, [7])
   })
 

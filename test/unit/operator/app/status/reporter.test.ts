@@ -145,7 +145,8 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
       [...endpoints.beacon, ...endpoints.execution].map(({ version }) => version),
       ['Lodestar/v1.46.0', null, null, null],
     )
-    assert.deepEqual([producers[0]?.participation, producers[0]?.earned?.pooledEth], [0.25, '0'])
+    assert.equal(producers[0]?.participation, 0.25)
+    assert.equal(producers[0]?.earned?.pooledEth, '0')
     assert.ok(Math.abs((lastProofAt ?? 0) - net.ethereum.now * 1_000) < 60_000)
     assert.equal(read().sharesWithoutBackup, 2)
   })
@@ -184,8 +185,11 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     head = await chain.all('latest')
 
     const [{ checkedInAt, drawable, bondUnlocksAt } = assert.fail()] = read().producers
-    assert.deepEqual([checkedInAt, drawable?.until, bondUnlocksAt], [now, now + 28 * DAY_MS, null])
-    assert.deepEqual([await gauge('last_check_in'), await gauge('drawable_until')], [now, now + 28 * DAY_MS])
+    assert.deepEqual(checkedInAt, now)
+    assert.equal(drawable?.until, now + 28 * DAY_MS)
+    assert.equal(bondUnlocksAt, null)
+    assert.deepEqual(await gauge('last_check_in'), now)
+    assert.equal(await gauge('drawable_until'), now + 28 * DAY_MS)
   })
 
   await t.test("its bond's shortfall, and when the bond unlocks", async () => {
@@ -209,15 +213,17 @@ test("createStatusReporter reports a producer's pools, dates, bond and pay", asy
     head = await chain.all('latest')
 
     const freeAt = net.ethereum.now * 1_000 + 77 * DAY_MS
-    assert.deepEqual(
-      [read().producers[0]?.bondUnlocksAt, await gauge('bond_unlock'), await gauge('last_check_in')],
-      [freeAt, freeAt, Number.NaN],
-    )
+    assert.deepEqual(read().producers[0]?.bondUnlocksAt, freeAt)
+    assert.deepEqual(await gauge('bond_unlock'), freeAt)
+    assert.deepEqual(await gauge('last_check_in'), Number.NaN)
   })
 })
 
 test('computeBondShortfall returns what losses have taken, or the penalties if rewards have filled the bond', () => {
   const missing = (held: bigint, penalties: bigint) =>
     computeBondShortfall({ leftAt: 0n, penalties }, { held, full: 40n })
-  assert.deepEqual([missing(30n, 0n), missing(30n, 4n), missing(45n, 4n), missing(45n, 0n)], [10n, 10n, 4n, 0n])
+  assert.equal(missing(30n, 0n), 10n)
+  assert.equal(missing(30n, 4n), 10n)
+  assert.equal(missing(45n, 4n), 4n)
+  assert.equal(missing(45n, 0n), 0n)
 })

@@ -58,7 +58,8 @@ describe('createProposalStages', () => {
     const own = await propose(OWN)
     const others = await propose(OTHERS, { isKnown: true })
     await Promise.all([own.done, others.done])
-    assert.deepEqual([own.published, others.published], [[OWN], []])
+    assert.deepEqual(own.published, [OWN])
+    assert.deepEqual(others.published, [])
   })
 
   it('treats a rejection as success only if the beacon node has the block', async () => {
@@ -71,8 +72,10 @@ describe('createProposalStages', () => {
     await assert.rejects(done, { code: 'NOT_PUBLISHED' })
     building.resolve({ value: ETH })
     await settle()
-    assert.deepEqual([findLine('block chosen')?.builtBy, round], [pool.members[2], 2])
-    assert.deepEqual([findLine('block proposed'), exported], [undefined, []])
+    assert.deepEqual(findLine('block chosen')?.builtBy, pool.members[2])
+    assert.equal(round, 2)
+    assert.equal(findLine('block proposed'), undefined)
+    assert.deepEqual(exported, [])
   })
 
   it('reports a bid’s value instead of the leader’s claim, next to the value of its own block', async () => {
@@ -97,6 +100,8 @@ describe('createProposalStages', () => {
     await settle()
 
     const { valueEth, valueSource, ownValueEth } = findLine('block proposed') ?? {}
-    assert.deepEqual([valueEth, valueSource, ownValueEth], ['2', 'claim', null])
+    assert.equal(valueEth, '2')
+    assert.equal(valueSource, 'claim')
+    assert.equal(ownValueEth, null)
   })
 })

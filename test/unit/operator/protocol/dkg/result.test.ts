@@ -63,7 +63,8 @@ describe('computeResult', () => {
       const other = computeResult(context, dealings.slice(0, count))
       assert.notDeepEqual(other.publicShares, publicShares)
       if (current === undefined) return assert.notEqual(other.groupKey, groupKey)
-      assert.deepEqual([groupKey, other.groupKey], [current.groupKey, current.groupKey])
+      assert.deepEqual(groupKey, current.groupKey)
+      assert.deepEqual(other.groupKey, current.groupKey)
 
       const mixed = [...createPartials(currentShares).slice(0, 1), ...partials.slice(1, threshold)]
       assert.ok(!signs(groupKey, mixed), 'shares of different terms do not combine')

@@ -498,7 +498,9 @@ describe('QbftEngine, waiting for the signer to sign its commit', () => {
 
     const [change] = listSignRequests(engine.signed(signature))
 
-    assert.deepEqual([change?.type, change?.round, change?.preparedValue], ['round-change', 2, computeValueRoot(VALUE)])
+    assert.equal(change?.type, 'round-change')
+    assert.equal(change?.round, 2)
+    assert.deepEqual(change?.preparedValue, computeValueRoot(VALUE))
   })
 
   it('decides by the commits of the others', () => {

@@ -31,17 +31,20 @@ describe('inferFinalizedState', () => {
   it('includes a takeover only if the epoch of its result is finalized', () => {
     const signing = (epoch: number) =>
       findSigningTerm({ head: rotated, finalized: finalAt(epoch, rotated) }, toEpoch(110))?.drawId
-    assert.deepEqual([signing(100), signing(101)], [undefined, 5])
+    assert.equal(signing(100), undefined)
+    assert.equal(signing(101), 5)
     assert.equal(finalAt(100, rotated)?.publicSharesHash, undefined)
   })
 
   it('ends no ceremony and no pool that has only ended at the head', () => {
     const pool = finalAt(100, { ...rotated, stage: 'closed', clusterStage: 'retired' }) ?? assert.fail()
-    assert.deepEqual([isCeremonyOver(pool, 5), isClosed(pool)], [false, false])
+    assert.equal(isCeremonyOver(pool, 5), false)
+    assert.equal(isClosed(pool), false)
   })
 
   it('includes a pool without a validator only if the draw of its ceremony is finalized', () => {
-    assert.deepEqual([finalAt(10, generating), finalAt(11, generating)?.ceremony], [undefined, generating.ceremony])
+    assert.equal(finalAt(10, generating), undefined)
+    assert.deepEqual(finalAt(11, generating)?.ceremony, generating.ceremony)
   })
 
   it('closes a ceremony of the earlier state, whose result may be finalized by now', () => {
