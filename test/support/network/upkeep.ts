@@ -41,7 +41,7 @@ const GAS_PRICE = 10n ** 9n
 /** Bytes of one validator in an answer of the Beacon API. */
 const VALIDATOR_BYTES = 480
 
-export type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
+type Sent = { readonly method: string; readonly bytes: number; readonly gas: bigint }
 /** The reads from both nodes: how many, and the bytes of their answers. */
 export type Traffic = { requests: number; bytes: number }
 type RunTask = (task: Task, context: TaskContext) => Promise<unknown>
