@@ -258,8 +258,6 @@ describe('the client against the real contracts', () => {
   it('openLastBalanceProof ignores calldata that went to another contract', async () => {
     const owner = await chain.createUser(ETH)
     const safe = await (await deploySafes(owner))(owner)
-    // The proof needs the hashes of the last two blocks, and only `mine` records them.
-    await chain.ethereum.mine()
     await chain.ethereum.mine()
 
     const id = await chain.snapshot()

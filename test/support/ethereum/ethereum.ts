@@ -233,6 +233,9 @@ export class Ethereum {
     this.#seen = { number: block.number, timestamp }
     await this.#countRequests(requests.length, 1)
     await networkHelpers.setStorageAt(history.address, toBeHex(block.number, 32), block.hash)
+    // A wallet's transaction makes a block that does not pass through here, and a balance proof may need its hash.
+    if (block.number > filter.fromBlock)
+      await networkHelpers.setStorageAt(history.address, toBeHex(block.number - 1, 32), block.parentHash)
 
     for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests })) {
       await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + BigInt(gwei) * GWEI)
