@@ -28,7 +28,7 @@ const SHELL_ARTIFACTS: readonly (readonly [RegExp, string])[] = [
   [/^["'`‘’‚“”„«»]|["'`‘’“”«»]$/, 'literal quotes: write it without them'],
   [/\s#/, 'a trailing comment: move the comment to its own line'],
   [/\$[{(]|(^|\/)\$\w/, 'an unexpanded variable: write its value'],
-  [/^-/, 'a flag instead: add the missing value before that flag'],
+  [/^-/, 'a flag in its place: add the missing value before that flag'],
   [/^=/, 'an extra "=": remove it'],
   [/…|^<.*>$/, 'a placeholder from an example: replace it with your own value'],
 ]

@@ -230,11 +230,11 @@ export const passwordFile = (): Option =>
     .argParser(parsePath)
     .makeOptionMandatory()
 export const rpcUrl = (): Option =>
-  setting('--rpc-url <url>', 'execution client URL; list several to add fallbacks')
+  setting('--rpc-url <url>', 'execution client URL; list several to add fallbacks, and the first that works is used')
     .argParser(createCandidatesParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrl = (): Option =>
-  setting('--beacon-url <url>', 'beacon node URL; list several to add fallbacks')
+  setting('--beacon-url <url>', 'URL of a beacon node on the same chain; list several to add fallbacks')
     .argParser(createCandidatesParser(parseBeaconUrl))
     .makeOptionMandatory()
 /** The flags of commands that take several nodes. */
@@ -245,7 +245,7 @@ export const rpcUrls = (): Option =>
     .argParser(createListParser(parseUrl))
     .makeOptionMandatory()
 export const beaconUrls = (): Option =>
-  setting('--beacon-url <url>', `beacon node URL; ${FALLBACK_HELP}`)
+  setting('--beacon-url <url>', `URL of a beacon node on the same chain; ${FALLBACK_HELP}`)
     .argParser(createListParser(parseBeaconUrl))
     .makeOptionMandatory()
 export const registry = (): Option =>

@@ -10,8 +10,8 @@ export const ACTIONS = {
     title: (ether) => `Deposit of ${ether} ETH`,
     done: (ether) => `${ether} ETH is staked and now shares in all rewards.`,
   },
-  wrap: { title: (amount) => `Wrap of ${amount} bETH`, done: (amount) => `${amount} bETH is now wbETH.` },
-  unwrap: { title: (amount) => `Unwrap of ${amount} wbETH`, done: (amount) => `${amount} wbETH is now bETH.` },
+  wrap: { title: (amount) => `Wrapping ${amount} bETH`, done: (amount) => `${amount} bETH is now wbETH.` },
+  unwrap: { title: (amount) => `Unwrapping ${amount} wbETH`, done: (amount) => `${amount} wbETH is now bETH.` },
   requestWithdrawal: {
     title: (ether) => `Withdrawal request for ${ether} ETH`,
     done: () => 'Your request is listed under Withdraw.',
@@ -19,10 +19,10 @@ export const ACTIONS = {
   claimWithdrawals: { title: (ether) => `Claim of ${ether} ETH`, done: (ether) => `${ether} ETH is in your account.` },
   proveBalances: { title: () => 'Balance proof', done: () => 'All balances are proven.' },
   redeem: { title: () => 'Redemption', done: () => 'The ETH is in your account. Come back when more has arrived.' },
-  lockCdt: { title: (amount) => `Lock of ${amount} CDT`, done: () => 'Your CDT is now earning.' },
+  lockCdt: { title: (amount) => `Locking ${amount} CDT`, done: () => 'Your CDT is now earning.' },
   claimCdt: { title: () => 'Claim of CDT earnings', done: () => 'The earnings were added to your stake.' },
   unlockCdt: {
-    title: (amount) => `Unlock of ${amount} CDT`,
+    title: (amount) => `Unlocking ${amount} CDT`,
     done: () => 'You have received your CDT and its earnings.',
   },
   register: {

@@ -15,7 +15,7 @@ import { findOrigin, readPlan, verifyListing } from './verify.ts'
 declare const verified: unique symbol
 
 /**
- * A deployment that is safe to pay. Only `assertTrusted` creates one. Whatever sends ETH or approves a token takes its
+ * A deployment that commands are allowed to pay. Only `assertTrusted` creates one. Whatever sends ETH or approves a token takes its
  * addresses from this value, because a node that is asked again could return an attacker's.
  */
 export type VerifiedDeployment = RegistryListing & {

@@ -3,7 +3,7 @@ export type JobOutcome =
   | { readonly done: true }
   | { readonly done: false; readonly retryInMs: number; readonly reason: string }
 
-/** `attempt` counts from 1. A restart may reset it. */
+/** `attempt` counts from 1. A restart may lower it. */
 export type Job = {
   readonly id: string
   readonly data: Readonly<Record<string, string | number>>

@@ -35,7 +35,7 @@ export function initCommand(): Command {
       'Each prompt has a flag that skips it. With --yes, or without a terminal, there are no prompts, and new keys need --phrase-file.',
       'Run it again to change a setting or add producers. It never overwrites keys.',
       '',
-      'A producer is drawn only while its operator is running and checking in. Its bond covers any pool’s loss before stakers lose anything.',
+      'A producer is drawn only while its operator is running and checking in. Its bond bears any pool’s loss before stakers do.',
     ],
     flags: [
       ...[dataDir(), passwordFile(), rpcUrls(), beaconUrls()].map((option) => option.makeOptionMandatory(false)),
@@ -55,7 +55,7 @@ export function initCommand(): Command {
       flag('--count <producers>', 'total number of producers in the data directory, each with a bond')
         .argParser(parseCount)
         .default(1),
-      new Option('--recover', 'recover the keys from their recovery phrase after a disk failure'),
+      new Option('--recover', 'recover the keys from their recovery phrase after losing a disk'),
       flag(
         '--phrase-file <file>',
         'use this file for the recovery phrase instead of the terminal; a new phrase is written to it',

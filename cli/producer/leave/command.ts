@@ -37,7 +37,7 @@ export function leaveCommand(): Command {
       'Only the owner can do this, and it is final. The producer is no longer drawn, but finishes its current terms.',
       'Keep the operator running while "openpools status" shows a pool.',
       '',
-      'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still covers losses and penalties.',
+      'The command shows when the bond unlocks: 77 days later on mainnet. Until it is withdrawn, the bond still bears losses and penalties.',
       '"--take-bond" then pays it to the owner as bETH, including its rewards. "openpools withdraw" turns that into ETH.',
       '',
       'It is safe to run the command again: completed steps are skipped.',
@@ -87,7 +87,7 @@ export function leaveCommand(): Command {
         if (!asJson && text.join() !== lastPrinted) print({ json: false, text, data: {} })
         lastPrinted = text.join()
       },
-      onError: (reason) => void process.stderr.write(`openpools: ${reason}: retrying until it responds\n`),
+      onError: (reason) => void process.stderr.write(`openpools: ${reason}: retrying until the node responds\n`),
     })
     const { transaction } = outcome
     const sent =

@@ -72,7 +72,7 @@ export function registerCommand(): Command {
     description: [
       'Registers the producers whose keys are in the data directory.',
       '',
-      'The owner’s wallet pays a bond for each, and all bonds are the same size. Bonds cover any pool’s loss before stakers lose anything.',
+      'The owner’s wallet pays a bond for each, and all bonds are the same size. Bonds bear any pool’s loss before stakers do.',
       'A producer is drawn only while its operator is running and checking in.',
       '',
       'The owner can be a cold address. It gets the bond back, and is not needed again until you leave.',
@@ -111,13 +111,14 @@ export function registerCommand(): Command {
       isSetExplicitly(invoked, 'ownerKeyFile') && !isSetExplicitly(invoked, 'owner') ? undefined : flags.owner
 
     if (flags.print || (keyFile === undefined && bondOwner !== undefined)) {
-      if (bondOwner === undefined) throw new InvalidArgumentError('the bond has no owner: pass --owner with --print')
+      if (bondOwner === undefined)
+        throw new InvalidArgumentError('no owner given for the bond: pass --owner with --print')
 
       const transactions = await buildRegistrationTransactions({ ...flags, owner: bondOwner })
       for (const data of transactions) print({ json: true, text: [], data })
 
       const advice =
-        'Nothing was sent. Send each one from the owner’s wallet, for example under "Run validators" of "openpools page".'
+        'Nothing was sent. Send these transactions from the owner’s wallet, for example on the "Run validators" screen of "openpools page".'
       if (process.stderr.isTTY) process.stderr.write(`${advice}\n`)
       return
     }

@@ -152,7 +152,7 @@ export async function register(
       ...(isLocalChain(context.chainId)
         ? []
         : [
-            '  node     Your beacon node will store blob data for the whole balance of your pools, and never reduces it again',
+            '  node     Your beacon node will store blob data for the whole balance of your pools, and will not store less later',
             `           ${describeExpectedCustody(parameters, context.operators.length)}`,
           ]),
       `  end date ${END_DATE_NOTICE[1]}`,

@@ -100,11 +100,11 @@ export function runCommand(start: (config: OperatorConfig) => Promise<void> = st
       ),
       setting(
         '--redis-url <url>',
-        'Redis URL for several processes that share one signer and their jobs; one is active, the others stand by',
+        'URL of the Redis in which several processes with one signer share their jobs; one is active, the others stand by',
       ).argParser(parseRedisUrl),
       new Option(
         '--single-user',
-        'on a public network, let the operator run as the signer’s user, so that it could read the keys',
+        'on a public network, let the operator run as the signer’s user, even though it could then read the keys',
       ),
       rpcUrls(),
       beaconUrls(),

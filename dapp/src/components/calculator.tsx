@@ -123,7 +123,7 @@ export function Calculator({ network, overview }: { readonly network: Network; r
             markerX={leverage.value}
           />
           <p class="note">
-            This network has {currentLeverage.toFixed(1)} staked ETH per bonded ETH now.
+            This network currently has {currentLeverage.toFixed(1)} ETH staked per bonded ETH.
             {isLocalChain(network.chainId) && ' It is a local network, so the model uses mainnet’s parameters.'}
           </p>
           <p class="note">

@@ -71,7 +71,7 @@ function describeCluster({ state, members, own, quorum, heard, silent }: Cluster
   const ownSilent = silent.filter((id) => own.includes(id))
   const yours = ownSilent.length === 0 ? '' : ` (yours: ${ownSilent.join(', ')})`
   return toSentences(
-    isSigning ? `${count} signing, ${quorum} needed` : `not signing: ${count} online, ${quorum} needed`,
+    isSigning ? `${count} signing, ${quorum} needed` : `not signing: ${count} responding, ${quorum} needed`,
     ...(silent.length === 0 ? [] : [`missing: ${formatIds('producer', silent)}${yours}`]),
   )
 }

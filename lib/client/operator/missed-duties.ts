@@ -25,7 +25,7 @@ export const MISSED_DUTY_REASONS = {
   },
   MEMBERS_SILENT: {
     blame: 'cluster',
-    short: 'too few members online',
+    short: 'too few members responded',
     long: 'Fewer than a quorum of the cluster took part in consensus. Other members are down or unreachable from this node.',
   },
   VALUE_REFUSED: {
@@ -66,7 +66,7 @@ export const MISSED_DUTY_REASONS = {
   SIGNED_LATE: {
     blame: 'unknown',
     short: 'signed too late to publish',
-    long: 'The signature was complete only just before the deadline, so the beacon node had no time to respond. Some members are slow or offline, or this machine is overloaded.',
+    long: 'The signature was complete only just before the deadline, so the beacon node had no time to respond. Some members are slow or not responding, or this machine is overloaded.',
   },
   NOT_PUBLISHED: {
     blame: 'cluster',

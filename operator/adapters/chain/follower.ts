@@ -162,7 +162,7 @@ async function keepPolling(
     } catch (error) {
       if (signal.aborted) return
       if (!isFailing)
-        log.warn('cannot follow the execution client: new draws will be missed until it is reachable again', {
+        log.warn('cannot follow the execution client: new draws will not be seen until it responds again', {
           reason: getErrorMessage(error),
         })
       isFailing = true

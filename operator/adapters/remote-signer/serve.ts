@@ -117,7 +117,7 @@ export function serveKeys({
 
     if (holder !== undefined && holder.socket !== socket) {
       log.warn(
-        'another operator process has taken over this signer: if this happens often, check that they all use the same --redis-url',
+        'another operator process has taken over this signer: if this happens often, check that all processes use the same --redis-url',
       )
       // Calls that the previous holder still has in flight get no response.
       holder.socket.destroy()

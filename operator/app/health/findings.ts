@@ -98,7 +98,7 @@ const DISK_FULL_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution client' } as const
 const KINDS = ['beacon', 'execution'] as const
 const TELL_MEMBERS = 'keep this operator running, and contact the missing producers if you know them'
-const SEE_LOG = 'fix the cause above. The operator and signer logs have the details'
+const SEE_LOG = 'fix the reported cause. The operator and signer logs have the details'
 
 export const FINDINGS = {
   STARTING: {
@@ -134,7 +134,7 @@ export const FINDINGS = {
     subject: 'operator',
     stops: READINESS,
     meaning: 'One of several producers is disabled because its slashing protection records are lost.',
-    advice: 'run "openpools restore". Your other producers keep running in the meantime',
+    advice: 'stop the operator and run "openpools restore". Until then, your other producers keep running',
     find: ({ lost }) => lost,
   },
   NOT_SERVED: {

@@ -93,7 +93,7 @@ describe('openpools', { concurrency: 2 }, () => {
       ],
       [
         ['register', ...getKeys('a'), ...network, ...ADDRESS, '--print'],
-        /^openpools: the bond has no owner: pass --owner with --print/,
+        /^openpools: no owner given for the bond: pass --owner with --print/,
       ],
       [['leave', ...network], /^openpools: no producer given: pass --data-dir or --producer/],
       [['leave', ...network, '--producer', '3'], /^openpools: the owner's key is needed: pass --owner-key-file and/],

@@ -76,7 +76,7 @@ test('startFollower follows the chain through outages, and survives a listener t
   assert.equal(finalizedBlock, 0)
   assert.equal(
     chain.log.lines.filter((line) =>
-      line.startsWith('cannot follow the execution client: new draws will be missed until it is reachable again'),
+      line.startsWith('cannot follow the execution client: new draws will not be seen until it responds again'),
     ).length,
     1,
   )
