@@ -30,6 +30,21 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
     })
   }
 
+  it('completes for 18,750 pools although a stranger has left a pruned snapshot that is 45% proven', async () => {
+    const { minutes, gasFactor } = await simulateLargeProof({ pools: 18_750, seed: 1, staleProgress: 0.45 })
+
+    assert.notEqual(minutes, undefined, 'the proof did not complete')
+    assert.ok(gasFactor <= 1.2, `it took ${gasFactor} times the necessary gas`)
+  })
+
+  it('leaves each operator 0.01 ETH for check-ins when the tip is ten times the base fee', async () => {
+    const prices = { gasPrice: GWEI / 10n, tip: GWEI }
+
+    const { lowestWallet } = await simulateLargeProof({ pools: 6_000, seed: 1, wallet: 2n * 10n ** 16n, ...prices })
+
+    assert.ok(lowestWallet >= 10n ** 16n, `an operator has only ${lowestWallet} wei left`)
+  })
+
   it('leaves each operator 0.01 ETH for check-ins when gas is too expensive to complete it', async () => {
     const { minutes, lowestWallet } = await simulateLargeProof({ pools: 18_750, seed: 1, gasPrice: 5n * GWEI })
 

@@ -3,6 +3,8 @@
  * drops out.
  */
 const USABLE_SLOTS = 8_000
+/** A state cannot be final, and so cannot be pruned, until it is two of mainnet's epochs old. */
+const UNPRUNED_SLOTS = 64
 /** How many blocks with snapshots a prover examines, going back from the newest. */
 export const SNAPSHOT_BLOCKS = 256
 
@@ -39,7 +41,8 @@ type Criteria = { readonly since: number; readonly lastClosedId: bigint }
  * Anybody can take snapshots. An attacker could take many and prove a part of each, so that honest provers spread their
  * work and complete none. So a prover selects the snapshot with the most proven pools, and stays with it. If the
  * selected snapshot turns out to be unprovable, the prover abandons all snapshots that exist by then, since the
- * attacker may have left any number of unprovable ones.
+ * attacker may have left any number of unprovable ones. If the snapshot is old enough to be pruned, the prover keeps the
+ * recent ones. Otherwise each operator would discard the progress that the previous one has just paid for.
  */
 export class SnapshotSelector {
   #selected: Snapshot | undefined
@@ -66,7 +69,9 @@ export class SnapshotSelector {
   }
 
   abandon(source: SnapshotSource, { timestamp }: Snapshot): void {
-    this.#abandonedBefore = Math.max(source.getTimeBefore(0), Number(timestamp) + 1)
+    const unprunedFrom = source.getTimeBefore(UNPRUNED_SLOTS)
+    this.#abandonedBefore =
+      timestamp < unprunedFrom ? unprunedFrom : Math.max(source.getTimeBefore(0), Number(timestamp) + 1)
     this.#abandonedCount += 1
   }
 

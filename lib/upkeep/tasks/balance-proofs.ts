@@ -8,6 +8,7 @@ import { readPackedPools } from '#contracts/packed-pools.ts'
 import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '#contracts/ports.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
+import { computeFees } from '#ethereum/transactions/fees.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { isRefusal } from '#rpc/revert.ts'
 import { ProofsError, type ProvenPool, type QueuedPool } from '../ports/proofs.ts'
@@ -93,10 +94,11 @@ export const balanceProofTask: Task = {
   },
 }
 
-/** Returns whether the operator can pay for a call, and still keep `CHECK_IN_RESERVE`. */
+/** Returns whether the operator can pay the maximum fee for a call, and still keep `CHECK_IN_RESERVE`. */
 async function canAfford({ contracts, payer, getGasPrice, log }: TaskContext, call: Call): Promise<boolean> {
+  const { maxFeePerGas } = computeFees(await getGasPrice())
   // A call without an estimate reverts in the simulation, which costs nothing.
-  const cost = ((await contracts.estimate(call, payer)) ?? 0n) * (await getGasPrice())
+  const cost = ((await contracts.estimate(call, payer)) ?? 0n) * maxFeePerGas
   const balance = await contracts.getBalance(payer)
   if (balance - cost >= CHECK_IN_RESERVE) return true
 

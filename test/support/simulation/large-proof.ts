@@ -6,6 +6,7 @@ import { silentLog } from '#common/log.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '#contracts/ports.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
+import { computeFees } from '#ethereum/transactions/fees.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
 import { startUpkeep } from '#upkeep/service.ts'
 import type { Snapshot } from '#upkeep/state/snapshots.ts'
@@ -31,8 +32,12 @@ const MAX_BLOCKS = 1_500
 export type LargeProofOptions = {
   readonly pools: number
   readonly seed: number
-  /** Wei per gas. */
+  /** The base fee, in wei per gas. */
   readonly gasPrice?: bigint
+  /** The priority fee, in wei per gas. */
+  readonly tip?: bigint
+  /** A stranger has proven this share of a snapshot whose state is pruned by now. */
+  readonly staleProgress?: number
   /** Wei in each operator's gas account. The default is what `register` sends there. */
   readonly wallet?: bigint
   /** The share of operators that are down. */
@@ -73,6 +78,16 @@ class ModelChain {
     this.block = block
     this.#provenAt = BigInt(block * SLOT_SECONDS - 2 * DAY - 600)
     this.bytesPerPool = 32 * (Math.log2(BALANCE_LEAVES / pools) + 1.1)
+  }
+
+  /** Adds a snapshot that is 25 minutes old, and recent enough for the proof that is due. */
+  addStaleSnapshot(progress: number): void {
+    this.#provenAt -= 3_600n
+    this.#snapshots.set(++this.#serial, {
+      timestamp: BigInt((this.block - 125) * SLOT_SECONDS),
+      lastPoolId: BigInt(this.#pools),
+      nextPoolId: BigInt(Math.floor(progress * this.#pools)),
+    })
   }
 
   get isBusy(): boolean {
@@ -147,9 +162,10 @@ class ModelChain {
   }
 }
 
+type Prices = { readonly gasPrice: bigint; readonly tip: bigint }
 type Operator = { wallet: bigint; onHead?: (view: ChainView) => void }
 
-function createPorts(chain: ModelChain, operator: Operator, id: number, gasPrice: bigint): UpkeepPorts {
+function createPorts(chain: ModelChain, operator: Operator, id: number, { gasPrice, tip }: Prices): UpkeepPorts {
   const refused = { status: 'refused', error: 'NothingToProve', args: {} } as const
   const hash = `0x${'01'.repeat(32)}` as never
   const getFinalizedEpoch = (): number => Math.floor(chain.block / SLOTS_PER_EPOCH) - 2
@@ -158,10 +174,12 @@ function createPorts(chain: ModelChain, operator: Operator, id: number, gasPrice
   async function send(call: Call): Promise<TransactionOutcome> {
     if (!chain.isValid(call)) return refused
 
-    const cost = BigInt(chain.getGas(call)) * gasPrice
-    if (cost > operator.wallet) throw new Error('insufficient funds')
+    const gas = BigInt(chain.getGas(call))
+    // A client demands the gas limit, which has a margin, times the maximum fee.
+    if (((gas * 6n) / 5n) * computeFees(gasPrice, tip).maxFeePerGas > operator.wallet)
+      throw new Error('insufficient funds')
     await chain.nextBlock()
-    operator.wallet -= cost
+    operator.wallet -= gas * (gasPrice + tip)
     return chain.include(call)
       ? { status: 'included', hash, blockNumber: chain.block, gasUsed: BigInt(chain.getGas(call)) }
       : { ...refused, hash }
@@ -214,11 +232,13 @@ function createPorts(chain: ModelChain, operator: Operator, id: number, gasPrice
 }
 
 export async function simulateLargeProof(options: LargeProofOptions): Promise<LargeProofResult> {
-  const { pools, seed, gasPrice = 10n ** 9n, wallet = 10n ** 17n, down = 0.05 } = options
+  const { pools, seed, gasPrice = 10n ** 9n, tip = 10n ** 7n, wallet = 10n ** 17n, down = 0.05 } = options
   const random = new Random(seed)
   // The later in its epoch a snapshot is taken, the sooner its state is pruned.
   const start = 10_000 * SLOTS_PER_EPOCH + TURN_BLOCKS * random.int(0, 3)
   const chain = new ModelChain(pools, start - 1)
+  if (options.staleProgress !== undefined) chain.addStaleSnapshot(options.staleProgress)
+
   const operators: Operator[] = []
   const stop = new AbortController()
   const head = { producers: { has: () => true, get: () => ({ isBondWithdrawn: false }) }, pools: new Map() }
@@ -230,7 +250,7 @@ export async function simulateLargeProof(options: LargeProofOptions): Promise<La
       const [id = 0] = listTurnCandidates(balanceProofTask.id, chain.block / TURN_BLOCKS, PRODUCERS_PER_POOL * pools)
       const operator = { wallet }
       operators.push(operator)
-      startUpkeep(createPorts(chain, operator, id, gasPrice), AbortSignal.any([stop.signal]))
+      startUpkeep(createPorts(chain, operator, id, { gasPrice, tip }), AbortSignal.any([stop.signal]))
     }
 
     // An operator gets its receipt before the new head, which is the order in which it sends the most.

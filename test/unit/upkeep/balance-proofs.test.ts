@@ -133,12 +133,13 @@ describe('balanceProofTask', () => {
   })
 
   for (const { kind, epoch } of [
-    { kind: 'regular', epoch: 1_450 },
-    { kind: 'overdue', epoch: 5_000 },
+    { kind: 'a regular', epoch: 1_450 },
+    { kind: 'an overdue', epoch: 5_000 },
   ]) {
-    it(`stops a ${kind} proof before the call that would spend the ETH for check-ins`, async () => {
+    it(`stops ${kind} proof before the call that would spend the ETH for check-ins`, async () => {
       begin()
-      const costPerCall = 120_000n * GWEI
+      // The maximum fee is twice the base fee of 1 gwei, plus a tip of 1 gwei.
+      const costPerCall = 120_000n * 3n * GWEI
       fixture.wallet = CHECK_IN_RESERVE + costPerCall
       const takeSnapshot = fixture.due.get('accounting.takeSnapshot')
       fixture.due.set('accounting.takeSnapshot', (call) => {
