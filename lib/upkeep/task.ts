@@ -29,10 +29,11 @@ import { GOLDEN_RATIO_CONJUGATE } from './state/turns.ts'
 const GRACE_ATTEMPTS = 3
 
 /**
- * The target of EIP-7002. Its fee grows exponentially while blocks have more requests than this. Sending faster brings no
- * ETH back sooner, because the beacon chain's exit queue is far slower.
+ * The fee of EIP-7002 grows exponentially while blocks have more than two requests, and falls only while they have fewer.
+ * So we stay below two: that leaves room for other senders, and lets a raised fee come down again. Sending faster brings
+ * no ETH back sooner, because the beacon chain's exit queue is far slower.
  */
-export const EXIT_REQUESTS_PER_BLOCK = 2
+export const EXIT_REQUESTS_PER_BLOCK = 1.5
 /** The most EIP-7002 requests in one call: those of eight blocks, the length of a turn that needs a beacon state. */
 export const MAX_EXIT_REQUESTS = 8 * EXIT_REQUESTS_PER_BLOCK
 

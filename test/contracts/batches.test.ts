@@ -107,11 +107,11 @@ describe(`Upkeep of ${ACTIVE} pools among two million validators, and ${QUEUED} 
     assert.ok((await net.stakingPool.totalSupply()) - before < ETH && (await net.stakingPool.totalSupply()) >= before)
   })
 
-  it('withdraws from 80 of them in transactions of 16, which keep the fee of EIP-7002 down', async () => {
+  it('withdraws from 80 of them in transactions of 12, which keep the fee of EIP-7002 down', async () => {
     await forgePools()
     await net.request(80n * 480n * ETH)
-    for (let turn = 0; turn < 6; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
-    assert.equal(upkeep.sent.length, 5)
+    for (let turn = 0; turn < 8; turn++) await withdraw(await upkeep.work(), await net.stakingPool.freeEther())
+    assert.equal(upkeep.sent.length, 7)
     assert.ok((await net.poolWithdrawals.pendingEther()) + (await net.stakingPool.freeEther()) >= 0n)
   })
 

@@ -63,11 +63,11 @@ async function assertPaced(t: TestContext, net: Network, senders: readonly Sende
   const blocks = net.beacon.slot - start
   t.diagnostic(`${countExits(net)} exits in ${blocks} blocks, for fees of ${formatEther(fees)} ETH`)
   assertAtMost(fees, ETH / 100n, 'fees')
-  assert.ok(exits / blocks <= 2.5, `${exits} exits took only ${blocks} blocks`)
+  assert.ok(exits / blocks <= 2, `${exits} exits took only ${blocks} blocks`)
 }
 
 describe('When all stakers of 1,250 pools withdraw', () => {
-  it('operators ask 1,024 pools at two per block, for under 0.01 ETH in fees', async (t) => {
+  it('operators ask 1,024 pools at fewer than two per block, for under 0.01 ETH in fees', async (t) => {
     const net = await everyoneWithdraws()
 
     await assertPaced(t, net, [await startOperators(net, 'withdraw')], MAX_PENDING)
@@ -81,7 +81,7 @@ describe('When all stakers of 1,250 pools withdraw', () => {
 })
 
 describe('After the wind-down of 1,250 pools', () => {
-  it('operators exit all of them at two per block, for under 0.01 ETH in fees', async (t) => {
+  it('operators exit all of them at fewer than two per block, for under 0.01 ETH in fees', async (t) => {
     const net = await woundDown()
 
     await assertPaced(t, net, [await startOperators(net, 'windDown')], POOLS)

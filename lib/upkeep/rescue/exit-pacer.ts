@@ -6,8 +6,8 @@ import type { StakedPool } from '../tasks/pools.ts'
 type Batch = { readonly slot: number; readonly requests: number; readonly staying: number }
 
 /**
- * Paces the EIP-7002 requests of a rescue, which runs in every slot and has no turns. After a batch it waits one slot
- * for every two requests. Exits that operators and other rescues have caused meanwhile count too, so that all senders
+ * Paces the EIP-7002 requests of a rescue, which runs in every slot and has no turns. After a batch it waits two slots
+ * for every three requests. Exits that operators and other rescues have caused meanwhile count too, so that all senders
  * together keep that pace. It never looks at the fee, which strangers can raise.
  */
 export class ExitPacer {

@@ -18,10 +18,11 @@ export const MAX_POOLS_PER_LANE = 64
  */
 export function createLaneTasks(lastPoolId: number): readonly Task[] {
   const lanes = Math.max(MIN_LANES, Math.ceil(lastPoolId / MAX_POOLS_PER_LANE))
+  const usedLanes = Math.min(lanes, lastPoolId)
   // A lane can request one exit per turn. With many lanes that would raise the fee of EIP-7002, so groups of them
   // alternate by epoch.
-  const groups = Math.ceil(lanes / MAX_EXIT_REQUESTS)
-  return listIds(Math.min(lanes, lastPoolId)).map((lane) => ({
+  const groups = Math.ceil(usedLanes / MAX_EXIT_REQUESTS)
+  return listIds(usedLanes).map((lane) => ({
     id: `pools/${lane}`,
     needsBeaconState: true,
     run: (context) =>

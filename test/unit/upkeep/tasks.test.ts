@@ -211,14 +211,14 @@ describe('windDownTask', () => {
     return () => fixture.sent.map(({ call }) => call.args[0] as readonly number[])
   }
 
-  it('exits each pool once, at four per turn of two blocks', async () => {
+  it('exits each pool once, at three per turn of two blocks', async () => {
     const listCalls = beginExits()
 
-    await fixture.blocks(20)
+    await fixture.blocks(26)
 
     assert.deepEqual(
       listCalls().map(({ length }) => length),
-      Array(8).fill(4),
+      [...Array(10).fill(3), 2],
     )
     assert.deepEqual(new Set(listCalls().flat()), new Set(listIds(32)))
   })
@@ -248,19 +248,19 @@ describe('Exits of retired pools', () => {
 
   const listExitedPools = () => fixture.sent.map(({ call }) => getProofCall('exit', call).pool.id)
 
-  it('come at two per block, although 48 lanes could each send one per turn', async () => {
+  it('come at 12 per turn of eight blocks, although 48 lanes could each send one per turn', async () => {
     beginRetired(48 * MAX_POOLS_PER_LANE)
 
     await fixture.blocks(7)
 
-    assert.equal(listExitedPools().length, 16)
+    assert.equal(listExitedPools().length, 12)
   })
 
-  it('reach each of 48 lanes within three epochs', async () => {
+  it('reach each of 48 lanes within four epochs', async () => {
     beginRetired(48 * MAX_POOLS_PER_LANE)
     await fixture.blocks(7)
 
-    for (let epochs = 1; epochs < 3; epochs++) {
+    for (let epochs = 1; epochs < 4; epochs++) {
       fixture.epoch = (fixture.epoch + 1) as Epoch
       await fixture.turns(1)
     }
