@@ -64,7 +64,22 @@ const allPoolsClosed = derive(threeHolders, async (net) => {
   return { had: { staker, thief, bonds }, poolsAfterStakers, coverAtLastExit }
 })
 
-/** Steps 6 and 7. */
+/** A stranger funds three pools of its own producers, and gets them slashed while no bond counts as cover. */
+const strangerStartsPause = derive(allPoolsClosed, async (net) => {
+  const honestCount = net.members.length
+  await net.register(32, { owner: net.thief.address })
+  await net.advance({ days: 14 })
+  await net.stake(1_440n * ETH - (await net.stakingPool.freeEther()), net.thief)
+  const poolIds = await net.makePools(3)
+  await net.activate(poolIds)
+
+  for (const { id } of net.members.slice(honestCount)) await net.producers.connect(net.thief).leaveNetwork(id)
+  await slash(net, poolIds)
+  await net.reportAll()
+  await net.proveBalances(net.thief)
+})
+
+/** Steps 6 and 8. */
 async function waitAndDeclare(net: Network): Promise<void> {
   await net.wait({ days: 28 })
   await net.windDown.declare()
@@ -121,6 +136,25 @@ describe('A migration by the documented procedure, with mainnet.json', () => {
 
     await net.wait({ days: 27 })
     await assertReverts(net.windDown.declare(), 'TooEarly')
+  })
+
+  it('loses all bonds if no one proves during a pause that a stranger has started', async () => {
+    const net = await strangerStartsPause()
+
+    await waitAndDeclare(net)
+
+    assert.equal(await net.producers.totalBondShares(), 0n)
+  })
+
+  it('keeps the bonds if the producers notice that pause and prove again', async () => {
+    const net = await strangerStartsPause()
+    await net.wait({ days: 20 })
+
+    await net.proveBalances()
+
+    assert.equal(await net.stakingPool.isSlashingPaused(), false)
+    const bonds = await net.stakingPool.balanceOf(net.producers)
+    assert.ok(bonds > 200n * ETH, `only ${bonds} wei of bonds are left`)
   })
 
   it('repays everyone through rescues if the wind-down never comes', async () => {
