@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type ParamType, toBeHex } from 'ethers'
 import { getInterface } from '#client/contracts.ts'
 import { readDeployment } from '#client/deployment.ts'
@@ -445,6 +446,38 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
       assert.deepEqual(requestsToSecond, [])
     })
   }
+
+  it('falls back after the wait if the first serves blocks, but keeps failing a call', async (test) => {
+    const first = healthyExcept((...request) => (isViewCall(...request) ? BUSY : undefined))
+    const fallbackWaitMs = 100
+    const { chain, requestsToSecond } = await connectToBoth(test, first, { fallbackWaitMs })
+    await assert.rejects(READS.getOperators(chain), /busy/)
+    await sleep(2 * fallbackWaitMs)
+
+    await READS.getOperators(chain)
+
+    assert.ok(requestsToSecond.includes('eth_call'))
+  })
+
+  it('refuses a second client whose deployment has other constants than the first one’s', async (test) => {
+    const registryInterface = getInterface('registry')
+    const parts = registryInterface.decodeFunctionResult('deployment', deploymentResponse)
+    const [addresses, constants, ...rest] = parts.map((part) => part.toObject(true))
+    const lie = registryInterface.encodeFunctionResult('deployment', [
+      addresses,
+      { ...constants, secondsPerSlot: 1 },
+      ...rest,
+    ])
+    let isFirstDown = false
+    const first = healthyExcept(() => (isFirstDown ? BUSY : undefined))
+    const urls = [await startClient(test, first), await startClient(test, { ...HEALTHY, eth_call: () => lie })]
+    const chain = createJsonRpcChain({ urls, registry, getFallbackWaitMs: () => 0 })
+    await chain.getBlocks()
+
+    isFirstDown = true
+
+    await assert.rejects(chain.getBlocks(), /busy/)
+  })
 
   const { getNonce, ...sensitiveReads } = READS
 

@@ -15,6 +15,8 @@ it('a signer signs no consensus message until it has read the chain', async (tes
   await assert.doesNotReject(operatorKey.sign(prepare))
 })
 
+// A reservation lets the signer sign up to a slot without waiting for the disk. It must not lie in the future, and the
+// signer needs the chain's genesis time to know the current slot.
 it('a signer reserves no slot until it has read the chain', async (test) => {
   const { operatorKey, shares } = await createMember(test, new FakeSignerChain(), 1)
   const reservation = { slot: 1 as Slot }

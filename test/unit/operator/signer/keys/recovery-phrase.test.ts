@@ -64,7 +64,8 @@ describe('parsePhrase', () => {
   }
 })
 
-// `resume` returns whether the records look rolled back. `heartbeat` is the signer's last slot that peers have seen.
+// `resume` returns whether the records look rolled back. `heartbeat` is the signer's last slot that peers have seen,
+// or −1. `reserved` is the slot that up-to-date records would have reserved, and does not matter for new keys.
 describe('resume, with keys that have no records yet', () => {
   const now = { slot: 40 as Slot }
 
