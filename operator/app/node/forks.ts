@@ -43,7 +43,7 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
 
     const schedules = latest.filter((schedule) => schedule !== undefined)
     mayDeposit = allowsDeposits(schedules.map(({ forks }) => forks))
-    applySlotChanges({ spec, log }, schedules)
+    applySlotChanges({ spec, log }, latest)
 
     // Warn if any node schedules an unknown fork, because the other nodes may not have been updated yet.
     const [fork] = urls
@@ -84,9 +84,11 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
   }
 }
 
-function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly Schedule[]): void {
-  const agreed = chooseSlotChanges(schedules.map(({ slotChanges }) => slotChanges))
-  if (JSON.stringify(agreed) === JSON.stringify(spec.slotChanges ?? [])) return
+function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly (Schedule | undefined)[]): void {
+  const current = spec.slotChanges ?? []
+  // A node that has not responded yet votes for no change. Otherwise one missed poll would let a fallback move the clock.
+  const agreed = chooseSlotChanges(schedules.map((schedule) => schedule?.slotChanges ?? current))
+  if (JSON.stringify(agreed) === JSON.stringify(current)) return
   spec.slotChanges = agreed
 
   const changes = agreed.map(

@@ -52,6 +52,20 @@ it('watchForks applies a new slot schedule, which a running clock then follows',
   assert.match(log.lines.join('\n'), /slot schedule has changed.*10000 ms from epoch 600000, 2028-03-/)
 })
 
+it('watchForks takes no slot schedule from a fallback while the first node has not responded', async (t) => {
+  const served: Record<string, unknown> = { ...MAINNET_SPEC }
+  const fallback = specServer(served)
+  await fallback.start()
+  t.after(() => fallback.stop())
+  const spec = await loadBeaconSpec(fallback.url)
+  served.SLOT_DURATION_SCHEDULE = [{ EPOCH: '600000', SLOT_DURATION_MS: '10000' }]
+
+  const { mayDeposit } = watchForks({ urls: ['http://127.0.0.1:9', fallback.url], spec, log: recordingLog() }, t.signal)
+  await until('the first poll', mayDeposit)
+
+  assert.deepEqual(spec.slotChanges ?? [], [])
+})
+
 /** Watches a node that is down, and one that serves mainnet's spec as `change` leaves it. */
 async function watchTwoNodes(t: TestContext, change: (served: Record<string, unknown>) => void) {
   const served = { ...MAINNET_SPEC }
