@@ -249,9 +249,9 @@ export async function startNetwork(options: NetworkOptions) {
   }, TICK_MS)
   tickTimer.unref()
 
-  // Only a node that carries circuits needs to know who else could.
+  // A node that carries circuits needs to know who else could. Any other open port needs to know one.
   const probeTimer = setInterval(() => {
-    if (relay.circuits > 0)
+    if (relay.circuits > 0 || (ownEndpoints.length > 0 && !peers.all.some((peer) => dialBack.hasReached(peer))))
       dialBack.probeNext(peers.all, getLocalAddresses(), monotonicClock.now()).catch(() => undefined)
   }, PROBE_INTERVAL_MS)
   probeTimer.unref()

@@ -273,6 +273,7 @@ function buildStopAdvice(
   const now = clock.now()
   const epoch = beacon ? getEpochAt(beacon.spec, now) : 0
   const pools = producers.flatMap(({ self }) => (chain ? listProducerPools(chain.view().head, self) : []))
+  const relaying = network?.relaying()
   const isInCeremony = ({ ceremony, stage, clusterStage, terms }: Pool): boolean =>
     ceremony !== undefined || stage === 'requested' || clusterStage === 'drawing' || (terms.at(-1)?.from ?? 0) > epoch
 
@@ -284,7 +285,10 @@ function buildStopAdvice(
     outlooks: producers.map(({ outlook }) => outlook()),
     ceremonyPoolIds: pools.filter(isInCeremony).map(({ id }) => id),
     disconnected: findDisconnected(sources, clusters),
-    relaying: network && { ...network.relaying(), isOnlyOpenPort: network.hasEndpoint() && !network.hasRelay() },
+    relaying: relaying && {
+      ...relaying,
+      isOnlyOpenPort: !!network?.hasEndpoint() && relaying.otherRelays.length === 0,
+    },
   })
 }
 

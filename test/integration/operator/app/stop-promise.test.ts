@@ -231,3 +231,12 @@ describe('when a friend acts on its "Yes" first', { concurrency: true }, () => {
     await operators.waitForYes([2])
   })
 })
+
+it('a restarted relay does not rely on a registered port that is closed', async (t) => {
+  // No one needs the relay's circuits yet, as in the first seconds after a restart.
+  const operators = await startOperators(t, { kinds: ['open', 'closed'], pools: [] })
+
+  await until('the other operator to connect', () => operators.isConnected(1, 2), TIMEOUT_MS)
+
+  assert.equal(operators.advise(1).verdict, 'better not')
+})
