@@ -20,7 +20,7 @@ const FAILURE_MESSAGES: Readonly<Record<Exclude<Outcome, 'done'>, string>> = {
 
 const DOUBT_MESSAGES: Readonly<Record<Doubt, string>> = {
   failed:
-    'Your wallet reports that this failed, but the page cannot confirm that on chain. It may have succeeded. Check your balance and requests before you dismiss it and try again.',
+    'This appears to have failed, but the page cannot confirm that on chain. It may have succeeded. Check your balance and requests before you dismiss it and try again.',
   replaced:
     'Your wallet reports that this was cancelled, but the page cannot confirm that on chain. Check your balance and requests before you dismiss it and try again.',
   nonceUsed:

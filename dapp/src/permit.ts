@@ -18,6 +18,9 @@ const PERMIT_TYPES = {
   ],
 }
 
+/** The wallets that have left a permit unanswered. If the user gives up on that prompt, the next attempt uses `approve`. */
+const unansweredWallets = new WeakSet<Connection['provider']>()
+
 /**
  * Asks the wallet to sign an EIP-2612 permit that lets the wbETH contract take `amount` (wei) of the account's bETH.
  * @returns Undefined if the caller has to use `approve` instead: the account is a contract, the wallet returns no
@@ -32,7 +35,7 @@ export async function requestWrapPermit(
 ): Promise<Permit | undefined> {
   const { addresses, chainId, provider } = network
   const [code, hasBatches] = await Promise.all([provider.getCode(wallet.account), canBatch(wallet)])
-  if (isContractCode(code) || hasBatches) return undefined
+  if (isContractCode(code) || hasBatches || unansweredWallets.has(wallet.provider)) return undefined
 
   // The signature alone lets the spender take the bETH. So a malicious node that names a false wbETH contract has to
   // be caught now, not only before the transaction.
@@ -50,6 +53,8 @@ export async function requestWrapPermit(
     deadline,
   }
 
+  unansweredWallets.add(wallet.provider)
+
   try {
     const params = [wallet.account, JSON.stringify(TypedDataEncoder.getPayload(domain, PERMIT_TYPES, permit))]
     const { v, r, s } = Signature.from(await wallet.provider.request({ method: 'eth_signTypedData_v4', params }))
@@ -60,5 +65,7 @@ export async function requestWrapPermit(
   } catch (error) {
     if (isDeclined(error)) throw error
     return undefined
+  } finally {
+    unansweredWallets.delete(wallet.provider)
   }
 }

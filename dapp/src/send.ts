@@ -133,6 +133,9 @@ async function submit(id: string, sent: Sent, askWallet: () => Promise<WalletAns
 
 const toStoredCall = ({ to, data, value }: Call) => ({ to, data, value: String(value) })
 
+/** The wallets that have given no clear answer to their last batch. The user's next attempt uses plain transactions. */
+const unreliableBatchers = new WeakSet<Connection['provider']>()
+
 async function sendCalls(sending: Sending, calls: Calls): Promise<void> {
   const { id, wallet } = sending
   const { provider } = sending.network
@@ -142,11 +145,18 @@ async function sendCalls(sending: Sending, calls: Calls): Promise<void> {
   // A batch becomes one transaction, and a long one could exceed the gas cap. So only a pair is batched: an approval or
   // an unwrap, and the call to another contract that needs it.
   const [first, second, ...more] = list
+  const mayBatch = hasBatches && !unreliableBatchers.has(wallet.provider)
 
-  if (hasBatches && first !== undefined && second !== undefined && more.length === 0 && first.to !== second.to) {
+  if (mayBatch && first !== undefined && second !== undefined && more.length === 0 && first.to !== second.to) {
     const { block, nonce } = await prepare(sending, first)
     await submit(id, { ...toStoredCall(second), block, nonce, isLast: true }, async () => {
-      const batchId = await sendBatch(wallet, [first, second])
+      // This comes first, because the wallet may never answer.
+      unreliableBatchers.add(wallet.provider)
+      const batchId = await sendBatch(wallet, [first, second]).catch((error: unknown) => {
+        if (isRefusedUnsigned(error)) unreliableBatchers.delete(wallet.provider)
+        throw error
+      })
+      unreliableBatchers.delete(wallet.provider)
       return batchId === undefined ? undefined : { batchId }
     })
     if (!isActive(id)) return

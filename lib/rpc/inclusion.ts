@@ -189,7 +189,9 @@ export async function waitForOutcome(
 
   const poll = async (): Promise<InclusionResult | undefined> => {
     const receipt = await pollReceipt()
-    if (receipt !== null) return readMinedOutcome(provider, receipt, sent)
+    // A relayer's transaction also reverts if someone else has sent the same signed call first.
+    const hasRelayFailed = receipt?.status === 0 && !isSameHex(receipt.from, account)
+    if (receipt !== null && !hasRelayFailed) return readMinedOutcome(provider, receipt, sent)
 
     const walletOutcome = await getWalletOutcome?.().catch(() => undefined)
 
@@ -209,14 +211,14 @@ export async function waitForOutcome(
     // Without a hash the call's nonce is unknown. The wallet may still be asking the user, or this is a batch, whose
     // account upgrade (EIP-7702) uses a nonce too.
     const isNonceUsed = hash !== undefined && usedNonces > (nonce ?? before.nonce)
-    doubtfulPolls = isNonceUsed || walletOutcome !== undefined ? doubtfulPolls + 1 : 0
+    doubtfulPolls = isNonceUsed || hasRelayFailed || walletOutcome !== undefined ? doubtfulPolls + 1 : 0
     if (doubtfulPolls < POLLS_UNTIL_DOUBT) return undefined
 
     // Missing logs prove nothing, as some wallets serve none. A transaction that could not be read may be the call
     // itself, sped up. If that were reported as replaced, the user would pay again.
     const isNonceTakenByOther = nonce !== undefined && uncheckedNonce > nonce
     if (isNonceTakenByOther) return { outcome: 'replaced' }
-    sent.onUncertain?.(walletOutcome ?? 'nonceUsed')
+    sent.onUncertain?.(walletOutcome ?? (hasRelayFailed ? 'failed' : 'nonceUsed'))
     return undefined
   }
 

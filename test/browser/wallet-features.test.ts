@@ -140,6 +140,23 @@ describe('an optional wallet feature', {
     }
   }
 
+  for (const [method, fault, atomic] of [
+    ['eth_signTypedData_v4', 'hangs', undefined],
+    ['wallet_sendCalls', 'hangs', 'supported'],
+    ['wallet_sendCalls', 'throws', 'supported'],
+  ] as const) {
+    it(`a second attempt does without ${method} if the wallet always ${fault}`, async (t) => {
+      const tab = await open(t)
+      if (atomic !== undefined) tab.wallet.atomic = atomic
+      FAULTS[fault](tab.wallet, method)
+      await (fault === 'hangs' ? assertStillAsking(tab) : wrap(tab))
+
+      await tab.button('Dismiss').click()
+
+      await assertWraps(tab)
+    })
+  }
+
   it('a permit that is signed by the wrong key gives way to an approval', async (t) => {
     const tab = await open(t)
     tab.wallet.results.eth_signTypedData_v4 = () => Wallet.createRandom().signMessage('something else')
@@ -167,7 +184,7 @@ describe('an optional wallet feature', {
     tab.wallet.results.wallet_sendCalls = () => ({ id: '0x01' })
     tab.wallet.results.wallet_getCallsStatus = () => ({ status: 500 })
     await wrap(tab)
-    await tab.waitForTextFast('Your wallet reports that this failed, but the page cannot confirm that on chain.')
+    await tab.waitForTextFast('This appears to have failed, but the page cannot confirm that on chain.')
     assert.ok(await tab.button('Check your wallet').isDisabled())
 
     await stakingPool.connect(tab.user).approve(wrappedBondEther, ETH / 2n)

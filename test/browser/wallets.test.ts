@@ -202,7 +202,7 @@ describe('the page with real wallets', {
     // As in a bundle, the relayer's transaction goes to another contract, and the pool logs a deposit in it.
     const send = async () => (await wrapper().depositEth(otherUser.address, { value: ETH })).hash
     const cases: readonly (readonly [statuses: unknown[], amount: string, text: string])[] = [
-      [[100, 100, 500], '0.1', 'Your wallet reports that this failed, but the page cannot confirm'],
+      [[100, 100, 500], '0.1', 'This appears to have failed, but the page cannot confirm'],
       [[100, 200], '0.2', 'Done. 0.2 ETH is staked'],
       [['CONFIRMED'], '0.3', 'Done. 0.3 ETH is staked'],
     ]

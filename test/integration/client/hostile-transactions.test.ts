@@ -171,6 +171,17 @@ describe('a stranger’s transactions', () => {
     assert.equal(await follow({ ...sent, getWalletOutcome: async () => 'failed' }), 'done')
   })
 
+  it('waitForOutcome finds a call that a stranger has sent ahead of the wallet’s relayer', async () => {
+    const sent = await executeInSafe(deposit(network, ETH))
+    const { to, data } = (await chain.provider.getTransaction(sent.hash ?? '')) ?? assert.fail()
+    const relayed = await stranger.signTransaction(await stranger.populateTransaction({ to, data, gasLimit: 500_000 }))
+    const hash = keccak256(relayed)
+    await chain.provider.send('eth_sendRawTransaction', [relayed]).catch(() => undefined)
+    assert.equal((await chain.provider.getTransactionReceipt(hash))?.status, 0, 'the relayer’s copy reverts')
+
+    assert.equal(await follow({ ...sent, hash, getWalletOutcome: async () => 'failed' }), 'done')
+  })
+
   it('waitForOutcome does not call a smart account’s plain transfer failed for its lack of logs', async () => {
     const sent = await executeInSafe({ to: stranger.address, data: '0x', value: ETH })
     assert.equal(await follow({ ...sent, getWalletOutcome: async () => 'done' }), 'done')
