@@ -134,7 +134,7 @@ describe('the operator’s status page', {
 
     await page.getByText('Explanation').click()
     await waitForText(/^The cluster did not decide on a value before the deadline/)
-    await waitForText('step 2 of 8, deal, waits for producers 2, 3')
+    await waitForText('step 2 of 8, deal, waiting for producers 2, 3')
     for (const fact of [
       '3 of 3 connected',
       'Lighthouse/v8.0.1-d2a1b3c/x86_64-linux',

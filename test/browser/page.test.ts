@@ -40,7 +40,7 @@ describe('the page', {
   const balanceOf = () => pool().balanceOf(user.address)
 
   it('shows the loss cover and the risks without a wallet', async () => {
-    await visit.waitForText(/^Loss cover128(\.\d)? ETHabsorbs losses up to 26\.\d\d %$/)
+    await visit.waitForText(/^Loss cover128(\.\d)? ETHabsorbs losses up to 26\.\d\d%$/)
     await visit.waitForText('These contracts have not been audited.')
   })
 
@@ -65,7 +65,7 @@ describe('the page', {
       await visit.tabTo('Details')
       await visit.page.keyboard.press('Enter')
       await visit.waitForText('ETH earns nothing in Ethereum’s entry queue')
-      await visit.waitForText('at most 24 times the producers’ bonds')
+      await visit.waitForText('capped at 24 times the producers’ bonds')
       await visit.waitForText(/^about (< )?0\.000\d+ ETH$/)
       await visit.tabTo('Stake 1.5 ETH')
       await visit.page.keyboard.press('Enter')

@@ -320,7 +320,7 @@ describe('the commands of an installed operator', { skip }, () => {
       ['y', /now counts as signed/, 0],
     ] as const) {
       const terminal = typeAsRoot(test, ['restore', '--beacon-url', beaconUrl])
-      await terminal.waitUntil('the question', () => terminal.getScreen().includes('Go on? [y/N]'))
+      await terminal.waitUntil('the question', () => terminal.getScreen().includes('Continue? [y/N]'))
       terminal.type(`${answer}\n`)
       assert.deepEqual(await terminal.ended, [status, null], terminal.getScreen())
       assert.match(terminal.getScreen(), expected)

@@ -52,7 +52,7 @@ describe('npx hardhat run scripts/deploy.ts', () => {
 
   it('says how to start a node if none answers', async () => {
     await assert.rejects(type(DEPLOY, { OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }), {
-      stderr: /the node is not responding: start `npx hardhat node`/,
+      stderr: /the node is unreachable: start `npx hardhat node`/,
     })
   })
 

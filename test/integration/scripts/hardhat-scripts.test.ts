@@ -50,7 +50,7 @@ describe('scripts for Hardhat', () => {
     for (const [variables, stderr] of [
       [{ AMOUNT: '1,5' }, /^Failed: expected AMOUNT in ETH.*\n$/],
       [{ AMOUNT: '0.0001' }, /^Failed: .*0\.01 ETH.*\n$/],
-      [{ OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }, /^Failed: the node is not responding.*\n$/],
+      [{ OPENPOOLS_RPC_URL: 'http://127.0.0.1:9' }, /^Failed: the node is unreachable.*\n$/],
     ] as const) {
       // Hardhat prints a line after each build, so the empty output also shows that it compiled nothing.
       await assert.rejects(runScript('stake', variables), { code: 1, stdout: '', stderr })

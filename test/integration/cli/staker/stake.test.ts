@@ -276,7 +276,7 @@ describe('the staker’s commands on a real chain', () => {
       const proven = await runCommand(['prove-balances', '--yes'], env)
       assert.match(
         proven.stdout,
-        /^proved the balances of all pools in 2 transactions, for \S+ ETH of gas\n/,
+        /^proved the balances of all pools in 2 transactions, for \S+ ETH in gas\n/,
         proven.stderr,
       )
 
