@@ -3,9 +3,9 @@
  * copy of the page can link to its documentation, whichever host serves it.
  */
 export const GUIDES = {
-  stakers: 'Stakers’ guide',
-  producers: 'Producers’ guide',
-  integrators: 'Integrators’ guide',
+  stakers: 'Staker guide',
+  producers: 'Producer guide',
+  integrators: 'Integrator guide',
   trust: 'Threat model',
 } as const
 

@@ -290,7 +290,7 @@ function GettingStarted() {
       <Command text={commands.join(' &&\n')} />
       <p class="note">
         They create your keys, pay the bond after you confirm it, and start the operator. With real ETH, install it as a
-        service instead of the last command: see the <DocumentLink name="producers">producers’ guide</DocumentLink>.
+        service instead of the last command: see the <DocumentLink name="producers">producer guide</DocumentLink>.
       </p>
     </section>
   )
