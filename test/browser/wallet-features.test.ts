@@ -77,6 +77,11 @@ describe('an optional wallet feature', {
     assert.equal(prompts.length, 1)
   }
 
+  async function assertPossiblySent(tab: Tab): Promise<void> {
+    await wrap(tab)
+    await tab.waitForText('This may have been sent despite an error.')
+  }
+
   async function setChain({ wallet, page }: Tab, chainId: string): Promise<void> {
     wallet.chainId = chainId
     await page.evaluate("dispatchEvent(new Event('test:chainChanged'))")
@@ -97,8 +102,7 @@ describe('an optional wallet feature', {
     async wallet_sendCalls(tab, fault) {
       tab.wallet.atomic = 'supported'
       if (fault === 'hangs') return assertStillAsking(tab)
-      await wrap(tab)
-      await tab.waitForText('This may have been sent despite an error.')
+      await assertPossiblySent(tab)
       assert.equal(tab.wallet.transactionRequests, 0, 'plain transactions after a batch that may have been sent')
     },
     async wallet_getCallsStatus(tab) {
@@ -149,7 +153,7 @@ describe('an optional wallet feature', {
       const tab = await open(t)
       if (atomic !== undefined) tab.wallet.atomic = atomic
       FAULTS[fault](tab.wallet, method)
-      await (fault === 'hangs' ? assertStillAsking(tab) : wrap(tab))
+      await (fault === 'hangs' ? assertStillAsking(tab) : assertPossiblySent(tab))
 
       await tab.button('Dismiss').click()
 
