@@ -107,7 +107,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
   unlockCdt: {
     screen: 'cdt',
     arrange: (scene) => lockCdt(scene).then(() => scene.chain.wait({ epochs: 3 })),
-    button: 'Unlock, and claim',
+    button: 'Unlock and claim',
   },
   register: {
     screen: 'producer',

@@ -234,10 +234,11 @@ export class Ethereum {
     await this.#countRequests(requests.length, 1)
     await networkHelpers.setStorageAt(history.address, toBeHex(block.number, 32), block.hash)
     // A wallet's transaction makes a block that does not pass through here, and a balance proof may need its hash.
-    if (block.number > filter.fromBlock)
-      await networkHelpers.setStorageAt(history.address, toBeHex(block.number - 1, 32), block.parentHash)
+    const unseenParent = block.number > filter.fromBlock ? block.parentHash : undefined
+    if (unseenParent !== undefined)
+      await networkHelpers.setStorageAt(history.address, toBeHex(block.number - 1, 32), unseenParent)
 
-    for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests })) {
+    for (const [address, gwei] of this.beacon.payload({ hash: block.hash, deposits, requests }, unseenParent)) {
       await networkHelpers.setBalance(address, (await ethers.provider.getBalance(address)) + BigInt(gwei) * GWEI)
     }
   }

@@ -127,7 +127,7 @@ describe('openpools deploy and verify on a real chain', () => {
       ...files,
     ])
     assert.equal(status, 0, stderr)
-    assert.match(stdout, new RegExp(`^deployed already.*init --registry ${addresses.registry}`, 's'))
+    assert.match(stdout, new RegExp(`^already deployed.*init --registry ${addresses.registry}`, 's'))
     assert.equal(await provider.getTransactionCount(wallet(0).address, 'pending'), nonce)
   })
 
