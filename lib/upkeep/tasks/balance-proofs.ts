@@ -1,14 +1,13 @@
 import { MAX_CALL_GAS } from '#client/batch.ts'
 import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '#client/gas.ts'
 import { MAX_IDS } from '#client/network-state.ts'
-import { formatEth } from '#common/amounts.ts'
+import { formatEth, WEI_PER_GWEI } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '#common/parse.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
 import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '#contracts/ports.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
-import { computeFees } from '#ethereum/transactions/fees.ts'
 import { ChainError } from '#rpc/errors.ts'
 import { isRefusal } from '#rpc/revert.ts'
 import { ProofsError, type ProvenPool, type QueuedPool } from '../ports/proofs.ts'
@@ -96,7 +95,8 @@ export const balanceProofTask: Task = {
 
 /** Returns whether the operator can pay the maximum fee for a call, and still keep `CHECK_IN_RESERVE`. */
 async function canAfford({ contracts, payer, getGasPrice, log }: TaskContext, call: Call): Promise<boolean> {
-  const { maxFeePerGas } = computeFees(await getGasPrice())
+  // A transaction offers twice the base fee, plus a tip that is rarely above 1 gwei.
+  const maxFeePerGas = 2n * (await getGasPrice()) + WEI_PER_GWEI
   // A call without an estimate reverts in the simulation, which costs nothing.
   const cost = ((await contracts.estimate(call, payer)) ?? 0n) * maxFeePerGas
   const balance = await contracts.getBalance(payer)
