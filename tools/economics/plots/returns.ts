@@ -18,7 +18,7 @@ export function returnsChart(network: ModelNetwork): Chart {
       (leverage) =>
         [leverage, computeExcessReturn(network, { bond: network.bond, leverage }, { ...BASELINE, rewards })] as const,
     )
-    return namedCurve(`${plain(rewards * 100)} % rewards`, points, COLOURS[index] ?? 'var(--green)')
+    return namedCurve(`${plain(rewards * 100)}% rewards`, points, COLOURS[index] ?? 'var(--green)')
   })
   return {
     title: 'What a producer earns beyond a liquid staking token',

@@ -7,9 +7,9 @@ import { type Chart, DASHED, HALO, namedCurve } from './svg.ts'
 /** Balances of a validator that Ethereum credits, ETH. */
 const BALANCES = [32, 64, 128, 256, 512, 1_024, 2_048] as const
 const SLASHED = [
-  { together: 0.0001, name: '0.01 % slashed', colour: 'var(--blue)' },
-  { together: 0.01, name: '1 % slashed', colour: 'var(--orange)' },
-  { together: 0.05, name: '5 % slashed', colour: 'var(--purple)' },
+  { together: 0.0001, name: '0.01% slashed', colour: 'var(--blue)' },
+  { together: 0.01, name: '1% slashed', colour: 'var(--orange)' },
+  { together: 0.05, name: '5% slashed', colour: 'var(--purple)' },
 ] as const
 
 /** ETH that a slashing costs over the size of the pool, beside what the cluster pays for it. */
