@@ -6,7 +6,7 @@ import { LINT_STEPS } from './lint/steps.ts'
 import { ToolCommand } from './support/flags.ts'
 import { runInParallel } from './support/parts.ts'
 import { isInterrupted, runAll, type Step } from './support/steps.ts'
-import { findTests, isSuite, listSuites, SUITES, type Suite } from './support/suites.ts'
+import { findTests, findTestsInTiers, isSuite, listSuites, SUITES, type Suite, type Tier } from './support/suites.ts'
 
 const QUICK = listSuites('quick')
 const HEAVY = listSuites('heavy')
@@ -24,7 +24,7 @@ const program = new ToolCommand('test')
     `
 Scripts, which all take these arguments:
   npm test                   ${QUICK.join(', ')}. They need nothing but Node
-  npm run test:all           also lint, ${HEAVY.join(', ')}
+  npm run test:all           also lint, the slow searches of those suites, ${HEAVY.join(', ')}
 ${EVERY.map((suite) => `  npm run test:${suite.padEnd(14)}${SUITES[suite].about}`).join('\n')}
   npm run coverage           TypeScript coverage of the unit, simulation and stress suites
 
@@ -50,7 +50,12 @@ const NODE = [
 const COMPILE: Step = { name: 'contracts compile', command: ['hardhat', 'build'] }
 
 const isSelection = isSuite(options.suite ?? '') || options.grep !== undefined || options.coverage || words.length > 0
-await (isSelection ? runFiles(selectFiles()) : runSuites(selectSuites()))
+await (isSelection ? runFiles(selectFiles()) : runTiers(selectTiers()))
+
+function selectTiers(): readonly Tier[] {
+  if (options.heavy) return ['heavy']
+  return options.suite === 'all' ? ['quick', 'heavy'] : ['quick']
+}
 
 function selectSuites(): readonly Suite[] {
   if (options.coverage) return ['unit', 'simulation', 'stress', ...(words.length > 0 ? (['integration'] as const) : [])]
@@ -76,7 +81,7 @@ function selectFiles(): readonly string[] {
 }
 
 /** Runs whole suites side by side, with one line of output for each. */
-async function runSuites(suites: readonly Suite[]): Promise<void> {
+async function runTiers(tiers: readonly Tier[]): Promise<void> {
   // Other tests use the committed bindings, so fresh ones are built in another folder and compared. It is emptied
   // first, because a build keeps the bindings of deleted contracts.
   const bindings = 'cache/bindings'
@@ -86,13 +91,18 @@ async function runSuites(suites: readonly Suite[]): Promise<void> {
   const halfOfCores = Math.ceil(CORES / 2)
   process.env.MOCHA_JOBS ??= String(Math.min(MAX_MOCHA_JOBS, halfOfCores))
 
-  const isHeavy = suites.some((suite) => HEAVY.includes(suite))
-  const createSteps = (suite: Suite, concurrency: number): readonly Step[] =>
-    suites.includes(suite) ? [createNodeStep(suite, findTests(suite), concurrency)] : []
+  const isHeavy = tiers.includes('heavy')
+  const createSteps = (suite: Suite, concurrency: number): readonly Step[] => {
+    const files = findTestsInTiers(suite, tiers)
+    return files.length === 0 ? [] : [createNodeStep(suite, files, concurrency)]
+  }
   const contractSteps: readonly Step[] = [
     COMPILE,
     { name: 'bindings are fresh', command: [process.execPath, 'tools/check-bindings.ts', bindings] },
-    { name: 'contracts', command: ['hardhat', 'test', 'mocha', '--no-compile', ...findTests('contracts')] },
+    {
+      name: 'contracts',
+      command: ['hardhat', 'test', 'mocha', '--no-compile', ...findTestsInTiers('contracts', tiers)],
+    },
   ]
   // Tests with real processes often wait, but their chains need the CPU on time. So they have priority, and so have the
   // contracts, which take longest. The other tests fill the gaps.
@@ -100,14 +110,14 @@ async function runSuites(suites: readonly Suite[]): Promise<void> {
     'cache/test',
     [...createSteps('e2e', 1), ...createSteps('browser', halfOfCores)],
     createSteps('integration', CORES),
-    suites.includes('contracts') ? contractSteps : [],
+    tiers.includes('quick') ? contractSteps : contractSteps.map(lowerPriority),
     [...createSteps('unit', CORES), ...createSteps('simulation', CORES), ...createSteps('stress', CORES)].map(
       lowerPriority,
     ),
     isHeavy ? LINT_STEPS.map(lowerPriority) : [],
   )
   if (isInterrupted()) return
-  if (!isHeavy) console.log(`Left out: lint, ${HEAVY.join(', ')} (npm run test:all).`)
+  if (!isHeavy) console.log(`Left out: lint, slow searches, ${HEAVY.join(', ')} (npm run test:all).`)
   console.log('Left out: long (npm run test:long).')
 }
 

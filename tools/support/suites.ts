@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs'
 
 /** `npm test` runs the quick suites, `npm run test:all` also the heavy ones, and `npm run test:long` the rest. */
-type Tier = 'quick' | 'heavy' | 'long'
+export type Tier = 'quick' | 'heavy' | 'long'
 
 /** Each suite is the folder of that name in `test`. */
 export const SUITES = {
@@ -26,3 +26,32 @@ export const listSuites = (...tiers: readonly Tier[]): readonly Suite[] =>
 
 export const findTests = (...suites: readonly Suite[]): readonly string[] =>
   suites.flatMap((suite) => globSync(`test/${suite}/**/*.test.ts`).sort())
+
+/**
+ * The searches, fuzz runs and very large cases of the quick suites. `npm test` leaves them to `test:all`. A suite's own
+ * script, coverage and mutation testing still run them.
+ */
+export const SLOW_FILES: readonly string[] = [
+  'test/contracts/attacks/clusters.test.ts',
+  'test/contracts/attacks/expected-penalty.test.ts',
+  'test/contracts/attacks/small-networks.test.ts',
+  'test/contracts/batches.test.ts',
+  'test/contracts/fuzz.test.ts',
+  'test/contracts/growth.test.ts',
+  'test/contracts/libraries/Permutation.test.ts',
+  'test/contracts/pools/Draws.fuzz.test.ts',
+  'test/contracts/pools/strategies.test.ts',
+  'test/contracts/staking/pay-by-operators.test.ts',
+  'test/contracts/testnet.test.ts',
+  'test/contracts/upkeep.test.ts',
+  'test/simulation/adversary/blocks.test.ts',
+  'test/simulation/chain-split.test.ts',
+  'test/simulation/lines/lines.test.ts',
+  'test/simulation/pay/pay.test.ts',
+  'test/simulation/protocols.test.ts',
+  'test/simulation/rotation/mainnet.test.ts',
+]
+
+/** Returns the files of a suite that belong to one of these tiers. */
+export const findTestsInTiers = (suite: Suite, tiers: readonly Tier[]): readonly string[] =>
+  findTests(suite).filter((file) => tiers.includes(SLOW_FILES.includes(file) ? 'heavy' : SUITES[suite].tier))
