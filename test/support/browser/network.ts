@@ -34,8 +34,7 @@ export async function serveNetwork({
   })
 
   const count = async () => {
-    // The beacon chain has to see the blocks that wallets have made over HTTP, and a proof checks the last two.
-    await net.ethereum.mine()
+    // The beacon chain has to see the blocks that wallets have made over HTTP.
     await net.ethereum.mine()
     await net.proveBalances()
   }
