@@ -4,6 +4,7 @@ import { relative } from 'node:path'
 import { Option } from 'commander'
 import { LINT_STEPS } from './lint/steps.ts'
 import { ToolCommand } from './support/flags.ts'
+import { groupSharedUnitTests } from './support/isolation.ts'
 import { runInParallel } from './support/parts.ts'
 import { isInterrupted, runAll, type Step } from './support/steps.ts'
 import { findTests, findTestsInTiers, isSuite, listSuites, SUITES, type Suite, type Tier } from './support/suites.ts'
@@ -93,7 +94,7 @@ async function runTiers(tiers: readonly Tier[]): Promise<void> {
 
   const isHeavy = tiers.includes('heavy')
   const createSteps = (suite: Suite, concurrency: number): readonly Step[] => {
-    const files = findTestsInTiers(suite, tiers)
+    const files = groupSharedUnitTests(findTestsInTiers(suite, tiers))
     return files.length === 0 ? [] : [createNodeStep(suite, files, concurrency)]
   }
   const contractSteps: readonly Step[] = [
@@ -111,9 +112,8 @@ async function runTiers(tiers: readonly Tier[]): Promise<void> {
     [...createSteps('e2e', 1), ...createSteps('browser', halfOfCores)],
     createSteps('integration', CORES),
     tiers.includes('quick') ? contractSteps : contractSteps.map(lowerPriority),
-    [...createSteps('unit', CORES), ...createSteps('simulation', CORES), ...createSteps('stress', CORES)].map(
-      lowerPriority,
-    ),
+    createSteps('unit', CORES).map(lowerPriority),
+    [...createSteps('simulation', CORES), ...createSteps('stress', CORES)].map(lowerPriority),
     isHeavy ? LINT_STEPS.map(lowerPriority) : [],
   )
   if (isInterrupted()) return
