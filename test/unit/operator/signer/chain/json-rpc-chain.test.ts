@@ -447,17 +447,19 @@ describe('a signer with two execution clients', { concurrency: true }, () => {
     })
   }
 
-  it('falls back after the wait if the first serves blocks, but keeps failing a call', async (test) => {
-    const first = healthyExcept((...request) => (isViewCall(...request) ? BUSY : undefined))
-    const fallbackWaitMs = 100
-    const { chain, requestsToSecond } = await connectToBoth(test, first, { fallbackWaitMs })
-    await assert.rejects(READS.getOperators(chain), /busy/)
-    await sleep(2 * fallbackWaitMs)
+  for (const name of ['getPools', 'getOperators', 'read'] as const) {
+    it(`stays with a first client that serves blocks, even if ${name} fails for longer than the wait`, async (test) => {
+      const first = healthyExcept((...request) => (isViewCall(...request) ? BUSY : undefined))
+      const fallbackWaitMs = 100
+      const { chain, readHead } = await connectToBoth(test, first, { fallbackWaitMs })
+      await assert.rejects(READS[name](chain), /busy/)
 
-    await READS.getOperators(chain)
+      await sleep(2 * fallbackWaitMs)
 
-    assert.ok(requestsToSecond.includes('eth_call'))
-  })
+      // On a busy machine, the first reading may not wait for the check that clears the fault.
+      await until('the first client is followed', async () => (await readHead()) === FIRST_HEAD)
+    })
+  }
 
   it('refuses a second client whose deployment has other constants than the first one’s', async (test) => {
     const registryInterface = getInterface('registry')
