@@ -86,8 +86,10 @@ export function watchForks({ urls, spec, log }: Source, signal: AbortSignal) {
 
 function applySlotChanges({ spec, log }: Omit<Source, 'urls'>, schedules: readonly (Schedule | undefined)[]): void {
   const current = spec.slotChanges ?? []
-  // A node that has not responded yet votes for no change. Otherwise one missed poll would let a fallback move the clock.
-  const agreed = chooseSlotChanges(schedules.map((schedule) => schedule?.slotChanges ?? current))
+  // A node that has not responded yet sides with the first node, which votes for no change until it responds. So a missed
+  // poll neither lets a fallback move the clock, nor outvotes a healthy first node.
+  const defaultVote = schedules[0]?.slotChanges ?? current
+  const agreed = chooseSlotChanges(schedules.map((schedule) => schedule?.slotChanges ?? defaultVote))
   if (JSON.stringify(agreed) === JSON.stringify(current)) return
   spec.slotChanges = agreed
 

@@ -66,6 +66,21 @@ it('watchForks takes no slot schedule from a fallback while the first node has n
   assert.deepEqual(spec.slotChanges ?? [], [])
 })
 
+it('watchForks takes the first node’s slot schedule while two fallbacks have not responded', async (t) => {
+  const served: Record<string, unknown> = { ...MAINNET_SPEC }
+  const first = specServer(served)
+  await first.start()
+  t.after(() => first.stop())
+  const spec = await loadBeaconSpec(first.url)
+  served.SLOT_DURATION_SCHEDULE = [{ EPOCH: '600000', SLOT_DURATION_MS: '10000' }]
+  const urls = [first.url, 'http://127.0.0.1:9', 'http://127.0.0.2:9']
+
+  const { mayDeposit } = watchForks({ urls, spec, log: recordingLog() }, t.signal)
+  await until('the first poll', mayDeposit)
+
+  assert.deepEqual(spec.slotChanges, [{ epoch: 600_000, slotMs: 10_000 }])
+})
+
 /** Watches a node that is down, and one that serves mainnet's spec as `change` leaves it. */
 async function watchTwoNodes(t: TestContext, change: (served: Record<string, unknown>) => void) {
   const served = { ...MAINNET_SPEC }
