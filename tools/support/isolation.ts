@@ -8,6 +8,8 @@ const PROCESS_WIDE_EFFECTS: readonly RegExp[] = [
   /\bsetActivePreset\(/,
   // This call follows a patch of Node's own modules, such as its timers or its file system.
   /\bsyncBuiltinESMExports\(/,
+  // A patch of a library's class stays in place.
+  /\.prototype\.\w+ = /,
   // A hook outside any `describe` applies to every test in the process.
   /^(before|after)(Each)?\(/m,
 ]

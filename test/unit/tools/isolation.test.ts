@@ -8,6 +8,7 @@ describe('needsOwnProcess', () => {
     'sets Lodestar’s preset': 'test/unit/devnet/chain/beacon/genesis.test.ts',
     'patches the file system': 'test/unit/operator/signer/failed-erasures.test.ts',
     'patches the timers through a helper’s import': 'test/unit/operator/adapters/p2p/dial-back.test.ts',
+    'patches a library’s class': 'test/unit/devnet/chain/execution/params-cache.test.ts',
     'has a hook outside any suite': 'test/unit/upkeep/tasks.test.ts',
   }
 
