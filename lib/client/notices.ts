@@ -63,7 +63,7 @@ export function getDepositNotices(network: Network, { maxDeposit }: Overview, { 
     ],
     [
       'Withdrawing',
-      `That normally takes up to ${formatRoughDuration(2 * network.balanceProofInterval)} if ETH is free. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
+      `That normally takes up to ${formatRoughDuration(2 * network.balanceProofInterval)} if enough ETH is available. Otherwise it takes longer: months, when Ethereum’s queues are long.`,
     ],
     ['Capacity', `${ether(maxDeposit)} can be staked now. ${explainDepositLimit(network)}`],
     END_DATE_NOTICE,
@@ -104,10 +104,11 @@ function describeWait(
 
   if (payout <= overview.freeEther) {
     const proofPeriod = period(estimateProofPeriod(network, overview, overview.time))
-    return `The ETH is available. A balance proof pays it, at least ${formatRoughDuration(network.minRequestAge)} after the request: expected ${proofPeriod}.`
+    return `The ETH is available. Your payment waits for a balance proof taken at least ${formatRoughDuration(network.minRequestAge)} after the request. That proof is expected ${proofPeriod}.`
   }
 
-  const free = overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} is free.` : 'No ETH is free.'
+  const free =
+    overview.freeEther > 0n ? `Only ${ether(overview.freeEther)} is available now.` : 'No ETH is available now.'
   const allocated =
     overview.allocatedEther > 0n
       ? ` The ${ether(overview.allocatedEther)} allocated to new pools cannot be used for withdrawals.`

@@ -171,7 +171,7 @@ describe('getWithdrawalNotices', () => {
     const chain = createView([{}, { stage: 'deposited' }])
     assert.match(
       (await getNotices('100', createOverview('0'), chain)).Wait ?? '',
-      /^No ETH is free\. Validators return ETH through Ethereum’s exit queue/,
+      /^No ETH is available now\. Validators return ETH through Ethereum’s exit queue/,
     )
     assert.match((await getNotices('101', createOverview('0'), chain)).Wait ?? '', /entry queue first/)
   })
