@@ -31,7 +31,7 @@ export function formatOutcomeTable(outcome: Outcome): string {
   const peaks = Object.entries(peakRssMb).flatMap(([name, mb]) => (mb > 0 ? [`${name} ${mb} MB`] : []))
   const rotated = [...new Set(outcome.rotations)].map((id) => `pool ${id}`)
   const bond = outcome.bondReturned === undefined ? '' : `; its bond came back as ${formatEth(outcome.bondReturned)}`
-  const withdrawn = `${formatEth(outcome.claimed)} withdrawn, ${formatEth(outcome.stakersStillHold)} held as bETH`
+  const withdrawn = `${formatEth(outcome.claimed)} withdrawn after the exit fee, ${formatEth(outcome.stakersStillHold)} held as bETH`
   const formatTally = ({ included, due }: Tally): string => `${included} of ${due}`
   const rows: (readonly [string, string])[] = [
     ['stakers', `${formatEth(outcome.deposited)} staked, ${withdrawn}`],

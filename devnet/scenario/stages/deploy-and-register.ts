@@ -62,7 +62,8 @@ export const deployAndRegisterStage: Stage<OnEthereum, Deployment> = {
     context.operators.sort((a, b) => a.producerId - b.producerId)
 
     const gas = deployed.reduce((sum, { gasUsed }) => sum + gasUsed, 0n)
-    const summary = `${deployed.length} contracts (${gas} gas), ${context.operators.flatMap(({ producerIds }) => producerIds).length} producers have bonded`
+    const producers = context.operators.flatMap(({ producerIds }) => producerIds)
+    const summary = `${deployed.length} contracts (${gas.toLocaleString('en-US')} gas), ${producers.length} producers have bonded`
     return { added: { network, contracts, balanceProofs }, summary, details }
   },
 }

@@ -12,7 +12,7 @@ export const rewardStage: Stage<WithPools, object> = {
 
     const readReward = async () => {
       const { profit, growth } = await checkAccounting(context, (await provider.getBlockNumber()) - 1)
-      screen.status(profit > 0n ? 'the reward reaches the price gradually' : 'waiting for the next balance proof')
+      screen.status(profit > 0n ? 'bETH balances grow gradually' : 'waiting for the next balance proof')
       return profit > 0n && growth > 0 ? profit : undefined
     }
 
