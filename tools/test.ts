@@ -117,8 +117,8 @@ async function runTiers(tiers: readonly Tier[]): Promise<void> {
     isHeavy ? LINT_STEPS.map(lowerPriority) : [],
   )
   if (isInterrupted()) return
-  if (!isHeavy) console.log(`Left out: lint, slow searches, ${HEAVY.join(', ')} (npm run test:all).`)
-  console.log('Left out: long (npm run test:long).')
+  if (!isHeavy) console.log(`npm run test:all adds lint, the slow searches and these suites: ${HEAVY.join(', ')}.`)
+  console.log('npm run test:long runs the long tests, which take hours.')
 }
 
 /** Runs some files with their full output. */

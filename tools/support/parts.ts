@@ -23,8 +23,10 @@ const PROGRESS_INTERVAL_MS = terminal ? 1_000 : 60_000
 type Part = { readonly name: string; readonly begun: number; passed: number }
 const running = new Set<Part>()
 
-function describe({ name, begun, passed }: Part): string {
-  return `${name} (${passed === 0 ? '' : `${passed} passed, `}${Math.round((performance.now() - begun) / 1000)} s)`
+function describe(part: Part): string {
+  const { name, begun, passed } = part
+  const count = running.has(part) ? `~${passed}` : passed
+  return `${name} (${passed === 0 ? '' : `${count} passed, `}${Math.round((performance.now() - begun) / 1000)} s)`
 }
 
 function print(text: string): void {
@@ -122,7 +124,7 @@ export async function runInParallel(logs: string, ...rows: readonly (readonly St
   const steps = rows.flat()
   const failed = steps.filter((step) => statuses.get(step))
   printTotals([...statuses.keys()].map((step) => readFileSync(logFileFor(step, logs), 'utf8')))
-  if (failed.length === 0) return print(`No part failed in ${time}.`)
+  if (failed.length === 0) return print(`Passed in ${time}.`)
 
   const left = steps.filter((step) => !statuses.has(step))
   const listNames = (some: readonly Step[]) => some.map(({ name }) => name).join(', ')

@@ -58,7 +58,7 @@ describe('npm test', { timeout: 500_000 }, () => {
       ],
     ])
     const stdout =
-      'ok   operator (1000 passed, … s)\nok   types (… s)\n1000 passed, 0 failed, 0 skipped\nNo part failed in … s.\n'
+      'ok   operator (1000 passed, … s)\nok   types (… s)\n1000 passed, 0 failed, 0 skipped\nPassed in … s.\n'
     assert.deepEqual(ended, { code: 0, stdout, stderr: '' })
   })
 
