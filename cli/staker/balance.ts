@@ -63,7 +63,7 @@ export async function showBalance(owner: Address | undefined, flags: ReadFlags):
 }
 
 const formatWrapped = ({ wrapped }: Position, value: bigint): string =>
-  wrapped === 0n ? '' : `, and ${formatExactEth(wrapped)} wbETH worth ${formatEth(value)}`
+  wrapped === 0n ? '' : `, and ${formatExactEth(wrapped)} wBondETH worth ${formatEth(value)}`
 
 /** Returns what a balance gains in a day (wei). */
 const computeDailyGrowth = (balance: bigint, rate: Rate | undefined): bigint =>

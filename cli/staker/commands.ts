@@ -56,7 +56,7 @@ export const createStakerCommands = (): readonly Command[] => [
     .addArgument(createAddressArgument())
     .action(lazyAction(async () => (await import('./balance.ts')).showBalance)),
   command('withdraw', {
-    summary: 'request a withdrawal of bETH and wbETH; collect the ETH with "claim"',
+    summary: 'request a withdrawal of bETH and wBondETH; collect the ETH with "claim"',
     flags: createSendFlags(),
     example: formatSendExample('withdraw all'),
   })
@@ -108,18 +108,18 @@ export const createStakerCommands = (): readonly Command[] => [
     )
     .action(lazyAction(async () => (await import('./rescue.ts')).rescue)),
   command('wrap', {
-    summary: 'convert bETH to wbETH, whose price grows instead of its balance',
+    summary: 'convert bETH to wBondETH, whose price grows instead of its balance',
     flags: createSendFlags(),
     example: formatSendExample('wrap all'),
   })
     .argument('<amount>', 'bETH to wrap, or "all"', parseAmountOrAll)
     .action(lazyAction(async () => (await import('./stake.ts')).wrap)),
   command('unwrap', {
-    summary: 'convert wbETH back to bETH',
+    summary: 'convert wBondETH back to bETH',
     flags: createSendFlags(),
     example: formatSendExample('unwrap all'),
   })
-    .argument('<amount>', 'wbETH to unwrap, or "all"', parseAmountOrAll)
+    .argument('<amount>', 'wBondETH to unwrap, or "all"', parseAmountOrAll)
     .action(lazyAction(async () => (await import('./stake.ts')).unwrap)),
   createCdtCommand(),
   command('page', {

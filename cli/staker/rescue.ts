@@ -113,7 +113,7 @@ export async function rescue(amount: Amount, flags: RescueFlags): Promise<void> 
   const requested = isContinuing ? 0n : amount === 'all' ? balance + convertToAssets(overview, wrapped) : amount
   const fee = computeExitFee(network, requested)
   const redemption = [
-    `The network is wound down. This command turns your wbETH and your unpaid requests into bETH, about ${formatEth(requested + queued)} with your balance. It then ${REDEMPTION}.`,
+    `The network is wound down. This command turns your wBondETH and your unpaid requests into bETH, about ${formatEth(requested + queued)} with your balance. It then ${REDEMPTION}.`,
   ]
   const withdrawal = [
     `Rescue ${formatEth(requested)} of your stake, and ${formatEth(queued)} of open requests. You receive about ${formatEth(requested - fee + queued)}.`,

@@ -41,14 +41,14 @@ export async function wrap(requested: Amount, flags: WalletFlags): Promise<void>
     )
 
   const summary = [
-    `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wbETH.`,
+    `Wrap ${formatEth(amount)} of bETH. You receive about ${formatExactEth((amount * overview.totalShares) / overview.totalAssets)} wBondETH.`,
   ]
   await confirmAndSend(
     flags,
     account,
     { summary, transactions: actions.wrap(network, amount, address), hasDependentTransaction: true },
     async () => {
-      const { balance, text } = await readNewBalance(account, 'wbETH')
+      const { balance, text } = await readNewBalance(account, 'wBondETH')
       return { message: `wrapped ${formatEth(amount)}; ${text}`, data: { address, amount, wrapped: balance } }
     },
   )
@@ -62,11 +62,11 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
   if (wrapped === 0n || amount > wrapped)
     throw new StakerError(
       'INSUFFICIENT_BALANCE',
-      `${address} holds only ${formatExactEth(wrapped)} wbETH, and cannot unwrap more`,
+      `${address} holds only ${formatExactEth(wrapped)} wBondETH, and cannot unwrap more`,
     )
 
   const summary = [
-    `Unwrap ${formatExactEth(amount)} wbETH. You receive ${formatEth(convertToAssets(overview, amount))} as bETH.`,
+    `Unwrap ${formatExactEth(amount)} wBondETH. You receive ${formatEth(convertToAssets(overview, amount))} as bETH.`,
   ]
   await confirmAndSend(
     flags,
@@ -74,7 +74,7 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
     { summary, transactions: [actions.unwrap(network, amount, address)] },
     async () => {
       const { balance, text } = await readNewBalance(account, 'bETH')
-      return { message: `unwrapped ${formatExactEth(amount)} wbETH; ${text}`, data: { address, amount, balance } }
+      return { message: `unwrapped ${formatExactEth(amount)} wBondETH; ${text}`, data: { address, amount, balance } }
     },
   )
 }
@@ -83,11 +83,11 @@ export async function unwrap(requested: Amount, flags: WalletFlags): Promise<voi
  * Reads a token balance after a successful transaction. It is null if the node has stopped answering: the command must
  * not fail then, or the user would send the transaction again.
  */
-async function readNewBalance(account: Holder, token: 'bETH' | 'wbETH') {
+async function readNewBalance(account: Holder, token: 'bETH' | 'wBondETH') {
   const holdings = await readHoldings(account).catch(() => null)
   if (holdings === null) return { balance: null, text: `run "openpools balance" to see your ${token}` }
 
   const balance = token === 'bETH' ? holdings.balance : holdings.wrapped
-  const amount = token === 'bETH' ? `${formatEth(balance)} as bETH` : `${formatExactEth(balance)} wbETH`
+  const amount = token === 'bETH' ? `${formatEth(balance)} as bETH` : `${formatExactEth(balance)} wBondETH`
   return { balance, text: `${account.address} now holds ${amount}` }
 }

@@ -90,7 +90,7 @@ export async function withdraw(requested: Amount, flags: WalletFlags): Promise<v
     TEXT_STYLE,
   )
   const hasDependentTransaction = transactions.length > 1
-  const title = `Withdraw ${formatEth(amount)} of your stake.${hasDependentTransaction ? ' A first transaction turns wbETH into bETH.' : ''}`
+  const title = `Withdraw ${formatEth(amount)} of your stake.${hasDependentTransaction ? ' A first transaction turns wBondETH into bETH.' : ''}`
   await confirmAndSend(
     flags,
     account,

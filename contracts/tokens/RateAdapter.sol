@@ -8,11 +8,11 @@ import {IRateAdapter} from "../interfaces/IRateAdapter.sol";
 import {IStakingPool} from "../interfaces/IStakingPool.sol";
 import {Addresses} from "../types/Parameters.sol";
 
-/// @title The price of wbETH in ETH, for exchanges and lending markets
+/// @title The price of wBondETH in ETH, for exchanges and lending markets
 /// @notice Reports the staking pool's own share price, which no trade on a market can move.
 /// @dev It has no storage and no privileges, so anybody can deploy another adapter.
 contract RateAdapter is IRateAdapter {
-    /// @dev One wbETH, in bETH shares.
+    /// @dev One wBondETH, in bETH shares.
     uint256 private constant ONE = 1 ether;
 
     IStakingPool private immutable STAKING_POOL;
@@ -35,7 +35,7 @@ contract RateAdapter is IRateAdapter {
 
     /// @inheritdoc IRateAdapter
     function description() external pure returns (string memory) {
-        return "wbETH / ETH exchange rate";
+        return "wBondETH / ETH exchange rate";
     }
 
     /// @inheritdoc IRateAdapter

@@ -10,8 +10,8 @@ export const ACTIONS = {
     title: (ether) => `Deposit of ${ether} ETH`,
     done: (ether) => `${ether} ETH is staked and now shares in all rewards.`,
   },
-  wrap: { title: (amount) => `Wrapping ${amount} bETH`, done: (amount) => `${amount} bETH is now wbETH.` },
-  unwrap: { title: (amount) => `Unwrapping ${amount} wbETH`, done: (amount) => `${amount} wbETH is now bETH.` },
+  wrap: { title: (amount) => `Wrapping ${amount} bETH`, done: (amount) => `${amount} bETH is now wBondETH.` },
+  unwrap: { title: (amount) => `Unwrapping ${amount} wBondETH`, done: (amount) => `${amount} wBondETH is now bETH.` },
   requestWithdrawal: {
     title: (ether) => `Withdrawal request for ${ether} ETH`,
     done: () => 'Your request is listed under Withdraw.',

@@ -22,7 +22,7 @@ const PERMIT_TYPES = {
 const unansweredWallets = new WeakSet<Connection['provider']>()
 
 /**
- * Asks the wallet to sign an EIP-2612 permit that lets the wbETH contract take `amount` (wei) of the account's bETH.
+ * Asks the wallet to sign an EIP-2612 permit that lets the wBondETH contract take `amount` (wei) of the account's bETH.
  * @returns Undefined if the caller has to use `approve` instead: the account is a contract, the wallet returns no
  * valid signature, or it batches calls, which takes one confirmation instead of two. A permit moves nothing by itself,
  * so this is safe after any error.
@@ -37,7 +37,7 @@ export async function requestWrapPermit(
   const [code, hasBatches] = await Promise.all([provider.getCode(wallet.account), canBatch(wallet)])
   if (isContractCode(code) || hasBatches || unansweredWallets.has(wallet.provider)) return undefined
 
-  // The signature alone lets the spender take the bETH. So a malicious node that names a false wbETH contract has to
+  // The signature alone lets the spender take the bETH. So a malicious node that names a false wBondETH contract has to
   // be caught now, not only before the transaction.
   await assertSameDeployment(wallet, network)
 

@@ -51,7 +51,7 @@ export const store = {
   growth: signal(0),
 }
 
-/** The connected account's bETH and wbETH together, in wei. */
+/** The connected account's bETH and wBondETH together, in wei. */
 export const stakeValue = computed(() => {
   const overview = store.overview.value
   const account = store.account.value

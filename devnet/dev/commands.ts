@@ -33,5 +33,5 @@ async function describeState(network: TestNetwork): Promise<string> {
   const { time, totalAssets, totalShares, reserve, bonds } = await readOverview(network)
   const date = new Date(time * 1000).toISOString().slice(0, 10)
   const price = Number(formatEther((totalAssets * parseEther('1')) / totalShares)).toFixed(6)
-  return `${date}: 1 wbETH = ${price} ETH, total ${formatEth(totalAssets)}, reserve ${formatEth(reserve)}, bonds ${formatEth(bonds)}`
+  return `${date}: 1 wBondETH = ${price} ETH, total ${formatEth(totalAssets)}, reserve ${formatEth(reserve)}, bonds ${formatEth(bonds)}`
 }

@@ -40,9 +40,10 @@ export function deposit(network: Network, amount: bigint): Call {
 }
 
 /**
- * Builds the transaction that stakes ETH for wbETH, whose balance stays the same while its price grows. Sends nothing.
+ * Builds the transaction that stakes ETH for wBondETH, whose balance stays the same while its price grows.
+ * Sends nothing.
  * @param amount Wei.
- * @param receiver Gets the wbETH.
+ * @param receiver Gets the wBondETH.
  * @example
  * await signer.sendTransaction(depositWrapped(network, parseEther('1'), account))
  */
@@ -63,8 +64,8 @@ export function requestWithdrawal(network: Network, amount: bigint | 'all'): Lea
 }
 
 /**
- * Builds the transactions that request a withdrawal of `amount` from an account's bETH and wbETH together.
- * The bETH is used first. If it is not enough, a first transaction unwraps the missing wbETH.
+ * Builds the transactions that request a withdrawal of `amount` from an account's bETH and wBondETH together.
+ * The bETH is used first. If it is not enough, a first transaction unwraps the missing wBondETH.
  */
 export function withdraw(
   network: Network,
@@ -125,9 +126,9 @@ export async function claimInBatches(
 }
 
 /**
- * Builds the two transactions that wrap bETH into wbETH: the approval, and then the deposit. Sends nothing.
+ * Builds the two transactions that wrap bETH into wBondETH: the approval, and then the deposit. Sends nothing.
  * @param amount Wei of bETH.
- * @param receiver Gets the wbETH.
+ * @param receiver Gets the wBondETH.
  * @example
  * for (const call of wrap(network, parseEther('1'), account)) {
  *   await (await signer.sendTransaction(call)).wait()
@@ -143,16 +144,16 @@ export function wrap(network: Network, amount: bigint, receiver: string): readon
 /** The signature of an EIP-2612 permit, with its deadline in seconds since 1970. */
 export type Permit = { readonly deadline: bigint; readonly v: number; readonly r: string; readonly s: string }
 
-/** Builds the single transaction that wraps `amount` of bETH, given the sender's permit of it for the wbETH contract. */
+/** Builds the single transaction that wraps `amount` of bETH, given the sender's permit for the wBondETH contract. */
 export function wrapWithPermit(network: Network, amount: bigint, receiver: string, permit: Permit): Call {
   const { deadline, v, r, s } = permit
   return buildCall(network, 'wrappedBondEther', 'depositWithPermit', [amount, receiver, deadline, v, r, s])
 }
 
 /**
- * Builds the transaction that unwraps wbETH into bETH. Sends nothing.
- * @param shares Amount of wbETH, with 18 decimals.
- * @param owner Holds the wbETH, and gets the bETH.
+ * Builds the transaction that unwraps wBondETH into bETH. Sends nothing.
+ * @param shares Amount of wBondETH, with 18 decimals.
+ * @param owner Holds the wBondETH, and gets the bETH.
  * @example
  * const { wrapped } = await getPosition(network, view, account)
  * await signer.sendTransaction(unwrap(network, wrapped, account))

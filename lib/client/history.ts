@@ -117,11 +117,11 @@ export function findEarningsGap(
   return hasEarned && (recentGrowth * SECONDS_PER_YEAR) / seconds < MIN_EARNING_RATE ? seconds : undefined
 }
 
-/** bETH or wbETH that an account received (positive) or gave away (negative). */
+/** bETH or wBondETH that an account received (positive) or gave away (negative). */
 export type Movement = {
   readonly time: number
   readonly shares: bigint
-  /** The value in wei at that time. Undefined for a transfer of wbETH, whose event has no price. */
+  /** The value in wei at that time. Undefined for a transfer of wBondETH, whose event has no price. */
   readonly amount?: bigint | undefined
   /** The part of `amount` that a withdrawal request pays as its exit fee. Negative if `reclaimShares` undoes one. */
   readonly exitFee?: bigint | undefined
@@ -137,14 +137,14 @@ type LoggedMovement = Omit<Movement, 'time'> & { readonly log: Log }
 
 const TRANSFER_TOPIC = id('Transfer(address,address,uint256)')
 const SHARES_TRANSFERRED_TOPIC = id('SharesTransferred(address,address,uint256)')
-/** The ERC-4626 event that follows a mint of wbETH. Its first word is the amount in wei. */
+/** The ERC-4626 event that follows a mint of wBondETH. Its first word is the amount in wei. */
 const DEPOSIT_TOPIC = id('Deposit(address,address,uint256,uint256)')
 
 const decodeFirstWord = ({ data }: Log): bigint => BigInt(dataSlice(data, 0, 32))
 
 /**
  * Turns the logs of one direction into movements. A `Transfer` has only the token's own unit. The log after it has
- * the other unit: `SharesTransferred` has the shares of bETH, and `Deposit` the wei of newly minted wbETH.
+ * the other unit: `SharesTransferred` has the shares of bETH, and `Deposit` the wei of newly minted wBondETH.
  */
 function decodeMovements(network: Network, logs: readonly Log[], sign: 1n | -1n): readonly LoggedMovement[] {
   const { withdrawalQueue, wrappedBondEther } = network.addresses
@@ -178,7 +178,7 @@ function dropWrapping(movements: readonly LoggedMovement[]): readonly LoggedMove
 }
 
 /**
- * Reads all movements of an account's bETH and wbETH from the logs, the oldest first.
+ * Reads all movements of an account's bETH and wBondETH from the logs, the oldest first.
  * @throws ChainError HISTORY_PRUNED if the node lacks old logs, or if they do not add up to the account's shares.
  */
 export async function getMovements(

@@ -141,12 +141,12 @@ export type Position = {
   readonly ether: bigint
   /** The shares behind its bETH. They stay the same while their value grows. */
   readonly shares: bigint
-  /** Its wbETH. One wbETH is one share. */
+  /** Its wBondETH. One wBondETH is one share. */
   readonly wrapped: bigint
 }
 
 /**
- * Reads an account's ETH, bETH and wbETH.
+ * Reads an account's ETH, bETH and wBondETH.
  * @example
  * const { shares, wrapped } = await getPosition(network, view, account)
  * const staked = convertToAssets(overview, shares + wrapped)
@@ -162,15 +162,15 @@ export async function getPosition(network: Network, view: BlockView, account: st
 }
 
 /**
- * Returns the value of shares, or of wbETH, in wei. It rounds down, as the contracts do.
+ * Returns the value of shares, or of wBondETH, in wei. It rounds down, as the contracts do.
  * @example
- * const priceOfOneWbEth = convertToAssets(overview, parseEther('1'))
+ * const priceOfOneWrapped = convertToAssets(overview, parseEther('1'))
  */
 export function convertToAssets(price: Pick<Overview, 'totalAssets' | 'totalShares'>, shares: bigint): bigint {
   return (shares * price.totalAssets) / price.totalShares
 }
 
-/** Returns the value (wei) of an account's bETH and wbETH together. */
+/** Returns the value (wei) of an account's bETH and wBondETH together. */
 export function computeStakeValue(overview: Overview, { shares, wrapped }: Position): bigint {
   return convertToAssets(overview, shares + wrapped)
 }

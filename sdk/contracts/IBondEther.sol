@@ -2,7 +2,8 @@
 pragma solidity ^0.8.20;
 
 /// @title bETH: shares of all staked ETH. Its address is `stakingPool` in the registry.
-/// @notice A rebasing token: balances change without transfers, and can be off by two wei. Most contracts want wbETH.
+/// @notice A rebasing token: balances change without transfers, and can be off by two wei.
+///         Most contracts want wBondETH.
 interface IBondEther {
     /// @notice Stakes the sent ETH. Returns the bETH shares minted to the caller.
     function deposit() external payable returns (uint256 shares);

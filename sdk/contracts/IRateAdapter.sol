@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.20;
 
-/// @title The price of wbETH in ETH. Its address is `rateAdapter` in the registry.
+/// @title The price of wBondETH in ETH. Its address is `rateAdapter` in the registry.
 /// @notice The price is the ETH that backs a share, not a market price.
 interface IRateAdapter {
-    /// @notice Returns the value (wei) of one wbETH (10^18 units), however old the last balance proof is.
+    /// @notice Returns the value (wei) of one wBondETH (10^18 units), however old the last balance proof is.
     function getRate() external view returns (uint256);
     /// @notice Returns the same price, and in `updatedAt` the time when it was last proven. Check that for staleness.
     function latestRoundData()

@@ -2,8 +2,8 @@
 pragma solidity ^0.8.20;
 
 /// @title The irreversible end of a deployment. Its address is `windDown` in the registry.
-/// @notice After a wind-down no withdrawal can be requested. Holders of bETH redeem it here, and holders of wbETH unwrap
-///         it first.
+/// @notice After a wind-down no withdrawal can be requested. Holders of bETH redeem it here, and holders of wBondETH
+///         unwrap it first.
 interface IWindDown {
     /// @notice Begins the wind-down. Anybody can call it from `declarableFrom` on.
     function declare() external;

@@ -99,7 +99,7 @@ describe('the page', {
 
     for (const [screen, button, rows] of [
       ['stake', 'Stake 1 ETH', ['You receive', 'Fees', 'Time to withdraw', 'Network fee']],
-      ['wrap', 'Wrap 1 bETH', ['You receive', '1 wbETH', 'Fee', 'Network fee']],
+      ['wrap', 'Wrap 1 bETH', ['You receive', '1 wBondETH', 'Fee', 'Network fee']],
       ['withdraw', 'Request 1 ETH', ['You receive', 'Exit fee', 'Claimable', 'Network fee']],
     ] as const) {
       it(`previews an amount on #${screen} in four rows above a visible button, with details on demand`, async () => {
@@ -216,7 +216,7 @@ describe('the page', {
 
     for (const [screen, unit, button, done] of [
       ['stake', 'ETH', 'Stake 1 ETH', 'Done. 1 ETH is staked'],
-      ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH is now wbETH.'],
+      ['wrap', 'bETH', 'Wrap 1 bETH', 'Done. 1 bETH is now wBondETH.'],
       ['withdraw', 'bETH', 'Request 1 ETH', 'Done. Your request'],
       ['cdt', 'CDT', 'Lock 1 CDT', 'Done. Your CDT is now earning'],
     ] as const) {
@@ -313,9 +313,9 @@ describe('the page', {
         const before = await getWrapper(tab.user).balanceOf(tab.user)
         await tab.page.getByLabel('Amount').fill(amount)
 
-        const preview = await tab.page.getByText(/^about .* wbETH$/).textContent()
+        const preview = await tab.page.getByText(/^about .* wBondETH$/).textContent()
         await tab.button(`Wrap ${amount} bETH`).click()
-        await tab.waitForText(`Done. ${amount} bETH is now wbETH.`)
+        await tab.waitForText(`Done. ${amount} bETH is now wBondETH.`)
         assert.equal(tab.wallet.signatures, index + 1)
         assert.equal(tab.wallet.transactionRequests, index + 1)
 
@@ -326,7 +326,7 @@ describe('the page', {
       }
     })
 
-    it('unwraps all wbETH with "Max"', async () => {
+    it('unwraps all wBondETH with "Max"', async () => {
       const tab = await createTab()
       await (await getWrapper(tab.user).depositEth(tab.user, { value: ETH })).wait()
       await tab.to('wrap')
@@ -335,7 +335,7 @@ describe('the page', {
       await tab.button('Max').click()
       await tab.waitForText(/^about 1(\.0000\d*)? bETH$|^about 0\.99999\d* bETH$/)
       await tab.button(/^Unwrap/).click()
-      await tab.waitForText('wbETH is now bETH.')
+      await tab.waitForText('wBondETH is now bETH.')
       assert.equal(await getWrapper(tab.user).balanceOf(tab.user), 0n)
     })
 
@@ -344,7 +344,7 @@ describe('the page', {
       tab.wallet.errors.eth_signTypedData_v4 = UNSUPPORTED
       await tab.page.getByLabel('Amount').fill('1')
       await tab.button('Wrap 1 bETH').click()
-      await tab.waitForText('Done. 1 bETH is now wbETH.')
+      await tab.waitForText('Done. 1 bETH is now wBondETH.')
       assert.equal(tab.wallet.transactionRequests, 2)
     })
 
@@ -357,7 +357,7 @@ describe('the page', {
       assert.equal(tab.wallet.transactionRequests, 0)
     })
 
-    it('asks for no permit if only the wallet’s node knows the true wbETH contract', async () => {
+    it('asks for no permit if only the wallet’s node knows the true wBondETH contract', async () => {
       const tab = await createTab(3n * ETH, { hosting: 'server' })
       await misdirectWithServer(tab.page, chain, 'wrappedBondEther')
       await tab.to('wrap')
@@ -484,7 +484,7 @@ describe('the page', {
       const tab = await openConnected('stake')
       tab.wallet.errors.wallet_watchAsset = UNSUPPORTED
       await tab.page.locator('.wallet').click()
-      await tab.button('wbETH').click()
+      await tab.button('wBondETH').click()
       await tab.waitForText(`Its address is ${chain.addresses.wrappedBondEther}.`)
     })
 

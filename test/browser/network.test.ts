@@ -125,7 +125,7 @@ describe('the page of a network with pools', {
     const row = (name: RegExp) => visit.page.getByRole('row', { name })
     // The second pool has left the entry queue, and the other two have not deposited.
     await row(/^In validators 2 pools 192\.\d{6}$/).waitFor()
-    await row(/^The price of 1 wbETH/)
+    await row(/^The price of 1 wBondETH/)
       .getByText(formatFixed(await chain.stakingPool.getPooledEthByShares(ETH)))
       .waitFor()
     await visit.page.getByRole('link', { name: 'See each pool’s proven balance' }).click()
@@ -382,7 +382,7 @@ describe('the page of a network with pools', {
     const before = await chain.provider.getBalance(user.address)
     await visit.button('Redeem my ETH').waitFor()
 
-    // The part that is shown has that of wbETH in it.
+    // The part that is shown has that of wBondETH in it.
     const parts = await Promise.all([user.address, wrapper].map((owner) => chain.windDown.redeemable(owner)))
     await visit.waitForText(`${formatAmount(parts.reduce((sum, part) => sum + part))} ETH`)
     await visit.tabTo('Redeem my ETH')

@@ -247,7 +247,7 @@ describe('the hosted page with a wallet that serves no history', {
     })
 
     for (const logs of MISSING_LOGS) {
-      it(`redeems bETH, wbETH and an open request with ${logs} logs, without the public node`, async (t) => {
+      it(`redeems bETH, wBondETH and an open request with ${logs} logs, without the public node`, async (t) => {
         const holder = holders.get(logs) ?? assert.fail('no holder')
         const tab = await openConnected(t, 'withdraw', { logs, user: holder })
         const balance = await chain.provider.getBalance(holder)

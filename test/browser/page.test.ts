@@ -108,7 +108,7 @@ describe('the page', {
 
     await t.test('asks the wallet to list a token', async () => {
       await visit.page.locator('.wallet').click()
-      await visit.button('wbETH').click()
+      await visit.button('wBondETH').click()
       await visit.button('Close').click()
       await until('the question to the wallet', () => visit.wallet.tokens.length > 0)
       assert.deepEqual(visit.wallet.tokens, [chain.addresses.wrappedBondEther])
@@ -136,11 +136,11 @@ describe('the page', {
       await visit.waitForText('You have')
       await visit.page.getByLabel('Amount').fill('0.25')
       await visit.button('Wrap 0.25 bETH').click()
-      await visit.waitForText('Done. 0.25 bETH is now wbETH.')
+      await visit.waitForText('Done. 0.25 bETH is now wBondETH.')
       assert.equal(visit.wallet.signatures, 0)
       assert.equal(visit.wallet.batches, 1)
 
-      await visit.waitForText(/held as 1\.2\d+ bETH and 0\.2\d+ wbETH/)
+      await visit.waitForText(/held as 1\.2\d+ bETH and 0\.2\d+ wBondETH/)
     })
 
     await t.test('requests a withdrawal with one transaction, and shows its steps', async () => {
@@ -203,7 +203,7 @@ describe('the page', {
       await visit.waitForText('with 0.00025 ETH of exit fees deducted')
     })
 
-    await t.test('leaves no bETH or wbETH after a request of "Max"', async () => {
+    await t.test('leaves no bETH or wBondETH after a request of "Max"', async () => {
       await chain.earn(ETH / 1_000n)
       await visit.to('withdraw')
       await visit.waitForText(/You have 1\.0/)
@@ -216,14 +216,14 @@ describe('the page', {
       assert.equal(await pool().sharesOf(chain.addresses.wrappedBondEther), 0n)
     })
 
-    await t.test('stakes all but the gas, for wbETH', async () => {
+    await t.test('stakes all but the gas, for wBondETH', async () => {
       await chain.networkHelpers.setBalance(user.address, ETH)
       await visit.to('stake')
       await visit.waitForText('You have 1 ETH')
-      await visit.page.getByLabel('wbETH').check()
+      await visit.page.getByLabel('wBondETH').check()
       await visit.button('Max').click()
       await visit.button(/^Stake 0\.9/).click()
-      await visit.waitForText(/held as 0\.\d+ wbETH/)
+      await visit.waitForText(/held as 0\.\d+ wBondETH/)
 
       const left = await chain.provider.getBalance(user.address)
       assert.ok(left > 0n && left < ETH / 50n, `expected some gas, got ${left} wei`)
@@ -261,7 +261,7 @@ describe('the page', {
     await visit.waitForText('You have 0.25')
     await visit.page.getByLabel('Amount').fill('0.1')
     await visit.button('Wrap 0.1 bETH').click()
-    await visit.waitForText('Done. 0.1 bETH is now wbETH.')
+    await visit.waitForText('Done. 0.1 bETH is now wBondETH.')
     await visit.page.locator('.wallet').click()
     await visit.button('Disconnect').click()
     await visit.connect()

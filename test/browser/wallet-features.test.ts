@@ -11,7 +11,7 @@ import { until } from '../support/adapters/wait.ts'
 import { SMALL } from '../support/network/network.ts'
 
 const ETH = parseEther('1')
-const WRAPPED = 'Done. 0.5 bETH is now wbETH.'
+const WRAPPED = 'Done. 0.5 bETH is now wBondETH.'
 
 /** Each fault makes the wallet misbehave when the page calls a method. */
 const FAULTS = {
@@ -116,7 +116,7 @@ describe('an optional wallet feature', {
     },
     async wallet_watchAsset(tab, fault) {
       await tab.page.locator('.wallet').click()
-      await tab.button(/^(Add )?wbETH/).click()
+      await tab.button(/^(Add )?wBondETH/).click()
       if (fault === 'throws') await tab.waitForText(`Its address is ${chain.addresses.wrappedBondEther}.`)
       await tab.page.keyboard.press('Escape')
       await assertWraps(tab)

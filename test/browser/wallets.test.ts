@@ -84,7 +84,7 @@ describe('the page with real wallets', {
     await tab.waitForText('Done. 3 ETH is staked')
 
     for (const [screen, button, done] of [
-      ['wrap', 'Wrap 1 bETH', 'Done. 1 bETH is now wbETH.'],
+      ['wrap', 'Wrap 1 bETH', 'Done. 1 bETH is now wBondETH.'],
       ['withdraw', 'Request 1 ETH', 'Done. Your request'],
     ] as const) {
       await tab.to(screen)
@@ -259,7 +259,7 @@ describe('the page with real wallets', {
     await app.getByRole('link', { name: 'Wrap or unwrap' }).click()
     await app.getByText('Direction').waitFor()
     await app.getByLabel('Amount').fill('0.75')
-    await submit('Wrap 0.75 bETH', 'Done. 0.75 bETH is now wbETH.')
+    await submit('Wrap 0.75 bETH', 'Done. 0.75 bETH is now wBondETH.')
     await app.getByRole('link', { name: 'Withdraw' }).click()
     await app.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
     await app.getByLabel('Amount').fill('0.5')
@@ -319,7 +319,7 @@ describe('the page with real wallets', {
       await tab.waitForText(text)
     }
 
-    await wrap('Done. 0.1 bETH is now wbETH.', 2)
+    await wrap('Done. 0.1 bETH is now wBondETH.', 2)
     await wrap('The first transaction is done, but not the next. You declined in your wallet.', 4)
   })
 
@@ -454,7 +454,7 @@ describe('the page with real wallets', {
     await tab.page.locator('.request').nth(2).waitFor()
   })
 
-  it('shows wbETH as part of the one stake, in the tax file too, and withdraws it in one step', async () => {
+  it('shows wBondETH as part of the one stake, in the tax file too, and withdraws it in one step', async () => {
     const tab = await newTab()
     const { user } = tab
     await wrapper(user).depositEth(user.address, { value: 3n * ETH })

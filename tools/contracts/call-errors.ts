@@ -1,5 +1,5 @@
 // solc puts into a contract's ABI only the errors that its own code raises. A call can also fail in another contract of
-// the deployment: `depositEth` of wbETH fails with the staking pool's `MaxDepositExceeded`. This finds those errors.
+// the deployment: `depositEth` of wBondETH fails with the staking pool's `MaxDepositExceeded`. This finds those errors.
 import { globSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'

@@ -31,10 +31,10 @@ export const SHARES_FAULTS: readonly SharesFault[] = [
     property: 'RoundTripOfBethGainsNothing',
   },
   {
-    name: 'the cost of wbETH is rounded down',
+    name: 'the cost of wBondETH is rounded down',
     text: 'totals.totalAssets, totals.shares, Math.Rounding.Ceil)',
     faulty: 'totals.totalAssets, totals.shares)',
-    property: 'RoundTripOfWbethGainsNothing',
+    property: 'RoundTripOfWrapperGainsNothing',
   },
   {
     name: 'the cover of a loss is rounded down',

@@ -105,7 +105,7 @@ function Headline() {
       <p>
         held as {unwrapped >= DUST && `${formatAmount(unwrapped)} bETH`}
         {unwrapped >= DUST && account.wrapped > 0n && ' and '}
-        {account.wrapped > 0n && `${formatAmount(account.wrapped)} wbETH`}
+        {account.wrapped > 0n && `${formatAmount(account.wrapped)} wBondETH`}
       </p>
     </section>
   )

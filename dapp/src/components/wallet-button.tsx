@@ -19,7 +19,7 @@ import { NoWallet } from './no-wallet.tsx'
 
 const TOKENS = [
   ['bETH', 'stakingPool'],
-  ['wbETH', 'wrappedBondEther'],
+  ['wBondETH', 'wrappedBondEther'],
   ['CDT', 'cdt'],
 ] as const
 

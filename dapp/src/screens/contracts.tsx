@@ -12,7 +12,7 @@ export function ContractsScreen() {
   return (
     <>
       <Hero title="Contracts">
-        They have no owner and no proxy. bETH is StakingPool, and wbETH is WrappedBondEther.
+        They have no owner and no proxy. bETH is StakingPool, and wBondETH is WrappedBondEther.
       </Hero>
       <div class="columns">
         <section class="card">

@@ -63,9 +63,9 @@ function Ledger({ proof, sums, overview }: Report) {
           amount={`−${formatFixed(overview.reserve)}`}
         />
         <Line name="Backing all stakes now" amount={formatFixed(sums.backing)} isSum={true} />
-        <Line name="All shares" note="one wbETH is one share" amount={`÷ ${formatFixed(overview.totalShares)}`} />
+        <Line name="All shares" note="one wBondETH is one share" amount={`÷ ${formatFixed(overview.totalShares)}`} />
         <Line
-          name="The price of 1 wbETH"
+          name="The price of 1 wBondETH"
           amount={formatFixed((sums.backing * UNIT) / overview.totalShares)}
           isSum={true}
         />

@@ -20,7 +20,7 @@ const MAX_STEP = 10n ** 14n
 
 const TOKENS = [
   { value: 'bETH', note: 'Your balance grows' },
-  { value: 'wbETH', note: 'Its price grows' },
+  { value: 'wBondETH', note: 'Its price grows' },
 ] as const
 type Token = (typeof TOKENS)[number]['value']
 
@@ -39,7 +39,7 @@ function getPreviewRows(network: Network, overview: Overview, amount: bigint, to
   const received =
     token === 'bETH' || totalAssets === 0n
       ? `${formatAmount(amount, 6)} bETH`
-      : `about ${formatAmount((amount * totalShares) / totalAssets, 6)} wbETH`
+      : `about ${formatAmount((amount * totalShares) / totalAssets, 6)} wBondETH`
   return [
     ['You receive', received],
     ['Fees', `${network.fee / 100}% of rewards, ${network.exitFee / 100}% on exit`],

@@ -74,7 +74,7 @@ export function WindDown() {
       view.read('windDown', 'redeemable', addresses.wrappedBondEther),
       view.read('stakingPool', 'sharesOf', addresses.wrappedBondEther),
     ])
-    // The wbETH contract never redeems its bETH, so its holders share what is redeemable for it.
+    // The wBondETH contract never redeems its bETH, so its holders share what is redeemable for it.
     return {
       requests,
       redeemable: ownRedeemable + (wrapperShares === 0n ? 0n : (wrapperRedeemable * wrapped) / wrapperShares),

@@ -171,7 +171,7 @@ function RequestForm({ waits }: { readonly waits: Waits }) {
   return (
     <form class="card">
       <AmountField label="Amount" unit="bETH" text={text} balance={account && stakeValue.value} getMax={getMax} />
-      {!!account?.wrapped && <p class="note">That includes your wbETH, at its value in bETH.</p>}
+      {!!account?.wrapped && <p class="note">That includes your wBondETH, at its value in bETH.</p>}
       {isValid && (
         <Preview
           rows={getPreviewRows(network, overview, waits, amount)}
@@ -179,7 +179,7 @@ function RequestForm({ waits }: { readonly waits: Waits }) {
           calls={calls}
         />
       )}
-      {calls.length > 1 && <p class="note">This unwraps wbETH first. Your wallet may ask you twice.</p>}
+      {calls.length > 1 && <p class="note">This unwraps wBondETH first. Your wallet may ask you twice.</p>}
       <Action
         name="requestWithdrawal"
         figure={formatAmount(amount ?? 0n)}

@@ -17,15 +17,15 @@ import { parseAmount } from '../typed-amount.ts'
 import type { Connection } from '../wallet.ts'
 
 const DIRECTIONS = [
-  { value: 'Wrap', note: 'bETH to wbETH' },
-  { value: 'Unwrap', note: 'wbETH to bETH' },
+  { value: 'Wrap', note: 'bETH to wBondETH' },
+  { value: 'Unwrap', note: 'wBondETH to bETH' },
 ] as const
 type Direction = (typeof DIRECTIONS)[number]['value']
 
 const DETAILS: readonly Notice[] = [
   [
     'Why wrap',
-    'Both tokens earn the same. Many apps cannot handle a balance that grows by itself, as bETH’s does, and need wbETH.',
+    'Both tokens earn the same. Many apps cannot handle a balance that grows by itself, as bETH’s does, and need wBondETH.',
   ],
   [
     'Signing',
@@ -36,11 +36,11 @@ const DETAILS: readonly Notice[] = [
 function getPreviewRows(overview: Overview, amount: bigint, direction: Direction): readonly Notice[] {
   const received =
     direction === 'Wrap'
-      ? `${formatAmount((amount * overview.totalShares) / overview.totalAssets, 6)} wbETH`
+      ? `${formatAmount((amount * overview.totalShares) / overview.totalAssets, 6)} wBondETH`
       : `${formatAmount(convertToAssets(overview, amount), 6)} bETH`
   return [
     ['You receive', `about ${received}`],
-    ['1 wbETH', `${formatAmount(convertToAssets(overview, WeiPerEther), 6)} bETH`],
+    ['1 wBondETH', `${formatAmount(convertToAssets(overview, WeiPerEther), 6)} bETH`],
     ['Fee', 'none'],
   ]
 }
@@ -53,7 +53,7 @@ async function buildWrapCalls(network: Network, wallet: Connection, amount: bigi
     : [wrapWithPermit(network, amount, wallet.account, permit)]
 }
 
-/** Converts between bETH and wbETH. */
+/** Converts between bETH and wBondETH. */
 export function Wrap() {
   const text = useSignal('')
   const direction = useSignal<Direction>('Wrap')
@@ -61,7 +61,7 @@ export function Wrap() {
   const overview = store.overview.value
   const account = store.account.value
   const isWrapping = direction.value === 'Wrap'
-  const from = isWrapping ? 'bETH' : 'wbETH'
+  const from = isWrapping ? 'bETH' : 'wBondETH'
   const balance = overview && account && (isWrapping ? convertToAssets(overview, account.shares) : account.wrapped)
 
   const typed = parseAmount(text.value)

@@ -87,7 +87,7 @@ async function startRescue(account: Account, rescueRequest: RescueRequest) {
       const receipt = await send(call).catch(rethrowRevert)
 
       if (call.to === network.addresses.wrappedBondEther) {
-        progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wbETH that the request needs')
+        progress.onSent('wrappedBondEther.redeem', receipt, 'unwrapped the wBondETH that the request needs')
         continue
       }
 
@@ -110,15 +110,15 @@ async function startRescue(account: Account, rescueRequest: RescueRequest) {
   return { round, slotMs: getSlotDurationMs(first.beacon.spec, Date.now()) }
 }
 
-/** Unwraps all wbETH if the whole stake is to be rescued. Returns what the account holds afterwards. */
+/** Unwraps all wBondETH if the whole stake is to be rescued. Returns what the account holds afterwards. */
 async function unwrapForRescue(account: Account, { amount, progress }: RescueRequest): Promise<Holdings> {
   const holdings = await readHoldings(account)
   const { wrapped } = holdings
   if (amount !== 'all' || wrapped === 0n) return holdings
 
   const receipt = await account.send(unwrap(account.network, wrapped, account.address)).catch(rethrowRevert)
-  progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wbETH`)
-  // A node that still reports the wbETH must not get a second transaction.
+  progress.onSent('wrappedBondEther.redeem', receipt, `unwrapped ${formatExactEth(wrapped)} wBondETH`)
+  // A node that still reports the wBondETH must not get a second transaction.
   return { ...(await readHoldings(account)), wrapped: 0n }
 }
 
@@ -126,7 +126,7 @@ async function unwrapForRescue(account: Account, { amount, progress }: RescueReq
 export const createWoundDownError = (): StakerError =>
   new StakerError(
     'WOUND_DOWN',
-    'the network is wound down, so you can no longer withdraw part of your stake. "openpools rescue all" redeems all of your bETH and wbETH for your share of the ETH',
+    'the network is wound down, so you can no longer withdraw part of your stake. "openpools rescue all" redeems all of your bETH and wBondETH for your share of the ETH',
   )
 
 type RescueState = { readonly amount: Amount; readonly held: bigint; readonly open: readonly WithdrawalRequest[] }

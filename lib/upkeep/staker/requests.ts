@@ -23,7 +23,7 @@ export type Amount = bigint | 'all'
 /** An account that is only read. */
 export type Holder = Pick<Account, 'network' | 'address'>
 
-/** What an account has at one block. `balance` is its bETH (wei), `wrapped` its wbETH. */
+/** What an account has at one block. `balance` is its bETH (wei), `wrapped` its wBondETH. */
 export type Holdings = Position & {
   readonly overview: Overview
   readonly balance: bigint
@@ -51,8 +51,8 @@ export async function readOpenRequests(
 }
 
 /**
- * Builds the calls that request the withdrawal of an amount in ETH, out of the account's bETH and wbETH. The last call
- * is the request. If bETH alone is too little, a call before it unwraps wbETH.
+ * Builds the calls that request the withdrawal of an amount in ETH, out of the account's bETH and wBondETH. The last
+ * call is the request. If bETH alone is too little, a call before it unwraps wBondETH.
  * @throws StakerError
  */
 export function buildRequestCalls(

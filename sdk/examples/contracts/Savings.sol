@@ -8,7 +8,7 @@ import {IWindDown} from "open-pools-client/contracts/IWindDown.sol";
 import {IWithdrawalQueue} from "open-pools-client/contracts/IWithdrawalQueue.sol";
 import {IWrappedBondEther} from "open-pools-client/contracts/IWrappedBondEther.sol";
 
-/// @title Stakes the ETH of savers, and holds it as wbETH
+/// @title Stakes the ETH of savers, and holds it as wBondETH
 /// @notice It follows the rules in the guide for integrators, whose numbers the comments name.
 contract Savings {
     error PriceTooOld(uint256 updatedAt);
@@ -21,14 +21,15 @@ contract Savings {
     uint256 private constant COLLATERAL_PERCENT = 80;
 
     IBondEther private immutable BETH;
-    IWrappedBondEther private immutable WBETH;
+    IWrappedBondEther private immutable WRAPPER;
     IWithdrawalQueue private immutable QUEUE;
     IRateAdapter private immutable RATE;
     IWindDown private immutable WIND_DOWN;
 
-    /// @notice Returns the wbETH of a saver. Rule 2: wbETH is exact, whereas a balance of bETH changes with every block.
+    /// @notice Returns the wBondETH of a saver. Rule 2: wBondETH is exact, whereas a balance of bETH changes with
+    ///         every block.
     mapping(address saver => uint256 shares) public sharesOf;
-    /// @notice Returns the wbETH of all savers. After a wind-down it no longer changes, and neither does `sharesOf`.
+    /// @notice Returns the wBondETH of all savers. After a wind-down it no longer changes, and neither does `sharesOf`.
     uint256 public totalShares;
 
     /// @dev The ETH (wei) that the wind-down has paid to this contract so far, and the part that each saver has taken.
@@ -39,7 +40,7 @@ contract Savings {
     constructor(IRegistry registry) {
         (IRegistry.Addresses memory addresses, , ) = registry.deployment();
         BETH = IBondEther(addresses.stakingPool);
-        WBETH = IWrappedBondEther(addresses.wrappedBondEther);
+        WRAPPER = IWrappedBondEther(addresses.wrappedBondEther);
         QUEUE = IWithdrawalQueue(addresses.withdrawalQueue);
         RATE = IRateAdapter(addresses.rateAdapter);
         WIND_DOWN = IWindDown(addresses.windDown);
@@ -53,7 +54,7 @@ contract Savings {
     /// @notice Stakes the sent ETH.
     /// @dev Rule 6: if the deposit is refused, this call reverts with the same error, and the saver keeps its ETH.
     function save() external payable {
-        uint256 shares = WBETH.depositEth{value: msg.value}(address(this));
+        uint256 shares = WRAPPER.depositEth{value: msg.value}(address(this));
         sharesOf[msg.sender] += shares;
         totalShares += shares;
     }
@@ -71,11 +72,11 @@ contract Savings {
         delete sharesOf[msg.sender];
         totalShares -= shares;
         uint256[] memory amounts = new uint256[](1);
-        amounts[0] = WBETH.redeem(shares, address(this), address(this));
+        amounts[0] = WRAPPER.redeem(shares, address(this), address(this));
         return QUEUE.requestWithdrawals(amounts, msg.sender)[0];
     }
 
-    /// @notice Returns the value (wei) of a saver's wbETH. Reverts if the price cannot be trusted.
+    /// @notice Returns the value (wei) of a saver's wBondETH. Reverts if the price cannot be trusted.
     function worthOf(address saver) public view returns (uint256) {
         (, int256 price, , uint256 updatedAt, ) = RATE.latestRoundData();
         // Rules 3 and 4.
@@ -84,7 +85,7 @@ contract Savings {
         return (sharesOf[saver] * uint256(price)) / 1 ether;
     }
 
-    /// @notice Returns the most (wei) that a lender should lend against a saver's wbETH.
+    /// @notice Returns the most (wei) that a lender should lend against a saver's wBondETH.
     /// @dev Rule 5: a liquidator pays the exit fee, and may wait months for its ETH.
     function collateralOf(address saver) external view returns (uint256) {
         return (worthOf(saver) * COLLATERAL_PERCENT) / 100;
@@ -93,8 +94,8 @@ contract Savings {
     /// @dev Rule 8. The wind-down takes all of this contract's bETH at once and pays in parts, so each saver is owed
     ///      its fraction of all that was ever paid.
     function _redeem() private {
-        uint256 wrapped = WBETH.balanceOf(address(this));
-        if (wrapped > 0) WBETH.redeem(wrapped, address(this), address(this));
+        uint256 wrapped = WRAPPER.balanceOf(address(this));
+        if (wrapped > 0) WRAPPER.redeem(wrapped, address(this), address(this));
         _totalRedeemed += WIND_DOWN.redeem();
         uint256 amount = (_totalRedeemed * sharesOf[msg.sender]) / totalShares - _paid[msg.sender];
         // The payment is recorded before it is sent, because the saver can call again from inside it.

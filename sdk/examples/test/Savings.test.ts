@@ -95,11 +95,11 @@ async function declareWindDown(): Promise<void> {
   await end.declare()
 }
 
-it('rule 1: it finds the real wbETH through the registry', async () => {
+it('rule 1: it finds the real wBondETH through the registry', async () => {
   assert.ok((await wrapper.balanceOf(savings)) > 0n)
 })
 
-it('rule 2: it holds exactly the wbETH of its savers, also after a gain', async () => {
+it('rule 2: it holds exactly the wBondETH of its savers, also after a gain', async () => {
   await openPools.gain(ETH / 100n)
   await openPools.passTime(DAY)
   assert.equal(await wrapper.balanceOf(savings), await savings.sharesOf(saver))

@@ -128,7 +128,7 @@ const spending = group<Transfer>({
   },
 })
 
-/** Returns a network in which the staker has bETH, 10 wbETH and 10 CDT. */
+/** Returns a network in which the staker has bETH, 10 wBondETH and 10 CDT. */
 export async function loadAllTokens(): Promise<Network> {
   const net = await unevenPrice()
   await net.wrappedBondEther.connect(net.staker).depositEth(net.staker, { value: await toAmount(net, 10n * ETH + 1n) })
@@ -224,7 +224,7 @@ type Unwrapping = {
   readonly shares: bigint
 }
 
-/** The thief unwraps one wbETH of the staker, with an allowance. */
+/** The thief unwraps one wBondETH of the staker, with an allowance. */
 const unwrapWith = (allowance: bigint, receiver: Unwrapping['receiver']) =>
   after<Unwrapping>((net) => net.wrappedBondEther.connect(net.staker).approve(net.thief, allowance), {
     caller: 'thief',

@@ -56,7 +56,7 @@ export async function readState(net: Network): Promise<Readonly<Record<string, u
   for (const [name, holder] of Object.entries(holders)) {
     reads[`ETH of ${name}`] = net.ethers.provider.getBalance(holder)
     reads[`shares of ${name}`] = stakingPool.sharesOf(holder)
-    reads[`wbETH of ${name}`] = wrappedBondEther.balanceOf(holder)
+    reads[`wBondETH of ${name}`] = wrappedBondEther.balanceOf(holder)
     reads[`CDT of ${name}`] = cdt.balanceOf(holder)
   }
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { assertReverts, ETH } from '#test/support/network/checks.ts'
 import { running } from '#test/support/network/fixtures.ts'
 
-describe('The price of wbETH for exchanges and lending markets', () => {
-  it('is that of wbETH now, with the time of the last balance proof and the price of each earlier one', async () => {
+describe('The price of wBondETH for exchanges and lending markets', () => {
+  it('is that of wBondETH now, with the time of the last balance proof and the price of each earlier one', async () => {
     const net = await running()
     const { rateAdapter, wrappedBondEther, accounting, stakingPool } = net
     assert.equal(await rateAdapter.getRate(), ETH)
@@ -34,6 +34,6 @@ describe('The price of wbETH for exchanges and lending markets', () => {
     for (const round of [0n, last + 1n]) await assertReverts(rateAdapter.getRoundData(round), 'NoDataPresent', round)
 
     const facts = [await rateAdapter.decimals(), await rateAdapter.version(), await rateAdapter.description()]
-    assert.deepEqual(facts, [18n, 1n, 'wbETH / ETH exchange rate'])
+    assert.deepEqual(facts, [18n, 1n, 'wBondETH / ETH exchange rate'])
   })
 })

@@ -20,7 +20,7 @@ async function staked() {
   return run
 }
 
-describe('wbETH', () => {
+describe('wBondETH', () => {
   it('keeps balances fixed while its price follows that of bETH', async () => {
     const run = await staked()
     const { wrapped, stakingPool, alice } = run
@@ -34,7 +34,7 @@ describe('wbETH', () => {
     assert.equal(assets, await stakingPool.getPooledEthByShares(10n * ETH))
     assert.ok(assets > before + ETH / 12n, `${assets}`)
     assert.equal(await wrapped.decimals(), 18n)
-    assert.equal(await wrapped.symbol(), 'wbETH')
+    assert.equal(await wrapped.symbol(), 'wBondETH')
     assert.deepEqual(await wrapped.asset(), stakingPool.target)
   })
 
@@ -63,7 +63,7 @@ describe('wbETH', () => {
     assert.equal(await stakingPool.sharesOf(alice), before, 'the victim lost nothing')
   })
 
-  it('A08 no path mints wbETH without its bETH, and none mints bETH without ETH', async () => {
+  it('A08 no path mints wBondETH without its bETH, and none mints bETH without ETH', async () => {
     const run = await staked()
     const { wrapped, stakingPool, alice, bob, deployer } = run
     await gain(run, 777_777_777_777_777_777n)
@@ -173,7 +173,7 @@ describe('wbETH', () => {
     assert.equal(await token.previewWithdraw(1n), 1n)
   })
 
-  it('wraps with a permit, though somebody else sent it first; wbETH has permits of its own', async () => {
+  it('wraps with a permit, though somebody else sent it first; wBondETH has permits of its own', async () => {
     const { wrapped, stakingPool, alice, bob } = await staked()
     const spender = String(wrapped.target)
     await stakingPool.connect(alice).approve(wrapped, 0n)

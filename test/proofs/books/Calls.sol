@@ -51,7 +51,7 @@ contract Calls is Invariants, PoolSteps {
         (address staker, uint256 amount) = (_anybody(), parameters.minDeposit + _upTo(80 ether));
         if (_below(4) == 0) {
             if (_try(staker, address(wrapped), amount, abi.encodeCall(wrapped.depositEth, (staker))))
-                _reach("a deposit for wbETH");
+                _reach("a deposit for wBondETH");
         } else if (_try(staker, address(stakingPool), amount, abi.encodeCall(stakingPool.deposit, ()))) {
             _reach("a deposit");
         }
@@ -75,7 +75,7 @@ contract Calls is Invariants, PoolSteps {
         if (kind == 3) data = abi.encodeCall(wrapped.redeem, (_upTo(wrapped.balanceOf(staker)), staker, staker));
         _try(staker, address(wrapped), 0, data);
         if (wrapped.totalSupply() > before) _reach("bETH is wrapped");
-        if (wrapped.totalSupply() < before) _reach("wbETH is unwrapped");
+        if (wrapped.totalSupply() < before) _reach("wBondETH is unwrapped");
     }
 
     function request(uint256 seed) external call(seed) {

@@ -69,7 +69,7 @@ abstract contract Invariants is AccountingSteps {
         require(sum == stakingPool.totalShares(), "invariant: the shares of all holders are all shares");
         require(
             stakingPool.sharesOf(address(wrapped)) == wrapped.totalSupply(),
-            "invariant: one share is behind each wbETH"
+            "invariant: one share is behind each wBondETH"
         );
     }
 

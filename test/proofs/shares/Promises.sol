@@ -77,7 +77,7 @@ contract RoundTripOfBethGainsNothing {
 
 /// @dev Stands for contracts/tokens/WrappedBondEther.sol, with the roundings of ERC-4626. Each way
 ///      in is paired with each way out.
-contract RoundTripOfWbethGainsNothing {
+contract RoundTripOfWrapperGainsNothing {
     function check(uint128 totalAssets, uint128 shares, uint128 assets, uint128 wrapped) public pure {
         require(totalAssets > 0 && shares > 0);
         Totals memory totals = Totals(totalAssets, shares);

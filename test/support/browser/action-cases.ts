@@ -59,7 +59,7 @@ export const ACTION_CASES: Readonly<Record<ActionName, ActionCase>> = {
       await scene.tab.page.getByRole('radio', { name: 'Unwrap' }).check()
       await typeAmount(scene)
     },
-    button: 'Unwrap 1.5 wbETH',
+    button: 'Unwrap 1.5 wBondETH',
   },
   requestWithdrawal: { screen: 'withdraw', arrange: stake, fill: typeAmount, button: 'Request 1.5 ETH' },
   claimWithdrawals: {

@@ -25,12 +25,12 @@ export async function runStakerJourney(visit: Visit, user: BaseWallet): Promise<
   await waitForText('Direction')
   await page.getByLabel('Amount').fill('3')
   await button('Wrap 3 bETH').click()
-  await waitForText('Done. 3 bETH is now wbETH.')
+  await waitForText('Done. 3 bETH is now wBondETH.')
 
   await open('Withdraw')
   await page.getByRole('heading', { name: 'Withdraw ETH' }).waitFor()
   await page.getByLabel('Amount').fill('2.5')
-  await waitForText('This unwraps wbETH first.')
+  await waitForText('This unwraps wBondETH first.')
   await button('Request 2.5 ETH').click()
   await waitForText('Done. Your request is listed under Withdraw.')
 

@@ -16,7 +16,7 @@ import { BLOCKS_PER_YEAR, createOldLogs, getOperator, listMembers, type RpcFilte
 export const ROCKET_POOL: Size = { pools: 1_250, producers: 6_250 }
 export const LIDO: Size = { pools: 18_750, producers: 93_750 }
 
-/** It holds bETH, wbETH, CDT, a paid request and an open one. It also owns and operates one producer. */
+/** It holds bETH, wBondETH, CDT, a paid request and an open one. It also owns and operates one producer. */
 export const USER = new Wallet(toBeHex(77, 32))
 export const USER_PRODUCER = 45
 

@@ -82,7 +82,7 @@ describe('computeGains', () => {
     )
   })
 
-  it('values a transfer of wbETH between the prices before and after it', () => {
+  it('values a transfer of wBondETH between the prices before and after it', () => {
     const first = createPoint(1, 1_000_000)
     const second = createPoint(3, 1_020_000)
     const transfer = { time: (first.time + second.time) / 2, shares: ETH }

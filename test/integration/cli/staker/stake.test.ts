@@ -210,7 +210,7 @@ describe('the staker’s commands on a real chain', () => {
     assert.equal(stdout, `${address} has no open withdrawal requests\n`, stderr)
   })
 
-  it('take one stake in, through wbETH, and out again', async (t) => {
+  it('take one stake in, through wBondETH, and out again', async (t) => {
     await t.test('stake prints rounded amounts, and exact ones with --json', async () => {
       const deposited = await openpools(['stake', '--yes', '0.5'], env)
       assert.match(
@@ -221,12 +221,12 @@ describe('the staker’s commands on a real chain', () => {
       assert.match(String((await json('balance')).balance), /^(5|4)\d{17}$/)
     })
 
-    await t.test('wrap and unwrap convert between bETH and wbETH', async () => {
+    await t.test('wrap and unwrap convert between bETH and wBondETH', async () => {
       const { wrapped } = await json('wrap', '0.2')
       assert.equal((await json('balance')).wrapped, wrapped)
       assert.match(
         (await runCommand(['balance'], env)).stdout,
-        /holds 0\.3 ETH as bETH, and 0\.\d+ wbETH worth 0\.2 ETH\n/,
+        /holds 0\.3 ETH as bETH, and 0\.\d+ wBondETH worth 0\.2 ETH\n/,
       )
 
       await json('wrap', 'all')
@@ -338,8 +338,8 @@ describe('the staker’s commands on a real chain', () => {
     try {
       for (const [command, amount, transactions, expected] of [
         ['stake', '0.1', 1, /^staked 0\.1 ETH; run "openpools balance" to see your bETH \(gas: /],
-        ['wrap', '0.05', 2, /^wrapped 0\.05 ETH; run "openpools balance" to see your wbETH \(gas: /],
-        ['unwrap', 'all', 1, /^unwrapped \S+ wbETH; run "openpools balance" to see your bETH \(gas: /],
+        ['wrap', '0.05', 2, /^wrapped 0\.05 ETH; run "openpools balance" to see your wBondETH \(gas: /],
+        ['unwrap', 'all', 1, /^unwrapped \S+ wBondETH; run "openpools balance" to see your bETH \(gas: /],
       ] as const) {
         unsent = transactions
 

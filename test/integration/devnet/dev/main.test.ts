@@ -39,7 +39,7 @@ describe('npm run dev', () => {
 
   async function readPriceAfter(command: string): Promise<number> {
     dev.stdin.write(`${command}\n`)
-    return Number(await readUntil(/1 wbETH = (\S+) ETH/))
+    return Number(await readUntil(/1 wBondETH = (\S+) ETH/))
   }
 
   before(async () => {
