@@ -5,6 +5,8 @@ import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { promisify } from 'node:util'
+import { toQuantity } from 'ethers'
+import { network } from 'hardhat'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { createWorkspace } from '#tools/contracts/workspace.ts'
 
@@ -58,6 +60,50 @@ describe('npx hardhat run scripts/deploy.ts', () => {
 
   it('refuses a network that would vanish with the script', async () => {
     await assert.rejects(type(`${DEPLOY} --network default`, {}), { stderr: /this network ends with the script/ })
+  })
+})
+
+describe('moving time', () => {
+  const DAY = 86_400
+
+  type Send = (method: string, ...params: unknown[]) => Promise<unknown>
+
+  /** Each of Hardhat's ways to mine a block a day after `now`. */
+  const WAYS: Readonly<Record<string, (send: Send, now: number) => Promise<unknown>>> = {
+    evm_increaseTime: (send) => send('evm_increaseTime', DAY).then(() => send('evm_mine')),
+    evm_setNextBlockTimestamp: (send, now) => send('evm_setNextBlockTimestamp', now + DAY).then(() => send('evm_mine')),
+    'evm_mine with a timestamp': (send, now) => send('evm_mine', now + DAY),
+    'hardhat_mine with an interval': (send) => send('hardhat_mine', '0x2', toQuantity(DAY)),
+  }
+
+  async function checkWays(test: TestContext, send: Send): Promise<void> {
+    const readTime = async () =>
+      Number(((await send('eth_getBlockByNumber', 'latest', false)) as { timestamp: string }).timestamp)
+
+    for (const [name, passDay] of Object.entries(WAYS)) {
+      await test.test(`${name} passes a day`, async () => {
+        await send('evm_mine')
+        const before = await readTime()
+
+        await passDay(send, before)
+
+        const seconds = (await readTime()) - before
+        assert.equal(Math.round(seconds / DAY), 1, `${seconds} seconds have passed`)
+      })
+    }
+  }
+
+  it('works on npx hardhat node', async (test) => {
+    const node = new JsonRpc(await startNode(test))
+
+    await checkWays(test, (method, ...params) => node.request(method, params))
+  })
+
+  it('works on the fork network', async (test) => {
+    const fork = await network.create({ network: 'fork', override: { forking: { url: await startNode(test) } } })
+    test.after(() => fork.close())
+
+    await checkWays(test, (method, ...params) => fork.provider.request({ method, params }))
   })
 })
 

@@ -4,8 +4,9 @@ import type { HardhatPlugin } from 'hardhat/types/plugins'
 const MINES = new Set(['eth_sendTransaction', 'eth_sendRawTransaction', 'evm_mine', 'hardhat_mine'])
 
 /**
- * On simulated chains a block comes a second after the one before unless its time was set: what a test shows of deadlines must
- * not depend on how fast the machine is. (`evm_increaseTime` moves the machine's clock, so it moves nothing here.)
+ * On the network of our tests, `default`, each block comes one second after its parent unless its time was set, so that a
+ * test of a deadline does not depend on the machine's speed. `evm_increaseTime` therefore has no effect there. The
+ * networks for users, `node` and `fork`, keep Hardhat's own clock.
  */
 export const fixBlockTimes: HardhatPlugin = {
   id: 'open-pools:steady-chains',
@@ -15,7 +16,7 @@ export const fixBlockTimes: HardhatPlugin = {
         const timed = new WeakSet<object>()
         return {
           async onRequest(context, connection, request, next) {
-            if (connection.networkConfig.type !== 'edr-simulated') return next(context, connection, request)
+            if (connection.networkName !== 'default') return next(context, connection, request)
 
             const { provider } = connection
 
