@@ -3,23 +3,14 @@ import '../support/chain/long-slashings-vector.ts'
 import '#devnet/chain/preset.ts'
 
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { SecretKey } from '@chainsafe/blst'
 import { interopSecretKey } from '@lodestar/state-transition'
-import { hexlify, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
-import { silentLog } from '#common/log.ts'
+import { JsonRpcProvider, NonceManager, parseEther } from 'ethers'
 import { BINDINGS } from '#deploy/plan.ts'
-import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
-import { createBeaconNode } from '#ethereum/beacon/node.ts'
-import { readPassword } from '#ethereum/keys/password.ts'
-import { computeLagrangeCoefficients } from '#operator/protocol/bls/polynomials.ts'
-import { readKeystore } from '#operator/signer/keys/keystore.ts'
+import { recoverPoolKey, slashProposer } from '#devnet/collusion.ts'
 import { at } from '../support/at.ts'
-import { slashProposer } from '../support/chain/slashings.ts'
 import { connectDeployer } from '../support/contracts/deployer.ts'
-import { ORDER, toSecretKey } from '../support/network/signing.ts'
 import { RunningCluster } from '../support/processes/running-cluster.ts'
 
 const POOL = 1
@@ -48,28 +39,8 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
     }
   }
 
-  /** Rebuilds the validator's key from all shares, because no signer signs anything slashable. */
-  async function recoverPoolKey(): Promise<SecretKey> {
-    const shares = []
-
-    for (const { dataDir, owner } of cluster.parts.operators) {
-      const path = at(globSync(join(dataDir, `**/pool-${POOL}-round-+([0-9]).json`)), 0)
-      const { memberIndex, keystore } = JSON.parse(readFileSync(path, 'utf8'))
-      const secret = await readKeystore(join(dirname(path), keystore), readPassword(owner.passwordFile))
-      shares.push({ index: Number(memberIndex), scalar: BigInt(hexlify(secret.toBytes())) })
-    }
-
-    // The coefficients of all members together are integers.
-    const { coefficients } = computeLagrangeCoefficients(shares.map(({ index }) => index))
-    const groupSecret = shares.reduce((sum, { scalar }, i) => sum + scalar * (ORDER + at(coefficients, i)), 0n)
-    return toSecretKey(groupSecret + (await contracts.pools.keys(POOL)).tweak)
-  }
-
-  async function slash(index: number, key: SecretKey): Promise<void> {
-    const { beaconUrl } = cluster.parts.chain
-    const beacon = createBeaconNode({ url: beaconUrl, spec: await loadBeaconSpec(beaconUrl), log: silentLog })
-    await slashProposer({ beaconUrl, beacon }, { index, key, slot: cluster.slotNow() })
-  }
+  const slash = (index: number, key: SecretKey): Promise<void> =>
+    slashProposer(cluster.parts.chain.beaconUrl, { index, key, slot: cluster.slotNow() })
 
   /** Waits for a condition, and fails if the pool's correlated penalty comes first. */
   async function waitBeforePenalty(what: string, isDone: () => Promise<boolean>): Promise<void> {
@@ -111,7 +82,8 @@ describe('the slashing pause with real operators', { timeout: 3_600_000 }, () =>
 
   it('reports an isolated slashing, proves the vector, and goes on paying requests', async () => {
     const { pools, accounting } = contracts
-    await slash(at(cluster.parts.validators, 0), await recoverPoolKey())
+    const pool = { poolId: POOL, publicKey: await pools.publicKey(POOL), tweak: (await pools.keys(POOL)).tweak }
+    await slash(at(cluster.parts.validators, 0), await recoverPoolKey(cluster.parts.operators, pool))
     await cluster.eventually(async () => (await pools.pool(POOL)).penaltyEpoch > 0n || undefined)
     await requestWithdrawal()
     await waitBeforePenalty('the payment', () => isPaid(1))

@@ -9,12 +9,12 @@ import { HDNodeWallet, JsonRpcProvider, NonceManager, parseEther } from 'ethers'
 import { POOL_STAGES } from '#client/stages.ts'
 import { toValidatorIndex } from '#common/parse.ts'
 import { MNEMONIC } from '#devnet/chain/execution/constants.ts'
+import { slashProposer } from '#devnet/collusion.ts'
 import { loadBeaconSpec } from '#ethereum/beacon/api/spec.ts'
 import { type BeaconNodeClient, createBeaconNode } from '#ethereum/beacon/node.ts'
 import type { AnchoredState } from '#ethereum/proofs/anchored-state.ts'
 import { recordingLog } from '../support/adapters/log.ts'
 import { ForkingChain } from '../support/chain/forking-chain.ts'
-import { slashProposer } from '../support/chain/slashings.ts'
 import { StateRecord } from '../support/chain/state-record.ts'
 import { deployLive } from '../support/network/live-network.ts'
 import { startOperators } from '../support/network/upkeep-operators.ts'
@@ -216,7 +216,7 @@ describe('upkeep on a real chain', { timeout: 1_800_000 }, () => {
     const { pools } = network
     const { validator } = await pools.pool(SECOND)
     const key = keys.get(SECOND) ?? assert.fail('no key')
-    await slashProposer({ beaconUrl: chain.beaconUrl, beacon }, { index: Number(validator), key, slot: chain.slot })
+    await slashProposer(chain.beaconUrl, { index: Number(validator), key, slot: chain.slot })
     await eventually('the report', async () => (await pools.pool(SECOND)).penaltyEpoch > 0n)
 
     const penaltyEpoch = Number((await pools.pool(SECOND)).penaltyEpoch)
