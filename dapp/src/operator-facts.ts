@@ -1,4 +1,4 @@
-import { describeHealth } from '#client/operator/answers.ts'
+import { describeHealth, isWoundDown } from '#client/operator/answers.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type {
   CeremonySummary,
@@ -51,11 +51,13 @@ function describeSeat({ termEndsAt, rotationDeadlineAt }: SeatSummary): string {
 /** Returns the facts of a producer: its check-in, its draws, its terms and its bond. */
 export function getProducerFacts(
   producer: ProducerSummary,
-  seats: readonly SeatSummary[],
+  summary: Pick<OperatorSummary, 'pools' | 'findings'>,
   nowMs: number,
 ): Readonly<Record<string, string>> {
   const { producerId, checkedInAt, checkInObstacle, bondUnlocksAt } = producer
-  const own = seats.filter((seat) => seat.producerId === producerId)
+  if (isWoundDown(summary)) return { 'New seats': 'none, because the network is wound down' }
+
+  const own = summary.pools.filter((seat) => seat.producerId === producerId)
   return {
     'Last check-in': checkedInAt === null ? 'never' : formatTimestamp(checkedInAt),
     ...(checkInObstacle === null ? {} : { 'Check-in blocked': CHECK_IN_OBSTACLES[checkInObstacle] }),

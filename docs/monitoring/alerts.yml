@@ -1,5 +1,9 @@
 # Alerts of an operator, for Prometheus. `runbook` names the section of docs/runbooks.md that helps.
-# Three alerts cover all findings of docs/reference/findings.md. The others watch what only shows over time.
+# Three alerts cover the findings of docs/reference/findings.md. Four findings have an alert of their own instead, because
+# OpenPoolsWarning would be later or milder. Those alerts name their `finding`.
+# So "openpools status" never says "All is well" during an alert, except where an alert needs Prometheus's history:
+# OpenPoolsPoolStopped lasts up to 15 minutes after a recovery, and a restart makes the operator forget missed duties and
+# chain splits.
 groups:
   - name: openpools
     rules:
@@ -27,7 +31,7 @@ groups:
           summary: A pool has stopped, or loses most of its attestations. "openpools status" shows who signs.
           runbook: other-members-are-silent
       - alert: OpenPoolsWarning
-        expr: openpools_findings{severity="warning"} > 0
+        expr: openpools_findings{severity="warning",code!~"DUTIES_MISSED|BOND_PENALIZED|CHAIN_SPLIT|POSSIBLE_DOUBLE_VOTE"} > 0
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -43,28 +47,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the last hour's duties were not included on chain."
+          finding: DUTIES_MISSED
           runbook: duties-are-missed
-      - alert: OpenPoolsCheckInOld
-        # An operator checks in every 7 days. A value is NaN after the producer has left.
-        expr: time() - openpools_last_check_in_timestamp_seconds > 9 * 86400
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "Producer {{ $labels.producer }} has not checked in for nine days, or never. It is drawn only while it does."
-          runbook: the-check-in-is-old
       - alert: OpenPoolsBondPenalized
         # A value is NaN until the operator has read the bond. `>= 0` leaves those out.
         expr: openpools_penalties_eth > min_over_time((openpools_penalties_eth >= 0)[3d:5m])
         labels: { severity: warning }
         annotations:
           summary: "The bond of producer {{ $labels.producer }} was penalized within the last three days."
-          runbook: the-bond-was-penalized
-      - alert: OpenPoolsBondLow
-        expr: openpools_bond_missing_eth > 0.05
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: "The bond of producer {{ $labels.producer }} lacks {{ $value | humanize }} ETH."
+          finding: BOND_PENALIZED
           runbook: the-bond-was-penalized
       - alert: OpenPoolsChainSplit
         # Two epochs out of three. A late block can make nodes disagree for a single epoch.
@@ -72,6 +63,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Your beacon node is on another chain than many members of a cluster, or than your other beacon nodes.
+          finding: CHAIN_SPLIT
           runbook: the-chain-has-split
       - alert: OpenPoolsPossibleDoubleVote
         # It happens in a single slot, so the alert stays for a day.
@@ -79,19 +71,5 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A cluster was split between two attestations. Some members may hold evidence that can slash the pool.
+          finding: POSSIBLE_DOUBLE_VOTE
           runbook: a-double-vote-is-suspected
-      # A call that another operator has sent is not retried, so the alert fires only if calls keep being held back.
-      - alert: OpenPoolsGasHeldBack
-        expr: openpools_gas_held_back_timestamp_seconds > 0 and time() - openpools_gas_held_back_timestamp_seconds < 3 * 3600
-        for: 6h
-        labels: { severity: warning }
-        annotations:
-          summary: The gas ceiling or the daily budget has held transactions back for six hours.
-          runbook: a-transaction-is-held-back
-      - alert: OpenPoolsBalanceProofLate
-        expr: time() - openpools_last_balance_proof_timestamp_seconds > 3 * 86400
-        for: 1h
-        labels: { severity: warning }
-        annotations:
-          summary: No balance proof has been completed for three days. Withdrawals are delayed.
-          runbook: no-balance-proof-for-days

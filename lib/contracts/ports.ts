@@ -126,6 +126,8 @@ export type GasStatus = {
   readonly spent: string
   /** The calls that were held back in the last 24 hours and not sent since, each with its latest attempt. */
   readonly heldBack: readonly { readonly label: string; readonly at: Milliseconds; readonly reason: string }[]
+  /** Since when unsent calls have been held back at least every three hours. Null if none was for that long. */
+  readonly heldBackSince: Milliseconds | null
 }
 
 export type Contracts = {

@@ -430,7 +430,7 @@ export function combineDutyMetrics(observers: readonly DutyMetrics[]): DutyMetri
     missed: (...args) => observers.forEach((observer) => void observer.missed(...args)),
     included: (...args) => observers.forEach((observer) => void observer.included(...args)),
     notIncluded: (...args) => observers.forEach((observer) => void observer.notIncluded(...args)),
-    chainSplit: () => observers.forEach((observer) => void observer.chainSplit()),
+    chainSplit: (...args) => observers.forEach((observer) => void observer.chainSplit(...args)),
     doubleVoteSuspected: () => observers.forEach((observer) => void observer.doubleVoteSuspected()),
     messageDropped: (...args) => observers.forEach((observer) => void observer.messageDropped(...args)),
   }

@@ -52,7 +52,7 @@ export class ChainSplits {
         detail,
         help: 'Do not switch clients in a hurry. See "The chain has split" in docs/runbooks.md.',
       })
-      metrics.chainSplit()
+      metrics.chainSplit(this.#lastReportedEpoch)
     }
 
     return new DutyError('CHAIN_SPLIT', detail)

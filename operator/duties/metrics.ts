@@ -56,7 +56,7 @@ export type DutyMetrics = {
   included(type: DutyType, distance: number, id: string): void
   notIncluded(type: DutyType, id: string): void
   /** This node has detected a chain split. Called at most once per epoch. */
-  chainSplit(): void
+  chainSplit(epoch: number): void
   /** So many members have signed another attestation than this node that a double vote may exist. */
   doubleVoteSuspected(): void
   messageDropped(reason: DropReason): void

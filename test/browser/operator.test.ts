@@ -26,7 +26,7 @@ const producer = {
   drawable: { from: 0, until: Date.now() + 28 * DAY_MS },
   checkInObstacle: null,
   bondUnlocksAt: null,
-  bond: { held: '4000000000000000000' },
+  bond: { held: '4000000000000000000', penalties: '0' },
   runningPay: '3000000000000000',
   participation: 31 / 32,
   earned: { pooledEth: '12500000000000000', cdt: '3000000000000000000' },

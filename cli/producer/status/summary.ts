@@ -4,6 +4,7 @@ import {
   describeHealth,
   describePools,
   describeStop,
+  isWoundDown,
   listProblems,
   toSentences,
 } from '#client/operator/answers.ts'
@@ -17,6 +18,7 @@ const COLUMNS = 80
 const LABEL_COLUMNS = 13
 const MAX_POOLS = 6
 const MAX_FINDINGS = 3
+const MAX_HIDDEN_TITLES = 6
 const MAX_PRODUCERS = 6
 
 /** Breaks a text into lines that fit the terminal. Further lines are indented like the end of `prefix`. */
@@ -50,8 +52,19 @@ function formatFinding(
   ]
 }
 
+/** Names the findings for which there is no room, so that an outage cannot bury a slashing. */
+function formatHiddenFindings(hidden: readonly Finding[]): readonly string[] {
+  if (hidden.length === 0) return []
+
+  const titles = [...new Set(hidden.map(({ title }) => title))].slice(0, MAX_HIDDEN_TITLES)
+  return ['', ...wrap('', `More findings: ${hidden.length}. ${toSentences(...titles)} See --verbose.`)]
+}
+
 /** Says whether the producers can get new seats. Of several producers it describes the first that cannot. */
-function formatDraws({ producers }: OperatorStatus, now: number): readonly string[] {
+function formatDraws(status: OperatorStatus, now: number): readonly string[] {
+  if (isWoundDown(status)) return formatRow('New seats', 'none, because the network is wound down')
+
+  const { producers } = status
   const waiting = producers.filter(
     ({ drawable, bondUnlocksAt }) =>
       bondUnlocksAt !== null || drawable === null || now < drawable.from || drawable.until <= now,
@@ -60,7 +73,7 @@ function formatDraws({ producers }: OperatorStatus, now: number): readonly strin
   if (shown === undefined) return producers.length === 0 ? [] : formatRow('New seats', 'all producers can be drawn')
 
   const more = waiting.length > 1 ? `. ${waiting.length - 1} more cannot be drawn right now` : ''
-  return formatRow('New seats', `producer ${shown.producerId} ${formatEligibility(shown, now)}${more}`)
+  return formatRow('New seats', `producer ${shown.producerId} ${formatEligibility(shown, status, now)}${more}`)
 }
 
 /**
@@ -80,7 +93,7 @@ export function formatSummary(status: OperatorStatus, { isVerbose = false, now =
   return [
     `${describeHealth(status)}.`,
     ...shown.flatMap((finding) => formatFinding(finding, isVerbose)),
-    ...(problems.length > shown.length ? ['', `More findings: ${problems.length - shown.length}.`] : []),
+    ...formatHiddenFindings(problems.slice(shown.length)),
     '',
     'Who is signing?',
     ...pools.lines.flatMap(({ poolId, text }) => formatRow(`Pool ${poolId}`, text)),

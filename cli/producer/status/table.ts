@@ -1,3 +1,4 @@
+import { isWoundDown } from '#client/operator/answers.ts'
 import { CHECK_IN_OBSTACLES } from '#client/operator/check-ins.ts'
 import type { DutyName } from '#client/operator/duty-names.ts'
 import { MISSED_DUTY_REASONS } from '#client/operator/missed-duties.ts'
@@ -175,9 +176,12 @@ export const describeBackupStatus = ({ backedUpAt }: OperatorStatus, now: number
  */
 export function formatEligibility(
   { producerId, bondUnlocksAt, isBondWithdrawn, drawable, checkInObstacle }: ProducerStatus,
+  status: Pick<OperatorStatus, 'findings'>,
   now: number,
 ): string {
   if (isBondWithdrawn) return 'has left, and its owner has the bond'
+  if (isWoundDown(status))
+    return `can withdraw its bond now: run "openpools leave --take-bond --producer ${producerId}"`
   if (bondUnlocksAt !== null)
     return `has left, and its bond unlocks on ${formatTime(bondUnlocksAt)}: then run "openpools leave --take-bond --producer ${producerId}"`
 
@@ -230,7 +234,7 @@ export function formatStatusTable(status: OperatorStatus, now = Date.now()): rea
         : `${formatPay([earned, paid])} since ${formatTime(paid.since).slice(0, 10)}`,
       earned === null ? '–' : formatPay([earned]),
       checkedInAt === null ? 'never' : formatTime(checkedInAt),
-      formatEligibility(producer, now),
+      formatEligibility(producer, status, now),
     ]
   })
   const pools = status.pools.map((pool) => [

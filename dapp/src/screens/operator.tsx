@@ -195,7 +195,7 @@ function OperatorScreen() {
                   <section key={producer.producerId} class="card">
                     <h2>Producer {producer.producerId}</h2>
                     <dl class="facts">
-                      <FactList facts={getProducerFacts(producer, summary.pools, Date.now())} />
+                      <FactList facts={getProducerFacts(producer, summary, Date.now())} />
                     </dl>
                   </section>
                 ))}

@@ -31,6 +31,10 @@ export const listProblems = ({ findings }: Pick<OperatorSummary, 'findings'>): r
     .filter(({ isUnproven, stops }) => !isUnproven || stops.includes('readiness'))
     .sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
 
+/** Returns whether the operator has found the network wound down. Draws and the bonds' lock no longer apply then. */
+export const isWoundDown = ({ findings }: Pick<OperatorSummary, 'findings'>): boolean =>
+  findings.some(({ code }) => code === 'WOUND_DOWN')
+
 /** Says whether all is well, and whose fault the worst findings are. */
 export function describeHealth(summary: Pick<OperatorSummary, 'findings' | 'ready' | 'clusters'>): string {
   const problems = listProblems(summary)
@@ -192,8 +196,11 @@ export function describeEarnings(
   const describeRunning = (eth: string): string =>
     `${running === 0n ? '0 ETH' : `at most ${eth}`} as of the last balance proof${date}`
 
+  const penalties = sum(producers.map(({ bond }) => bond?.penalties))
+  const describeBond = (eth: string): string => (penalties ? `${eth}. Own penalties: ${formatEth(penalties)}` : eth)
+
   return [
-    ['Bond', describe(sum(producers.map(({ bond }) => bond?.held)))],
+    ['Bond', describe(sum(producers.map(({ bond }) => bond?.held)), describeBond)],
     ['Paid', describe(sum(ended.map((pay) => pay?.pooledEth)), describePaid)],
     ['This term', describe(running, describeRunning)],
   ]

@@ -55,8 +55,8 @@ export type ProducerSummary = {
    * and so does the cap by the growth of a pool's balance.
    */
   readonly runningPay: string | null
-  /** `held` is what the bond is worth, in wei. */
-  readonly bond: { readonly held: string } | null
+  /** Wei: what the bond is worth, and the producer's own penalties, less what it has paid in since. */
+  readonly bond: { readonly held: string; readonly penalties: string } | null
   /** The pay that the owner has received since `since`, when this operator began to record it. */
   readonly paid: { readonly pooledEth: string; readonly cdt: string; readonly since: number } | null
   /**

@@ -10,6 +10,8 @@ const STORE_NAMESPACE = 'gas'
 const DAY_MS = 86_400_000
 /** A call that stays held back is logged again after this many milliseconds. */
 const REMIND_MS = 3_600_000
+/** A call that was not retried for this long no longer counts as waiting. */
+const MAX_RETRY_GAP_MS = 3 * 3_600_000
 
 /**
  * A transaction as the budget sees it. `id` is the same for all versions of one nonce. `urgency` multiplies both gas
@@ -38,6 +40,8 @@ export class GasBudget {
   readonly #options: Required<GasBudgetOptions>
   /** The calls that were held back and not sent since, by label. */
   readonly #heldBack = new Map<string, { readonly at: number; readonly loggedAt: number; readonly reason: string }>()
+
+  #heldBackSince = 0
 
   constructor({ now = Date.now, ...options }: GasBudgetOptions) {
     this.#options = { ...options, now }
@@ -92,11 +96,19 @@ export class GasBudget {
       dailyGasBudget: dailyGasBudget.toString(),
       spent: this.#getSpent().toString(),
       heldBack: held.map(([label, { at, reason }]) => ({ label, at: at as Milliseconds, reason })),
+      heldBackSince: this.#isHoldingBack() ? (this.#heldBackSince as Milliseconds) : null,
     }
+  }
+
+  /** A call that another operator has sent is not retried, so only recent attempts count. */
+  #isHoldingBack(): boolean {
+    return [...this.#heldBack.values()].some(({ at }) => !hasElapsed(at, this.#options.now(), MAX_RETRY_GAP_MS))
   }
 
   #holdBack(label: string, reason: string): void {
     const at = this.#options.now()
+    if (!this.#isHoldingBack()) this.#heldBackSince = at
+
     const loggedAt = this.#heldBack.get(label)?.loggedAt ?? Number.NEGATIVE_INFINITY
     const shouldLog = hasElapsed(loggedAt, at, REMIND_MS)
     if (shouldLog)

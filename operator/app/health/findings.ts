@@ -8,7 +8,6 @@ import { getErrorMessage } from '#common/errors.ts'
 import type { ProducerId } from '#common/ids.ts'
 import type { TaskState } from '#common/tasks.ts'
 import { formatDuration, formatIds, formatTime } from '#common/text.ts'
-import type { ChainView } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
 import { getEpochAt, getEpochStartTime, getSlotAt, getSlotDurationMs, type SlotSchedule } from '#ethereum/spec/slots.ts'
@@ -17,6 +16,20 @@ import { type BackupStatus, SIGNER_SYNC_TASK } from '#operator/adapters/remote-s
 import type { DialBackCount } from '#operator/ports/peers.ts'
 import { type Attesting, MAX_SILENT_EPOCHS } from '../status/attesting.ts'
 import { describeLateFinality } from '../status/stalls.ts'
+import {
+  BOND_LOSS_DAYS,
+  findBondLosses,
+  findChainSplit,
+  findDoubleVote,
+  findHeldBackGas,
+  findLateProof,
+  findMissedDuties,
+  findOldCheckIns,
+  findOtherSlashings,
+  findOwnSlashings,
+  findWindDown,
+  type NewsFacts,
+} from './bad-news.ts'
 import { compareHeadWithClock, type Fault, getMaxHeadAgeSlots } from './checks.ts'
 import { describeReachability, LOW_BALANCE } from './limits.ts'
 import {
@@ -38,20 +51,15 @@ import {
 type NodeFacts = EndpointHealth & { readonly faults: readonly Fault[] }
 
 /** What an operator knows about itself at one moment. A part is undefined until the start has got that far. */
-export type Facts = {
-  /** Unix milliseconds. */
-  readonly now: number
+export type Facts = NewsFacts & {
   /** What the process waits for. Undefined once it runs or stands by. */
   readonly starting: string | undefined
   readonly diskFailure: unknown
   /** Why producers of the data directory are left out. */
   readonly lost: readonly string[]
-  readonly ownProducerIds: readonly ProducerId[] | undefined
   readonly nodes: Readonly<Record<'beacon' | 'execution', readonly NodeFacts[]>>
-  readonly spec: SlotSchedule | undefined
   /** The newest head, and the least delay with which the last heads have arrived. */
   readonly head: { readonly slot: number; readonly delayMs: number } | undefined
-  readonly view: ChainView | undefined
   readonly lastBlockAgoMs: number
   /** The signer's low watermark: the last target epoch that it treats as signed. */
   readonly assumedSignedEpoch: number | undefined
@@ -79,6 +87,8 @@ type Row = Pick<Finding, 'subject' | 'title' | 'blame' | 'stops' | 'advice'> & {
   readonly isCritical?: true
   /** It is about members that are not heard, so full relays can be its cause. */
   readonly isAboutSilence?: true
+  /** It is logged when it appears, because nothing else in the log would tell the producer. */
+  readonly isLogged?: true
   readonly find: (facts: Facts) => readonly Case[] | Case | undefined | false
 }
 
@@ -99,6 +109,8 @@ const NODE_LABELS = { beacon: 'the beacon node', execution: 'the execution clien
 const KINDS = ['beacon', 'execution'] as const
 const TELL_MEMBERS = 'keep this operator running, and contact the missing producers if you know them'
 const SEE_LOG = 'fix the reported cause. The operator and signer logs have the details'
+
+const seeRunbook = (section: string): string => `See "${section}" in docs/runbooks.md`
 
 export const FINDINGS = {
   STARTING: {
@@ -169,7 +181,7 @@ export const FINDINGS = {
     subject: 'operator',
     stops: CHECK_INS,
     meaning: 'No producer needs this operator any more.',
-    advice: 'you can stop this operator',
+    advice: 'stop this operator, and collect what is left on its key. See "Leave" in docs/producers.md',
     find: (facts) =>
       facts.ownProducerIds?.every((id) => facts.view?.head.producers.has(id)) &&
       listServed(facts).length === 0 &&
@@ -268,6 +280,100 @@ export const FINDINGS = {
       facts.producers.every(({ state }) => state !== 'attesting') &&
       findStalled(facts).filter(({ isLocal }) => !isLocal),
   },
+  // The rows from here to CHAIN_SPLIT must stop nothing. Otherwise six colluding members, or a lying node, could switch
+  // off honest members in all their other pools.
+  WOUND_DOWN: {
+    title: 'the network is wound down',
+    blame: 'unknown',
+    subject: 'network',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: 'The network has ended for good. Its pools exit, and all bonds are unlocked.',
+    advice:
+      'run "openpools leave --take-bond", and redeem the owner’s bETH with "openpools rescue all". Keep this operator running while it has a pool',
+    find: findWindDown,
+  },
+  POOL_SLASHED: {
+    title: 'a pool was slashed',
+    blame: 'unknown',
+    subject: 'slashing',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: 'Ethereum has slashed the validator of one of this operator’s pools. This clears when the pool closes.',
+    advice: `keep this operator running, and make sure that no copy of it runs. ${seeRunbook('A pool was slashed')}`,
+    find: findOwnSlashings,
+  },
+  SLASHING_PAUSE: {
+    title: 'the network is in a slashing pause',
+    blame: 'unknown',
+    subject: 'network',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: 'Slashed pools may lose more than all bonds cover. Meanwhile, no bond can be topped up or withdrawn.',
+    advice:
+      'keep this operator running, with enough ETH for gas. If balance proofs stop and the network winds down during the pause, all bonds are burned',
+    find: ({ condition }) =>
+      condition?.isSlashingPaused && 'slashed pools may lose more ETH than all bonds cover, so your bond is at risk',
+  },
+  BALANCE_PROOF_LATE: {
+    title: 'the balance proof is late',
+    blame: 'unknown',
+    subject: 'network',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: 'No balance proof has been completed for three days. Withdrawals wait, and a wind-down comes closer.',
+    advice: 'send a proof yourself with "openpools prove-balances"',
+    find: findLateProof,
+  },
+  BOND_PENALIZED: {
+    title: 'the bond was penalized',
+    blame: 'unknown',
+    subject: 'bond',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: `A producer has received a penalty of its own within the last ${BOND_LOSS_DAYS} days.`,
+    advice:
+      'look up the reason under "Run validators" on the staking page. A top-up is required only if your penalties exceed half a bond',
+    find: (facts) => findBondLosses(facts, 'penalty'),
+  },
+  BOND_SHARED_LOSS: {
+    title: 'the bond has shared a loss',
+    blame: 'unknown',
+    subject: 'bond',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: `Within the last ${BOND_LOSS_DAYS} days, all bonds have paid for a loss that the reserve did not cover.`,
+    advice: 'you do not have to replace this loss. This warning clears automatically',
+    find: (facts) => findBondLosses(facts, 'shared'),
+  },
+  OTHER_POOL_SLASHED: {
+    title: 'another pool was slashed',
+    blame: 'unknown',
+    subject: 'network',
+    stops: NOTHING,
+    isLogged: true,
+    meaning: 'A pool in which this operator has no seat was slashed. This clears with Ethereum’s second penalty.',
+    advice: 'keep this operator running, and watch for a new release: the cause may be a bug that all operators share',
+    find: findOtherSlashings,
+  },
+  POSSIBLE_DOUBLE_VOTE: {
+    title: 'a double vote is suspected',
+    blame: 'unknown',
+    subject: 'slashing',
+    stops: NOTHING,
+    meaning: 'Within the last day, many members signed a different attestation from this operator for the same slot.',
+    advice: `keep this operator running, and save its log. ${seeRunbook('A double vote is suspected')}`,
+    find: findDoubleVote,
+  },
+  CHAIN_SPLIT: {
+    title: 'the chain has split',
+    blame: 'unknown',
+    subject: 'nodes',
+    stops: NOTHING,
+    meaning: 'Beacon nodes have disagreed about the chain in two epochs of the last 20 minutes.',
+    advice: `do not switch clients in a hurry. ${seeRunbook('The chain has split')}`,
+    find: findChainSplit,
+  },
   NO_QUORUM: {
     title: 'a pool has lost quorum',
     blame: 'cluster',
@@ -349,6 +455,15 @@ export const FINDINGS = {
     advice: 'see the missed duties in "openpools status --verbose". This warning clears automatically',
     find: ({ pools, spec, now }) =>
       spec && findLostBlocks(pools, getSlotAt(spec, now) - LOST_BLOCK_EPOCHS * spec.slotsPerEpoch),
+  },
+  DUTIES_MISSED: {
+    title: 'many duties were missed',
+    blame: 'unknown',
+    subject: 'cluster',
+    stops: NOTHING,
+    meaning: 'More than 10% of the last hour’s duties are not on chain.',
+    advice: 'see the missed duties in "openpools status --verbose". This warning clears automatically',
+    find: findMissedDuties,
   },
   SEEKING_RELAY: {
     title: 'no relay yet',
@@ -465,6 +580,15 @@ export const FINDINGS = {
         .filter(({ hasHighPenalties }) => hasHighPenalties)
         .map(({ self }) => `producer ${self}’s penalties exceed half a bond`),
   },
+  CHECK_IN_OLD: {
+    title: 'the check-in is old',
+    blame: 'unknown',
+    subject: 'check-in',
+    stops: NOTHING,
+    meaning: 'A producer has not checked in for nine days, or never. After 77 days, anyone can expel it.',
+    advice: `find out what blocks the check-in, or the producer can be expelled. ${seeRunbook('The check-in is old')}`,
+    find: findOldCheckIns,
+  },
   PORT_CLOSED: {
     title: 'the port is closed',
     blame: 'machine',
@@ -519,6 +643,15 @@ export const FINDINGS = {
     advice: 'send ETH to that account',
     find: ({ gas }) => gas && gas.balance < LOW_BALANCE && `${gas.account} has only ${formatEth(gas.balance)} for gas`,
   },
+  GAS_HELD_BACK: {
+    title: 'the gas limits hold transactions back',
+    blame: 'machine',
+    subject: 'gas',
+    stops: NOTHING,
+    meaning: 'The gas ceiling or the daily budget has been holding transactions back for hours.',
+    advice: 'wait for cheaper gas, or raise --max-gas-price or --daily-gas-budget if this lasts for days',
+    find: findHeldBackGas,
+  },
   UNKNOWN_FORK: {
     title: 'an update is required',
     blame: 'machine',
@@ -562,12 +695,19 @@ export const FOLLOWS_FROM: Readonly<Partial<Record<FindingCode, readonly Finding
   CEREMONY_STALLED: OWN_OUTAGES,
   // A pool without a quorum must not explain away that this operator is absent from another pool.
   NOT_ATTESTING: [...OWN_OUTAGES, 'SEAT_ABSENT', ...POOL_OUTAGES, 'TASK_FAILS'],
+  DUTIES_MISSED: [...OWN_OUTAGES, 'CHAIN_SPLIT', ...POOL_OUTAGES],
+  // Their advice no longer applies: a bond cannot be topped up, and there is nothing to be drawn for.
+  HIGH_PENALTIES: ['WOUND_DOWN'],
+  CHECK_IN_OLD: ['WOUND_DOWN'],
   BLOCK_LOST: [...OWN_OUTAGES, ...POOL_OUTAGES],
   SEAT_ABSENT: [...OWN_OUTAGES, 'SIGNED_AHEAD', 'SIGNER_REFUSES', 'TASK_FAILS'],
 }
 
 /** Returns whether a finding says that the operator has no working beacon node or execution client. */
 export const isNodeOutage = ({ code }: Finding): boolean => NODE_OUTAGES.includes(code as FindingCode)
+
+/** Returns whether a finding is logged when it appears. */
+export const isLogged = ({ code }: Finding): boolean => 'isLogged' in FINDINGS[code as FindingCode]
 
 export function getSeverity({
   stops,

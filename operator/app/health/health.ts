@@ -5,18 +5,19 @@ import type { Clock } from '#common/clock.ts'
 import type { Address, Milliseconds, ProducerId } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { TaskState } from '#common/tasks.ts'
-import type { ChainFollower } from '#contracts/ports.ts'
+import type { ChainFollower, GasStatus } from '#contracts/ports.ts'
 import type { EndpointHealth } from '#ethereum/ports/health.ts'
 import type { UnknownFork } from '#ethereum/spec/forks.ts'
 import { getSlotStartTime } from '#ethereum/spec/slots.ts'
 import { monotonicClock } from '#operator/adapters/clock.ts'
 import type { P2pNetwork } from '#operator/adapters/p2p/network.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
+import type { BondLosses } from '../account/bond-losses.ts'
 import type { BeaconHub } from '../node/beacon-hub.ts'
 import type { Attesting } from '../status/attesting.ts'
 import { createMemberLogger } from '../status/clusters.ts'
 import { watchDiskSpace } from './disk-space.ts'
-import { type Facts, isNodeOutage, isUsable, listFindings, listOthers } from './findings.ts'
+import { type Facts, isLogged, isNodeOutage, isUsable, listFindings, listOthers } from './findings.ts'
 import type { NodeFaults } from './node-checks.ts'
 
 /** Where the facts come from. The optional parts are added during the start. */
@@ -42,7 +43,12 @@ export type HealthSources = {
     readonly self: ProducerId
     readonly attesting: () => Attesting
     readonly checkInObstacle: () => CheckInObstacle | undefined
+    readonly bondLosses?: () => BondLosses | undefined
   }[]
+  readonly condition?: () => Facts['condition']
+  readonly incidents?: () => Facts['incidents']
+  readonly gas?: () => GasStatus
+  readonly checkInValidityMs?: number
   readonly pools?: () => Facts['pools']
 }
 
@@ -63,6 +69,8 @@ export class Health {
   /** When the execution client's head last moved, and since when nobody can reach this operator. Both are monotonic. */
   #lastBlockAt = 0
   #isolatedSince: number | undefined
+  /** When the services started, on the monotonic clock. */
+  #runningSince: number | undefined
   /** Milliseconds from the start of a slot to its head, for the last heads. */
   readonly #headDelays: number[] = Array(HEAD_DELAY_SAMPLES).fill(0)
   readonly #signal: AbortSignal
@@ -99,11 +107,15 @@ export class Health {
   }
 
   /**
-   * Logs each change of readiness, and each member that falls silent or returns.
+   * Logs each change of readiness, each piece of bad news, and each member that falls silent or returns. Call it when
+   * the services have started.
    * @param foldWarnings is told whether a node is down: see `ProcessLog`
    */
   report(log: Log, foldWarnings: (isNodeDown: boolean) => void): void {
+    this.#runningSince = this.#monotonic.now()
+
     const logMembers = createMemberLogger(log)
+    const logNews = createNewsLogger(log)
     const { clock } = this.#sources
     let previousCodes = ''
     let cancel = (): void => {}
@@ -112,7 +124,10 @@ export class Health {
       const facts = this.#collectFacts()
       logMembers(facts.pools.clusters)
 
-      const findings = listFindings(facts).filter(({ stops, isUnproven }) => stops.includes('readiness') && !isUnproven)
+      const all = listFindings(facts)
+      logNews(all)
+
+      const findings = all.filter(({ stops, isUnproven }) => stops.includes('readiness') && !isUnproven)
       foldWarnings(findings.some(isNodeOutage))
 
       const codes = findings.map(({ code }) => code).join()
@@ -159,6 +174,7 @@ export class Health {
     const balance = sources.balance?.()
     return {
       now: clock.now(),
+      runningMs: this.#runningSince === undefined ? 0 : this.#monotonic.now() - this.#runningSince,
       starting: this.state === RUNNING || this.state === STANDING_BY ? undefined : this.state,
       diskFailure: this.#diskFailure(),
       lost: sources.lost ?? [],
@@ -183,6 +199,11 @@ export class Health {
       backups: sources.backups?.(),
       gas: operator === undefined || balance === undefined ? undefined : { account: operator, balance },
       unknownFork: sources.unknownFork?.(),
+      condition: sources.condition?.(),
+      bondLosses: new Map(sources.producers?.map(({ self, bondLosses }) => [self, bondLosses?.()])),
+      incidents: sources.incidents?.(),
+      gasLimits: sources.gas?.(),
+      checkInValidityMs: sources.checkInValidityMs,
       pools,
     }
   }
@@ -197,6 +218,17 @@ export class Health {
     this.#isolatedSince = isIsolated && this.state === RUNNING ? (this.#isolatedSince ?? now) : undefined
     if (this.#isolatedSince === undefined) return undefined
     return { ms: now - this.#isolatedSince, needsRelay, hasIpv4: !isIpv6Only() }
+  }
+}
+
+/** Returns a function that logs each finding about a loss once, when it appears. */
+function createNewsLogger(log: Log): (findings: readonly Finding[]) => void {
+  let known: ReadonlySet<string> = new Set()
+
+  return (findings) => {
+    const news = findings.filter(isLogged)
+    for (const { code, title, cause, advice } of news) if (!known.has(title)) log.warn(title, { code, cause, advice })
+    known = new Set(news.map(({ title }) => title))
   }
 }
 

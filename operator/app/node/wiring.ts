@@ -21,6 +21,7 @@ import type { PeerView } from '#operator/adapters/p2p/peer-set.ts'
 import { openStoreQueue } from '#operator/adapters/queue/store-queue.ts'
 import { SlotClock } from '#operator/duties/time.ts'
 import { parseQuantity } from '#rpc/quantity.ts'
+import { getPeriodSeconds } from '#upkeep/state/periods.ts'
 import { pollEachMinute } from '../account/earnings.ts'
 import { readPaid } from '../account/paid.ts'
 import { retryUntilRegistered, updatePeerAddresses } from '../account/registered-address.ts'
@@ -32,7 +33,9 @@ import { startHttp } from '../http.ts'
 import type { ProcessLog } from '../log.ts'
 import { createMetrics } from '../metrics.ts'
 import { createDutyStatistics } from '../status/duty-statistics.ts'
+import { createIncidentLog } from '../status/incidents.ts'
 import { createLaunchReader } from '../status/launch.ts'
+import { createConditionReader } from '../status/network-condition.ts'
 import { createStatusReporter } from '../status/reporter.ts'
 import { getVersion } from '../version.ts'
 import { createBeaconHub } from './beacon-hub.ts'
@@ -91,11 +94,15 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   const { operator, store } = first
 
   // The status server starts next, so that it can report what the operator is waiting for.
-  const statistics = createDutyStatistics()
+  const incidents = createIncidentLog({ clock, store, log })
+  const statistics = createDutyStatistics(incidents)
   const metrics = createMetrics()
   const signerTasks = watchSignerTasks({ listTasks, clock, log }, signal)
   const tasks = () => [...log.tasks.list(), ...signerTasks()]
-  const health = new Health({ clock, dataDir: config.dataDir, operator, lost, backups, tasks }, signal)
+  const health = new Health(
+    { clock, dataDir: config.dataDir, operator, lost, backups, tasks, incidents: incidents.read },
+    signal,
+  )
   const version = getVersion()
   const sources = { operator, version, clock, dataDir: config.dataDir, backups, statistics, producers: [] }
   const reporter = createStatusReporter(sources, { health })
@@ -318,6 +325,7 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   }
   reporter.add({
     parameters: deployment.parameters,
+    checkInValidityMs: getPeriodSeconds(payer, 'checkInValidity') * 1_000,
     gas: () => payer.budget.status(),
     producers: startWorkflows(resources, producers),
   })
@@ -331,7 +339,9 @@ export async function startOperator({ config, log, lifecycle, page, verifyDeploy
   })
 
   const readLaunch = createLaunchReader(payer.contracts, () => clock.now())
+  const readCondition = createConditionReader({ contracts: payer.contracts, spec, clock })
   reporter.add({
+    condition: pollEachMinute({ what: 'the network’s condition', read: readCondition, log }, signal),
     networkWaitsFor: pollEachMinute({ what: 'what the network waits for', read: readLaunch, log }, signal),
   })
 

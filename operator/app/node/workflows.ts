@@ -22,6 +22,7 @@ import type { Proofs } from '#upkeep/ports/proofs.ts'
 import { createProofs, createProverThread } from '#upkeep/proofs/prover.ts'
 import { startUpkeep } from '#upkeep/service.ts'
 import { readBond } from '../account/bond.ts'
+import { readBondLosses } from '../account/bond-losses.ts'
 import { pollEachMinute, readEarnings, readRunningPay } from '../account/earnings.ts'
 import type { OperatorConfig } from '../config.ts'
 import type { Health } from '../health/health.ts'
@@ -180,6 +181,8 @@ function startProducer(
   const readRunning = () => readRunningPay({ contracts, self }, chain.view().head)
   const runningPay = pollEachMinute({ what: 'the pay of running terms', read: readRunning, log }, signal)
   const bond = pollEachMinute({ what: 'the bond', read: () => readBond({ contracts, self }), log }, signal)
+  const readLosses = () => readBondLosses({ contracts, self, store, now: clock.now() })
+  const bondLosses = pollEachMinute({ what: 'the bond’s losses', read: readLosses, log }, signal)
   return {
     self,
     operator,
@@ -189,6 +192,7 @@ function startProducer(
     earnings,
     runningPay,
     bond,
+    bondLosses,
     dutyRecords: () => duties.records(),
     attesting: watchAttesting(
       { ...common, records: () => duties.records(), shares: async () => shares.pools() },

@@ -3,6 +3,7 @@ import type { ReasonCode } from '#client/operator/missed-duties.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { DutyMetrics } from '#operator/duties/metrics.ts'
 import type { DutyType } from '#operator/duties/types.ts'
+import type { IncidentLog } from './incidents.ts'
 
 const MAX_DURATIONS = 1_000
 /** How many duties are remembered, so that each is counted once. Seats of one pool report a duty at about the same time. */
@@ -38,8 +39,8 @@ export type DutySummary = {
 
 export type DutyStatistics = { readonly observe: DutyMetrics; summary(): DutySummary }
 
-/** Counts duties for the status. `metrics.ts` does the same for Prometheus. */
-export function createDutyStatistics(): DutyStatistics {
+/** Counts duties for the status, and passes incidents on. `metrics.ts` does the same for Prometheus. */
+export function createDutyStatistics(incidents?: IncidentLog): DutyStatistics {
   const createCounts = (): DutyCounts => ({ due: 0, done: 0, missed: 0, included: 0, notIncluded: 0 })
   const counts = Object.fromEntries(Object.values(DUTY_NAMES).map((name) => [name, createCounts()])) as Record<
     DutyName,
@@ -57,6 +58,11 @@ export function createDutyStatistics(): DutyStatistics {
   const count = (type: DutyType, field: keyof DutyCounts, id: string): void => {
     if (!counted.has(`${id}/${field}`)) counts[DUTY_NAMES[type]][field]++
     counted.set(`${id}/${field}`, true)
+  }
+
+  const judge = (type: DutyType, verdict: 'included' | 'notIncluded', id: string): void => {
+    if (!counted.has(`${id}/${verdict}`)) incidents?.dutyJudged(verdict === 'included')
+    count(type, verdict, id)
   }
 
   const addMisses = (type: DutyType, reason: ReasonCode, change: number): void => {
@@ -80,8 +86,8 @@ export function createDutyStatistics(): DutyStatistics {
         if (reason !== undefined) addMisses(type, reason, -1)
         missReasons.delete(id)
       },
-      included: (type, _distance, id) => count(type, 'included', id),
-      notIncluded: (type, id) => count(type, 'notIncluded', id),
+      included: (type, _distance, id) => judge(type, 'included', id),
+      notIncluded: (type, id) => judge(type, 'notIncluded', id),
       missed(type, reason, id) {
         if (missReasons.has(id) || counted.has(`${id}/done`)) return
         missReasons.set(id, reason)
@@ -97,8 +103,8 @@ export function createDutyStatistics(): DutyStatistics {
         if (round > 1) roundChanges++
       },
       proposed: () => {},
-      chainSplit: () => {},
-      doubleVoteSuspected: () => {},
+      chainSplit: (epoch) => incidents?.chainSplit(epoch),
+      doubleVoteSuspected: () => incidents?.doubleVoteSuspected(),
       messageDropped: () => {},
     },
     summary: () => ({ counts, missedBecause, consensusMs, dutyMs, roundChanges }),

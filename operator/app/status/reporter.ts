@@ -4,7 +4,6 @@ import { toSentences } from '#client/operator/answers.ts'
 import type { CheckInObstacle } from '#client/operator/check-ins.ts'
 import type { ClusterSummary, NextDuty, PoolPhase, StopAdvice } from '#client/operator/status.ts'
 import type { Address, ProducerId } from '#common/ids.ts'
-import type { GasStatus } from '#contracts/ports.ts'
 import { getEpochAt, getEpochStartTime, getSlotAt, getSlotStartTime } from '#ethereum/spec/slots.ts'
 import type { BackupStatus } from '#operator/adapters/remote-signer/calls.ts'
 import type { DepositService } from '#operator/deposit/service.ts'
@@ -12,6 +11,7 @@ import type { DutyOutlook } from '#operator/duties/service.ts'
 import type { DutyRecord } from '#operator/duties/tracker.ts'
 import type { ShareSigner } from '#operator/ports/signer.ts'
 import type { Bond } from '../account/bond.ts'
+import type { BondLosses } from '../account/bond-losses.ts'
 import type { Earnings } from '../account/earnings.ts'
 import type { Paid } from '../account/paid.ts'
 import { readFreeBytes } from '../health/disk-space.ts'
@@ -39,6 +39,7 @@ export type ProducerSources = {
   readonly runningPay: () => bigint | undefined
   readonly outlook: () => DutyOutlook
   readonly bond: () => Bond | undefined
+  readonly bondLosses: () => BondLosses | undefined
   readonly dutyRecords: () => readonly DutyRecord[]
   readonly attesting: () => Attesting
   readonly nextDuty: () => NextDuty | undefined
@@ -57,7 +58,6 @@ export type StatusSources = Omit<HealthSources, 'producers'> & {
   readonly versions?: () => Versions | undefined
   readonly paid?: () => ReadonlyMap<ProducerId, Paid> | undefined
   readonly networkWaitsFor?: () => string | undefined
-  readonly gas?: () => GasStatus
   readonly parameters?: DeploymentParameters
 }
 

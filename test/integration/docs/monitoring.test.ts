@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { FINDINGS } from '#operator/app/health/findings.ts'
 
 const read = (path: string): string => readFileSync(path, 'utf8')
 /** Each metric with its labels, from the page that is generated from the code. */
@@ -42,6 +43,34 @@ it('names an existing section of the runbooks in each alert', () => {
   assert.ok(runbooks.length > 5)
   for (const name of runbooks) assert.ok(headings.includes(name), name)
 })
+
+describe('the alerts and "openpools status"', () => {
+  const rules = read('docs/monitoring/alerts.yml').split('- alert: ').slice(1)
+  const getOwnFinding = (rule: string) => /finding: (\w+)/.exec(rule)?.[1]
+
+  for (const rule of rules) {
+    const name = rule.split('\n')[0]
+    // An operator that is down has no status.
+    if (name === 'OpenPoolsDown') continue
+
+    it(`${name} fires on findings, or names the finding that reports the same fault`, () => {
+      assert.ok(rule.includes('openpools_findings') || Object.hasOwn(FINDINGS, getOwnFinding(rule) ?? ''))
+    })
+  }
+
+  it('the generic warning leaves out exactly the findings that have an alert of their own', () => {
+    const generic = rules.find((rule) => rule.startsWith('OpenPoolsWarning')) ?? assert.fail()
+
+    const excluded = /code!~"(.*?)"/.exec(generic)?.[1]?.split('|')
+
+    assert.deepEqual(new Set(excluded), new Set(rules.flatMap((rule) => getOwnFinding(rule) ?? [])))
+  })
+})
+
+for (const [code, row] of Object.entries(FINDINGS)) {
+  if ('isLogged' in row)
+    it(`has a runbook entry for ${code}`, () => assert.ok(read('docs/runbooks.md').includes(`\`${code}\``)))
+}
 
 const promtool = (...args: readonly string[]) => spawnSync('promtool', args, { encoding: 'utf8' })
 

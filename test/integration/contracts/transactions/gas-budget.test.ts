@@ -13,6 +13,7 @@ import { getAccount, ONCE } from '#test/support/adapters/execution.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
 import { SimulatedChain } from '#test/support/adapters/simulated-chain.ts'
 import { until } from '#test/support/adapters/wait.ts'
+import { memoryStore } from '#test/support/operator/pay.ts'
 import { createTempDir } from '#test/support/operator/signer.ts'
 
 const GWEI = 10n ** 9n
@@ -63,6 +64,32 @@ async function begin(t: TestContext, limits: Partial<GasLimits> = {}) {
 
   return { rpc, time, start, mineAt, whileMining, balance, logged, own: () => balance(signer.address) }
 }
+
+describe('GasBudget.status', () => {
+  const HOUR_MS = 3_600_000
+
+  /** Holds a call back at each of these hours. Returns since which hour calls have been waiting, as of `now`. */
+  function findWaitingSince(hours: readonly number[], now: number): number | null {
+    let hour = 0
+    const options = { limits: DEFAULT_GAS_LIMITS, store: memoryStore(), log: recordingLog() }
+    const budget = new GasBudget({ ...options, now: () => hour * HOUR_MS })
+
+    for (hour of hours) {
+      const expense = { id: 'call', label: 'draw', gasLimit: 21_000n }
+      assert.throws(() => budget.getPriceCeiling(expense, () => 1_000n * GWEI), { code: 'HELD_BACK' })
+    }
+
+    hour = now
+    const { heldBackSince } = budget.status()
+    return heldBackSince === null ? null : heldBackSince / HOUR_MS
+  }
+
+  it('counts the wait from the first of several attempts', () => assert.equal(findWaitingSince([1, 3, 5], 7), 1))
+
+  it('starts the wait again after three hours without an attempt', () => assert.equal(findWaitingSince([1, 5], 7), 5))
+
+  it('reports no wait three hours after the last attempt', () => assert.equal(findWaitingSince([1], 5), null))
+})
 
 describe('TransactionSender with a GasBudget', () => {
   it('holds a call back above the price ceiling and logs it, with a higher ceiling for a deadline', async (t) => {

@@ -80,31 +80,16 @@ tests:
         eval_time: 51h
         exp_samples:
           - { labels: '{alertname="OpenPoolsBondPenalized",instance="a",producer="1"}', value: 1 }
-          - { labels: '{alertname="OpenPoolsBondLow",instance="a",producer="1"}', value: 1 }
-  - name: producer 1 has never checked in, 2 did a week ago, 3 has left
-    interval: 1h
-    input_series:
-      - { series: 'openpools_last_check_in_timestamp_seconds{producer="1"}', values: 0x240 }
-      - { series: 'openpools_last_check_in_timestamp_seconds{producer="2"}', values: 259200x240 }
-      - { series: 'openpools_last_check_in_timestamp_seconds{producer="3"}', values: _x238 NaN NaN NaN }
-    promql_expr_test:
-      - expr: count by (alertname, producer) (ALERTS{alertname=~"OpenPoolsCheckIn.*"})
-        eval_time: 240h
-        exp_samples:
-          - { labels: '{alertname="OpenPoolsCheckInOld",producer="1"}', value: 1 }
-  - name: a holds a call back each hour, b did once, c never, and d has sent its call at last
+  - name: a has a late balance proof and a slashed pool, b has a finding with an alert of its own
     interval: 5m
     input_series:
-      - { series: 'openpools_ready{instance="a"}', values: 1x96 }
-      - {
-          series: 'openpools_gas_held_back_timestamp_seconds{instance="a"}',
-          values: 0x11 3600x11 7200x11 10800x11 14400x11 18000x11 21600x11 25200x12,
-        }
-      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="b"}', values: 0x11 3600x84 }
-      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="c"}', values: 0x96 }
-      - { series: 'openpools_gas_held_back_timestamp_seconds{instance="d"}', values: 0+300x90 0x5 }
+      - { series: 'openpools_ready{instance="a"}', values: 1x12 }
+      - { series: 'openpools_findings{instance="a",code="BALANCE_PROOF_LATE",severity="warning"}', values: 1x12 }
+      - { series: 'openpools_findings{instance="a",code="POOL_SLASHED",severity="warning"}', values: 1x12 }
+      - { series: 'openpools_findings{instance="b",code="CHAIN_SPLIT",severity="warning"}', values: 1x12 }
     promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 8h
+      - expr: count by (alertname, instance, code) (ALERTS{alertstate="firing"})
+        eval_time: 30m
         exp_samples:
-          - { labels: '{alertname="OpenPoolsGasHeldBack",instance="a"}', value: 1 }
+          - { labels: '{alertname="OpenPoolsWarning",instance="a",code="BALANCE_PROOF_LATE"}', value: 1 }
+          - { labels: '{alertname="OpenPoolsWarning",instance="a",code="POOL_SLASHED"}', value: 1 }

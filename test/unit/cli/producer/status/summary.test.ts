@@ -14,7 +14,7 @@ const PRODUCER = {
   drawable: { from: 0, until: Date.UTC(2027, 0, 29) },
   checkInObstacle: null,
   bondUnlocksAt: null,
-  bond: { held: '4012345000000000000' },
+  bond: { held: '4012345000000000000', penalties: '0' },
   earned: { pooledEth: '1234000000000000', cdt: '1234567890123456789' },
   paid: { pooledEth: '100000000000000000', cdt: '0', since: Date.UTC(2026, 5, 1) },
   runningPay: '12345000000000000',
@@ -106,6 +106,22 @@ describe('formatSummary', () => {
       assert.equal(firstLine, headline)
     })
   }
+
+  it('shows the producer’s own penalties next to its bond', () => {
+    const producers = [{ ...PRODUCER, bond: { held: '1400000000000000000', penalties: '100000000000000000' } }]
+    assert.match(toText(createStatus([], { producers })), / Bond 1\.4 ETH\. Own penalties: 0\.1 ETH Paid /)
+  })
+
+  it('no longer says that a producer can be drawn after the wind-down', () => {
+    const findings = [mockFinding({ code: 'WOUND_DOWN' })]
+    assert.match(toText(createStatus([], { findings })), /New seats none, because the network is wound down$/)
+  })
+
+  it('names a slashing for which three critical findings leave no room', () => {
+    const slashing = mockFinding({ title: 'pool 7 was slashed', severity: 'warning', stops: [] })
+    const findings = [slashing, mockFinding(), mockFinding(), mockFinding()]
+    assert.match(toText(createStatus([], { findings })), /More findings: 1\. Pool 7 was slashed\./)
+  })
 
   it('says of several producers that all can be drawn', () => {
     const producers = [PRODUCER, { ...PRODUCER, producerId: 2 }]

@@ -16,6 +16,8 @@ import { mockChange, mockSeat, SEATS, toClusters } from '#test/support/operator/
 
 const SLOT_MS = 12_000
 const EPOCH_MS = 32 * SLOT_MS
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
 const NOW = 100 * EPOCH_MS + 2_000
 
 async function register(id: number, node: number) {
@@ -25,7 +27,7 @@ async function register(id: number, node: number) {
     seed: getPeerSeed(node),
     operator,
   })
-  return { id, operator, isBondWithdrawn: false, peerAddress }
+  return { id, operator, isBondWithdrawn: false, peerAddress, checkedIn: (NOW / 1_000) as number | undefined }
 }
 
 const [own, other, added] = await Promise.all([register(1, 1), register(2, 2), register(3, 1)])
@@ -55,6 +57,31 @@ const seat = {
 } as const
 const lostBlock = { poolId: 1, slot: 3_199, included: false, reason: 'NO_RANDAO' } as const
 const isolation = { ms: 30_000, needsRelay: true, hasIpv4: true }
+const withCondition = (change: DeepPartial<Facts['condition']>) => ({
+  condition: { hasLaunched: true, slashedPools: [], ...change },
+})
+const lateProof = { lastProofAt: NOW - 4 * DAY_MS, windDownFrom: Date.UTC(2027, 0, 25) }
+const slashedPool = { id: 7, stage: 'stopped', members: [1, 2], validatorIndex: 32, isSlashed: true } as const
+const viewWithSlashedPool = {
+  ...viewOf([own, other]),
+  head: { ...viewOf([own, other]).head, pools: new Map([[7, slashedPool]]) },
+}
+const withCheckIn = (agoMs: number | undefined) => {
+  const checkedIn = agoMs === undefined ? undefined : (NOW - agoMs) / 1_000
+  const producer = { ...own, checkedIn, eligible: { until: (checkedIn ?? 0) + (28 * DAY_MS) / 1_000 } }
+  return { view: viewOf([producer]) }
+}
+const withBondLoss = (kind: 'penalty' | 'shared', agoMs = 0) => ({
+  bondLosses: new Map([[1, { [kind]: { wei: String(10n ** 17n), at: NOW - agoMs } }]]),
+})
+const allIncluded = { included: 10, missed: 0 }
+const twoMissed = { included: 8, missed: 2 }
+const withIncidents = (change: DeepPartial<Facts['incidents']>) => ({
+  incidents: { chainSplitsAt: [], inclusion: [allIncluded, allIncluded], ...change },
+})
+const withHeldBack = (sinceMs: number) => ({
+  gasLimits: { heldBack: [{ label: 'draw', at: NOW, reason: 'too dear' }], heldBackSince: NOW - sinceMs },
+})
 
 /** Returns the findings of an operator that runs well, but for a change. */
 const find = (change: DeepPartial<Facts> = {}) =>
@@ -75,6 +102,10 @@ const find = (change: DeepPartial<Facts> = {}) =>
       tasks: [],
       backups,
       gas: { account: own.operator, balance: 10n ** 18n },
+      runningMs: HOUR_MS,
+      checkInValidityMs: 28 * DAY_MS,
+      ...withCondition({}),
+      ...withIncidents({}),
       ...withPools({}),
       ...change,
     }),
@@ -120,6 +151,22 @@ const CASES: Readonly<
   ],
   DEPOSIT_STALLED: [withPools({ seats: [{ ...seat, deposit: { silent: [4, 2] } }] }), /producers 2, 4$/, 'others'],
   HIGH_PENALTIES: [{ producers: [{ self: 1, state: 'idle', hasHighPenalties: true }] }, /producer 1’s /],
+  WOUND_DOWN: [withCondition({ isWoundDown: true }), /wound down/, 'others'],
+  POOL_SLASHED: [{ view: viewWithSlashedPool }, /^pool 7 was slashed: validator 32 /, 'others'],
+  OTHER_POOL_SLASHED: [
+    withCondition({ slashedPools: [{ poolId: 9, penaltyEpoch: 4_000 }] }),
+    /^pool 9 was slashed.*1970-01-18/,
+    'others',
+  ],
+  SLASHING_PAUSE: [withCondition({ isSlashingPaused: true }), /slashing pause/, 'others'],
+  BALANCE_PROOF_LATE: [withCondition({ lateProof }), /4 days old.* from 2027-01-25/, 'others'],
+  BOND_PENALIZED: [withBondLoss('penalty'), /producer 1 received a penalty of 0\.1 ETH/, 'others'],
+  BOND_SHARED_LOSS: [withBondLoss('shared'), /producer 1 lost 0\.1 ETH/, 'others'],
+  POSSIBLE_DOUBLE_VOTE: [withIncidents({ doubleVoteAt: NOW - DAY_MS }), /double vote/, 'others'],
+  CHAIN_SPLIT: [withIncidents({ chainSplitsAt: [NOW - 3 * EPOCH_MS, NOW] }), /in 2 recent epochs/, 'others'],
+  DUTIES_MISSED: [withIncidents({ inclusion: [twoMissed, twoMissed] }), /: 2 of the last hour’s 10 /, 'others'],
+  CHECK_IN_OLD: [withCheckIn(10 * DAY_MS), /producer 1 last checked in 10 days ago.* 1970-01-19/, 'others'],
+  GAS_HELD_BACK: [withHeldBack(5.5 * HOUR_MS), /draw: too dear$/, 'others'],
   NO_QUORUM: [withCluster('no quorum'), /^pool 1 .*producers 2, 3, 4, 5, 6, 7 /, 'others'],
   POOL_STOPPED: [withCluster('no agreement', 3), /last 3 attestations of pool 1 /, 'others'],
   CUT_OFF: [withCluster('cut off'), /may be cut off/, 'others'],
@@ -268,6 +315,66 @@ describe('listFindings', () => {
   it('is satisfied only by one and the same node that passes all checks', () => {
     assert.deepEqual(findCodes(withClients(failing('unsynced'), failing('lacking'))), ['NODE_CHECK', 'NODE_FAULT'])
     assert.deepEqual(findCodes(withClients(failing('unsynced'), up)), ['NODE_FAULT'])
+  })
+})
+
+describe('bad news', () => {
+  const logged = Object.entries(FINDINGS).filter(([, row]) => 'isLogged' in row)
+
+  for (const [code] of logged) {
+    it(`${code} is a warning that stops nothing`, () => {
+      assert.partialDeepStrictEqual(find(CASES[code as FindingCode][0]), [{ severity: 'warning', isUnproven: false }])
+      assert.deepEqual(find(CASES[code as FindingCode][0])[0]?.stops, [])
+    })
+
+    it(`${code} is never folded under another finding`, () =>
+      assert.equal(FOLLOWS_FROM[code as FindingCode], undefined))
+  }
+
+  const QUIET_CASES: Readonly<Record<string, DeepPartial<Facts>>> = {
+    'a penalty from more than three days ago': withBondLoss('penalty', 3 * DAY_MS + 1),
+    'a shared loss from more than three days ago': withBondLoss('shared', 3 * DAY_MS + 1),
+    'a suspected double vote from more than a day ago': withIncidents({ doubleVoteAt: NOW - DAY_MS - 1 }),
+    'a chain split in a single recent epoch': withIncidents({ chainSplitsAt: [NOW - HOUR_MS, NOW] }),
+    'duties that were missed only in the last five minutes': withIncidents({ inclusion: [twoMissed, allIncluded] }),
+    'a check-in from nine days ago': withCheckIn(9 * DAY_MS),
+    'calls that were held back for five hours': withHeldBack(5 * HOUR_MS),
+    'a new operator that has not checked in yet': { ...withCheckIn(undefined), runningMs: 60_000 },
+    'a new operator in a new network without proofs': {
+      ...withCondition({ lateProof, hasLaunched: false }),
+      runningMs: 60_000,
+    },
+  }
+
+  for (const [name, change] of Object.entries(QUIET_CASES))
+    it(`does not include ${name}`, () => assert.deepEqual(find(change), []))
+
+  it('includes a producer that has not checked in after its operator ran for an hour', () => {
+    assert.deepEqual(findCodes(withCheckIn(undefined)), ['CHECK_IN_OLD'])
+  })
+
+  it('includes a late proof from the moment that an operator starts', () => {
+    assert.deepEqual(findCodes({ ...withCondition({ lateProof }), runningMs: 0 }), ['BALANCE_PROOF_LATE'])
+  })
+
+  it('reports a slashed pool of this operator only once', () => {
+    const change = {
+      view: viewWithSlashedPool,
+      ...withCondition({ slashedPools: [{ poolId: 7, penaltyEpoch: 4_000 }] }),
+    }
+    assert.deepEqual(findCodes(change), ['POOL_SLASHED'])
+  })
+
+  it('stops advising a producer to withdraw a bond that it has withdrawn', () => {
+    const change = { ...CASES.WOUND_DOWN[0], ...CASES.PRODUCER_LEFT[0] }
+
+    const windDown = find(change).find(({ code }) => code === 'WOUND_DOWN')
+
+    assert.doesNotMatch(windDown?.advice ?? assert.fail(), /--take-bond/)
+  })
+
+  it('does not advise a top-up after the wind-down', () => {
+    assert.deepEqual(findCodes({ ...CASES.WOUND_DOWN[0], ...CASES.HIGH_PENALTIES[0] }), ['WOUND_DOWN'])
   })
 })
 

@@ -150,7 +150,7 @@ describe('Health', () => {
           reached: () => undefined,
           load: () => ({ connections }),
         },
-        chain: { view: () => ({ head: { producers } }), onChange: () => () => {} },
+        chain: { view: () => ({ head: { producers, pools: new Map() } }), onChange: () => () => {} },
       }),
     )
     assert.equal(health.findObstacles('check-ins').length > 0, false)
@@ -218,6 +218,25 @@ describe('Health', () => {
     assert.deepEqual(listIssues(health), [{ code: 'SEEKING_RELAY', reason: 'the operator is looking for a relay' }])
     for (let at = 116; at < 119; at++) await arrive(at)
     assert.match(JSON.stringify(lines), /not ready.*no member can reach this operator/)
+  })
+
+  it('logs a slashing pause once for each time that it starts', async () => {
+    const { health, arrive } = await running()
+    const { log, lines } = recordingLog()
+    const pauses = [true, true, true, false, true, true]
+    let isSlashingPaused = false
+    health.add({ condition: () => partialMock({ isSlashingPaused, slashedPools: [] }) })
+    health.report(log, () => {})
+
+    for (const [index, isPaused] of pauses.entries()) {
+      isSlashingPaused = isPaused
+      await arrive(110 + index)
+    }
+
+    assert.deepEqual(
+      lines.map(({ message }) => message),
+      ['the network is in a slashing pause', 'the network is in a slashing pause'],
+    )
   })
 
   it('is not ready with a clock that is 24 s behind or ahead', async () => {

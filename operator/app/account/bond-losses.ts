@@ -1,0 +1,62 @@
+import type { ProducerId } from '#common/ids.ts'
+import type { Store } from '#common/store.ts'
+import type { Contracts } from '#contracts/ports.ts'
+
+const STORE_NAMESPACE = 'bond'
+/** A shared loss below this fraction of a bond is not reported. A few missed attestations can cause one. */
+const MIN_SHARED_LOSS_DIVISOR = 1_000n
+
+/** `wei` is a decimal number, and `at` is when the operator noticed the loss, in Unix milliseconds. */
+export type BondLoss = { readonly wei: string; readonly at: number }
+
+/** The latest loss of each kind: a penalty of the producer's own, and its part of a loss that all bonds shared. */
+export type BondLosses = { readonly penalty?: BondLoss | undefined; readonly shared?: BondLoss | undefined }
+
+/** The bond's bETH shares and penalties (wei) at the last reading, as decimal numbers. */
+type Reading = BondLosses & { readonly shares: string; readonly penalties: string }
+
+type Sources = {
+  readonly contracts: Pick<Contracts, 'read' | 'parameters'>
+  readonly self: ProducerId
+  readonly store: Pick<Store, 'get' | 'put'>
+  /** Unix milliseconds. */
+  readonly now: number
+}
+
+/**
+ * Compares a producer's bond with the last reading, and returns its latest losses. The contracts don't record when a
+ * bond shrank, and clients prune old logs, so the reading is stored: a loss during an outage is then news too. The
+ * first reading is compared with a full bond.
+ * @throws ChainError
+ */
+export async function readBondLosses({ contracts, self, store, now }: Sources): Promise<BondLosses> {
+  const { shares, penalties, isBondWithdrawn } = await contracts.read({
+    contract: 'producers',
+    method: 'producer',
+    args: [self],
+  })
+  const stored = store.get(STORE_NAMESPACE, String(self))
+  const last = stored === undefined ? undefined : (JSON.parse(stored) as Reading)
+  if (isBondWithdrawn) return { penalty: last?.penalty, shared: last?.shared }
+
+  const toWei = (amount: bigint) =>
+    contracts.read({ contract: 'stakingPool', method: 'getPooledEthByShares', args: [amount] })
+
+  const readShrinkage = async (): Promise<bigint> => {
+    if (last === undefined) return contracts.parameters.bond - (await toWei(shares))
+    return shares < BigInt(last.shares) ? toWei(BigInt(last.shares) - shares) : 0n
+  }
+
+  const lastPenalties = BigInt(last?.penalties ?? 0)
+  const penalty = penalties > lastPenalties ? penalties - lastPenalties : 0n
+  const shared = (await readShrinkage()) - penalty
+  const isSharedLoss = shared >= contracts.parameters.bond / MIN_SHARED_LOSS_DIVISOR
+  const losses: BondLosses = {
+    penalty: penalty > 0n ? { wei: String(penalty), at: now } : last?.penalty,
+    shared: isSharedLoss ? { wei: String(shared), at: now } : last?.shared,
+  }
+
+  const reading = JSON.stringify({ shares: String(shares), penalties: String(penalties), ...losses } satisfies Reading)
+  if (reading !== stored) store.put(STORE_NAMESPACE, String(self), reading)
+  return losses
+}

@@ -1,0 +1,74 @@
+import { toBoundedCount } from '#client/network.ts'
+import { MAX_IDS } from '#client/network-state.ts'
+import type { Clock } from '#common/clock.ts'
+import { readPackedPools } from '#contracts/packed-pools.ts'
+import type { Contracts } from '#contracts/ports.ts'
+import { getEpochAt, type SlotSchedule } from '#ethereum/spec/slots.ts'
+import { getPeriodSeconds } from '#upkeep/state/periods.ts'
+
+/** How the whole network is doing, according to its contracts. Only findings use it, so it decides nothing. */
+export type NetworkCondition = {
+  readonly isWoundDown: boolean
+  readonly isSlashingPaused: boolean
+  /** Whether any pool has ever deposited. */
+  readonly hasLaunched: boolean
+  /** The slashed pools whose correlation penalty is still to come, with the epoch that shows it. */
+  readonly slashedPools: readonly { readonly poolId: number; readonly penaltyEpoch: number }[]
+  /** Set while the last balance proof is too old. Both times are Unix milliseconds. */
+  readonly lateProof: { readonly lastProofAt: number; readonly windDownFrom: number } | undefined
+}
+
+type Sources = {
+  readonly contracts: Pick<Contracts, 'read' | 'chain' | 'parameters'>
+  readonly spec: SlotSchedule
+  readonly clock: Pick<Clock, 'now'>
+}
+
+/** On mainnet, operators send a balance proof every second day at the latest. */
+const LATE_PROOF_SECONDS = 3 * 86_400
+/** Slashings between two snapshots share a serial number, so the pools are reread while a penalty is pending. */
+const REREAD_POOLS_MS = 10 * 60_000
+
+/** Returns a function that reads the network's condition. That function throws `ChainError`. */
+export function createConditionReader(sources: Sources): () => Promise<NetworkCondition> {
+  const { contracts } = sources
+  const readSlashedPools = createSlashedPoolsReader(sources)
+
+  return async () => {
+    const isWoundDown = await contracts.read({ contract: 'stakingPool', method: 'isWoundDown', args: [] })
+    return {
+      isWoundDown,
+      isSlashingPaused: await contracts.read({ contract: 'stakingPool', method: 'isSlashingPaused', args: [] }),
+      hasLaunched: (await contracts.read({ contract: 'pools', method: 'firstDepositAt', args: [] })) > 0n,
+      slashedPools: await readSlashedPools(),
+      lateProof: isWoundDown ? undefined : await readLateProof(sources),
+    }
+  }
+}
+
+async function readLateProof({ contracts, clock }: Sources): Promise<NetworkCondition['lateProof']> {
+  const lastProofAt = Number(await contracts.read({ contract: 'stakingPool', method: 'lastProofAt', args: [] })) * 1_000
+  const maxAgeMs = Math.min(LATE_PROOF_SECONDS, getPeriodSeconds({ contracts }, 'staleAfter')) * 1_000
+  if (clock.now() - lastProofAt <= maxAgeMs) return undefined
+
+  const windDownFrom = await contracts.read({ contract: 'windDown', method: 'declarableFrom', args: [] })
+  return { lastProofAt, windDownFrom: Number(windDownFrom) * 1_000 }
+}
+
+/** An operator follows only its own pools, so it reads all the others only when a slashing has been reported. */
+function createSlashedPoolsReader({ contracts, spec, clock }: Sources) {
+  let known = { serial: 0n, readAt: 0, pools: [] as NetworkCondition['slashedPools'] }
+  const listPending = () => known.pools.filter(({ penaltyEpoch }) => getEpochAt(spec, clock.now()) < penaltyEpoch)
+
+  return async (): Promise<NetworkCondition['slashedPools']> => {
+    const serial = await contracts.read({ contract: 'pools', method: 'lastSlashingSerial', args: [] })
+    const mayBeIncomplete = listPending().length > 0 && clock.now() - known.readAt >= REREAD_POOLS_MS
+    if (serial === known.serial && !mayBeIncomplete) return listPending()
+
+    const lastId = await contracts.read({ contract: 'pools', method: 'lastPoolId', args: [] })
+    const all = await readPackedPools(contracts, toBoundedCount(lastId, MAX_IDS))
+    const pools = all.flatMap(({ id, penaltyEpoch }) => (penaltyEpoch > 0 ? { poolId: id, penaltyEpoch } : []))
+    known = { serial, readAt: clock.now(), pools }
+    return listPending()
+  }
+}
