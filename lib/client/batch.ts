@@ -24,6 +24,8 @@ export type Measure<Call> = {
   readonly bytes: (call: Call) => number
   /** Returns the execution client's estimate. Undefined if the call fails there. */
   readonly gas: (call: Call) => Promise<bigint | undefined>
+  /** Returns the highest estimate that the call may have, which must be positive. By default `MAX_CALL_GAS`. */
+  readonly maxGas?: (call: Call) => Promise<bigint>
 }
 
 /** A call, and the number of items in it. */
@@ -55,7 +57,7 @@ export async function cutBatch<Call>(
       const gas = await measure.gas(call)
       if (gas === undefined) firstFailing ??= { call, size }
       else if (size <= 1) return { call, size }
-      overrun = gas === undefined ? 2 : Number(gas) / Number(MAX_CALL_GAS)
+      overrun = gas === undefined ? 2 : Number(gas) / Number((await measure.maxGas?.(call)) ?? MAX_CALL_GAS)
     }
 
     if (overrun <= 1) return { call, size }

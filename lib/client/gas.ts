@@ -14,6 +14,27 @@ const FIXED_UNITS_PER_PROOF = 28
 export const estimateBalanceProofGas = (pools: number): bigint =>
   BigInt(pools + FIXED_UNITS_PER_PROOF) * GAS_PER_UPKEEP_UNIT
 
+/** Gas of `Accounting.takeSnapshot`. */
+export const SNAPSHOT_GAS = 281_000n
+/** Mainnet's 2.2 million validator balances fill this many leaves of the beacon state. */
+const BALANCE_LEAVES = 550_000
+/** The gas of one 32-byte hash in a proof, at the floor price of calldata (EIP-7976). */
+const GAS_PER_HASH = 32 * 64
+/** The gas of verifying and adding up one pool's balance. */
+const EXECUTION_GAS_PER_POOL = 12_000n
+
+/**
+ * Estimates the gas of proving the last `unproven` of a snapshot's `pools`. This is closer than
+ * `estimateBalanceProofGas` for a large network, whose pools share more hashes of the multiproof. A call pays for its
+ * calldata or for its execution, whichever is more.
+ */
+export function estimateRemainingProofGas(pools: number, unproven: number): bigint {
+  const hashesPerPool = Math.log2(BALANCE_LEAVES / Math.max(1, pools)) + 1.1
+  const calldata = BigInt(Math.round(unproven * hashesPerPool * GAS_PER_HASH))
+  const execution = BigInt(unproven) * EXECUTION_GAS_PER_POOL + estimateBalanceProofGas(0) - SNAPSHOT_GAS
+  return calldata > execution ? calldata : execution
+}
+
 /** Gas of `Accounting.proveSlashings` on mainnet, unless most epochs have a slashing: 65 KiB of calldata (EIP-7976). */
 export const SLASHINGS_PROOF_GAS = 4_400_000n
 

@@ -81,11 +81,7 @@ export function createContracts({
     async simulate(call) {
       return (await sender.simulate(toTransactionRequest(deployment, call)))?.error
     },
-    send: (call, signal) =>
-      sender.send(
-        { ...toTransactionRequest(deployment, call), ...(call.followUp && { followUp: call.followUp }) },
-        signal,
-      ),
+    send: (call, signal) => sender.send(toTransactionRequest(deployment, call), signal),
   }
 }
 

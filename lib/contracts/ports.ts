@@ -5,6 +5,7 @@ import type { ErrorName } from '#client/reverts.ts'
 import type { ContractName, MethodArgs, MethodName, MethodResult } from '#client/typed-calls.ts'
 import type { Address, Hex, Milliseconds, PoolId, ProducerId, Root } from '#common/ids.ts'
 import type { BlockId } from '#ethereum/spec/block-id.ts'
+import type { Fees } from '#ethereum/transactions/fees.ts'
 
 /**
  * Reads producers and pools on demand. Results are in the order of the given ids.
@@ -94,14 +95,7 @@ type CallOptions = {
   readonly value?: bigint
   /** The factor by which this call may exceed the operator's `GasLimits`. Only calls with a deadline set it. */
   readonly urgency?: number
-  /**
-   * Later calls without which this one is wasted. The call is held back if the gas limits would not allow those too.
-   */
-  readonly followUp?: FollowUp
 }
-
-/** The total gas of follow-up calls, and their `urgency`. */
-export type FollowUp = { readonly gas: bigint; readonly urgency: number }
 
 /** The `urgency` of a call that would miss its deadline if it waited some hours for cheaper gas. */
 export const DEADLINE_URGENCY = 10
@@ -116,6 +110,18 @@ export type GasLimits = {
   readonly dailyGasBudget: bigint
   /** Caps the `urgency` of all calls. With 1, no call may exceed the two limits. */
   readonly maxUrgency: number
+}
+
+/** What an operator key can spend on gas now, and what gas costs. Amounts are wei. */
+export type GasFunds = {
+  /** The key's balance, less the maximum cost of its pending transactions. */
+  readonly balance: bigint
+  readonly limits: GasLimits
+  /** What counts against `dailyGasBudget`. */
+  readonly spent: bigint
+  readonly baseFeePerGas: bigint
+  /** The fees that the sender offers, unless the limits cap them. */
+  readonly fees: Fees
 }
 
 /** What an operator has paid for gas, and which calls it holds back. Amounts are wei, as decimal strings. */

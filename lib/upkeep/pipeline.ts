@@ -4,7 +4,7 @@ import type { Call, ChainView, NetworkReader, TransactionOutcome } from '#contra
 import type { Backoff } from './backoff.ts'
 import type { SnapshotSelector } from './state/snapshots.ts'
 import type { StabilityTracker } from './state/stability.ts'
-import { listTurnCandidates, TURN_BLOCKS } from './state/turns.ts'
+import { getStateTurnBlocks, listTurnCandidates, TURN_BLOCKS } from './state/turns.ts'
 import { capRequestFee, getProvableSlot, type Task, type TaskContext, type UpkeepPorts } from './task.ts'
 import { balanceProofTask } from './tasks/balance-proofs.ts'
 import { choreTasks } from './tasks/chores.ts'
@@ -13,11 +13,6 @@ import { createLaneTasks } from './tasks/lanes.ts'
 import { createUpkeepPayTask } from './tasks/upkeep-pay.ts'
 import { windDownTask } from './tasks/wind-down.ts'
 import { withdrawalTasks } from './tasks/withdrawals.ts'
-
-/**
- * Tasks that open a beacon state get longer turns, because opening the state of a large network takes about a minute.
- */
-const STATE_TASK_TURNS_PER_EPOCH = 4
 
 /** The current turn of a task. */
 export type Turn = {
@@ -95,6 +90,7 @@ export async function performUpkeep(ports: UpkeepPorts, upkeep: UpkeepRun, signa
       stableEpochs,
       networkReader,
       signal,
+      urgency: task.urgency ?? 1,
       hasSent: () => turn.hasSent && (turn.isEnding || !task.fillsTurn),
       send: sendInTurn,
     })
@@ -136,7 +132,7 @@ async function isOwnTurn(
 }
 
 const getTurnBlocks = ({ needsBeaconState }: Task, { beacon }: UpkeepPorts): number =>
-  needsBeaconState ? Math.max(TURN_BLOCKS, beacon.spec.slotsPerEpoch / STATE_TASK_TURNS_PER_EPOCH) : TURN_BLOCKS
+  needsBeaconState ? getStateTurnBlocks(beacon.spec.slotsPerEpoch) : TURN_BLOCKS
 
 async function send(ports: UpkeepPorts, call: Call, signal: AbortSignal): Promise<TransactionOutcome> {
   const { contracts, log, onSent } = ports

@@ -1,7 +1,7 @@
-import { type Batch, type Cut, cutBatch } from '#client/batch.ts'
+import { type Batch, type Cut, cutBatch, MAX_CALL_GAS } from '#client/batch.ts'
 import { listIds, type Pool } from '#client/network-state.ts'
 import type { ContractName, MethodArgs, MethodName } from '#client/typed-calls.ts'
-import { WEI_PER_GWEI } from '#common/amounts.ts'
+import { formatEth, WEI_PER_GWEI } from '#common/amounts.ts'
 import type { Address, Epoch, ProducerId, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import { toEpoch } from '#common/parse.ts'
@@ -11,9 +11,11 @@ import {
   type ChainFollower,
   type Contracts,
   DEADLINE_URGENCY,
+  type GasFunds,
   type NetworkReader,
   type TransactionOutcome,
 } from '#contracts/ports.ts'
+import { computeAffordableGas, getBatchGas, isWithinBalance } from '#contracts/transactions/funds.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { MAX_CALL_VALUE } from '#ethereum/ports/transaction-signer.ts'
 import { getSlotStartTime } from '#ethereum/spec/slots.ts'
@@ -48,6 +50,8 @@ export type UpkeepPorts = {
   readonly proofs: Proofs
   /** Returns what a unit of gas costs now, in wei. */
   readonly getGasPrice: () => Promise<bigint>
+  /** Returns what the payer can spend on gas now. */
+  readonly getGasFunds: () => Promise<GasFunds>
   /** The maximum fee in wei for one withdrawal request to the beacon chain (EIP-7002). The excess is refunded. */
   readonly maxExitFee: bigint
   /** Returns whether the beacon nodes' fork schedules allow deposits (`allowsDeposits`). */
@@ -65,9 +69,16 @@ export type ProvableSlot = {
   readonly finalizedEpoch: number
 }
 
+/** What limits the calls of an operator. Both fields are undefined for a user's command, whose payer approves the gas. */
+type Funding = Partial<Pick<UpkeepPorts, 'getGasFunds'>> & {
+  /** The factor by which `send` lets a call exceed the gas limits. */
+  readonly urgency?: number
+}
+
 /** Everything that a task needs for one run. */
 export type TaskContext = ProvableSlot &
-  Omit<UpkeepPorts, 'ownProducerIds' | 'chain' | 'mayDeposit' | 'onSent'> & {
+  Omit<UpkeepPorts, 'ownProducerIds' | 'chain' | 'mayDeposit' | 'onSent' | 'getGasFunds'> &
+  Funding & {
     readonly networkReader: NetworkReader
     readonly backoff: Backoff
     readonly snapshots: SnapshotSelector
@@ -146,6 +157,7 @@ export const isGracePeriodOver = ({ stableEpochs, contracts }: TaskContext): boo
 /** Returns a context whose calls are sent with `DEADLINE_URGENCY`, so that they do not wait for cheaper gas. */
 export const withDeadlineUrgency = <W extends TaskContext>(context: W): W => ({
   ...context,
+  urgency: DEADLINE_URGENCY,
   send: (call) => context.send({ ...call, urgency: DEADLINE_URGENCY }),
 })
 
@@ -172,7 +184,7 @@ export async function getProvableSlot(beacon: BeaconNode, signal: AbortSignal): 
 }
 
 /** What is needed to estimate the size and the gas of a call. */
-export type EstimateContext = {
+export type EstimateContext = Funding & {
   readonly payer: Address
   readonly contracts: Pick<Contracts, 'getCalldataSize' | 'estimate' | 'getBalance'>
 }
@@ -198,24 +210,62 @@ export async function capRequestFee({ payer, contracts }: EstimateContext, value
   return value < maxFee ? value : maxFee
 }
 
-/** Returns the call for the largest part of a batch that fits into one transaction. */
+/** Returns a call with the value that it will be sent with. */
+const withCappedValue = async (context: EstimateContext, call: Call): Promise<Call> =>
+  call.value ? { ...call, value: await capRequestFee(context, call.value) } : call
+
+/** Returns the funds that remain for a call's gas once its value is paid. */
+const deductValue = (funds: GasFunds, { value = 0n }: Call): GasFunds => ({ ...funds, balance: funds.balance - value })
+
+/**
+ * Returns the call for the largest part of a batch that fits into one transaction, and that an operator's balance and
+ * gas limits allow. If even the smallest part is too expensive, it returns that part, so check it with `canAfford`.
+ */
 export function fitBatch(context: EstimateContext, batch: Batch<Call>): Promise<Cut<Call> | undefined> {
-  const { contracts, payer } = context
+  const { contracts, payer, getGasFunds, urgency = 1 } = context
+  let funds: GasFunds | undefined
+
   return cutBatch(batch, {
     bytes: (call) => contracts.getCalldataSize(call),
-    gas: async (call) =>
-      contracts.estimate(call.value ? { ...call, value: await capRequestFee(context, call.value) } : call, payer),
+    gas: async (call) => contracts.estimate(await withCappedValue(context, call), payer),
+    async maxGas(call) {
+      if (getGasFunds === undefined) return MAX_CALL_GAS
+
+      // Read the funds only now: building the first call can take a minute, in which the price changes.
+      funds ??= await getGasFunds()
+      return getBatchGas(computeAffordableGas(deductValue(funds, await withCappedValue(context, call)), urgency))
+    },
   })
 }
 
-/** Proves a call and sends it, like `sendBatch`. `value` is in wei. */
+/**
+ * Returns whether an operator can pay for a call and still keep its reserve for check-ins, and warns if not. The sender
+ * checks the gas limits. Always true for a user's command.
+ */
+export async function canAfford(context: TaskContext, call: Call): Promise<boolean> {
+  const { contracts, payer, getGasFunds, urgency = 1, log } = context
+  if (getGasFunds === undefined) return true
+
+  const funded = await withCappedValue(context, call)
+  const [gas, funds] = await Promise.all([contracts.estimate(funded, payer), getGasFunds()])
+  // A call without an estimate reverts in the simulation, which costs nothing.
+  if (gas === undefined || isWithinBalance(deductValue(funds, funded), { gas, urgency })) return true
+
+  log.warn('leaving upkeep to other operators, to keep ETH for check-ins: top up the gas account', {
+    call: `${call.contract}.${call.method}`,
+    account: payer,
+    balance: formatEth(funds.balance),
+  })
+  return false
+}
+
+/** Proves a single call and sends it, with the backoff of `sendBatch`. `value` is in wei. */
 export const sendProven = (
   context: TaskContext,
   id: string,
   call: ProofCall,
   value = 0n,
-): Promise<TransactionOutcome | undefined> =>
-  sendBatch(context, id, { items: 1, buildCall: () => proveCall(context, call, value) })
+): Promise<TransactionOutcome | undefined> => sendBuilt(context, id, () => proveCall(context, call, value))
 
 /** Returns a call with its proof and its value (wei). Undefined if it cannot be proven yet. */
 export async function proveCall(
@@ -228,22 +278,32 @@ export async function proveCall(
 }
 
 /**
- * Sends the largest part of a batch that fits into one transaction. If the call cannot be proven or reverts, it backs
- * off for some epochs, because each attempt may download a beacon state.
+ * Sends the largest part of a batch that fits into one transaction, and that the payer can afford. If the call cannot
+ * be proven or reverts, it backs off for some epochs, because each attempt may download a beacon state.
  * @param id The key of the backoff.
  */
-export async function sendBatch(
+export const sendBatch = (
   context: TaskContext,
   id: string,
   batch: Batch<Call>,
+): Promise<TransactionOutcome | undefined> =>
+  sendBuilt(context, id, async () => {
+    const fitted = await fitBatch(context, batch)
+    return fitted && (await canAfford(context, fitted.call)) ? fitted.call : undefined
+  })
+
+async function sendBuilt(
+  context: TaskContext,
+  id: string,
+  buildCall: () => Promise<Call | undefined>,
 ): Promise<TransactionOutcome | undefined> {
   const { backoff, epoch, send, hasSent } = context
   if (hasSent?.() || backoff.isDelayed(id, epoch)) return undefined
   // Begin the backoff first, so that an attempt that throws is not repeated in this epoch either.
   backoff.begin(id, epoch)
 
-  const fitted = await context.proofs.runStep(() => fitBatch(context, batch))
-  const outcome = fitted && (await send(fitted.call))
+  const call = await context.proofs.runStep(buildCall)
+  const outcome = call && (await send(call))
   if (outcome?.status === 'included') backoff.end(id)
   return outcome
 }

@@ -45,10 +45,48 @@ describe('A balance proof, while beacon nodes prune each state that is final,', 
     assert.ok(lowestWallet >= 10n ** 16n, `an operator has only ${lowestWallet} wei left`)
   })
 
-  it('leaves each operator 0.01 ETH for check-ins when gas is too expensive to complete it', async () => {
-    const { minutes, lowestWallet } = await simulateLargeProof({ pools: 18_750, seed: 1, gasPrice: 5n * GWEI })
+  it('leaves each operator 0.01 ETH for check-ins when the tip is above 1 gwei', async () => {
+    const prices = { gasPrice: GWEI / 10n, tip: 2n * GWEI }
 
-    assert.equal(minutes, undefined)
+    const { lowestWallet } = await simulateLargeProof({ pools: 1_250, seed: 1, wallet: 3n * 10n ** 16n, ...prices })
+
     assert.ok(lowestWallet >= 10n ** 16n, `an operator has only ${lowestWallet} wei left`)
+  })
+
+  for (const [pools, gwei] of [
+    [100, 25n],
+    [1_250, 16n],
+    [18_750, 2n],
+  ] as const) {
+    it(`completes for ${pools} pools at ${gwei} gwei`, async () => {
+      const { minutes } = await simulateLargeProof({ pools, seed: 1, gasPrice: gwei * GWEI })
+
+      assert.notEqual(minutes, undefined, 'the proof did not complete')
+    })
+  }
+
+  it('completes for 1,250 pools at 10 gwei although keys hold between 0.05 and 0.1 ETH', async () => {
+    const { minutes } = await simulateLargeProof({
+      pools: 1_250,
+      seed: 1,
+      gasPrice: 10n * GWEI,
+      minWallet: 5n * 10n ** 16n,
+    })
+
+    assert.notEqual(minutes, undefined, 'the proof did not complete')
+  })
+
+  it('costs nothing while gas is too expensive to complete it', async () => {
+    const { cost } = await simulateLargeProof({ pools: 1_250, seed: 1, gasPrice: 29n * GWEI, maxBlocks: 200 })
+
+    assert.equal(cost, 0n)
+  })
+
+  it('is given up when the price doubles and it can no longer complete', async () => {
+    const options = { pools: 1_250, seed: 1, gasPrice: 16n * GWEI, doublesAfter: 8, maxBlocks: 200 }
+
+    const { cost } = await simulateLargeProof(options)
+
+    assert.ok(cost < 10n ** 17n, `operators have paid ${cost} wei`)
   })
 })

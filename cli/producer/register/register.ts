@@ -12,6 +12,7 @@ import type { Address, ProducerId, PublicKey, Root } from '#common/ids.ts'
 import { isLocalChain } from '#common/local-chain.ts'
 import { toAddress, toProducerId, toRoot } from '#common/parse.ts'
 import { formatRoughDuration } from '#common/text.ts'
+import { DEFAULT_OPERATOR_FUNDING } from '#contracts/transactions/funds.ts'
 import type { VerifiedDeployment } from '#deploy/verify/trust.ts'
 import { WalletError } from '#ethereum/execution/provider.ts'
 import { type KeyFiles, openWallet } from '#ethereum/keys/wallet.ts'
@@ -58,9 +59,6 @@ export type RegisterRequest = RegistrationOptions &
      */
     readonly fundOperator?: bigint
   }
-
-/** The wei that a registration sends to the operator's gas account by default, if that account's balance is low. */
-export const DEFAULT_OPERATOR_FUNDING = 2n * LOW_BALANCE
 
 export type RegisteredProducer = {
   readonly producerId: ProducerId

@@ -3,8 +3,9 @@ import type { Milliseconds } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
 import type { Store } from '#common/store.ts'
 import { hasElapsed } from '#common/time.ts'
+import { max, min } from '#ethereum/transactions/fees.ts'
 import { ChainError } from '#rpc/errors.ts'
-import type { GasLimits, GasStatus } from '../ports.ts'
+import type { GasFunds, GasLimits, GasStatus } from '../ports.ts'
 
 const STORE_NAMESPACE = 'gas'
 const DAY_MS = 86_400_000
@@ -33,6 +34,20 @@ type GasBudgetOptions = {
 }
 
 /**
+ * Returns the highest price that the limits allow a transaction (`ceiling`, wei per gas, 0 if the budget is used up).
+ * `highest` and `budget` are the two limits, multiplied by the `factor` that the urgency earns.
+ */
+export function computePriceCeiling(
+  { limits, spent }: Pick<GasFunds, 'limits' | 'spent'>,
+  { gasLimit, urgency }: { readonly gasLimit: bigint; readonly urgency: number },
+) {
+  const factor = BigInt(Math.max(1, Math.floor(Math.min(urgency, limits.maxUrgency))))
+  const highest = limits.maxGasPrice * factor
+  const budget = limits.dailyGasBudget * factor
+  return { ceiling: max(0n, min((budget - spent) / gasLimit, highest)), factor, highest, budget }
+}
+
+/**
  * Limits what an operator pays for gas: per unit, and in any 24 hours. Expenses are stored on disk, so a restart does
  * not reset the budget (docs/decisions/0040-gas-ceiling.md).
  */
@@ -53,14 +68,10 @@ export class GasBudget {
    * @throws ChainError HELD_BACK if it needs more than the ceiling. That is also logged, and shown in `status`.
    */
   getPriceCeiling({ id, label, gasLimit, urgency = 1 }: Expense, getNeededPrice: (ceiling: bigint) => bigint): bigint {
-    const { maxGasPrice, dailyGasBudget, maxUrgency } = this.#options.limits
-    const factor = BigInt(Math.max(1, Math.floor(Math.min(urgency, maxUrgency))))
-    const highest = maxGasPrice * factor
-    const budget = dailyGasBudget * factor
     const spent = this.#getSpent(id)
-    const affordable = (budget - spent) / gasLimit
-    const ceiling = affordable < highest ? affordable : highest
-    const price = getNeededPrice(ceiling > 0n ? ceiling : 0n)
+    const { limits } = this.#options
+    const { ceiling, factor, highest, budget } = computePriceCeiling({ limits, spent }, { gasLimit, urgency })
+    const price = getNeededPrice(ceiling)
     if (ceiling > 0n && price <= ceiling) return ceiling
 
     const times = factor === 1n ? '' : ` times ${factor}, for its deadline`
@@ -86,6 +97,11 @@ export class GasBudget {
     const { store, now } = this.#options
     store.put(STORE_NAMESPACE, id, JSON.stringify({ at: now(), wei: wei.toString() } satisfies Entry))
     for (const [key, { at }] of this.#listEntries()) if (!this.#isRecent(at)) store.delete(STORE_NAMESPACE, key)
+  }
+
+  /** Returns the limits, and the wei that count against the daily budget. */
+  getUsage(): Pick<GasFunds, 'limits' | 'spent'> {
+    return { limits: this.#options.limits, spent: this.#getSpent() }
   }
 
   status(): GasStatus {

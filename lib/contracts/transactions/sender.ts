@@ -25,7 +25,7 @@ import { computeGasLimit } from '#rpc/gas-limit.ts'
 import { parseQuantity, parseSafeQuantity, toQuantity } from '#rpc/quantity.ts'
 import { findReceipt, type ReceiptWatch, waitUntilIncluded } from '#rpc/receipt.ts'
 import { ALREADY_KNOWN } from '#rpc/revert.ts'
-import type { FollowUp, TransactionOutcome } from '../ports.ts'
+import type { GasFunds, TransactionOutcome } from '../ports.ts'
 import type { GasBudget } from './gas-budget.ts'
 import { type PendingTransaction, PendingTransactions, type TransactionRequest } from './pending.ts'
 import { isRefused, parseRefusal, type Refusal } from './refusals.ts'
@@ -39,9 +39,6 @@ const MAX_NONCE_ATTEMPTS = 5
 const MAX_RECEIPT_POLLS = 10
 
 const INCLUSION_TASK = 'getting a transaction into a block'
-
-/** A transaction, with the gas of later calls without which it would be wasted. */
-type SendRequest = TransactionRequest & { readonly followUp?: FollowUp }
 
 /** What determines the fees of a replacement transaction. */
 type Market = { readonly head: BlockRef; readonly suggested: Fees; readonly urgency: number }
@@ -111,6 +108,30 @@ export class TransactionSender {
   }
 
   /**
+   * Reads what the key can spend on its next transaction, and the fees that it would offer.
+   * @throws ChainError
+   */
+  async readFunds(signal?: AbortSignal): Promise<GasFunds> {
+    const { rpc, signer, budget } = this.#options
+    const head = await this.#getHead(signal)
+    const [balance, accountNonce, fees] = await Promise.all([
+      rpc.request('eth_getBalance', [signer.address, 'latest'], signal),
+      this.#getAccountNonce(signal),
+      suggestFees(rpc, head, signal),
+    ])
+    const pendingCost = this.#pending
+      .all()
+      .filter(({ nonce }) => nonce >= accountNonce)
+      .reduce((sum, { gasLimit, maxFeePerGas, value }) => sum + gasLimit * maxFeePerGas + value, 0n)
+    return {
+      ...budget.getUsage(),
+      balance: parseQuantity('eth_getBalance', balance) - pendingCost,
+      baseFeePerGas: head.baseFeePerGas,
+      fees,
+    }
+  }
+
+  /**
    * Simulates a transaction. Returns the refusal, or undefined if it would succeed.
    * @throws ChainError
    */
@@ -135,7 +156,7 @@ export class TransactionSender {
    * stays pending.
    * @throws ChainError if it could not be sent: HELD_BACK if the gas limits do not allow it.
    */
-  async send(request: SendRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  async send(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
     const call = `${request.to}${request.data}${request.value}`
     const existing = this.#inFlight.get(call)
     if (existing !== undefined) return raceAbort(existing, signal)
@@ -177,7 +198,7 @@ export class TransactionSender {
     return outcome === 'replaced' ? undefined : outcome
   }
 
-  async #sendNew(request: SendRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
+  async #sendNew(request: TransactionRequest, signal?: AbortSignal): Promise<TransactionOutcome> {
     for (let attempt = 1; attempt <= MAX_NONCE_ATTEMPTS; attempt++) {
       const refusal = await this.simulate(request, 'latest', signal)
       if (refusal !== undefined) return refusal
@@ -200,7 +221,7 @@ export class TransactionSender {
     )
   }
 
-  async #dispatch(request: SendRequest, signal?: AbortSignal): Promise<PendingTransaction> {
+  async #dispatch(request: TransactionRequest, signal?: AbortSignal): Promise<PendingTransaction> {
     const { rpc } = this.#options
     const head = await this.#getHead(signal)
     const [estimated, accountNonce, fees] = await this.#track('preparing a transaction', () =>
@@ -220,20 +241,13 @@ export class TransactionSender {
 
   /** Takes a nonce, then signs and records the transaction. */
   async #reserve(
-    { followUp, ...request }: SendRequest,
+    request: TransactionRequest,
     { head, used: accountNonce, gasLimit, fees }: SubmitOptions,
   ): Promise<PendingTransaction> {
     const { budget } = this.#options
     const nonce = this.#findFreeNonce(accountNonce)
     const expense = { ...request, id: this.#getExpenseId(nonce), gasLimit }
     const getNeededPrice = (ceiling: bigint): bigint => getMinFeePerGas(head, capFirstFees(fees, ceiling))
-    // This throws HELD_BACK if the budget does not cover the follow-up calls too. Its result is not needed.
-    if (followUp !== undefined)
-      budget.getPriceCeiling(
-        { ...expense, gasLimit: gasLimit + followUp.gas, urgency: followUp.urgency },
-        getNeededPrice,
-      )
-
     const ceiling = budget.getPriceCeiling(expense, getNeededPrice)
     const transaction = await this.#sign(
       { ...request, nonce, gasLimit, hashes: [], sentAtBlock: head.number },
@@ -243,7 +257,11 @@ export class TransactionSender {
     return transaction
   }
 
-  async #submit(request: SendRequest, options: SubmitOptions, signal?: AbortSignal): Promise<PendingTransaction> {
+  async #submit(
+    request: TransactionRequest,
+    options: SubmitOptions,
+    signal?: AbortSignal,
+  ): Promise<PendingTransaction> {
     const transaction = await this.#withSigningLock(() => this.#reserve(request, options))
     const { nonce } = transaction
 

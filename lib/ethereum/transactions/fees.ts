@@ -106,7 +106,7 @@ export function capFirstFees(fees: Fees, ceiling: bigint): Fees {
  * Returns the lowest `maxFeePerGas` that is sure to be enough for the next block. The base fee rises by at most an
  * eighth per block (EIP-1559).
  */
-export const getMinFeePerGas = (head: BlockRef, { maxPriorityFeePerGas }: Fees): bigint =>
+export const getMinFeePerGas = (head: Pick<BlockRef, 'baseFeePerGas'>, { maxPriorityFeePerGas }: Fees): bigint =>
   (head.baseFeePerGas * 9n) / 8n + maxPriorityFeePerGas
 
 /**

@@ -50,6 +50,11 @@ export class SnapshotSelector {
   #abandonedBefore = 0
   #abandonedCount = 0
 
+  /** The snapshot that `choose` returned last. */
+  get selected(): Snapshot | undefined {
+    return this.#selected
+  }
+
   /** How often this prover has abandoned its snapshot. */
   get abandonedCount(): number {
     return this.#abandonedCount

@@ -67,6 +67,12 @@ function createSortKey(taskId: string): (id: number) => number {
 export const TURN_BLOCKS = 2
 
 /**
+ * Returns the blocks of a turn for a task that opens a beacon state: a quarter of an epoch, because opening the state of
+ * a large network takes about a minute.
+ */
+export const getStateTurnBlocks = (slotsPerEpoch: number): number => Math.max(TURN_BLOCKS, slotsPerEpoch / 4)
+
+/**
  * A participant's `rank`, from 0, among `count` participants that take turns at sending a call. `turnBlocks` is the
  * length of a turn, by default `TURN_BLOCKS`.
  */

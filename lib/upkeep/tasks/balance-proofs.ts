@@ -1,11 +1,9 @@
-import { MAX_CALL_GAS } from '#client/batch.ts'
-import { estimateBalanceProofGas, estimateSlashingsProofGas, GAS_PER_UPKEEP_UNIT } from '#client/gas.ts'
+import { GAS_PER_UPKEEP_UNIT } from '#client/gas.ts'
 import { MAX_IDS } from '#client/network-state.ts'
-import { formatEth, WEI_PER_GWEI } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import { toPoolId, toPublicKey, toRoot, toValidatorIndex } from '#common/parse.ts'
 import { readPackedPools } from '#contracts/packed-pools.ts'
-import { type Call, DEADLINE_URGENCY, MAX_URGENCY } from '#contracts/ports.ts'
+import type { Call } from '#contracts/ports.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { keccak256 } from '#ethereum/spec/keccak.ts'
 import { ChainError } from '#rpc/errors.ts'
@@ -24,6 +22,7 @@ import {
   type TaskContext,
 } from '../task.ts'
 import { readAllLivePools, readValidators } from './pools.ts'
+import { createGasJudge, type GasJudge, getProofUrgency } from './proof-gas.ts'
 import { isSlashingPaused, predictPauseEnd } from './slashing-pause.ts'
 
 /**
@@ -36,8 +35,6 @@ const MIN_COVERAGE = 0.9
  * turn has ended, because the beacon nodes of the next operators may have pruned the snapshot's state.
  */
 const OVERDUE_INTERVALS = 3
-/** Wei that a balance proof leaves in an operator's account: six check-ins at the default ceiling of 30 gwei. */
-export const CHECK_IN_RESERVE = 10n ** 16n
 /** An attempt at a balance proof ends after abandoning this many snapshots. */
 export const MAX_ABANDONED_SNAPSHOTS = 3
 /** Pool ids that are read for one call of `proveBalances`. The call includes as many of them as fit. */
@@ -86,27 +83,20 @@ export const balanceProofTask: Task = {
       : await findProofTarget(context, { lastProofTime, isPaused })
     if (target.since > now) return
 
-    const minUrgency = changesPause ? DEADLINE_URGENCY : 1
+    const stakes = { age, isPaused, changesPause }
     // While a mass slashing unfolds, each further report voids the snapshot. So do not wait for the next turn.
-    const prover = changesPause && !isPaused ? { ...context, hasSent: () => false } : context
-    await proveAllBalances(await withUrgency(prover, { age, minUrgency }), target, (call) => canAfford(context, call))
+    const outlastsTurn =
+      (changesPause && !isPaused) || age >= OVERDUE_INTERVALS * getPeriodSeconds(context, 'balanceProofInterval')
+    const urgency = getProofUrgency(context, stakes)
+    const prover: TaskContext = {
+      ...context,
+      urgency: urgency.proof,
+      send: (call) =>
+        context.send({ ...call, urgency: call.method === 'takeSnapshot' ? urgency.snapshot : urgency.proof }),
+      ...(outlastsTurn && { hasSent: () => false }),
+    }
+    await proveAllBalances(prover, target, createGasJudge(prover, stakes))
   },
-}
-
-/** Returns whether the operator can pay the maximum fee for a call, and still keep `CHECK_IN_RESERVE`. */
-async function canAfford({ contracts, payer, getGasPrice, log }: TaskContext, call: Call): Promise<boolean> {
-  // A transaction offers twice the base fee, plus a tip that is rarely above 1 gwei.
-  const maxFeePerGas = 2n * (await getGasPrice()) + WEI_PER_GWEI
-  // A call without an estimate reverts in the simulation, which costs nothing.
-  const cost = ((await contracts.estimate(call, payer)) ?? 0n) * maxFeePerGas
-  const balance = await contracts.getBalance(payer)
-  if (balance - cost >= CHECK_IN_RESERVE) return true
-
-  log.warn('leaving the balance proof to other operators, to keep ETH for check-ins: top up the gas account', {
-    account: payer,
-    balance: formatEth(balance),
-  })
-  return false
 }
 
 /**
@@ -133,39 +123,14 @@ export const readLastProofTime = async (context: ReadContext): Promise<number> =
   Number(await read(context, 'stakingPool', 'lastProofAt'))
 
 /**
- * Returns a context whose calls may exceed the operator's gas limits by a factor (the urgency) that grows with `age`,
- * the seconds since the last balance proof. Without proofs, the network can be ended for good after `windDownAfter`.
- * The calls after `takeSnapshot` get at least `DEADLINE_URGENCY`, because the snapshot's beacon root expires
- * (EIP-4788).
- */
-async function withUrgency(
-  context: TaskContext,
-  { age, minUrgency }: { readonly age: number; readonly minUrgency: number },
-): Promise<TaskContext> {
-  const urgency = Math.max(minUrgency, MAX_URGENCY * Math.min(1, age / getPeriodSeconds(context, 'windDownAfter')) ** 2)
-  const pools = await readAllLivePools(context)
-  const gas = estimateBalanceProofGas(pools.length) + estimateSlashingsProofGas(pools, context.epoch)
-  // Budget for one call at most. If the proof takes several, other operators send the rest.
-  const followUp = { gas: gas < MAX_CALL_GAS ? gas : MAX_CALL_GAS, urgency: Math.max(urgency, DEADLINE_URGENCY) }
-  return {
-    ...context,
-    send: (call) =>
-      context.send(
-        call.method === 'takeSnapshot' ? { ...call, urgency, followUp } : { ...call, urgency: followUp.urgency },
-      ),
-    ...(age >= OVERDUE_INTERVALS * getPeriodSeconds(context, 'balanceProofInterval') && { hasSent: () => false }),
-  }
-}
-
-/**
  * Proves the balances of all pools, reusing an existing snapshot if one meets `target`. Each attempt may cost the gas
  * of a snapshot, so a failed attempt backs off for some epochs.
- * @param mayPay The attempt ends at the first call for which this returns false.
+ * @param judge Decides whether to pay for each call. By default, every call is paid for.
  */
 export async function proveAllBalances(
   context: TaskContext,
   target: ProofTarget,
-  mayPay: (call: Call) => Promise<boolean> = async () => true,
+  judge: GasJudge = async () => 'pay',
 ): Promise<void> {
   // A report that voids a snapshot resets the backoff. Otherwise each staggered report would double the delay.
   const backoffId = `proveBalances/${await read(context, 'pools', 'lastSlashingSerial')}`
@@ -193,8 +158,17 @@ export async function proveAllBalances(
     if (call === undefined) return context.backoff.end(backoffId)
     // Never pay for a second snapshot in one attempt.
     if (isSnapshot && hasSnapshot) return
+
+    const verdict = await judge(call)
+    // Waiting costs no gas, so the delay does not grow: the price may fall, or the key may be topped up.
+    if (verdict === 'wait') return hasSnapshot ? undefined : context.backoff.begin(backoffId, context.epoch, 1)
+
+    if (verdict === 'restart' && snapshots.selected !== undefined) {
+      snapshots.abandon(createSnapshotSource(context), snapshots.selected)
+      continue
+    }
+
     hasSnapshot ||= isSnapshot
-    if (!(await mayPay(call))) return
     // After a refusal, go on only if the snapshot was abandoned, so that the next call uses another one.
     if ((await context.send(call)).status === 'refused' && snapshots.abandonedCount === abandonedCount) return
   }

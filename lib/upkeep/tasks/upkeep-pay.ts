@@ -1,7 +1,7 @@
 import { MIN_CLAIM_RATIO } from '#client/gas.ts'
 import type { Address } from '#common/ids.ts'
 import type { Call } from '#contracts/ports.ts'
-import { fitBatch, read, type Task, type TaskContext } from '../task.ts'
+import { canAfford, fitBatch, read, type Task, type TaskContext } from '../task.ts'
 
 /** How many balance proofs `claimableUpkeep` examines. */
 const MAX_PROOFS_PER_CLAIM = 64
@@ -31,6 +31,7 @@ export const createUpkeepPayTask = (payer: Address): Task => ({
     if (fitted === undefined || gas === undefined) return
 
     const worth = await read(context, 'stakingPool', 'getPooledEthByShares', shares)
-    if (worth >= MIN_CLAIM_RATIO * gas * (await context.getGasPrice())) await context.send(fitted.call)
+    if (worth < MIN_CLAIM_RATIO * gas * (await context.getGasPrice())) return
+    if (await canAfford(context, fitted.call)) await context.send(fitted.call)
   },
 })

@@ -2,6 +2,7 @@ import type { Call } from '#contracts/ports.ts'
 import { getPeriodSeconds } from '../state/periods.ts'
 import { sortForTask, TURN_BLOCKS } from '../state/turns.ts'
 import {
+  canAfford,
   EXIT_REQUESTS_PER_BLOCK,
   fitBatch,
   getSlotTimestamp,
@@ -104,7 +105,7 @@ export async function exitAll(context: PoolTaskContext, limit = MAX_EXIT_REQUEST
     value: fee * BigInt(size),
   })
   const fitted = await fitBatch(context, { items: due.length, buildCall })
-  if (fitted === undefined) return
+  if (fitted === undefined || !(await canAfford(context, fitted.call))) return
   for (const id of due.slice(0, fitted.size)) context.backoff.begin(`exit/${id}`, context.epoch)
   await context.send(fitted.call)
 }

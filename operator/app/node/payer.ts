@@ -90,6 +90,7 @@ export function createPayer({ rpc, deployment, store, log, slotMs, limits, keys 
     budget,
     /** Returns the current base fee, in wei. */
     getGasPrice: async (): Promise<bigint> => (await readHead()).baseFeePerGas,
+    getGasFunds: () => sender.readFunds(signal),
     /**
      * Sends a call that the contract accepts only from the producer's own operator key. The payer first sends that
      * account the gas. Waits while the gas limits hold the call back.

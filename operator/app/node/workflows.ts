@@ -84,7 +84,7 @@ export function startWorkflows(
     log,
   })
   const producerSources = producers.map((producer) => startProducer({ ...resources, proofs }, producer))
-  const { contracts, getGasPrice } = payer
+  const { contracts, getGasPrice, getGasFunds } = payer
   const upkeep = {
     clock,
     beacon,
@@ -92,6 +92,7 @@ export function startWorkflows(
     contracts,
     proofs,
     getGasPrice,
+    getGasFunds,
     log,
     maxExitFee: config.maxExitFee,
     mayDeposit: resources.mayDeposit,

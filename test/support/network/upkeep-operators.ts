@@ -116,6 +116,7 @@ export async function startOperators(
       beacon: hub,
       proofs,
       getGasPrice: gasPrice,
+      getGasFunds: () => sender.readFunds(signal),
       maxExitFee: GWEI,
       mayDeposit: () => allowsDeposits([spec.values]),
       log,

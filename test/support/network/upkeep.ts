@@ -29,6 +29,7 @@ import { getProvableSlot, type PoolTaskContext, type Task, type TaskContext, typ
 import { at } from '../at.ts'
 import { NEVER } from '../ethereum/beacon-rules.ts'
 import type { Anchored } from '../ethereum/ethereum.ts'
+import { createGasFunds } from '../gas-funds.ts'
 import { type Network, REQUEST_FEE } from './network.ts'
 
 /** Bytes of the largest transaction that execution clients take. */
@@ -147,6 +148,8 @@ export async function createUpkeep(
 
     const operator = {
       ...ports,
+      // On a real network each turn has another operator, so the key is always as `register` has funded it.
+      getGasFunds: async () => createGasFunds({ baseFee: GAS_PRICE }),
       ownProducerIds: listIds((await readLastIds(ports.contracts, 'latest')).producerId),
     } satisfies Omit<UpkeepPorts, 'chain'> as unknown as UpkeepPorts
     await performUpkeep(

@@ -2,18 +2,26 @@
 //
 // Each turn belongs to another operator, and some operators are down. A transaction is included in the next block, and
 // opening a state takes one block. A beacon node drops a state as soon as it is older than the finalized checkpoint.
+
+import { POOL_STAGES } from '#client/stages.ts'
 import { silentLog } from '#common/log.ts'
 import { toAddress, toProducerId } from '#common/parse.ts'
 import type { Call, ChainView, Contracts, TransactionOutcome } from '#contracts/ports.ts'
+import { DEFAULT_OPERATOR_FUNDING } from '#contracts/transactions/funds.ts'
+import { GasBudget } from '#contracts/transactions/gas-budget.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
-import { computeFees } from '#ethereum/transactions/fees.ts'
+import { capFirstFees, computeFees, getMinFeePerGas, min } from '#ethereum/transactions/fees.ts'
+import { DEFAULT_GAS_LIMITS } from '#operator/app/config.ts'
+import { computeGasLimit } from '#rpc/gas-limit.ts'
 import { type ProofCall, ProofsError } from '#upkeep/ports/proofs.ts'
 import { startUpkeep } from '#upkeep/service.ts'
 import type { Snapshot } from '#upkeep/state/snapshots.ts'
 import { listTurnCandidates } from '#upkeep/state/turns.ts'
 import type { UpkeepPorts } from '#upkeep/task.ts'
 import { balanceProofTask } from '#upkeep/tasks/balance-proofs.ts'
+import { createGasFunds } from '../gas-funds.ts'
 import { partialMock } from '../mock.ts'
+import { memoryStore } from '../operator/pay.ts'
 import { Random } from './random.ts'
 
 const SLOTS_PER_EPOCH = 32
@@ -26,20 +34,28 @@ const BALANCE_LEAVES = 550_000
 /** After Glamsterdam, a proof costs the floor price of its calldata (EIP-7976). */
 const GAS_PER_BYTE = 64
 const SNAPSHOT_GAS = 281_000
-/** The model gives up after five hours. */
-const MAX_BLOCKS = 1_500
+/** The execution gas of a pool, and of a call besides its pools. The last call also books the result. */
+const EXECUTION_GAS = { perPool: 12_000, perCall: 200_000, lastCall: 450_000 }
+/** A packed pool that has deposited. It has no validator index, so that nobody looks for its slashing. */
+const LIVE_POOL = (1n << 80n) | (BigInt(POOL_STAGES.indexOf('deposited')) << 240n)
 
 export type LargeProofOptions = {
   readonly pools: number
   readonly seed: number
   /** The base fee, in wei per gas. */
   readonly gasPrice?: bigint
+  /** The base fee doubles after this many blocks. */
+  readonly doublesAfter?: number
+  /** The model gives up after this many blocks. The default is five hours. */
+  readonly maxBlocks?: number
   /** The priority fee, in wei per gas. */
   readonly tip?: bigint
   /** A stranger has proven this share of a snapshot whose state is pruned by now. */
   readonly staleProgress?: number
   /** Wei in each operator's gas account. The default is what `register` sends there. */
   readonly wallet?: bigint
+  /** If set, each account has a random amount between this and `wallet`. */
+  readonly minWallet?: bigint
   /** The share of operators that are down. */
   readonly down?: number
 }
@@ -50,6 +66,8 @@ export type LargeProofResult = {
   readonly gas: number
   /** `gas`, divided by that of one snapshot and one proof of each pool. */
   readonly gasFactor: number
+  /** The wei that all operators have paid. */
+  readonly cost: bigint
   /** The least wei that any operator has left. */
   readonly lowestWallet: bigint
 }
@@ -63,6 +81,7 @@ class ModelChain {
   block: number
   completedAt: number | undefined
   gas = 0
+  cost = 0n
   /** A pool's share of a multiproof. */
   readonly bytesPerPool: number
   readonly #pools: number
@@ -105,8 +124,7 @@ class ModelChain {
   read({ method, args }: Call): unknown {
     const views: Readonly<Record<string, () => unknown>> = {
       lastIds: () => ({ producerId: BigInt(PRODUCERS_PER_POOL * this.#pools), poolId: BigInt(this.#pools) }),
-      // The list of pools matters only for slashings and pay, and the model has neither.
-      pools: () => [],
+      pools: () => new Array(Number(args[1])).fill(LIVE_POOL),
       getProofTargets: () => ({ poolIds: [], validators: [], queued: [] }),
       isWoundDown: () => false,
       isSlashingPaused: () => false,
@@ -125,8 +143,13 @@ class ModelChain {
     return view()
   }
 
-  getGas = (call: Call): number =>
-    call.method === 'takeSnapshot' ? SNAPSHOT_GAS : Math.round(GAS_PER_BYTE * this.bytesPerPool * getRequest(call).size)
+  getGas(call: Call): number {
+    if (call.method === 'takeSnapshot') return SNAPSHOT_GAS
+
+    const { first, size } = getRequest(call)
+    const fixed = first + size > this.#pools ? EXECUTION_GAS.lastCall : EXECUTION_GAS.perCall
+    return Math.round(Math.max(GAS_PER_BYTE * this.bytesPerPool * size, EXECUTION_GAS.perPool * size + fixed))
+  }
 
   isValid(call: Call): boolean {
     if (call.method !== 'proveBalances') return call.method === 'takeSnapshot'
@@ -162,24 +185,32 @@ class ModelChain {
   }
 }
 
-type Prices = { readonly gasPrice: bigint; readonly tip: bigint }
+type Prices = { readonly getBaseFee: () => bigint; readonly tip: bigint }
 type Operator = { wallet: bigint; onHead?: (view: ChainView) => void }
 
-function createPorts(chain: ModelChain, operator: Operator, id: number, { gasPrice, tip }: Prices): UpkeepPorts {
+function createPorts(chain: ModelChain, operator: Operator, id: number, { getBaseFee, tip }: Prices): UpkeepPorts {
   const refused = { status: 'refused', error: 'NothingToProve', args: {} } as const
   const hash = `0x${'01'.repeat(32)}` as never
   const getFinalizedEpoch = (): number => Math.floor(chain.block / SLOTS_PER_EPOCH) - 2
+  const budget = new GasBudget({ limits: DEFAULT_GAS_LIMITS, store: memoryStore(), log: silentLog })
   let openedState: number | undefined
 
   async function send(call: Call): Promise<TransactionOutcome> {
     if (!chain.isValid(call)) return refused
 
     const gas = BigInt(chain.getGas(call))
-    // A client demands the gas limit, which has a margin, times the maximum fee.
-    if (((gas * 6n) / 5n) * computeFees(gasPrice, tip).maxFeePerGas > operator.wallet)
-      throw new Error('insufficient funds')
+    const gasLimit = computeGasLimit({ estimate: gas, blockGasLimit: undefined })
+    const expense = { id: String(chain.block), label: call.method, gasLimit, urgency: call.urgency }
+    const head = { baseFeePerGas: getBaseFee() }
+    const getFees = (ceiling: bigint) => capFirstFees(computeFees(head.baseFeePerGas, tip), ceiling)
+    const fees = getFees(budget.getPriceCeiling(expense, (ceiling) => getMinFeePerGas(head, getFees(ceiling))))
+    if (gasLimit * fees.maxFeePerGas > operator.wallet) throw new Error('insufficient funds')
     await chain.nextBlock()
-    operator.wallet -= gas * (gasPrice + tip)
+
+    const cost = gas * min(getBaseFee() + fees.maxPriorityFeePerGas, fees.maxFeePerGas)
+    budget.settle(expense.id, cost)
+    operator.wallet -= cost
+    chain.cost += cost
     return chain.include(call)
       ? { status: 'included', hash, blockNumber: chain.block, gasUsed: BigInt(chain.getGas(call)) }
       : { ...refused, hash }
@@ -224,7 +255,9 @@ function createPorts(chain: ModelChain, operator: Operator, id: number, { gasPri
       getFinality: async () => ({ finalized: { epoch: getFinalizedEpoch() } }),
     }),
     proofs: partialMock({ prove, runStep: <T>(work: () => Promise<T>) => work() }),
-    getGasPrice: async () => gasPrice,
+    getGasPrice: async () => getBaseFee(),
+    getGasFunds: async () =>
+      createGasFunds({ ...budget.getUsage(), balance: operator.wallet, baseFee: getBaseFee(), tip }),
     maxExitFee: 0n,
     mayDeposit: () => false,
     log: silentLog,
@@ -232,25 +265,27 @@ function createPorts(chain: ModelChain, operator: Operator, id: number, { gasPri
 }
 
 export async function simulateLargeProof(options: LargeProofOptions): Promise<LargeProofResult> {
-  const { pools, seed, gasPrice = 10n ** 9n, tip = 10n ** 7n, wallet = 10n ** 17n, down = 0.05 } = options
+  const { pools, seed, gasPrice = 10n ** 9n, tip = 10n ** 7n, down = 0.05, maxBlocks = 1_500 } = options
+  const { wallet = DEFAULT_OPERATOR_FUNDING, minWallet = wallet, doublesAfter = Number.POSITIVE_INFINITY } = options
   const random = new Random(seed)
   // The later in its epoch a snapshot is taken, the sooner its state is pruned.
-  const start = 10_000 * SLOTS_PER_EPOCH + TURN_BLOCKS * random.int(0, 3)
+  const start = 10_001 * SLOTS_PER_EPOCH + TURN_BLOCKS * random.int(0, 3)
   const chain = new ModelChain(pools, start - 1)
   if (options.staleProgress !== undefined) chain.addStaleSnapshot(options.staleProgress)
 
+  const getBaseFee = (): bigint => (chain.block < start + doublesAfter ? gasPrice : 2n * gasPrice)
   const operators: Operator[] = []
   const stop = new AbortController()
   const head = { producers: { has: () => true, get: () => ({ isBondWithdrawn: false }) }, pools: new Map() }
 
-  while (chain.isBusy && chain.block < start + MAX_BLOCKS) {
+  while (chain.isBusy && chain.block < start + maxBlocks) {
     chain.mine()
 
     if (chain.block % TURN_BLOCKS === 0 && !random.chance(down)) {
       const [id = 0] = listTurnCandidates(balanceProofTask.id, chain.block / TURN_BLOCKS, PRODUCERS_PER_POOL * pools)
-      const operator = { wallet }
+      const operator = { wallet: minWallet + ((wallet - minWallet) * BigInt(random.int(0, 100))) / 100n }
       operators.push(operator)
-      startUpkeep(createPorts(chain, operator, id, { gasPrice, tip }), AbortSignal.any([stop.signal]))
+      startUpkeep(createPorts(chain, operator, id, { getBaseFee, tip }), AbortSignal.any([stop.signal]))
     }
 
     // An operator gets its receipt before the new head, which is the order in which it sends the most.
@@ -261,11 +296,15 @@ export async function simulateLargeProof(options: LargeProofOptions): Promise<La
   }
 
   stop.abort()
-  const { completedAt, gas, bytesPerPool } = chain
+  const { completedAt, gas, cost, bytesPerPool } = chain
   return {
     minutes: completedAt === undefined ? undefined : ((completedAt - start) * SLOT_SECONDS) / 60,
     gas,
-    gasFactor: gas / (SNAPSHOT_GAS + GAS_PER_BYTE * bytesPerPool * pools),
+    cost,
+    gasFactor:
+      gas /
+      (SNAPSHOT_GAS +
+        Math.max(GAS_PER_BYTE * bytesPerPool * pools, EXECUTION_GAS.perPool * pools + EXECUTION_GAS.lastCall)),
     lowestWallet: operators.reduce((lowest, { wallet: left }) => (left < lowest ? left : lowest), wallet),
   }
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
-import { estimateBalanceProofGas, GAS_PER_UPKEEP_UNIT, SLASHINGS_PROOF_GAS } from '#client/gas.ts'
+import { GAS_PER_UPKEEP_UNIT } from '#client/gas.ts'
 import type { Epoch } from '#common/ids.ts'
-import { type Call, DEADLINE_URGENCY } from '#contracts/ports.ts'
-import { CHECK_IN_RESERVE, proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
+import type { Call } from '#contracts/ports.ts'
+import { CHECK_IN_RESERVE } from '#contracts/transactions/funds.ts'
+import { proveAllBalances } from '#upkeep/tasks/balance-proofs.ts'
 import {
   type Answers,
   createNetworkState,
@@ -87,7 +88,7 @@ describe('balanceProofTask', () => {
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
   })
 
-  it('passes the contract’s proof targets to the prover, and budgets for the follow-up', async () => {
+  it('passes the contract’s proof targets to the prover', async () => {
     begin()
     at(1_450)
     await fixture.turns(2)
@@ -97,10 +98,9 @@ describe('balanceProofTask', () => {
     assert.equal(size, 2)
     assert.deepEqual(validators, [8])
     assert.deepEqual(queued, [{ id: 2, publicKey: createPool(2).publicKey, amount: 96n }])
-    assert.deepEqual(fixture.sent[0]?.call.followUp, { gas: estimateBalanceProofGas(2), urgency: DEADLINE_URGENCY })
   })
 
-  it('proves on time although it cannot predict the pause, and budgets for the slashings vector', async () => {
+  it('proves on time although it cannot predict the pause', async () => {
     begin({ 'producers.activeBondShares': ETHER })
 
     const slashed = createPool(1, { stage: 'stopped', isSlashed: true })
@@ -110,7 +110,6 @@ describe('balanceProofTask', () => {
     await fixture.turns(2)
     assert.deepEqual(fixture.proven, ['slashedStake', 'proveBalances'])
     assert.deepEqual(fixture.labels(), ['accounting.takeSnapshot', 'accounting.proveBalances'])
-    assert.equal(fixture.sent[0]?.call.followUp?.gas, estimateBalanceProofGas(2) + SLASHINGS_PROOF_GAS)
   })
 
   it('ends a pause within one turn', async () => {
@@ -138,13 +137,10 @@ describe('balanceProofTask', () => {
   ]) {
     it(`stops ${kind} proof before the call that would spend the ETH for check-ins`, async () => {
       begin()
-      // The maximum fee is twice the base fee of 1 gwei, plus a tip of 1 gwei.
-      const costPerCall = 120_000n * 3n * GWEI
-      fixture.wallet = CHECK_IN_RESERVE + costPerCall
       const takeSnapshot = fixture.due.get('accounting.takeSnapshot')
       fixture.due.set('accounting.takeSnapshot', (call) => {
         takeSnapshot?.(call)
-        fixture.wallet -= costPerCall
+        fixture.wallet = CHECK_IN_RESERVE
       })
       at(epoch)
 

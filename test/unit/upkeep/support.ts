@@ -5,9 +5,11 @@ import type { Epoch, Hex } from '#common/ids.ts'
 import { toAddress, toEpoch, toPoolId, toProducerId, toPublicKey, toSlot, toValidatorIndex } from '#common/parse.ts'
 import { TaskMonitor } from '#common/tasks.ts'
 import type { Call, ChainView, Contracts, NetworkReader, TransactionOutcome } from '#contracts/ports.ts'
+import { DEFAULT_OPERATOR_FUNDING } from '#contracts/transactions/funds.ts'
 import MAINNET from '#deploy/parameters/mainnet.json' with { type: 'json' }
 import type { ValidatorInfo } from '#ethereum/ports/beacon.ts'
 import { recordingLog } from '#test/support/adapters/log.ts'
+import { createGasFunds } from '#test/support/gas-funds.ts'
 import { partialMock } from '#test/support/mock.ts'
 import { mockPool, mockProducer, mockTurnout } from '#test/support/network-state.ts'
 import { Backoff } from '#upkeep/backoff.ts'
@@ -153,7 +155,11 @@ export class UpkeepFixture {
   statesFrom = 0
   poolEther = 0n
   /** What each operator has (wei). */
-  wallet = 10n ** 18n
+  wallet = DEFAULT_OPERATOR_FUNDING
+  /** Wei per gas. */
+  baseFee = 10n ** 9n
+  /** The wei that each operator has spent of its daily budget. */
+  spent = 0n
   /** The fee of a withdrawal request (EIP-7002), in wei. */
   requestFee = 1n
   maxExitFee = 7n
@@ -224,7 +230,7 @@ export class UpkeepFixture {
 
   /** Returns the context of a rescuer, who has no turns. */
   createRescueContext(): TaskContext {
-    const ports = this.#createPorts([0xff])
+    const { getGasFunds: _, ...ports } = this.#createPorts([0xff])
     const provable = {
       networkReader: {} as NetworkReader,
       epoch: this.epoch,
@@ -298,7 +304,8 @@ export class UpkeepFixture {
         runStep: (work) => work(),
         proveValidatorBalance: async () => undefined,
       },
-      getGasPrice: async () => 10n ** 9n,
+      getGasPrice: async () => this.baseFee,
+      getGasFunds: async () => createGasFunds({ balance: this.wallet, baseFee: this.baseFee, spent: this.spent }),
       maxExitFee: this.maxExitFee,
       mayDeposit: () => this.mayDeposit,
       log: this.log,

@@ -110,12 +110,6 @@ describe('Tasks with proofs', () => {
     assert.equal(shortfall, 40n * ETHER)
     assert.deepEqual(candidates, [2, 1])
     assert.equal(call.value, 14n)
-
-    // The fee for many pools together may be more than any operator has.
-    fixture.wallet = 20n
-    fixture.epoch = 1_002 as Epoch
-    await fixture.turns(1)
-    assert.equal(fixture.sent[1]?.call.value, 10n)
   })
 
   it('confirm unconfirmed withdrawals, once a state of a later epoch is provable', async () => {

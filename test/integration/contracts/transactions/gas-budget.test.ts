@@ -115,16 +115,6 @@ describe('TransactionSender with a GasBudget', () => {
     assert.equal(BigInt(budget.status().spent), before - (await own()) - 1n)
   })
 
-  it('holds a cheap call back if its follow-up would exceed the budget', async (t) => {
-    const { start, mineAt } = await begin(t)
-    const { sender } = start()
-    await mineAt(20n)
-
-    const sendBefore = (gas: bigint) => sender.send({ ...transfer(1n), followUp: { gas, urgency: DEADLINE_URGENCY } })
-    await assert.rejects(sendBefore(30_000_000n), { code: 'HELD_BACK' })
-    assert.equal((await sendBefore(6_000_000n)).status, 'included')
-  })
-
   it('applies the plain limits to urgent calls too if maxUrgency is 1', async (t) => {
     const { start, mineAt } = await begin(t, { maxUrgency: 1 })
     await mineAt(100n)
