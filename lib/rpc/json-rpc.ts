@@ -6,7 +6,8 @@ import { readText } from './read-text.ts'
 import { type RpcError, toRefusedError } from './revert.ts'
 import { redactUrl, toFetchTarget } from './url.ts'
 
-const TIMEOUT_MS = 15_000
+/** The timeout of one request. */
+export const TIMEOUT_MS = 15_000
 const TOO_MANY_REQUESTS = 429
 /** How often a request is tried while the server answers that it is rate-limited. */
 const MAX_ATTEMPTS = 8

@@ -1,3 +1,5 @@
+import { type Rpc, readBlock } from '#ethereum/execution/rpc.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { readDeployment } from '#client/deployment.ts'
 import type { ContractName } from '#client/typed-calls.ts'
 import { silentLog } from '#common/log.ts'
@@ -22,10 +24,12 @@ export async function openClients(
   onProgress: OnProgress,
   signal: AbortSignal,
 ) {
-  const [rpc, spec] = await Promise.all([
+  const [clients, spec] = await Promise.all([
     ExecutionClients.connect({ urls: rpcUrls, log: silentLog }, signal),
     loadFirstSpec(urls, signal),
   ])
+  const { request } = withReadRetries(clients)
+  const rpc: Rpc = { identity: clients.identity, request, getBlock: (id, stop) => readBlock({ request }, id, stop) }
   const call = async (to: string, data: string) =>
     parseHexData('eth_call', await rpc.request('eth_call', [{ to, data }, 'latest']))
   const deployment = await readDeployment(call, toAddress(addresses.registry), addresses)

@@ -2,6 +2,7 @@ import type { JsonRpcProvider } from 'ethers'
 import { getErrorMessage, OpenPoolsError } from '#common/errors.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { readChainId } from './rpc.ts'
 
 /**
@@ -33,5 +34,5 @@ export async function connectProvider(rpcUrl: string): Promise<JsonRpcProvider> 
   const chainId = await readChainId(rpcUrl).catch((cause: unknown) => {
     throw new WalletError('UNREACHABLE', getErrorMessage(cause), {}, { cause })
   })
-  return new NodeProvider(new JsonRpc(rpcUrl), chainId)
+  return new NodeProvider(withReadRetries(new JsonRpc(rpcUrl)), chainId)
 }
