@@ -1,4 +1,4 @@
-import { redactUrl } from './url.ts'
+import { redactSecrets, redactUrl } from './url.ts'
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {
   400: 'Bad Request',
@@ -29,14 +29,13 @@ const SERVER_ERROR_ADVICE = 'it is down or busy: wait, or use another endpoint'
 
 /** Describes an HTTP error status, and what to do about it. `serverMessage` is the body of the response. */
 export function describeHttpStatus(endpoint: string, status: number, serverMessage: string): string {
-  const { pathname, port } = new URL(endpoint)
+  const { port } = new URL(endpoint)
   const isEngineApi =
     (status === 401 || status === 403) && (port === ENGINE_API_PORT || ENGINE_API_REFUSALS.test(serverMessage))
   const advice = isEngineApi
     ? ENGINE_API_ADVICE
     : (ADVICE[status] ?? (status >= 500 ? SERVER_ERROR_ADVICE : 'check the URL'))
-  // Some servers echo the path, which can contain an API key.
-  const detail = (pathname === '/' ? serverMessage : serverMessage.replaceAll(pathname, '…'))
+  const detail = redactSecrets(serverMessage, endpoint)
     .replace(/\s+/g, ' ')
     .trim()
     .slice(0, 120)
@@ -46,8 +45,10 @@ export function describeHttpStatus(endpoint: string, status: number, serverMessa
 /** Returns whether a redirect is permanent. */
 export const isPermanentRedirect = (status: number): boolean => status === 301 || status === 308
 
+type Redirect = { readonly endpoint: string; readonly status: number; readonly location: string }
+
 /** Describes a redirect, and what to do about it. `what` names the URL. */
-export function describeRedirect(what: string, status: number, location: string): string {
-  const target = URL.canParse(location) ? redactUrl(location) : location
+export function describeRedirect(what: string, { endpoint, status, location }: Redirect): string {
+  const target = redactSecrets(URL.canParse(location) ? redactUrl(location) : location, endpoint)
   return `${what} redirects to ${target} (HTTP ${status}): use the new address instead`
 }

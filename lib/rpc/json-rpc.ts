@@ -4,7 +4,7 @@ import { describeHttpStatus, describeRedirect, isPermanentRedirect } from './htt
 import { RateLimiter } from './rate-limiter.ts'
 import { readText } from './read-text.ts'
 import { type RpcError, toRefusedError } from './revert.ts'
-import { redactUrl, toFetchTarget } from './url.ts'
+import { redactSecrets, redactUrl, toFetchTarget } from './url.ts'
 
 /** The timeout of one request. */
 export const TIMEOUT_MS = 15_000
@@ -83,7 +83,7 @@ export class JsonRpc {
     const location = headers.get('location')
 
     if (location !== null && status >= 300 && status < 400) {
-      const message = describeRedirect("the execution client's URL", status, location)
+      const message = describeRedirect("the execution client's URL", { endpoint: this.#url, status, location })
       throw new ChainError(isPermanentRedirect(status) ? 'WRONG_ENDPOINT' : 'UNREACHABLE', message, { method, status })
     }
 
@@ -93,13 +93,15 @@ export class JsonRpc {
       throw this.#createStatusError(status, method, extractMessage(received, answer))
 
     if (answer?.error != null) {
-      throw toRefusedError(method, answer.error)
+      const message = redactSecrets(String(answer.error.message), this.#url)
+      throw toRefusedError(method, { ...answer.error, message })
     }
 
     if (answer !== undefined && 'result' in answer) return answer.result
 
     const problem = `${redactUrl(this.#url)} responds, but is not an execution client’s JSON-RPC endpoint`
-    throw new ChainError('MALFORMED', `${problem}: ${method} got ${text.slice(0, 120)}`, { method, status })
+    const body = redactSecrets(text, this.#url).slice(0, 120)
+    throw new ChainError('MALFORMED', `${problem}: ${method} got ${body}`, { method, status })
   }
 
   #createStatusError(status: number, method: string, serverMessage: string): ChainError {

@@ -216,7 +216,7 @@ async function checkEvents({ url, spec }: CheckedBeaconNode, signal: AbortSignal
  */
 async function checkStates({ url }: CheckedBeaconNode, signal: AbortSignal): Promise<CheckResult> {
   const response = await requestState(url, AbortSignal.any([signal, AbortSignal.timeout(STATE_TIMEOUT_MS)]))
-  if (!response.ok) return toStateRefusal(response)
+  if (!response.ok) return toStateRefusal(url, response)
   await response.body?.cancel()
   return PASSED
 }
@@ -230,7 +230,7 @@ export function checkWholeState({ url, spec }: CheckedBeaconNode, onProgress: On
   return limitDownload(
     async (meter, signal) => {
       const response = meter(await requestState(url, signal))
-      if (!response.ok) return toStateRefusal(response)
+      if (!response.ok) return toStateRefusal(url, response)
       await response.body?.pipeTo(new WritableStream())
       return PASSED
     },
@@ -245,8 +245,8 @@ function requestState(url: string, signal: AbortSignal): Promise<Response> {
   })
 }
 
-async function toStateRefusal(response: Response): Promise<CheckResult> {
-  const { message } = toHttpError({ path: STATE_PATH, response, detail: await readText(response) })
+async function toStateRefusal(url: string, response: Response): Promise<CheckResult> {
+  const { message } = toHttpError({ url, path: STATE_PATH, response, detail: await readText(response) })
   const found = `does not serve full states: ${message}`
   return toFailed(found, 'enable its debug API, and allow it through any proxy: balance proofs and pay depend on it')
 }

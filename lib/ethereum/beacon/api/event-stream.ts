@@ -63,7 +63,7 @@ export async function readEvents(
       redirect: 'manual',
       signal: AbortSignal.any([signal, idle.signal]),
     })
-    if (!response.ok) throw toHttpError({ path, response, detail: await readText(response) })
+    if (!response.ok) throw toHttpError({ url: stream.url, path, response, detail: await readText(response) })
     if (response.body === null) return
     handlers.onOpen()
 

@@ -2,6 +2,7 @@ import { getFetchErrorMessage } from '#common/errors.ts'
 import { BeaconError } from '#ethereum/ports/beacon.ts'
 import { describeRedirect, isPermanentRedirect } from '#rpc/http-status.ts'
 import { readText } from '#rpc/read-text.ts'
+import { redactSecrets } from '#rpc/url.ts'
 
 export type RestRequest = { readonly url: string; readonly path: string; readonly timeoutMs: number }
 
@@ -13,7 +14,7 @@ const API_PATH = /\/eth\/v\d+(\/|$)/
  * @throws BeaconError MALFORMED or WRONG_ENDPOINT
  */
 export function buildUrl(url: string, path: string): URL {
-  if (!URL.canParse(url)) throw new BeaconError('MALFORMED', `expected the beacon node's URL, got ${url}`, { url })
+  if (!URL.canParse(url)) throw new BeaconError('MALFORMED', "the beacon node's URL is not a valid URL")
 
   const joined = new URL(url)
   const superfluous = API_PATH.exec(joined.pathname)
@@ -47,8 +48,8 @@ export async function getData({ url, path, timeoutMs }: RestRequest, signal?: Ab
       signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
     })
     const text = await readText(response)
-    if (!response.ok) throw toHttpError({ path, response, detail: text })
-    return parseData(path, text)
+    if (!response.ok) throw toHttpError({ url, path, response, detail: text })
+    return parseData({ url, path }, text)
   } catch (error) {
     if (error instanceof BeaconError) throw error
     signal?.throwIfAborted()
@@ -67,6 +68,8 @@ export async function getData({ url, path, timeoutMs }: RestRequest, signal?: Ab
 export const isJson = (body: Buffer): boolean => /^\s*\{\s*"/.test(body.toString('latin1', 0, 64))
 
 type FailedResponse = {
+  /** The node's base URL. */
+  readonly url: string
   readonly path: string
   readonly response: Pick<Response, 'status' | 'headers'>
   readonly detail: string
@@ -76,16 +79,17 @@ type FailedResponse = {
  * Returns the error for an HTTP status. Redirects are not followed, because `fetch` turns a
  * redirected POST into a GET.
  */
-export function toHttpError({ path, response: { status, headers }, detail }: FailedResponse): BeaconError {
+export function toHttpError({ url, path, response: { status, headers }, detail }: FailedResponse): BeaconError {
   const location = headers.get('location')
 
   if (location !== null && status >= 300 && status < 400) {
-    const message = `${path}: ${describeRedirect("the beacon node's URL", status, location)}`
+    const message = `${path}: ${describeRedirect("the beacon node's URL", { endpoint: url, status, location })}`
     return new BeaconError(isPermanentRedirect(status) ? 'WRONG_ENDPOINT' : 'REFUSED', message, { path, status })
   }
 
   const code = status === 404 ? 'NOT_FOUND' : 'REFUSED'
-  return new BeaconError(code, `${path}: the beacon node answered ${status}: ${detail.slice(0, 300)}`, { path, status })
+  const text = redactSecrets(detail, url).slice(0, 300)
+  return new BeaconError(code, `${path}: the beacon node answered ${status}: ${text}`, { path, status })
 }
 
 /** Returns the error for a request that failed below HTTP. */
@@ -98,7 +102,7 @@ export function toUnreachableError(path: string, error: unknown): BeaconError {
   )
 }
 
-function parseData(path: string, text: string): unknown {
+function parseData({ url, path }: Pick<RestRequest, 'url' | 'path'>, text: string): unknown {
   try {
     const body: unknown = JSON.parse(text)
     if (typeof body === 'object' && body !== null && 'data' in body) return body.data
@@ -106,5 +110,6 @@ function parseData(path: string, text: string): unknown {
     // The answer is not the expected JSON.
   }
 
-  throw new BeaconError('MALFORMED', `${path}: expected JSON with a data field, got ${text.slice(0, 120)}`, { path })
+  const body = redactSecrets(text, url).slice(0, 120)
+  throw new BeaconError('MALFORMED', `${path}: expected JSON with a data field, got ${body}`, { path })
 }

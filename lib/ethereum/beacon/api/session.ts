@@ -6,7 +6,7 @@ import type { Log } from '#common/log.ts'
 import { HealthMonitor } from '#ethereum/endpoints/health.ts'
 import { BeaconError, type ChainSpec } from '#ethereum/ports/beacon.ts'
 import { getSlotDurationMs } from '#ethereum/spec/slots.ts'
-import { redactUrl } from '#rpc/url.ts'
+import { redactSecrets, redactUrl } from '#rpc/url.ts'
 import { toBeaconConfig } from './chain-config.ts'
 import { createClient, NO_CONTENT } from './client.ts'
 import { toHttpError, toUnreachableError } from './rest.ts'
@@ -83,7 +83,7 @@ export class BeaconSession {
 
     try {
       const response = await this.#sendWithRetry(call)
-      if (!response.ok) throw toHttpError({ path: call.name, response, detail: response.error()?.message ?? '' })
+      if (!response.ok) throw toHttpError({ url: this.url, path: call.name, response, detail: response.error()?.message ?? '' })
       if (!call.isEmpty && (await isEmptyResponse(response)))
         throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
 
@@ -225,7 +225,7 @@ export class BeaconSession {
       if (isFetchError(error) || error instanceof TypeError) throw toUnreachableError(name, error)
       throw new BeaconError(
         'MALFORMED',
-        `${name}: cannot read the response: ${getErrorMessage(error)}`,
+        `${name}: cannot read the response: ${redactSecrets(getErrorMessage(error), this.url)}`,
         {},
         { cause: error },
       )
