@@ -8,9 +8,9 @@ import { type BlockView, getLatestView, type Network, openNetwork } from '#clien
 import { computeStakeValue, getOverview, getPosition, type Overview, type Position } from '#client/queries.ts'
 import { explainError } from '#client/refusals.ts'
 import { isLocalChain } from '#common/local-chain.ts'
-import { withReadRetries } from '#rpc/retry.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { NodeProvider } from '#rpc/provider.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { loadTransactions } from './transactions.ts'
 import { connection, getWalletNode, reconnect } from './wallet.ts'
 
@@ -76,7 +76,9 @@ export const isWrongChain = computed(() => {
 const hostProvider = computed(() => {
   const settings = store.settings.value
   const url = settings && getHostRpcUrl(settings)
-  return settings && url !== undefined ? new NodeProvider(withReadRetries(new JsonRpc(url)), settings.chainId) : undefined
+  return settings && url !== undefined
+    ? new NodeProvider(withReadRetries(new JsonRpc(url)), settings.chainId)
+    : undefined
 })
 
 /** What the page reads the chain with: its own server, or else a wallet on the right chain, or else the public node. */

@@ -1,8 +1,8 @@
 import { type AbstractProvider, type Block, type Eip1193Provider, isError } from 'ethers'
 import { getErrorMessage } from '#common/errors.ts'
-import { withReadRetries } from '#rpc/retry.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { createWalletTransport, NodeProvider, type Transport } from '#rpc/provider.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { findRpcError } from '#rpc/revert.ts'
 import { sleep } from '#rpc/sleep.ts'
 import {
@@ -75,7 +75,8 @@ export type BlockView = {
 }
 
 function createTransport(node: Eip1193Provider | string): Transport {
-  if (typeof node === 'string' && /^https?:\/\//i.test(node) && URL.canParse(node)) return withReadRetries(new JsonRpc(node))
+  if (typeof node === 'string' && /^https?:\/\//i.test(node) && URL.canParse(node))
+    return withReadRetries(new JsonRpc(node))
   if (typeof Object(node).request === 'function') return createWalletTransport(node as Eip1193Provider)
   throw new ClientError('NOT_A_NODE', {})
 }

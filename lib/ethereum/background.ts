@@ -16,6 +16,17 @@ export function logFailure(log: Log, description: string, signal?: AbortSignal):
   }
 }
 
+/**
+ * Returns a `catch` handler for background work that is expected to fail at times, for example because a peer is gone.
+ * It logs only the errors that JavaScript throws for a bug.
+ */
+export function logBug(log: Log, description: string): (error: unknown) => void {
+  return (error) => {
+    if (error instanceof TypeError || error instanceof RangeError || error instanceof ReferenceError)
+      logFailure(log, description)(error)
+  }
+}
+
 /** The result of a run that had nothing to do, or that could not try. It does not make up for an earlier failure. */
 export const SKIPPED = Symbol('skipped')
 

@@ -35,10 +35,7 @@ export function describeHttpStatus(endpoint: string, status: number, serverMessa
   const advice = isEngineApi
     ? ENGINE_API_ADVICE
     : (ADVICE[status] ?? (status >= 500 ? SERVER_ERROR_ADVICE : 'check the URL'))
-  const detail = redactSecrets(serverMessage, endpoint)
-    .replace(/\s+/g, ' ')
-    .trim()
-    .slice(0, 120)
+  const detail = redactSecrets(serverMessage, endpoint).replace(/\s+/g, ' ').trim().slice(0, 120)
   return `${redactUrl(endpoint)} responded with status ${[status, STATUS_NAMES[status] ?? []].flat().join(' ')}: ${advice}${detail && ` (${detail})`}`
 }
 

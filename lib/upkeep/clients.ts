@@ -1,5 +1,3 @@
-import { type Rpc, readBlock } from '#ethereum/execution/rpc.ts'
-import { withReadRetries } from '#rpc/retry.ts'
 import { readDeployment } from '#client/deployment.ts'
 import type { ContractName } from '#client/typed-calls.ts'
 import { silentLog } from '#common/log.ts'
@@ -7,7 +5,9 @@ import { toAddress } from '#common/parse.ts'
 import type { OnProgress } from '#ethereum/beacon/api/download.ts'
 import { loadFirstSpec, openBeaconNodes } from '#ethereum/beacon/connect.ts'
 import { ExecutionClients } from '#ethereum/execution/clients.ts'
+import { type Rpc, readBlock } from '#ethereum/execution/rpc.ts'
 import { parseHexData } from '#rpc/quantity.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { createProofs, createProverThread } from './proofs/prover.ts'
 
 /** The URLs of one chain's nodes, in order of preference, and the addresses of a deployment on that chain. */

@@ -1,5 +1,6 @@
 import { getErrorMessage } from '#common/errors.ts'
 import type { Hex, MemberIndex, Milliseconds } from '#common/ids.ts'
+import { logBug } from '#ethereum/background.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { getEpochStartTime, slotsToMs } from '#ethereum/spec/slots.ts'
 import { encodeCeremony } from '../protocol/messages/ceremony-codec.ts'
@@ -80,7 +81,7 @@ export function trackEarlyJoins(
   // `until` calls `update` after each new message until that returns a value, which it never does. So this is a
   // subscription for the whole attempt. Both promises reject only when the attempt is over.
   enoughJoined.then(startGracePeriod, () => undefined)
-  session.board.until(update, signal).catch(() => undefined)
+  session.board.until(update, signal).catch(logBug(log, 'recording early joins'))
 
   return () => {
     update()

@@ -1,6 +1,8 @@
 import { getNextBackoff } from '#common/backoff.ts'
 import { BoundedMap } from '#common/bounded-map.ts'
 import type { Epoch, Milliseconds, Root, Slot } from '#common/ids.ts'
+import type { Log } from '#common/log.ts'
+import { logBug, logFailure } from '#ethereum/background.ts'
 import type { AttestationDataValue, BeaconNode, Checkpoint, HeadEvent } from '#ethereum/ports/beacon.ts'
 import { getDueTimes } from './deadlines.ts'
 import { buildLateAttestation } from './late-attestation.ts'
@@ -34,6 +36,7 @@ type SlotData = {
 export class BeaconView {
   readonly #beacon: BeaconNode
   readonly #time: SlotClock
+  readonly #log: Log
   readonly #heads = new BoundedMap<Root, Slot>(MAX_RECENT_BLOCKS)
   readonly #bySlot = new Map<Slot, SlotData>()
   readonly #pendingLookups = new Set<Root>()
@@ -43,7 +46,8 @@ export class BeaconView {
   #timelyHead: Root | undefined
   #sourceEpoch: Epoch | undefined
 
-  constructor({ beacon, time }: { readonly beacon: BeaconNode; readonly time: SlotClock }) {
+  constructor({ beacon, time, log }: { readonly beacon: BeaconNode; readonly time: SlotClock; readonly log: Log }) {
+    this.#log = log
     this.#beacon = beacon
     this.#time = time
   }
@@ -72,7 +76,7 @@ export class BeaconView {
     if (this.#time.clock.now() < this.#getAttestationDueTime(slot)) this.#timelyHead = block
     this.#remember(block, slot)
     // Attestation data that was requested before this block arrived is out of date.
-    if (this.#bySlot.has(slot)) this.#request(slot).catch(() => undefined)
+    if (this.#bySlot.has(slot)) this.#request(slot).catch(logBug(this.#log, 'refreshing attestation data'))
     this.#notifyListeners()
   }
 
@@ -82,7 +86,7 @@ export class BeaconView {
    */
   hasBlock(block: Root): boolean {
     if (this.#heads.has(block)) return true
-    this.#lookUpBlock(block).catch(() => undefined)
+    this.#lookUpBlock(block).catch(logFailure(this.#log, 'looking up a block'))
     return false
   }
 

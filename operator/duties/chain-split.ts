@@ -1,6 +1,6 @@
 import type { MemberIndex, Root, Slot } from '#common/ids.ts'
 import type { Log } from '#common/log.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logBug, logFailure } from '#ethereum/background.ts'
 import type { BeaconNode, Checkpoint } from '#ethereum/ports/beacon.ts'
 import { isCanonical } from '#ethereum/spec/canonical.ts'
 import { computeValueRoot } from '../protocol/qbft/session.ts'
@@ -95,7 +95,7 @@ export class ChainSplits {
       do {
         await sleepOrThrow(time.clock, SETTLED_SLOTS * time.slotMs, signal, () => new DutyError('LATE'))
         // A beacon node that does not answer has its own alert.
-        await check().catch(() => undefined)
+        await check().catch(logBug(log, 'looking for a chain split'))
       } while (!isOver && found === undefined)
     }
 

@@ -1,8 +1,8 @@
 import { getErrorMessage } from '#common/errors.ts'
 import { ChainError } from '#rpc/errors.ts'
-import { withReadRetries } from '#rpc/retry.ts'
 import { JsonRpc } from '#rpc/json-rpc.ts'
 import { parseQuantity, toQuantity } from '#rpc/quantity.ts'
+import { withReadRetries } from '#rpc/retry.ts'
 import { isMissingData } from '#rpc/revert.ts'
 import { redactUrl } from '#rpc/url.ts'
 import { HealthMonitor } from '../endpoints/health.ts'
@@ -174,7 +174,10 @@ export async function readBlock(
  * @throws ChainError
  */
 export async function readChainId(url: string): Promise<bigint> {
-  return parseQuantity('eth_chainId', await detectWrongEndpoint(url, withReadRetries(new JsonRpc(url)).request('eth_chainId', [])))
+  return parseQuantity(
+    'eth_chainId',
+    await detectWrongEndpoint(url, withReadRetries(new JsonRpc(url)).request('eth_chainId', [])),
+  )
 }
 
 async function detectWrongEndpoint<T>(url: string, answer: Promise<T>): Promise<T> {

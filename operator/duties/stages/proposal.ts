@@ -1,7 +1,7 @@
 import { formatExactEth } from '#common/amounts.ts'
 import { getErrorMessage } from '#common/errors.ts'
 import type { Log } from '#common/log.ts'
-import { logFailure } from '#ethereum/background.ts'
+import { logBug, logFailure } from '#ethereum/background.ts'
 import type { ProducedBlock } from '#ethereum/ports/beacon.ts'
 import { toBlockHeader } from '#ethereum/spec/validator-messages.ts'
 import type { BlockOffers, Choice } from '../block-offers.ts'
@@ -65,7 +65,7 @@ export function createProposalStages(ports: Ports): DutyStages<ProposalDuty, Pro
     async wait(_, signal) {
       // An offered block is checked by its parent, and the last head event may still be on its way. So refresh the head
       // in the background.
-      view.refreshHead(signal).catch(() => undefined)
+      view.refreshHead(signal).catch(logBug(log, 'refreshing the head'))
     },
     async fetch({ pool, slot }, signal) {
       const randao = { type: 'randao', pool, slot } as const

@@ -1,5 +1,6 @@
 import { computeThreshold } from '#client/cluster.ts'
 import type { Address, Epoch, MemberIndex, PartialSignature, PoolId, ProducerId, Root } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
 import type { BeaconNode, ChainSpec } from '#ethereum/ports/beacon.ts'
 import { bytesToHex, hexToBytes } from '#ethereum/spec/hex.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
@@ -138,7 +139,7 @@ export async function openDuties() {
   } satisfies Partial<BeaconNode> as unknown as BeaconNode
   const signer = { sign: async (request) => signPartial(SELF, getRequestRoot(request)) } as ShareSigner
   const time = new SlotClock(clock, spec)
-  const view = new BeaconView({ beacon, time })
+  const view = new BeaconView({ beacon, time, log: silentLog })
   for (const head of HEADS) view.onHead({ slot: SLOT as SyncMessageDuty['slot'], block: head })
 
   const heads = new HeadChoice({ beacon, signer, partials, view, time })

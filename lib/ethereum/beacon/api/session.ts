@@ -83,7 +83,8 @@ export class BeaconSession {
 
     try {
       const response = await this.#sendWithRetry(call)
-      if (!response.ok) throw toHttpError({ url: this.url, path: call.name, response, detail: response.error()?.message ?? '' })
+      if (!response.ok)
+        throw toHttpError({ url: this.url, path: call.name, response, detail: response.error()?.message ?? '' })
       if (!call.isEmpty && (await isEmptyResponse(response)))
         throw new BeaconError('NOT_FOUND', `${call.name}: the beacon node has none`)
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Milliseconds, Root, Slot } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
 import { BeaconError, type BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { SlotClock } from '#operator/duties/time.ts'
@@ -32,6 +33,7 @@ async function setUp(afterMs = 0) {
     },
   })
   const view = new BeaconView({
+    log: silentLog,
     beacon,
     time: new SlotClock(clock, { genesisTimeMs: 0, slotDurationMs: 12_000, slotsPerEpoch: 32 }),
   })

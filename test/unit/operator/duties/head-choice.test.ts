@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computeMaxFaulty } from '#client/cluster.ts'
 import type { MemberIndex, Milliseconds, ProducerId, Root } from '#common/ids.ts'
+import { silentLog } from '#common/log.ts'
 import type { BeaconNode } from '#ethereum/ports/beacon.ts'
 import { BeaconView } from '#operator/duties/beacon-view.ts'
 import { HeadChoice } from '#operator/duties/head-choice.ts'
@@ -86,7 +87,7 @@ function cluster(size: number, delayMs: (from: number, to: number) => number = (
       log: recordingLog().log,
       ...times,
     })
-    const view = new BeaconView({ beacon, time })
+    const view = new BeaconView({ beacon, time, log: silentLog })
     const signer = partialMock<ShareSigner>({
       async sign(request) {
         signatures.set(self, (signatures.get(self) ?? 0) + 1)
